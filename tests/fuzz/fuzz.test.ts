@@ -1,6 +1,10 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { Fuzzer } from "./engine/fuzzer.ts";
 import { firstInputs } from "./inputs.ts";
+import { fuzz } from "./main.ts";
 import { targets } from "./targets/index.ts";
 
 const changedMs = 700;
@@ -18,4 +22,20 @@ describe("the parsers of data from the network and from files", () => {
       expect(fuzzer.executions).toBeGreaterThan(fuzzer.inputs.length);
     },
   );
+});
+
+test("the fuzzer finds a parser that leaves memory behind", async () => {
+  const kept: Uint8Array[] = [];
+  const target = {
+    name: "leaky",
+    seeds: () => [new Uint8Array(1)],
+    run: () => void kept.push(new Uint8Array(1_000_000)),
+  };
+  const corpus = mkdtempSync(join(tmpdir(), "fuzz-"));
+  const lines: string[] = [];
+  const findings = await fuzz({ targets: [target], minutes: 0.01, seed: 1, corpus, keep: false }, (line) =>
+    lines.push(line),
+  );
+  rmSync(corpus, { recursive: true });
+  expect([findings, lines.at(-1)]).toEqual([1, expect.stringMatching(/leaky: \d+ inputs have left \d+ MiB/)]);
 });

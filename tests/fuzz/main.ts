@@ -5,6 +5,7 @@ import { attempt } from "./engine/attempt.ts";
 import { Corpus } from "./engine/corpus.ts";
 import { hashOf } from "./engine/cuts.ts";
 import { type Finding, Fuzzer } from "./engine/fuzzer.ts";
+import { MemoryWatch } from "./engine/memory.ts";
 import { minimised, shortest } from "./engine/minimise.ts";
 import type { Target } from "./engine/target.ts";
 import { committedCorpus, firstInputs } from "./inputs.ts";
@@ -30,6 +31,7 @@ export async function fuzz(options: FuzzOptions, print: Print): Promise<number> 
     const corpus = new Corpus(options.corpus, target.name);
     const fuzzer = new Fuzzer(target, options.seed);
     await fuzzer.begin([...firstInputs(target), ...corpus.read()]);
+    const memory = new MemoryWatch();
     await fuzzer.run(performance.now() + options.minutes * 60_000, (input) => void corpus.add(input));
     const { executions, coverage, inputs, findings } = fuzzer;
     print(
@@ -37,8 +39,10 @@ export async function fuzz(options: FuzzOptions, print: Print): Promise<number> 
         `${inputs.length} inputs, ${findings.size} findings`,
     );
     for (const finding of findings.values()) await report(target, finding, print);
+    const fault = memory.fault(executions);
+    if (fault !== undefined) print(`\nFOUND in ${target.name}: ${fault}\n`);
     if (options.keep) committedCorpus(target).replace(await shortest(target, inputs));
-    count += findings.size;
+    count += findings.size + Number(fault !== undefined);
   }
   return count;
 }

@@ -10,4 +10,5 @@ export * from "./gen/lock.gen.ts";
 export * from "./gen/raft_internal.gen.ts";
 export * from "./gen/rpc.gen.ts";
 export * from "./status-details.ts";
+export * from "./txn-size.ts";
 export * from "./wire.ts";

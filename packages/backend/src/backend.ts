@@ -165,6 +165,15 @@ export class Backend {
     return this.#batch.isOverfull;
   }
 
+  /**
+   * Whether a change that takes several turns must wait too, until `onWritable` is called. The rest of a defragmentation
+   * would otherwise take too long.
+   */
+  get isHeld(): boolean {
+    const { journal } = this.#batch;
+    return journal?.phase === "last" && journal.isFull;
+  }
+
   /** Size of the used part of the file, including free pages. Quotas and status responses use this number. */
   size(): number {
     return this.#store.meta.highWaterMark * this.#store.pageSize;
@@ -239,10 +248,13 @@ export class Backend {
       await builder.replay(journal);
       // From here on, nothing may become durable only in the old file.
       await this.#commits.pause();
+      journal.phase = "ending";
       await this.#commits.whenFree();
       // The owner may have completed a long change meanwhile.
       await builder.replay(journal);
       await this.#commits.whenFree();
+      journal.phase = "last";
+      this.onWritable?.();
       if (this.#commits.ended) throw new AbortError("the defragmentation was aborted");
       this.onBeforeCommit?.(this.#batch);
       await builder.finish(journal);

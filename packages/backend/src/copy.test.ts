@@ -23,6 +23,17 @@ async function filled(disk: Awaited<ReturnType<typeof newDisk>>, rows: number): 
   return backend;
 }
 
+/** Returns a disk that calls `late.write` when a defragmentation renames its new file, after the last sync. */
+async function diskWithLateWrites() {
+  const late: { write: () => void } = { write: () => undefined };
+  const disk = await newDisk(undefined, {
+    before: ({ operation, path: name }) => {
+      if (operation === "rename" && name.includes("defragment") && !name.includes("create")) late.write();
+    },
+  });
+  return { disk, late };
+}
+
 describe("snapshots", () => {
   test("a snapshot is a valid database with the state of its start, also if rows change meanwhile", async () => {
     const disk = await newDisk();
@@ -173,12 +184,7 @@ describe("defragmentation", () => {
   });
 
   test("a commit at the end of a defragmentation is acknowledged only when the new file has it", async () => {
-    const late: { write: () => void } = { write: () => undefined };
-    const disk = await newDisk(undefined, {
-      before: ({ operation, path: name }) => {
-        if (operation === "rename" && name.includes("defragment") && !name.includes("create")) late.write();
-      },
-    });
+    const { disk, late } = await diskWithLateWrites();
     const backend = await filled(disk, 300);
     let committed: Promise<void> | undefined;
     late.write = () => {
@@ -192,6 +198,24 @@ describe("defragmentation", () => {
     const again = await Backend.open(disk, path, testOptions());
     expect(again.batch.get(key, bytes("late"))).toEqual(bytes("v"));
     await again.close();
+  });
+
+  test("after the last sync of a defragmentation, only 1,000 changes are left, which are applied in one turn", async () => {
+    const { disk, late } = await diskWithLateWrites();
+    const backend = await filled(disk, 300);
+    let written = 0;
+    late.write = () => {
+      expect(backend.isHeld).toBe(false);
+      while (!backend.isOverfull && written < 10_000)
+        backend.batch.put(key, bytes(`late${(written += 1)}`), bytes("v"));
+      // This also holds back a change that takes several turns.
+      expect(backend.isHeld).toBe(true);
+    };
+    await backend.defragment();
+    expect(written).toBe(1000);
+    expect([backend.isHeld, backend.isOverfull]).toEqual([false, false]);
+    expect(backend.batch.get(key, bytes("late1000"))).toEqual(bytes("v"));
+    await backend.close();
   });
 
   test("a failed or aborted defragmentation changes nothing", async () => {

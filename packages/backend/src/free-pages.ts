@@ -5,6 +5,7 @@ import type { Store } from "./store.ts";
 /** Time for one turn of the event loop. It is checked after pages of this size. A member can run meanwhile. */
 const turnMs = 4;
 const bytesPerStep = 256 * 1024;
+const pagesPerStep = 20_000;
 
 interface SearchOptions {
   /** Receives the progress. */
@@ -29,12 +30,17 @@ export async function findFreePages(
 ): Promise<void> {
   const walk = new ReachWalk(store, isFlat);
   let budget = new TurnBudget(clock, turnMs);
-  while (walk.step(bytesPerStep)) {
-    if (!budget.isOver) continue;
+  const endTurn = async (): Promise<void> => {
+    if (!budget.isOver) return;
     step?.progress(walk.visited, store.highWaterMark);
     await new Promise<void>((resolve) => clock.nextTurn(resolve));
     budget = new TurnBudget(clock, turnMs);
+  };
+  for (let page = 0; page < store.highWaterMark; page += pagesPerStep) {
+    store.makeRoom(Math.min(page + pagesPerStep, store.highWaterMark));
+    await endTurn();
   }
+  while (walk.step(bytesPerStep)) await endTurn();
   if (walk.allHaveChecksums) store.requireChecksums();
   freeStoredFreelist(store, walk.reached);
   addUnusedPages(store, walk.reached);

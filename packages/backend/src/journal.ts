@@ -12,6 +12,8 @@ export interface JournalEntry {
 /** At these limits, writers should wait until the copy has caught up. */
 const entriesMax = 500_000;
 const bytesMax = 256 * 1024 * 1024;
+/** Limit for the changes after the last sync of the new file. They are applied in one turn. */
+const lastEntriesMax = 1000;
 /** Estimated memory of an entry in addition to its key and value. */
 const entryCost = 100;
 
@@ -21,13 +23,20 @@ const costOf = ({ key, value }: JournalEntry): number => key.length + value.leng
 export class Journal {
   #entries: JournalEntry[] = [];
   #bytes = 0;
+  /**
+   * `open`: writers continue. `ending`: no change begins until the new file has all earlier ones. `last`: the new file gets
+   * its last sync, and few changes may follow.
+   */
+  phase: "open" | "ending" | "last" = "open";
 
   get length(): number {
     return this.#entries.length;
   }
 
   get isFull(): boolean {
-    return this.#entries.length >= entriesMax || this.#bytes >= bytesMax;
+    if (this.phase === "ending") return true;
+    const max = this.phase === "last" ? lastEntriesMax : entriesMax;
+    return this.#entries.length >= max || this.#bytes >= bytesMax;
   }
 
   add(kind: JournalEntry["kind"], bucket: Bucket, key: Uint8Array, value: Uint8Array): void {

@@ -88,6 +88,12 @@ export class PageCache {
     return this.#pages[id];
   }
 
+  /** Makes room for pages with numbers up to `id`. Call this in steps, because a million takes 40 ms. */
+  makeRoom(id: number): void {
+    // Push one by one: an assignment far beyond the end would turn the array into a slow dictionary.
+    while (this.#pages.length <= id) this.#pages.push(undefined);
+  }
+
   /** Adds a page that was written or read for the first time. */
   add(page: Page): void {
     this.#forget(page.id);
@@ -125,8 +131,7 @@ export class PageCache {
   }
 
   #removeOld(id: number): void {
-    // Push one by one: an assignment far beyond the end would turn the array into a slow dictionary.
-    while (this.#pages.length <= id) this.#pages.push(undefined);
+    this.makeRoom(id);
     const old = this.#pages[id];
     if (old === undefined) return;
     this.#pages[id] = undefined;

@@ -90,6 +90,11 @@ export class Store {
     return this.#cache.bytes;
   }
 
+  /** See `PageCache`. */
+  makeRoom(id: number): void {
+    this.#cache.makeRoom(id);
+  }
+
   /** Returns a page from the cache or the file. */
   page(id: number): Page {
     return this.#cache.get(id) ?? this.#inMemory(id) ?? this.#load(id);

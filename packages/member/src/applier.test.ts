@@ -57,6 +57,23 @@ describe("turns of the applier", () => {
   });
 });
 
+test("only the first empty entry of a term tells that a new leader has started, because forged ones may follow", () => {
+  const machine = { advance: () => undefined } as unknown as StateMachine;
+  const applier = applierOf(new VirtualClock(), machine);
+  const empty = (index: number, term: number): Entry => newEntry(EntryType.normal, term, index, emptyBytes);
+  applier.queue([empty(1, 2), empty(2, 2), empty(3, 2)]);
+  applier.queue([empty(4, 2), empty(5, 3)]);
+  applier.queue([empty(6, 3)]);
+  expect(applier.backlog).toBe(6);
+  while (applier.run());
+  expect(applier.takeEffects()).toEqual([
+    { kind: "leaderEntryApplied", term: 2 },
+    { kind: "leaderEntryApplied", term: 3 },
+    { kind: "applied", index: 6 },
+  ]);
+  expect(applier.backlog).toBe(0);
+});
+
 test("a change that takes several turns is dropped when an installed snapshot contains it", () => {
   let steps = 0;
   const step = (): undefined => {

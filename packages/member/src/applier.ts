@@ -1,5 +1,14 @@
 import { KvError } from "@quorate/api";
-import { CorruptError, invariant, type LogFields, type LogIndex, TurnBudget, type Term, LogLimit } from "@quorate/base";
+import {
+  CorruptError,
+  Fifo,
+  invariant,
+  type LogFields,
+  type LogIndex,
+  TurnBudget,
+  type Term,
+  LogLimit,
+} from "@quorate/base";
 import { type ConfChangeV2, decodeConfChangeV2, EntryType, type Entry } from "@quorate/raft";
 import { type LongChange, type Outcome, parseRaftRequest, type RaftRequest, type StateMachine } from "@quorate/state";
 import { ApplyTimes } from "./apply-times.ts";
@@ -45,8 +54,11 @@ export class Applier {
   /** Clients can cause any number of refused changes of members. */
   readonly #rejections: LogLimit;
   readonly #waiters: OutcomeWaiters;
-  #queue: Entry[] = [];
+  /** The current batch of entries, and the position of the next one. */
+  #queue: readonly Entry[] = [];
   #at = 0;
+  readonly #laterBatches: Fifo<readonly Entry[]> = new Fifo();
+  #laterEntries = 0;
   #pauses = 0;
   /** Number of callers that wait for the end of an entry. Until they have paused, no further entry begins. */
   #pausesWanted = 0;
@@ -84,17 +96,20 @@ export class Applier {
 
   /** Number of committed entries that are not applied yet. */
   get backlog(): number {
-    return this.#queue.length - this.#at;
+    return this.#queue.length - this.#at + this.#laterEntries;
   }
 
   /** Queues committed entries. They must follow the entries that were queued before. */
   queue(entries: readonly Entry[]): void {
-    if (this.#at === this.#queue.length) {
-      this.#queue = entries as Entry[];
-      this.#at = 0;
-      return;
-    }
-    this.#queue = [...this.#queue.slice(this.#at), ...entries];
+    this.#laterBatches.push(entries);
+    this.#laterEntries += entries.length;
+    if (this.#at === this.#queue.length) this.#nextBatch();
+  }
+
+  /** Called after the last entry of a batch. */
+  #nextBatch(): void {
+    this.#queue = this.#laterBatches.shift() ?? [];
+    this.#laterEntries -= this.#queue.length;
     this.#at = 0;
   }
 
@@ -114,8 +129,7 @@ export class Applier {
     this.#machine = machine;
     this.#applied = index;
     this.#appliedTerm = term;
-    this.#queue = this.#queue.slice(this.#at).filter((entry) => entry.index > index);
-    this.#at = 0;
+    // `#apply` ignores the entries in the queue that the new state contains.
   }
 
   /** Pauses between two entries, so that the database can be committed. */
@@ -158,19 +172,21 @@ export class Applier {
     if (this.#pauses > 0) return false;
     // `resume` schedules the next turn after the pause.
     if (this.#unfinished === undefined && this.#pausesWanted > 0) return false;
-    // If the database cannot keep up, new entries wait. An unfinished entry continues, because the database may need
-    // its end.
-    const isOverfull = this.#context.storage.backend.isOverfull;
-    if (this.#unfinished === undefined && (this.backlog === 0 || isOverfull)) return false;
+    // If the database cannot keep up, new entries wait. An unfinished entry normally continues, because the database may
+    // need its end.
+    const { isHeld, isOverfull } = this.#context.storage.backend;
+    if (this.#unfinished === undefined ? this.backlog === 0 || isOverfull : isHeld) return false;
     const budget = new TurnBudget(this.#context.clock, turnBudgetMs);
     const wasInEntry = this.isInEntry;
     if (!this.#continueEntry(() => budget.isOver)) return true;
     if (wasInEntry && this.#mustWait()) return this.backlog > 0;
     let work = 0;
     this.#times?.begin();
-    while (this.#at < this.#queue.length) {
+    // The outcome of an entry can cause a pause.
+    while (this.#at < this.#queue.length && this.#pauses === 0) {
       const entry = this.#queue[this.#at] as Entry;
       this.#at += 1;
+      if (this.#at === this.#queue.length) this.#nextBatch();
       this.#apply(entry);
       if (this.#unfinished !== undefined) break;
       work += 1 + (entry.data.length >> bytesPerWorkShift);
@@ -179,10 +195,6 @@ export class Applier {
       if (budget.isOver) break;
     }
     this.#times?.end();
-    if (this.#at === this.#queue.length) {
-      this.#queue = [];
-      this.#at = 0;
-    }
     return this.backlog > 0 || this.#unfinished !== undefined;
   }
 
@@ -256,7 +268,8 @@ export class Applier {
   #applyNormal(entry: Entry): void {
     if (entry.data.length === 0) {
       this.#machine.advance(entry.index, entry.term);
-      this.#effects.push({ kind: "leaderEntryApplied", term: entry.term });
+      // A leader writes an empty entry at the start of its term. Forged ones may follow.
+      if (entry.term > this.#appliedTerm) this.#effects.push({ kind: "leaderEntryApplied", term: entry.term });
       return;
     }
     let request: RaftRequest;

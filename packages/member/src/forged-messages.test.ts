@@ -58,6 +58,7 @@ const unappliable: Readonly<Record<string, Entry>> = {
   "a downgrade to etcd 3.4": request(RequestKind.downgradeInfoSet, "\b\u0001\u0012\u00053.4.0"),
   "a cluster version before 3.0": request(RequestKind.clusterVersionSet, "\n\u00052.0.0"),
   "a million checkpoints of leases": request(RequestKind.leaseCheckpoint, "\n\0".repeat(1_000_000)),
+  "20,000 checkpoints of leases": request(RequestKind.leaseCheckpoint, "\n\0".repeat(20_000)),
   "a malformed cluster version": request(RequestKind.clusterVersionSet, "\n\u0003abc"),
   "no attributes": request(RequestKind.clusterMemberAttrSet, "\b\u0001"),
   "attributes in invalid JSON": newEntry(
@@ -96,7 +97,9 @@ test("a forged proposal that no member could apply does not get into the log (S1
   const cluster = await TestCluster.start(1);
   const member = cluster.node("m1").running;
   const before = member.committed;
-  for (const [what, entry] of Object.entries(unappliable)) {
+  // Leaders append entries without data, but nobody proposes them.
+  const all = { ...unappliable, "no data": newEntry(EntryType.normal, 0, 0, noData) };
+  for (const [what, entry] of Object.entries(all)) {
     expect(member.step(proposal(member, entry), "posted"), what).toEqual(expect.any(String));
   }
   await cluster.clock.advance(500);

@@ -47,7 +47,9 @@ test("empty proposals that wait for a new leader count as memory (S14)", () => {
   const proposals = new ForwardedProposals(changing, new VirtualClock(), 7000, () => true);
   for (let i = 0; i < 100; i++) expect(proposals.take(emptyEntries)).toBe(true);
   changing.isTransferring = false;
-  proposals.release();
+  // One per turn, because each has many entries.
+  expect([proposals.release(), passed]).toEqual([true, 1]);
+  while (proposals.release());
   expect(passed).toBe(3);
 });
 

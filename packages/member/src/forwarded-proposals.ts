@@ -1,8 +1,12 @@
-import type { Clock } from "@quorate/base";
+import { type Clock, Fifo } from "@quorate/base";
 import { type Entry, entryMemory, type Message, MessageType, type RawNode } from "@quorate/raft";
 
 /** More proposals than this are not kept. Their senders get an error after a timeout. */
 const heldBytesMax = 64 * 1024 * 1024;
+/** Approximate memory of a message without its entries. */
+const messageBytes = 300;
+/** Proposals that are passed on in one turn, and one more. */
+const releasedBytesMax = 1024 * 1024;
 /**
  * While more entries than this are not applied yet, a leader drops proposals of other members. Raft itself limits only
  * the size of their data, as in etcd.
@@ -10,6 +14,12 @@ const heldBytesMax = 64 * 1024 * 1024;
 const unappliedMax = 1_000_000;
 
 type ProposalNode = Pick<RawNode, "id" | "role" | "lastIndex" | "applied" | "isTransferring" | "step">;
+
+interface HeldProposal {
+  readonly message: Message;
+  readonly bytes: number;
+  readonly atMs: number;
+}
 
 /**
  * Limits the proposals that other members send to this one. It keeps them while the leader is handing over. Raft would
@@ -20,7 +30,7 @@ export class ForwardedProposals {
   readonly #isAllowed: (entry: Entry) => boolean;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
-  #held: { readonly message: Message; readonly atMs: number }[] = [];
+  readonly #held: Fifo<HeldProposal> = new Fifo();
   #bytes = 0;
 
   /**
@@ -43,21 +53,30 @@ export class ForwardedProposals {
       if (role !== "leader") return false;
       return lastIndex - applied > unappliedMax || !message.entries.every(this.#isAllowed);
     }
-    this.#bytes += entryMemory(message.entries);
-    if (this.#bytes <= heldBytesMax) this.#held.push({ message, atMs: this.#clock.nowMs() });
+    const bytes = messageBytes + entryMemory(message.entries);
+    if (this.#bytes + bytes > heldBytesMax) return true;
+    this.#bytes += bytes;
+    this.#held.push({ message, bytes, atMs: this.#clock.nowMs() });
     return true;
   }
 
-  /** Passes the proposals to Raft if there is a leader again. */
-  release(): void {
-    if (this.#held.length === 0 || this.#node.isTransferring) return;
-    const held = this.#held;
-    this.#held = [];
-    this.#bytes = 0;
-    // The original sender may have been removed meanwhile. The next leader would then tell this member that it was removed.
-    for (const { message, atMs } of held) {
+  /**
+   * Passes some of the proposals to Raft if there is a leader again.
+   *
+   * @returns whether others must follow in the next turn.
+   */
+  release(): boolean {
+    let left = releasedBytesMax;
+    while (left > 0 && !this.#node.isTransferring) {
+      const held = this.#held.shift();
+      if (held === undefined) return false;
+      this.#bytes -= held.bytes;
+      left -= held.bytes;
+      const { message, atMs } = held;
       if (this.#clock.nowMs() - atMs > this.#timeoutMs || this.take(message)) continue;
+      // The original sender may have been removed meanwhile. The next leader would then tell this member that it was removed.
       this.#node.step({ ...message, from: this.#node.id });
     }
+    return this.#held.length > 0 && !this.#node.isTransferring;
   }
 }

@@ -6,9 +6,9 @@ import { describe, expect, test, vi } from "vitest";
 import { LeaseClock } from "./lease-clock.ts";
 import { leasePaths } from "./lease-requests.ts";
 import type { Member } from "./member.ts";
-import { PendingProposals } from "./pending-proposals.ts";
+import { PendingProposals, type Waiter } from "./pending-proposals.ts";
 import { TestCluster } from "./testing/cluster.ts";
-import { anonymous } from "./requests.ts";
+import { anonymous, Requests } from "./requests.ts";
 
 const id = toLeaseId(7n);
 
@@ -353,6 +353,26 @@ test("the first renewal after an election fails if the leader cannot reach a maj
     (error: unknown) => (error instanceof KvError ? error.code : String(error)),
   );
   expect(await cluster.settle(renewed)).toBe("notPrimaryLessor");
+});
+
+test("thousands of renewals of a lease that cannot be revoked fail in several turns", async () => {
+  const cluster = await TestCluster.start(1);
+  const leader = leaderOf(cluster);
+  await grant(cluster, leader, 3);
+  const revocations: Waiter<Outcome>[] = [];
+  const propose = vi.spyOn(Requests.prototype, "propose").mockImplementation((_kind, _body, waiter) => {
+    revocations.push(waiter);
+  });
+  await cluster.clock.advance(4000);
+  const turns = new TurnCounter(cluster.clock);
+  const renew = (): Promise<void> => leader.leases.keepAlive(id).then(undefined, () => turns.add());
+  const renewals = Promise.all(Array.from({ length: 1000 }, renew));
+  await cluster.clock.advance(10);
+  expect([revocations.length, turns.most]).toEqual([1, 0]);
+  revocations[0]?.fail(new KvError("timeout"));
+  await cluster.settle(renewals);
+  propose.mockRestore();
+  expect(turns.most).toBeLessThanOrEqual(64);
 });
 
 test("thousands of renewals that wait for the same confirmation of the leader continue in several turns", async () => {

@@ -1,5 +1,5 @@
-import { encodeLeaseRevokeRequest, KvError } from "@quorate/api";
-import { IdMap, type LeaseId, SharedResult, type Steps, type Term } from "@quorate/base";
+import { encodeLeaseRevokeRequest, KvError, type KvErrorCode } from "@quorate/api";
+import { continueInGroups, IdMap, type LeaseId, SharedResult, type Steps, type Term } from "@quorate/base";
 import { SortedRuns } from "@quorate/mvcc";
 import { type LeaseListener, type Leases, type LeaseState, type Outcome, RequestKind } from "@quorate/state";
 import type { MemberContext } from "./context.ts";
@@ -142,9 +142,10 @@ export class Lessor implements LeaseListener {
     this.#revokes = 0;
     const running = [...this.#revoking];
     this.#revoking.clear();
-    for (const { revoking } of running) {
-      for (const fail of revoking ?? []) fail(new KvError("notPrimaryLessor"));
-    }
+    this.#failAll(
+      running.flatMap(({ revoking }) => revoking ?? []),
+      "notPrimaryLessor",
+    );
   }
 
   // Applied entries
@@ -160,7 +161,7 @@ export class Lessor implements LeaseListener {
     if (deadline === undefined) return;
     this.#takeFromBucket(deadline);
     this.#revoking.delete(deadline);
-    for (const fail of deadline.revoking ?? []) fail(new KvError("leaseNotFound"));
+    this.#failAll(deadline.revoking ?? [], "leaseNotFound");
   }
 
   /** Returns the deadline of a lease. Creates it if the lease has none since this member became leader. */
@@ -287,7 +288,16 @@ export class Lessor implements LeaseListener {
     deadline.revoking = undefined;
     this.#revoking.delete(deadline);
     this.#putIntoBucket(deadline, this.#time.nowMs + retryMs);
-    for (const fail of waiting) fail(new KvError("notPrimaryLessor"));
+    this.#failAll(waiting, "notPrimaryLessor");
+  }
+
+  /** Refuses renewals of a lease that ends. Thousands of streams can renew the same lease. */
+  #failAll(waiting: readonly ((error: KvError) => void)[], code: KvErrorCode): void {
+    const { clock } = this.#context;
+    continueInGroups(
+      clock,
+      waiting.map((fail) => () => fail(new KvError(code))),
+    );
   }
 
   // Requests

@@ -54,8 +54,8 @@ function delayVotes(ready: Ready): Ready {
 
 /** Maximum number of outputs of Raft that one turn handles. */
 const readiesPerTurn = 8;
-/** Maximum size of the proposals of one turn, or one larger one. After an election, hundreds of megabytes can wait. */
-const proposedBytesMax = 4 * 1024 * 1024;
+/** Maximum of the proposals of one turn, or one larger one. After an election, hundreds of megabytes can wait. */
+const proposedMax = { bytes: 4 * 1024 * 1024, count: 4096 } as const;
 /** Proposals wait this number of election timeouts for a leader that cannot be reached. */
 const unreachableElections = 2;
 
@@ -152,7 +152,7 @@ export class Loop {
     if (this.#isStopped) return;
     this.#guard(() => {
       const { context, applier } = this.#parts;
-      this.#forwarded.release();
+      if (this.#forwarded.release()) this.schedule();
       this.#propose();
       this.#askReads();
       for (let i = 0; i < readiesPerTurn && this.#hasReady(); i++) this.#handle(context.node.ready());
@@ -209,7 +209,7 @@ export class Loop {
     proposals.failOtherTerms(node.role === "leader" ? node.term : 0);
     // Without a leader, proposals wait until there is one or until they time out.
     if (proposals.queuedCount === 0 || node.lead === noMember || this.#waitsForReachableLeader()) return;
-    const some = proposals.queuedData(proposedBytesMax);
+    const some = proposals.queuedData(proposedMax);
     const result = node.propose(some);
     if (result.kind === "accepted") {
       proposals.markProposed(node.term, some.length);

@@ -17,9 +17,9 @@ import type { AttributePublisher } from "./attribute-publisher.ts";
 import type { MembershipChanges } from "./changes.ts";
 import type { Storage } from "./data-dir/index.ts";
 import type { Leadership } from "./leadership.ts";
+import { IncomingMessages, type Refusal } from "./incoming-messages.ts";
 import type { LeaseRequests } from "./lease-requests.ts";
 import type { Lessor } from "./lessor.ts";
-import { messageFault } from "./message-checks.ts";
 import type { MemberOptions, MemberPorts, PeerLink } from "./options.ts";
 import { MemberParts } from "./parts.ts";
 import type { Waiter } from "./pending-proposals.ts";
@@ -50,6 +50,7 @@ export class Member {
   readonly requestTimeoutMs: number;
   readonly #storage: Storage;
   readonly #parts: MemberParts;
+  readonly #incoming: IncomingMessages;
   /** Called after a removal, when this member stops serving clients. It still runs until the others know about it. */
   onRetired: (() => void) | undefined;
   readonly #onStop: (reason: StopReason) => void;
@@ -79,6 +80,7 @@ export class Member {
       onFatal: (error) => this.#fatal(error),
     });
     this.#parts = parts;
+    this.#incoming = new IncomingMessages(parts, storage, options);
     this.requestTimeoutMs = parts.context.requestTimeoutMs;
     this.changes = parts.changes;
     this.publisher = parts.publisher;
@@ -223,25 +225,22 @@ export class Member {
    * @param channel posted messages are checked more strictly, because anybody can send them.
    * @returns why the message was refused. Undefined if it was accepted or ignored.
    */
-  step(message: Message, channel: MessageChannel = "streamed"): string | undefined {
-    if (this.machine.membership.isRemoved(message.from)) return undefined;
-    const { txnOpsMax, requestBytesMax } = this.options;
-    const fault = messageFault(message, {
-      channel,
-      txnOpsMax,
-      requestBytesMax,
-      isLogFull: this.#parts.snapshots.isLogFull,
-      alarms: this.machine.alarms.size,
-      receivedRevision: (index) => this.#storage.receivedRevision(index),
-      revisionMin:
-        // Another database that is being installed will replace the current one.
-        this.#storage.waitingRevision(this.#parts.context.node.pendingSnapshotIndex) ??
-        // Each entry that is still to be applied can add a revision.
-        this.machine.store.revision + this.committed - this.applied,
-    });
-    if (fault === undefined) this.#parts.loop.step(message);
-    if (message.snapshot !== undefined) this.#parts.loop.removeUnused(message.snapshot.metadata.index);
-    return fault;
+  step(message: Message, channel: MessageChannel = "streamed"): Refusal {
+    return this.#incoming.step(message, channel);
+  }
+
+  /** The same, but a large message is checked in several turns. Only then the result is a promise. */
+  receive(message: Message, channel: MessageChannel): Refusal | Promise<Refusal> {
+    return this.#incoming.receive(message, channel);
+  }
+
+  /** Lets committed entries wait while the responses to earlier ones need much memory. */
+  holdEntries(areHeld: boolean): void {
+    if (areHeld) this.#parts.applier.pause();
+    else {
+      this.#parts.applier.resume();
+      this.#parts.loop.schedule();
+    }
   }
 
   reportUnreachable(id: MemberId): void {

@@ -48,17 +48,17 @@ test("a proposal counts towards the byte limit until its outcome, and each waite
 test("the largest part of hundreds of megabytes that wait for a leader is proposed in later turns", () => {
   const proposals = new PendingProposals<string>(new VirtualClock(), new RequestIds(7n as MemberId, 0), 1000);
   const waiter = { settle: () => undefined, fail: () => undefined };
-  for (const [serial, bytes] of [900, 50, 50, 1, 5000, 10].entries()) {
+  for (const [serial, bytes] of [900, 50, 50, 1, 5000, 10, 1, 1, 1, 1].entries()) {
     proposals.queue(serial, new Uint8Array(bytes), waiter);
   }
   const parts: number[][] = [];
   while (proposals.queuedCount > 0) {
-    const some = proposals.queuedData(1000);
+    const some = proposals.queuedData({ bytes: 1000, count: 4 });
     parts.push(some.map(({ length }) => length));
     proposals.markProposed(1, some.length);
   }
-  expect(parts).toEqual([[900, 50, 50], [1], [5000], [10]]);
-  expect(proposals.waitingCount).toBe(6);
+  expect(parts).toEqual([[900, 50, 50], [1], [5000], [10, 1, 1, 1], [1]]);
+  expect(proposals.waitingCount).toBe(10);
 });
 
 test("thousands of proposals that were lost with a leader fail over several turns, and free their bytes at once", () => {

@@ -82,13 +82,13 @@ export class PendingProposals<T> {
     return this.#waiting.size;
   }
 
-  /** Returns the data of the oldest queued proposals: at most `bytesMax`, but at least one. */
-  queuedData(bytesMax: number): Uint8Array[] {
+  /** Returns the data of the oldest queued proposals: at most `max`, but at least one. */
+  queuedData(max: { readonly bytes: number; readonly count: number }): Uint8Array[] {
     const some: Uint8Array[] = [];
     let bytes = 0;
     for (const { data } of this.#queued) {
       bytes += data.length;
-      if (bytes > bytesMax && some.length > 0) break;
+      if ((bytes > max.bytes && some.length > 0) || some.length === max.count) break;
       some.push(data);
     }
     return some;

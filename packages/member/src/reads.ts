@@ -29,8 +29,6 @@ const retryMs = 500;
 const turnBudgetMs = 5;
 /** Time limit for refusing reads in one turn. Thousands may wait when the leader is lost. */
 const failBudgetMs = 2;
-/** The time is checked after this number of answered reads. */
-const readsPerTimeCheck = 4;
 /** Maximum number of reads in one turn. Those that wait for a promise continue after the time was measured. */
 const readsPerTurn = 1024;
 
@@ -149,7 +147,7 @@ export class Reads {
       const waiter = this.#ready[this.#readyAt] as ReadWaiter;
       this.#readyAt += 1;
       waiter.ready();
-      if (this.#readyAt < end && (this.#readyAt % readsPerTimeCheck !== 0 || !budget.isOver)) continue;
+      if (this.#readyAt < end && !budget.isOver) continue;
       if (this.#readyAt === this.#ready.length) break;
       // Drop the answered reads, because under constant load the list never becomes empty.
       this.#ready = this.#ready.slice(this.#readyAt);

@@ -5,6 +5,9 @@ const chunkBytes = 1 << 18;
 const unitShift = 15;
 /** A longer key, with its header, gets its own chunk. */
 const sharedMax: number = chunkBytes / 4;
+const chunksMax = 2 ** (32 - unitShift);
+/** Writers should stop before the arena is full, because committed writes must still have room. */
+const chunksReserved = 16_384;
 const unitMask = (1 << unitShift) - 1;
 
 /** Is called when the arena has moved a key. */
@@ -49,6 +52,11 @@ export class KeyArena {
     let size = 0;
     for (const chunk of this.#bytes) size += chunk.length;
     return size;
+  }
+
+  /** Whether there is little room for further keys. This needs about 28 GiB of keys, or 110,000 keys above 64 KiB. */
+  get isNearlyFull(): boolean {
+    return this.#bytes.length - this.#vacant.length > chunksMax - chunksReserved;
   }
 
   /** Copies `key` into the arena, and returns its ref. */
@@ -166,7 +174,7 @@ export class KeyArena {
 
   #addChunk(size: number): number {
     const chunk = this.#vacant.pop() ?? this.#bytes.length;
-    invariant(chunk < 2 ** (32 - unitShift), "the key arena is full", () => ({ chunk }));
+    invariant(chunk < chunksMax, "the key arena is full", () => ({ chunk }));
     const buffer = new ArrayBuffer(size);
     this.#bytes[chunk] = new Uint8Array(buffer);
     this.#words[chunk] = new Uint32Array(buffer);

@@ -50,6 +50,11 @@ export class KeyWalk {
     return this.#index.keyOf(this.#last);
   }
 
+  /** The memory of the key that `pause` has stored. */
+  get pausedBytes(): number {
+    return this.#lastKey?.length ?? 0;
+  }
+
   /** Stores the last key, so that `next` can continue after the index has changed. */
   pause(): void {
     if (this.#last !== 0) this.#lastKey = this.#index.keyOf(this.#last);

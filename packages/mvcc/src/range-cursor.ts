@@ -132,9 +132,10 @@ export class RangeCursor {
     return this.#walked >= 0 ? this.#walked : this.#count;
   }
 
-  /** The memory that the cursor needs to sort the keys so far. */
-  get sortBytes(): number {
-    return this.#gathered === undefined ? 0 : this.#matched * sortedKeyBytes + this.#valueBytes;
+  /** The memory that the cursor needs between two steps, mostly to sort the keys so far. */
+  get heldBytes(): number {
+    const sorted = this.#gathered === undefined ? 0 : this.#matched * sortedKeyBytes + this.#valueBytes;
+    return sorted + this.#walk.pausedBytes;
   }
 
   /** Whether the range has more rows than the limit. Valid when a step has returned `done`. */

@@ -67,6 +67,45 @@ export function* checkRows(rows: Pick<RowStore, "range">, meta: Pick<MetaStore, 
   }
 }
 
+/** Leases of keys, by slot. A `Map` can have 16 million entries, and takes longer and longer to grow. */
+class SlotLeases {
+  readonly #chunks: (LeaseChunk | undefined)[] = [];
+
+  set(slot: number, lease: LeaseId): void {
+    const at = Math.floor(slot / slotsPerChunk);
+    while (this.#chunks.length <= at) this.#chunks.push(undefined);
+    const chunk = (this.#chunks[at] ??= { leases: new BigInt64Array(slotsPerChunk), used: 0 });
+    if (chunk.leases[slot % slotsPerChunk] === noLease) chunk.used += 1;
+    chunk.leases[slot % slotsPerChunk] = lease;
+  }
+
+  delete(slot: number): void {
+    const at = Math.floor(slot / slotsPerChunk);
+    const chunk = this.#chunks[at];
+    if (chunk === undefined || chunk.leases[slot % slotsPerChunk] === noLease) return;
+    chunk.leases[slot % slotsPerChunk] = noLease;
+    chunk.used -= 1;
+    if (chunk.used === 0) this.#chunks[at] = undefined;
+  }
+
+  *entries(): Generator<LeasedKey, void> {
+    for (const [at, chunk] of this.#chunks.entries()) {
+      if (chunk === undefined) continue;
+      for (let i = 0; i < slotsPerChunk; i++) {
+        const lease = chunk.leases[i] as LeaseId;
+        if (lease !== noLease) yield { slot: at * slotsPerChunk + i, lease };
+      }
+    }
+  }
+}
+
+interface LeaseChunk {
+  /** 0: no lease. */
+  readonly leases: BigInt64Array;
+  used: number;
+}
+const slotsPerChunk = 4096;
+
 /**
  * Rebuilds the key index from the rows, in steps. The rows are in the order of their revisions, so each row is the newest
  * one of its key so far. The create revision comes from the row, because its own row may be compacted.
@@ -76,7 +115,7 @@ export class RestoreJob {
   readonly #rows: RowStore;
   readonly #onRestored: (lastRevision: number) => void;
   readonly #reader: RowReader = new RowReader();
-  readonly #leases: Map<number, LeaseId> = new Map();
+  readonly #leases: SlotLeases = new SlotLeases();
   #from: Uint8Array = revisionKey(1, 0, false);
   #lastMain = 1;
   #lastSub = 0;
@@ -128,11 +167,11 @@ export class RestoreJob {
       tombstone,
     );
     if (reader.lease !== noLease && !tombstone) this.#leases.set(slot, reader.lease);
-    else if (this.#leases.size > 0) this.#leases.delete(slot);
+    else this.#leases.delete(slot);
   }
 
   /** All existing keys with a lease. Call it when the store is ready, and before it changes. */
-  *leasedKeys(): Generator<LeasedKey, void> {
-    for (const [slot, lease] of this.#leases) yield { slot, lease };
+  leasedKeys(): Generator<LeasedKey, void> {
+    return this.#leases.entries();
   }
 }

@@ -109,11 +109,11 @@ export class BodyReader implements MeasuredUpload {
       if (bytes > bytesMax) throw new TooLongError("http: request body too large");
       chunks.push(chunk);
     }
-    return await this.#join(chunks, bytes);
+    return await this.join(chunks, bytes);
   }
 
-  /** Copies in several turns of the event loop. */
-  async #join(chunks: Uint8Array[], bytes: number): Promise<Uint8Array> {
+  /** Joins chunks of `bytes` in total. Copies in several turns of the event loop, and empties `chunks`. */
+  async join(chunks: Uint8Array[], bytes: number): Promise<Uint8Array> {
     const whole = new Uint8Array(bytes);
     let at = 0;
     let copied = 0;

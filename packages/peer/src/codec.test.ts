@@ -341,6 +341,39 @@ describe("random messages that arrive in parts", () => {
     }
   });
 
+  test("an append with 6 MB in few entries is decoded as several appends", () => {
+    const appendAt = (index: number, count: number): Message => {
+      const entries = Array.from({ length: count }, (_, i) => newEntry(0, 1, index + 1 + i, new Uint8Array(1_000_000)));
+      const logTerm = index === 0 ? 0 : 1;
+      return messageWith({ type: MessageType.app, from: leader, to: learner, term: 1, logTerm, index, entries });
+    };
+    const got: Message[] = [];
+    const decoder = new MsgAppDecoder(leader, learner, (message) => got.push(message));
+    decoder.push(encode(new MsgAppEncoder(), [appendAt(0, 1), appendAt(1, 6)]));
+    expect(got.map(({ entries }) => entries.length)).toEqual([1, 3]);
+    for (const _step of decoder.finish());
+    expect(got.map(({ index, entries }) => [index, entries.length])).toEqual([
+      [0, 1],
+      [1, 3],
+      [4, 3],
+    ]);
+  });
+
+  test("a frame of 256 MB is copied only once, because its memory is reserved when its first 2 MB have arrived", () => {
+    const decoder = new MessageDecoder(() => undefined);
+    const announced = 256 * 1024 * 1024;
+    const before = process.memoryUsage().arrayBuffers;
+    const reserved = (): number => process.memoryUsage().arrayBuffers - before;
+    const head = new Uint8Array(8);
+    new DataView(head.buffer).setUint32(4, announced);
+    const chunk = new Uint8Array(1024 * 1024);
+    decoder.push(head);
+    decoder.push(chunk);
+    expect(reserved()).toBeLessThan(8 * chunk.length);
+    decoder.push(chunk);
+    expect(reserved()).toBeGreaterThan(announced / 2);
+  });
+
   test("entries do not keep the memory of the chunk in which they arrived", () => {
     const got: Message[] = [];
     const entry = newEntry(0, 1, 1, utf8Encode("small"));

@@ -3,7 +3,7 @@ import { CorruptError, emptyBytes, type Steps } from "@quorate/base";
 /** The longest frame in a stream. etcd has the same limit for the message stream. */
 export const frameBytesMax: number = 512 * 1024 * 1024;
 
-/** The most memory that is allocated only because a length announces it. */
+/** A longer frame gets its memory only after this number of its bytes has arrived, because a peer can announce any length. */
 const announcedBytesMax = 2 * 1024 * 1024;
 
 /** The buffer for incomplete frames is reused if it is not larger than this. */
@@ -107,8 +107,8 @@ export abstract class FrameParser {
   #append(bytes: Uint8Array): void {
     const total = this.#pendingBytes + bytes.length;
     if (total > this.#pending.length) {
-      // A peer can announce any length. So for large frames, the buffer grows with the received bytes.
-      const announced = Math.min(this.needed, Math.max(announcedBytesMax, 4 * total));
+      // The system provides the memory only when it is written. Growing step by step would copy hundreds of megabytes.
+      const announced = total < announcedBytesMax ? Math.min(this.needed, announcedBytesMax) : this.needed;
       const larger = new Uint8Array(Math.max(total, announced, 2 * this.#pending.length));
       larger.set(this.#pending.subarray(0, this.#pendingBytes));
       this.#pending = larger;

@@ -424,6 +424,12 @@ describe("other requests on the peer listener", () => {
     }
   });
 
+  test("a request for the hash of the keys with more than a kilobyte is refused, because its JSON could take long", async () => {
+    expect((await askHash(`{"revision":3${" ".repeat(900)}}`)).status).toBe(200);
+    const long = await askHash(`{${'"a":{},'.repeat(200)}"revision":3}`);
+    expect([long.status, long.body]).toEqual([400, "error reading body\n"]);
+  });
+
   test("a request for the hash of the keys must name this cluster or none", async () => {
     expect((await askHash("{}", { "X-Etcd-Cluster-ID": "" })).status).toBe(200);
     expect((await askHash("{}", { "X-Etcd-Cluster-ID": hexId(testCluster) })).status).toBe(200);

@@ -59,6 +59,8 @@ const smallPostBytes = 4096;
  * have only one, so that a few senders cannot keep out the leader.
  */
 const unfinishedMax = { ofSender: 3, shared: 8, all: 32 } as const;
+/** Members send about 20 bytes for a hash of the keys. */
+const hashRequestBytesMax = 1024;
 /** The errors in log lines are cut to this length, because they can quote a message. */
 const errorTextMax = 256;
 
@@ -372,14 +374,14 @@ export class PeerHandler {
   }
 
   async #onHashKv(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { host, limits } = this.#context;
+    const { host } = this.#context;
     const cluster = headerOf(request.headersDistinct, clusterIdHeader) ?? "";
     if (cluster !== "" && cluster !== hexId(host.clusterId)) {
       return answer(response, { status: 412, body: clusterIdMismatch });
     }
     let bytes: Uint8Array;
     try {
-      bytes = await this.#bodyOf(request).all(limits.queryBytesMax);
+      bytes = await this.#bodyOf(request).all(hashRequestBytesMax);
     } catch {
       return answer(response, { status: 400, body: "error reading body" });
     }

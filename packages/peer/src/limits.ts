@@ -44,7 +44,7 @@ export interface PeerLimits {
   readonly postBytesMax: number;
   /** The size of all responses about leases that have not been read. They can contain very many keys. */
   readonly leaseAnswerBytesMax: number;
-  /** The size of a query. */
+  /** The size of a query about leases. */
   readonly queryBytesMax: number;
   /** The number of unknown senders that can get responses. */
   readonly remotesMax: number;

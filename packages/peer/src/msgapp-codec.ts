@@ -13,6 +13,7 @@
  */
 import { CorruptError, emptyBytes, type LogIndex, type MemberId, noMember, type Steps, type Term } from "@quorate/base";
 import {
+  bytesPerPart,
   decodeEntry,
   type Entry,
   encodeEntry,
@@ -145,7 +146,8 @@ export class MsgAppDecoder extends FrameParser {
         const count = counterAt(buffer, from + 1, where);
         const commit = counterAt(buffer, to - 8, where);
         const entries = new EntryReader(count === 0 ? emptyBytes : ownedBytes(buffer, from + 9, to - 8, reused));
-        if (count > entriesPerPart) return startParts(this.#continuedInParts(entries, count, commit), this.#onMessage);
+        if (count > entriesPerPart || to - from > bytesPerPart)
+          return startParts(this.#continuedInParts(entries, count, commit), this.#onMessage);
         this.#onMessage(this.#continued(entries.read(count), commit));
         return undefined;
       }
@@ -160,9 +162,13 @@ export class MsgAppDecoder extends FrameParser {
 
   /** Decodes an append with very many entries as several shorter ones. */
   *#continuedInParts(reader: EntryReader, count: number, commit: LogIndex): Generator<Message, Message, undefined> {
-    let left = count;
-    for (; left > entriesPerPart; left -= entriesPerPart) yield this.#continued(reader.read(entriesPerPart), commit);
-    return this.#continued(reader.read(left), commit);
+    for (let left = count; ; ) {
+      const entries = reader.read(Math.min(left, entriesPerPart));
+      left -= entries.length;
+      const message = this.#continued(entries, commit);
+      if (left === 0) return message;
+      yield message;
+    }
   }
 
   #continued(entries: Entry[], commit: LogIndex): Message {
@@ -195,10 +201,12 @@ class EntryReader {
     this.#owned = owned;
   }
 
+  /** Returns the next entries: `count`, or fewer if they have more than about 2 MiB. */
   read(count: number): Entry[] {
     const owned = this.#owned;
     const entries: Entry[] = [];
-    for (let i = 0; i < count; i++) {
+    const end = this.#at + bytesPerPart;
+    for (let i = 0; i < count && (i === 0 || this.#at < end); i++) {
       const start = this.#at + 8;
       this.#at = start + counterAt(owned, this.#at, where);
       entries.push(decodeEntry(owned, start, this.#at));

@@ -49,8 +49,10 @@ describe("queries to members", () => {
   test("a member cannot keep others busy with long responses, but lists of members can be long (X15)", async () => {
     member.host.serverVersion = `3.6.0${" ".repeat(100_000)}`;
     expect(await fetchVersion(member.url, options)).toBeUndefined();
-    member.host.urls = ["x".repeat(500_000)];
+    member.host.urls = ["x".repeat(60_000)];
     expect((await fetchMembers([member.url], options)).members).toHaveLength(1);
+    member.host.urls = ["x".repeat(70_000)];
+    await expect(fetchMembers([member.url], options)).rejects.toThrow("could not retrieve cluster information");
   });
 
   test("the refusal of a promotion is returned to the caller", async () => {

@@ -168,8 +168,8 @@ export async function findRunning(
   return (await Promise.all(found)).find((url) => url !== undefined);
 }
 
-/** The longest list of members. */
-const listBytesMax = 1024 * 1024;
+/** The longest list of members. Parsing a megabyte could take 0.2 s. */
+const listBytesMax = 64 * 1024;
 
 interface QueryRequest {
   readonly method?: string;

@@ -1,4 +1,4 @@
-import { type DatabaseSink, concatBytes, errorText } from "@quorate/base";
+import { type DatabaseSink, errorText } from "@quorate/base";
 import { decodeInParts, type Message, MessageType } from "@quorate/raft";
 import type { BodyReader } from "./body-reader.ts";
 import { rethrowBug } from "./bugs.ts";
@@ -29,6 +29,8 @@ export async function receiveSnapshot(
     [message, rest] = await readHead(body, messageBytesMax);
   } catch (cause) {
     return refused(400, `failed to decode raft message (${errorText(cause)})`);
+  } finally {
+    body.forgetChunks();
   }
   if (message.type !== MessageType.snap || message.snapshot === undefined)
     return refused(400, "wrong raft message type");
@@ -55,7 +57,6 @@ async function readHead(body: BodyReader, bytesMax: number): Promise<[Message, U
   if (announced > bytesMax) throw new Error("rafthttp: error limit exceeded");
   const end = 8 + Number(announced);
   const head = await collect(body, length, 8, end);
-  body.forgetChunks();
   const message = decodeInParts(ownedBytes(head, 8, end, false)).next();
   if (message.done !== true) throw new Error("the message of a snapshot has very many entries");
   return [message.value, head.subarray(end)];
@@ -68,13 +69,14 @@ async function readHead(body: BodyReader, bytesMax: number): Promise<[Message, U
  */
 async function collect(body: BodyReader, first: Uint8Array, from: number, to: number): Promise<Uint8Array> {
   const parts = [first];
-  for (let bytes = first.length; bytes < to; ) {
+  let size = first.length;
+  while (size < to) {
     const chunk = await body.next();
-    if (chunk === undefined) throw new Error(bytes === from ? "EOF" : "unexpected EOF");
+    if (chunk === undefined) throw new Error(size === from ? "EOF" : "unexpected EOF");
     parts.push(chunk);
-    bytes += chunk.length;
+    size += chunk.length;
   }
-  return parts.length === 1 ? first : concatBytes(parts);
+  return parts.length === 1 ? first : await body.join(parts, size);
 }
 
 async function saveDatabase(sink: DatabaseSink, first: Uint8Array, body: BodyReader): Promise<void> {

@@ -1,11 +1,18 @@
 import { once } from "node:events";
+import type { IncomingMessage } from "node:http";
 import { type AddressInfo, createServer, type Socket } from "node:net";
-import { emptyBytes, toMemberId, utf8Encode } from "@quorate/base";
-import { type Message, MessageType } from "@quorate/raft";
-import { afterEach, describe, expect, test } from "vitest";
+import { PassThrough } from "node:stream";
+import { type Clock, concatBytes, emptyBytes, toMemberId, utf8Encode } from "@quorate/base";
+import { encodeMessage, type Message, MessageType, type Snapshot } from "@quorate/raft";
+import { afterEach, describe, expect, test, vi } from "vitest";
+import { BodyReader } from "./body-reader.ts";
+import { defaultLimits } from "./limits.ts";
+import { receiveSnapshot } from "./snapshot-receiver.ts";
 import { introduce, type TestMember } from "./testing/cluster.ts";
+import { processClock } from "./testing/fake-host.ts";
 import { messageWith } from "./testing/messages.ts";
 import { StartedMembers } from "./testing/started-members.ts";
+import { UploadMemory } from "./upload-memory.ts";
 
 const scope = new StartedMembers();
 afterEach(() => scope.close());
@@ -66,6 +73,51 @@ describe("snapshots between members", () => {
     expect(Buffer.compare(b.host.databases.get(5410) ?? emptyBytes, state.whole)).toBe(0);
     expect(b.host.received).toEqual([snapshot(a, b)]);
     expect(state.closed).toBe(1);
+  });
+
+  /** Uploads `parts` to a member. */
+  async function upload(to: TestMember, memory: UploadMemory, clock: Clock, ...parts: Uint8Array[]) {
+    const request = new PassThrough();
+    Object.assign(request, { socket: { setTimeout: () => undefined } });
+    const body = new BodyReader(request as unknown as IncomingMessage, clock, defaultLimits, memory);
+    const outcome = receiveSnapshot(body, to.host, defaultLimits.snapshotMessageBytesMax);
+    for (const part of parts) request.write(part);
+    request.end();
+    return { body, outcome: await outcome };
+  }
+
+  const lengthOf = (bytes: number): Uint8Array => {
+    const length = new Uint8Array(8);
+    new DataView(length.buffer).setUint32(4, bytes);
+    return length;
+  };
+
+  test("the message of a snapshot with 30 MB of members and keys is copied in several turns", async () => {
+    const b = await scope.start(0xb2n);
+    const { metadata } = snapshot(b, b).snapshot as Snapshot;
+    const bytes = encodeMessage({ ...snapshot(b, b), snapshot: { data: new Uint8Array(30 * 1024 * 1024), metadata } });
+    let turns = 0;
+    const nextTurn = (run: () => void): void => {
+      turns += 1;
+      processClock.nextTurn(run);
+    };
+    const memory = new UploadMemory(Number.POSITIVE_INFINITY);
+    const { outcome } = await upload(b, memory, { ...processClock, nextTurn }, lengthOf(bytes.length), bytes);
+    expect(outcome).toEqual({ status: 204, text: "" });
+    expect(turns).toBeGreaterThan(0);
+  });
+
+  test.each([
+    ["is too long", lengthOf(2 ** 31)],
+    ["ends early", lengthOf(1000)],
+    ["is malformed", concatBytes([lengthOf(10), new Uint8Array(10).fill(255)])],
+  ])("an upload whose message %s leaves no memory behind", async (_what, bytes) => {
+    const b = await scope.start(0xb2n);
+    const memory = new UploadMemory(Number.POSITIVE_INFINITY);
+    const release = vi.spyOn(memory, "release");
+    const { body, outcome } = await upload(b, memory, processClock, bytes);
+    expect(outcome.status).toBe(400);
+    expect(release).toHaveBeenLastCalledWith(body);
   });
 
   test("a snapshot that Raft refuses is reported as failed", async () => {

@@ -1,5 +1,5 @@
 import type { ClientRequest, IncomingMessage } from "node:http";
-import { errorText, hexId, runInTurns, type Timer } from "@quorate/base";
+import { errorText, hexId, runInTurns, type Timer, TurnBudget } from "@quorate/base";
 import { ResponseSplitter } from "./response-splitter.ts";
 import { inBackground, rethrowBug } from "./bugs.ts";
 import { ChunkedBody } from "./chunked-body.ts";
@@ -170,7 +170,7 @@ export class StreamReader {
     const body = chunked ? new ChunkedBody(push) : { push, over: false };
     const take = (bytes: Uint8Array): void => {
       if (over || this.#stopped) return;
-      const startedMs = this.#peer.clock.nowMs();
+      const budget = new TurnBudget(this.#peer.clock, turnBudgetMs);
       try {
         body.push(bytes);
       } catch (cause) {
@@ -178,7 +178,7 @@ export class StreamReader {
         end(errorText(cause), false);
       }
       if (parser.isUnfinished) finishLater();
-      else if (this.#peer.clock.nowMs() - startedMs > turnBudgetMs) rest();
+      else if (budget.isOver) rest();
       if (body.over) end("EOF", true);
     };
     // Node reads up to 2 MiB before anything else runs. This can be a hundred thousand small messages.

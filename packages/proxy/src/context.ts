@@ -1,7 +1,7 @@
 import { encodeStatusDetails, KvError, ProtoError, Status } from "@quorate/api";
 import { AbortError, type Clock, errorText, type Logger } from "@quorate/base";
 import { type Caller, type Client, ClientError, failureOf, type Fields } from "@quorate/client";
-import type { CallBase, FailDetails, ServerStream } from "@quorate/grpc";
+import type { AnswerMemory, CallBase, FailDetails, ServerStream } from "@quorate/grpc";
 import type { Namespace } from "./namespace.ts";
 import type { ProxyMetrics } from "./metrics.ts";
 
@@ -15,6 +15,8 @@ export interface ProxyContext {
   readonly metrics: ProxyMetrics;
   readonly logger: Logger;
   readonly clock: Clock;
+  /** Limits the memory for responses. */
+  answers(): Pick<AnswerMemory, "open">;
 }
 
 /** Tells whether a header belongs to the connection of the client. All others travel with the call. */

@@ -1,12 +1,14 @@
 /** Forwards calls to the cluster without looking into them. */
 import type { CallerRequest, Repeat } from "@quorate/client";
 import type { CallBase, GrpcServer, ServerCall, ServerStream } from "@quorate/grpc";
+import type { Converted } from "./message-parts.ts";
 import { failCall, metadataOf, type ProxyContext } from "./context.ts";
 
 /** A call waits this long until some member can be reached. Then its client gets the error. */
 const searchMs = 2000;
 
 export type Convert = (message: Uint8Array) => Uint8Array;
+export type ConvertAnswer = (message: Uint8Array) => Converted;
 export const unchanged: Convert = (message) => message;
 
 export interface ForwardOptions {
@@ -15,7 +17,7 @@ export interface ForwardOptions {
   /** Default: the message of the client. */
   readonly message?: Uint8Array;
   /** Changes the answer of the cluster. */
-  readonly convert?: Convert;
+  readonly convert?: ConvertAnswer;
   /** Called before the client gets the answer or an error. */
   readonly onEnd?: () => void;
   readonly signal?: AbortSignal | undefined;
@@ -37,6 +39,26 @@ export function signalOf(call: ServerCall): AbortSignal {
   return controller.signal;
 }
 
+/** Converts a response and answers a call with it, now or after several turns. The client gets an error of `convert`. */
+export function respond(context: ProxyContext, call: ServerCall, response: Uint8Array, convert: ConvertAnswer): void {
+  const fail = (error: unknown): void => failCall(context, call, error);
+  try {
+    const converted = convert(response);
+    if (converted instanceof Uint8Array) call.respond(converted);
+    else {
+      // It still needs memory while it waits. The limit for unread responses includes it.
+      const memory = context.answers().open(() => undefined);
+      memory.grow(response.length);
+      converted
+        .finally(() => memory.close())
+        .then((parts) => call.respond(parts))
+        .catch(fail);
+    }
+  } catch (error) {
+    fail(error);
+  }
+}
+
 /** Answers a call with the answer of the cluster. */
 export function forward(context: ProxyContext, call: ServerCall, options: ForwardOptions): void {
   const { repeat, message = call.message, convert = unchanged, onEnd, signal, mayWait } = options;
@@ -46,11 +68,7 @@ export function forward(context: ProxyContext, call: ServerCall, options: Forwar
   };
   const answer = (response: Uint8Array): void => {
     onEnd?.();
-    try {
-      call.respond(convert(response));
-    } catch (error) {
-      failCall(context, call, error);
-    }
+    respond(context, call, response, convert);
   };
   const request = requestOptions(context, call, signal);
   context.caller.send(call.path, message, repeat, mayWait ? { ...request, mayWait } : request, answer, fail);

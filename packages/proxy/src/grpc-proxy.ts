@@ -117,6 +117,7 @@ class GrpcProxy {
       client: new Client(caller),
       namespace: new Namespace(utf8Encode(settings.namespace)),
       metrics: new ProxyMetrics(),
+      answers: () => this.#grpc.answers,
     };
     const { registration, advertiseAddress: address } = settings;
     this.#registration = registration && new Registration(this.#context, { ...registration, address });

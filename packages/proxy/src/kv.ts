@@ -1,11 +1,9 @@
 import {
   decodeCompactionRequest,
   decodeDeleteRangeRequest,
-  decodeDeleteRangeResponse,
   decodePutRequest,
   decodePutResponse,
   decodeRangeRequest,
-  decodeRangeResponse,
   decodeTxnRequest,
   decodeTxnResponse,
   encodeDeleteRangeRequest,
@@ -16,45 +14,37 @@ import {
   encodeRangeResponse,
   encodeTxnRequest,
   encodeTxnResponse,
+  KvError,
   KVMethods,
   newRequestOp,
   newTxnRequest,
   type RangeRequest,
-  type RequestOp,
   Status,
   type TxnRequest,
   type TxnResponse,
 } from "@quorate/api";
-import { AbortError, emptyBytes } from "@quorate/base";
+import { AbortError, concatBytes, emptyBytes } from "@quorate/base";
 import type { GrpcServer, ServerCall } from "@quorate/grpc";
 import { failCall, metadataOf, type ProxyContext } from "./context.ts";
-import { type Convert, forward, type ForwardOptions, requestOptions, signalOf, unary } from "./forward.ts";
+import {
+  type Convert,
+  type ConvertAnswer,
+  forward,
+  type ForwardOptions,
+  requestOptions,
+  respond,
+  signalOf,
+  unary,
+} from "./forward.ts";
+import { type Converted, convertMessage } from "./message-parts.ts";
 import type { KeyRange } from "./key-range.ts";
 import type { Leasing, Send } from "./leasing/leasing.ts";
+import { hasTooManyOps, revisionOf, writesOf } from "./kv-messages.ts";
 import { RangeCache } from "./range-cache.ts";
-
-/** Returns the keys that a transaction may write. */
-function writesOf(txn: TxnRequest): KeyRange[] {
-  const writes: KeyRange[] = [];
-  const add = ({ requestPut, requestDeleteRange, requestTxn }: RequestOp): void => {
-    if (requestPut !== undefined) writes.push({ key: requestPut.key, rangeEnd: emptyBytes });
-    else if (requestDeleteRange !== undefined) writes.push(requestDeleteRange);
-    else if (requestTxn !== undefined) addAll(requestTxn);
-  };
-  const addAll = ({ success, failure }: TxnRequest): void => {
-    success.forEach(add);
-    failure.forEach(add);
-  };
-  addAll(txn);
-  return writes;
-}
 
 const allKeys: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 /** A larger transaction can contain very many operations, which would take long to decode. */
-const decodedTxnBytesMax = 64 * 1024;
-
-const revisionOf = (answer: Uint8Array): number => decodeRangeResponse(answer).header?.revision ?? 0;
-
+const decodedTxnBytesMax = 16 * 1024;
 export interface KvProxyOptions {
   /** Serializable answers never go back to an older revision. */
   readonly ordersSerializable: boolean;
@@ -121,17 +111,29 @@ export class KvProxy {
     const { namespace } = this.#context;
     const { writes } = this.#cache;
     const message = namespace.isEmpty ? call.message : encodeRangeRequest(namespace.range(request));
-    const convert = (answer: Uint8Array): Uint8Array => {
-      if (this.#newest !== undefined) this.#newest = Math.max(this.#newest, revisionOf(answer));
-      const stripped = namespace.stripEncodedRange(answer);
+    const keep = <T extends Uint8Array | readonly Uint8Array[]>(stripped: T): T => {
       this.#cache.add(id, request, stripped, writes);
       return stripped;
+    };
+    const convert = (answer: Uint8Array): Converted => {
+      if (this.#newest !== undefined) this.#newest = Math.max(this.#newest, revisionOf(answer));
+      const stripped = this.#strip(answer, "encodedRangeResponse");
+      return stripped instanceof Promise ? stripped.then(keep) : keep(stripped);
     };
     const isLarge = request.rangeEnd.length > 0 && !request.countOnly;
     const signal = isLarge ? signalOf(call) : undefined;
     if (this.#newest === undefined || !request.serializable) {
       forward(this.#context, call, { repeat: "read", message, convert, signal });
     } else this.#rangeInOrder(call, { message, convert, signal, request: namespace.range(request) });
+  }
+
+  /** Removes the namespace from the answer of the cluster. */
+  #strip(
+    answer: Uint8Array,
+    shape: "encodedRangeResponse" | "encodedDeleteResponse" | "encodedTxnResponse",
+  ): Converted {
+    const { clock, namespace } = this.#context;
+    return namespace.isEmpty ? answer : convertMessage(clock, answer, namespace[shape]);
   }
 
   /** If the member is behind, asks again for the newest revision. */
@@ -144,7 +146,7 @@ export class KvProxy {
       request,
     }: Pick<ForwardOptions, "signal"> & {
       readonly message: Uint8Array;
-      readonly convert: Convert;
+      readonly convert: ConvertAnswer;
       readonly request: RangeRequest;
     },
   ): void {
@@ -155,7 +157,7 @@ export class KvProxy {
       return this.#isOlder(answer) ? ask(encodeRangeRequest({ ...request, serializable: false })) : answer;
     };
     run().then(
-      (answer) => call.respond(convert(answer)),
+      (answer) => respond(this.#context, call, answer, convert),
       (error: unknown) => failCall(this.#context, call, error),
     );
   }
@@ -209,32 +211,38 @@ export class KvProxy {
     else {
       this.#write(call, [request], {
         message: encodeDeleteRangeRequest(namespace.range(request)),
-        convert: (answer) => {
-          const response = decodeDeleteRangeResponse(answer);
-          const prevKvs = response.prevKvs.map((pair) => namespace.stripPair(pair));
-          return encodeDeleteRangeResponse({ ...response, prevKvs });
-        },
+        convert: (answer) => this.#strip(answer, "encodedDeleteResponse"),
       });
     }
   }
 
   #txn(call: ServerCall): void {
     const { namespace } = this.#context;
-    if (namespace.isEmpty && this.#leasing === undefined && call.message.length > decodedTxnBytesMax) {
-      this.#write(call, [allKeys]);
+    if (this.#leasing === undefined && call.message.length > decodedTxnBytesMax) {
+      this.#largeTxn(call).catch((error: unknown) => failCall(this.#context, call, error));
       return;
     }
+    if (this.#leasing !== undefined && hasTooManyOps(call.message)) throw new KvError("tooManyOps");
     const request = decodeTxnRequest(call.message);
     const writes = writesOf(request);
     if (this.#leasing !== undefined && writes.length > 0) this.#writeLeased(call, request, writes, encodeTxnResponse);
     else if (namespace.isEmpty) this.#write(call, writes);
-    else {
-      this.#write(call, writes, {
-        message: encodeTxnRequest(namespace.txn(request)),
-        convert: (answer) => encodeTxnResponse(namespace.stripTxn(decodeTxnResponse(answer))),
-      });
-    }
+    else this.#write(call, writes, { message: encodeTxnRequest(namespace.txn(request)), convert: this.#stripTxn });
   }
+
+  async #largeTxn(call: ServerCall): Promise<void> {
+    const { clock, namespace } = this.#context;
+    if (namespace.isEmpty) {
+      this.#write(call, [allKeys]);
+      return;
+    }
+    const converted = await convertMessage(clock, call.message, namespace.encodedTxn);
+    if (call.cancelled) throw new AbortError("the client has cancelled the call");
+    const message = converted instanceof Uint8Array ? converted : concatBytes(converted);
+    this.#write(call, [allKeys], { message, convert: this.#stripTxn });
+  }
+
+  readonly #stripTxn: ConvertAnswer = (answer) => this.#strip(answer, "encodedTxnResponse");
 
   /** Writes after other proxies have given up the keys. */
   #writeLeased(

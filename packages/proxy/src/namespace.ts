@@ -1,8 +1,20 @@
 import {
+  decodeDeleteRangeResponse,
   decodeKeyValue,
+  decodeLeaseTimeToLiveResponse,
   decodeRangeResponse,
+  decodeRequestOp,
+  decodeResponseOp,
+  decodeTxnRequest,
+  decodeTxnResponse,
+  encodeDeleteRangeResponse,
   encodeKeyValue,
+  encodeLeaseTimeToLiveResponse,
   encodeRangeResponse,
+  encodeRequestOp,
+  encodeResponseOp,
+  encodeTxnRequest,
+  encodeTxnResponse,
   KvError,
   type RangeResponse,
   type RequestOp,
@@ -13,6 +25,10 @@ import {
 import { concatBytes, equalBytes } from "@quorate/base";
 import { prefixEnd } from "@quorate/client";
 import { isOpenEnd, type KeyRange } from "./key-range.ts";
+import type { MessageShape } from "./message-parts.ts";
+
+/** Protobuf tags of the fields 1 to 4 if they have a length. */
+const tag = { first: 0x0a, second: 0x12, third: 0x1a, fourth: 0x22 } as const;
 
 /**
  * Puts a prefix in front of all keys of requests, and removes it from the keys of responses. So clients see only keys
@@ -89,10 +105,6 @@ export class Namespace {
     return { ...response, kvs: response.kvs.map((pair) => this.stripPair(pair)) };
   }
 
-  stripEncodedRange(response: Uint8Array): Uint8Array {
-    return this.isEmpty ? response : encodeRangeResponse(this.stripRange(decodeRangeResponse(response)));
-  }
-
   stripTxn(response: TxnResponse): TxnResponse {
     return { ...response, responses: response.responses.map((op) => this.#stripResponse(op)) };
   }
@@ -109,4 +121,44 @@ export class Namespace {
     }
     return responseTxn === undefined ? op : { ...op, responseTxn: this.stripTxn(responseTxn) };
   }
+  // The same for encoded messages, which can be long
+
+  readonly encodedTxn: MessageShape = {
+    convert: (part) => encodeTxnRequest(this.txn(decodeTxnRequest(part))),
+    inner: { [tag.second]: () => this.#encodedOperation, [tag.third]: () => this.#encodedOperation },
+  };
+  readonly #encodedOperation: MessageShape = {
+    convert: (part) => encodeRequestOp(this.#operation(decodeRequestOp(part))),
+    inner: { [tag.fourth]: () => this.encodedTxn },
+  };
+
+  readonly encodedRangeResponse: MessageShape = {
+    convert: (part) => encodeRangeResponse(this.stripRange(decodeRangeResponse(part))),
+  };
+  readonly encodedDeleteResponse: MessageShape = {
+    convert: (part) => {
+      const response = decodeDeleteRangeResponse(part);
+      return encodeDeleteRangeResponse({ ...response, prevKvs: response.prevKvs.map((pair) => this.stripPair(pair)) });
+    },
+  };
+  readonly encodedTxnResponse: MessageShape = {
+    convert: (part) => encodeTxnResponse(this.stripTxn(decodeTxnResponse(part))),
+    inner: { [tag.third]: () => this.#encodedResponse },
+  };
+  readonly #encodedResponse: MessageShape = {
+    convert: (part) => encodeResponseOp(this.#stripResponse(decodeResponseOp(part))),
+    inner: {
+      [tag.first]: () => this.encodedRangeResponse,
+      [tag.third]: () => this.encodedDeleteResponse,
+      [tag.fourth]: () => this.encodedTxnResponse,
+    },
+  };
+  /** Clients of other namespaces can use the same lease. Their keys are omitted. */
+  readonly encodedLeaseResponse: MessageShape = {
+    convert: (part) => {
+      const response = decodeLeaseTimeToLiveResponse(part);
+      const keys = response.keys.filter((key) => this.includes(key)).map((key) => this.strip(key));
+      return encodeLeaseTimeToLiveResponse({ ...response, keys });
+    },
+  };
 }

@@ -1,5 +1,5 @@
 import { KvError, type RangeRequest } from "@quorate/api";
-import { textOfBytes } from "@quorate/base";
+import { concatBytes, textOfBytes } from "@quorate/base";
 import { type KeyRange, overlaps } from "./key-range.ts";
 import type { ProxyMetrics } from "./metrics.ts";
 
@@ -71,10 +71,13 @@ export class RangeCache {
   }
 
   /** @param writes the number of writes before the request was sent. The answer may miss later ones. */
-  add(id: string, { key, rangeEnd }: RangeRequest, answer: Uint8Array, writes: number): void {
-    if (writes !== this.#writes || answer.length > bytesMax / 64 || id.length > idLengthMax) return;
+  add(id: string, { key, rangeEnd }: RangeRequest, answer: Uint8Array | readonly Uint8Array[], writes: number): void {
+    const parts = answer instanceof Uint8Array ? [answer] : answer;
+    let bytes = 0;
+    for (const part of parts) bytes += part.length;
+    if (writes !== this.#writes || bytes > bytesMax / 64 || id.length > idLengthMax) return;
     // A copy, because the message may be a small part of a large chunk of memory.
-    const copy = answer.slice();
+    const copy = concatBytes(parts);
     const atMs = this.#nowMs();
     const known = this.#entries.get(id);
     this.#bytes += copy.length - (known?.answer.length ?? 0);

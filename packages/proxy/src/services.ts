@@ -1,16 +1,9 @@
-import {
-  AuthMethods,
-  ClusterMethods,
-  decodeLeaseTimeToLiveResponse,
-  encodeLeaseTimeToLiveResponse,
-  HealthMethods,
-  LeaseMethods,
-  MaintenanceMethods,
-} from "@quorate/api";
+import { AuthMethods, ClusterMethods, HealthMethods, LeaseMethods, MaintenanceMethods } from "@quorate/api";
 import type { Repeat } from "@quorate/client";
 import type { GrpcServer } from "@quorate/grpc";
 import type { ProxyContext } from "./context.ts";
-import { forward, forwardStream, signalOf, unary } from "./forward.ts";
+import { type ConvertAnswer, forward, forwardStream, signalOf, unary } from "./forward.ts";
+import { convertMessage } from "./message-parts.ts";
 
 /** Frequent calls. The cluster answers them within seconds, also if their clients have given up. */
 const leaseWrites: readonly string[] = [LeaseMethods.leaseGrant, LeaseMethods.leaseRevoke];
@@ -46,12 +39,7 @@ export function registerForwarded(server: GrpcServer, context: ProxyContext): vo
     server.stream(path, (stream) => forwardStream(context, stream));
   }
   const { namespace } = context;
-  const convert = (answer: Uint8Array): Uint8Array => {
-    if (namespace.isEmpty) return answer;
-    const response = decodeLeaseTimeToLiveResponse(answer);
-    // Clients of other namespaces can use the same lease.
-    const keys = response.keys.filter((key) => namespace.includes(key)).map((key) => namespace.strip(key));
-    return encodeLeaseTimeToLiveResponse({ ...response, keys });
-  };
+  const convert: ConvertAnswer = (answer) =>
+    namespace.isEmpty ? answer : convertMessage(context.clock, answer, namespace.encodedLeaseResponse);
   unary(server, context, LeaseMethods.leaseTimeToLive, (call) => forward(context, call, { repeat: "read", convert }));
 }

@@ -62,6 +62,24 @@ describe("log matching (§3.5)", () => {
     expect(log.findConflictByTerm(0, 3)).toEqual({ index: 0, term: 0 });
   });
 
+  test("the search for a matching entry gives the same result as a look at each entry, and is fast in long logs", () => {
+    const sorted = fc
+      .array(fc.integer({ min: 1, max: 9 }), { maxLength: 30 })
+      .map((terms) => terms.sort((a, b) => a - b));
+    fc.assert(
+      fc.property(sorted, fc.nat(40), fc.nat(10), fc.nat(5), (terms, index, term, compacted) => {
+        const log = new RaftLog(compacted, compacted > 0 ? 1 : 0, entriesOf(compacted + 1, terms), noLimit);
+        let at = index;
+        while (at > 0 && (log.term(at) ?? 0) > term) at -= 1;
+        expect(log.findConflictByTerm(index, term)).toEqual({ index: at, term: log.term(at) ?? 0 });
+      }),
+    );
+    const long = logOf(new Array(200_000).fill(2));
+    const startedMs = performance.now();
+    for (let i = 0; i < 5000; i++) long.findConflictByTerm(200_000, 1);
+    expect(performance.now() - startedMs).toBeLessThan(500);
+  });
+
   test("only entries of the leader's own term are committed by a majority (§3.6.2)", () => {
     const log = logOf([1, 2]);
     expect(log.maybeCommit(1, 2)).toBe(false);

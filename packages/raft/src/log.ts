@@ -202,12 +202,17 @@ export class RaftLog {
    * @returns the index and its term in this log. The term is 0 if the log does not have the entry.
    */
   findConflictByTerm(index: LogIndex, term: Term): { readonly index: LogIndex; readonly term: Term } {
-    for (let at = index; at > 0; at--) {
-      const ours = this.term(at);
-      if (ours === undefined) return { index: at, term: 0 };
-      if (ours <= term) return { index: at, term: ours };
+    const ours = this.term(index);
+    if (index === 0 || ours === undefined) return { index, term: 0 };
+    // Terms never decrease in a log. `to` is the first index after `from` with a higher term than `term`.
+    let from = this.#first - 2;
+    let to = index + 1;
+    while (to - from > 1) {
+      const middle = Math.floor((from + to) / 2);
+      if ((this.term(middle) as Term) <= term) from = middle;
+      else to = middle;
     }
-    return { index: 0, term: 0 };
+    return { index: Math.max(from, 0), term: this.term(from) ?? 0 };
   }
 
   commitTo(index: LogIndex): void {

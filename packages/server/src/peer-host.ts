@@ -51,9 +51,11 @@ export class MemberPeerHost implements PeerHost {
     return this.#member().machine.membership.isRemoved(id);
   }
 
-  step(message: Message, channel: MessageChannel): void {
-    const refusal = this.#member().step(message, channel);
-    if (refusal !== undefined) throw new Error(refusal);
+  step(message: Message, channel: MessageChannel): Promise<void> | undefined {
+    const refusal = this.#member().receive(message, channel);
+    if (refusal instanceof Promise) return refusal.then(throwRefusal);
+    throwRefusal(refusal);
+    return undefined;
   }
 
   reportUnreachable(id: MemberId): void {
@@ -121,6 +123,10 @@ export class MemberPeerHost implements PeerHost {
     const member = this.#member();
     return this.#metrics.snapshots.receiving(member.lead, member.receiveDatabase(index));
   }
+}
+
+function throwRefusal(refusal: string | undefined): void {
+  if (refusal !== undefined) throw new Error(refusal);
 }
 
 function promotionRefusal(error: unknown): PeerAnswer {

@@ -1,4 +1,4 @@
-import { utf8Decode, utf8Encode } from "@quorate/base";
+import { runAtOnce, utf8Decode, utf8Encode } from "@quorate/base";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { JsonScanner } from "./json-scanner.ts";
@@ -14,10 +14,13 @@ test("the scanner finds the same fields and values as JSON.parse", () => {
       // -0 becomes 0.
       const parsed = JSON.parse(JSON.stringify(value)) as Record<string, unknown>;
       const scanner = scannerOf(` ${JSON.stringify(value, undefined, indent)}\n`);
-      scanner.fields((name) => {
+      const fields = scanner.fields((name) => {
         // A value that is not read is skipped.
-        found.push([name, name.length % 2 === 0 ? JSON.parse(utf8Decode(scanner.value())) : parsed[name]]);
+        const value: unknown =
+          name.length % 2 === 0 ? JSON.parse(utf8Decode(runAtOnce(scanner.value()))) : parsed[name];
+        found.push([name, value]);
       });
+      runAtOnce(fields);
       expect(Object.fromEntries(found)).toEqual(parsed);
     }),
   );
@@ -33,13 +36,15 @@ test("the scanner refuses a text that ends too early or has no value", () => {
     '{"a":',
     '{"a":1',
     '{"a":[1',
+    `{"a":${"1".repeat(2000)}}`,
+    `{"a":${" ".repeat(2000)}1}`,
     '{"a":"x',
     "{1:2}",
     '{"a" 1}',
     '{"a":1 "b":2}',
     "{,}",
   ]) {
-    expect(() => scannerOf(text).fields(() => undefined), text).toThrow(SyntaxError);
+    expect(() => runAtOnce(scannerOf(text).fields(() => undefined)), text).toThrow(SyntaxError);
   }
 });
 
@@ -58,7 +63,7 @@ test("a snapshot with millions of tiny objects is decoded quickly (X15)", () => 
 
 test("the number of names can be limited", () => {
   const scanner = (namesMax: number): JsonScanner => new JsonScanner(utf8Encode('{"a":1,"b":{"c":2}}'), namesMax);
-  const read = (json: JsonScanner): void => json.fields(() => json.fields(() => undefined));
+  const read = (json: JsonScanner): void => runAtOnce(json.fields(() => json.fields(() => undefined)));
   expect(() => read(scanner(3))).not.toThrow();
   expect(() => read(scanner(2))).toThrow("too many names");
 });

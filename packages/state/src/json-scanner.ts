@@ -1,4 +1,4 @@
-import { utf8Decode } from "@quorate/base";
+import { PartMeter, type Steps, utf8Decode } from "@quorate/base";
 
 const quote = 0x22;
 const comma = 0x2c;
@@ -6,6 +6,12 @@ const colon = 0x3a;
 const backslash = 0x5c;
 const [openList, closeList, openObject, closeObject] = [0x5b, 0x5d, 0x7b, 0x7d];
 
+/** A value is skipped in parts of this size. */
+const partBytes = 1024 * 1024;
+/** The scanner also pauses after this number of names. */
+const namesPerPart = 1000;
+/** Maximum length of a number, and of spaces. */
+const shortBytesMax = 1000;
 /** Names of this length and more are not decoded. */
 const nameBytesMax = 100;
 
@@ -13,14 +19,18 @@ const isSpace = (byte: number | undefined): boolean => byte === 0x20 || byte ===
 
 /**
  * Reads parts of a JSON text from another member, and skips the others without creating objects. `JSON.parse` needs half
- * a minute and a gigabyte for 64 MB with tiny objects.
+ * a minute and a gigabyte for 64 MB with tiny objects. Skipping so much takes several parts.
  *
- * The skipped parts may be invalid. All methods throw a `SyntaxError` if the text ends too early or is not JSON.
+ * The skipped values may be invalid. All methods throw a `SyntaxError` if the text ends too early or is not JSON.
  */
 export class JsonScanner {
   readonly #text: Uint8Array;
   #at = 0;
   #namesLeft: number;
+  readonly #names = new PartMeter(namesPerPart);
+  /** How many lists and objects are open in the value that is skipped. */
+  #depth = 0;
+  #isInString = false;
 
   /** @param namesMax maximum number of names to read. */
   constructor(text: Uint8Array, namesMax: number = Number.POSITIVE_INFINITY) {
@@ -33,9 +43,9 @@ export class JsonScanner {
    *
    * @param visit called with each name. It can read the value, which is skipped otherwise.
    */
-  fields(visit: (name: string) => void): void {
+  *fields(visit: (name: string) => Steps<void> | void): Steps<void> {
     if (this.#next() !== openObject) {
-      this.value();
+      yield* this.value();
       return;
     }
     this.#at += 1;
@@ -47,12 +57,14 @@ export class JsonScanner {
       if (this.#next() !== quote) this.#fail();
       this.#namesLeft -= 1;
       if (this.#namesLeft < 0) throw new SyntaxError("too many names");
-      const name = this.value();
+      if (this.#names.add()) yield;
+      const name = yield* this.value();
       this.#expect(colon);
       const before = this.#at;
-      visit(name.length < nameBytesMax ? (JSON.parse(utf8Decode(name)) as string) : "");
+      const visiting = visit(name.length < nameBytesMax ? (JSON.parse(utf8Decode(name)) as string) : "");
+      if (visiting !== undefined) yield* visiting;
       const isRead = this.#at !== before;
-      if (!isRead) this.value();
+      if (!isRead) yield* this.value();
       if (this.#next() === closeObject) {
         this.#at += 1;
         return;
@@ -62,21 +74,29 @@ export class JsonScanner {
   }
 
   /** Returns the bytes of the next value, and continues after it. */
-  value(): Uint8Array {
-    const text = this.#text;
+  *value(): Steps<Uint8Array> {
     const first = this.#next();
     const start = this.#at;
-    if (first === quote) this.#skipString();
-    else if (first === openObject || first === openList) this.#skipNested();
-    else while (this.#at < text.length && !isEnd(text[this.#at])) this.#at += 1;
+    if (first === quote || first === openObject || first === openList) {
+      this.#depth = 0;
+      while (!this.#endsValue(this.#at + partBytes)) yield;
+    } else this.#skipWhile((byte) => byte !== undefined && !isEnd(byte));
     if (this.#at === start) this.#fail();
-    return text.subarray(start, this.#at);
+    return this.#text.subarray(start, this.#at);
   }
 
   /** Skips spaces. Returns the next byte, or undefined at the end. */
   #next(): number | undefined {
-    while (isSpace(this.#text[this.#at])) this.#at += 1;
+    if (isSpace(this.#text[this.#at])) this.#skipWhile(isSpace);
     return this.#text[this.#at];
+  }
+
+  #skipWhile(isSkipped: (byte: number | undefined) => boolean): void {
+    const end = this.#at + shortBytesMax;
+    while (isSkipped(this.#text[this.#at])) {
+      if (this.#at === end) this.#fail();
+      this.#at += 1;
+    }
   }
 
   #expect(byte: number): void {
@@ -84,33 +104,36 @@ export class JsonScanner {
     this.#at += 1;
   }
 
-  #skipString(): void {
+  /** Skips a string, list or object, or a part of it until `to`. @returns whether it has ended. */
+  #endsValue(to: number): boolean {
     const text = this.#text;
-    for (let at = this.#at + 1; at < text.length; at++) {
-      const byte = text[at];
-      if (byte === backslash) at += 1;
-      else if (byte === quote) {
-        this.#at = at + 1;
-        return;
+    const end = Math.min(to, text.length);
+    while (this.#at < end) {
+      if (this.#isInString) {
+        if (!this.#endsString(end)) break;
+      } else {
+        const byte = text[this.#at];
+        this.#at += 1;
+        if (byte === quote) this.#isInString = true;
+        else if (byte === openObject || byte === openList) this.#depth += 1;
+        else if (byte === closeObject || byte === closeList) this.#depth -= 1;
       }
+      if (this.#depth === 0 && !this.#isInString) return true;
     }
-    this.#fail();
+    if (this.#at >= text.length) this.#fail();
+    return false;
   }
 
-  #skipNested(): void {
+  #endsString(end: number): boolean {
     const text = this.#text;
-    for (let depth = 0; this.#at < text.length; ) {
-      const byte = text[this.#at];
-      if (byte === quote) {
-        this.#skipString();
-        continue;
-      }
-      this.#at += 1;
-      if (byte === openObject || byte === openList) depth += 1;
-      else if (byte === closeObject || byte === closeList) depth -= 1;
-      if (depth === 0) return;
+    let at = this.#at;
+    while (at < end && this.#isInString) {
+      const byte = text[at];
+      at += byte === backslash ? 2 : 1;
+      if (byte === quote) this.#isInString = false;
     }
-    this.#fail();
+    this.#at = at;
+    return !this.#isInString;
   }
 
   #fail(): never {

@@ -1,7 +1,14 @@
-import type { DeleteRangeRequest, KvErrorCode, PutRequest, RangeRequest, RequestOp, TxnRequest } from "@quorate/api";
+import {
+  type DeleteRangeRequest,
+  type KvErrorCode,
+  type PutRequest,
+  type RangeRequest,
+  type RequestOp,
+  txnDepthMax,
+  type TxnRequest,
+} from "@quorate/api";
 import { PartMeter, type Steps, textOfBytes } from "@quorate/base";
 import { KeyRanges, type TextRange } from "./key-ranges.ts";
-import { txnDepthMax } from "./txn-size.ts";
 
 /**
  * Checks of requests before they are proposed. They need no state. Each returns the code of etcd's error, or undefined.

@@ -1,4 +1,5 @@
 import {
+  countTxnOps,
   decodeCommitted,
   decodeTxnRequest,
   encodeTxnRequest,
@@ -13,7 +14,6 @@ import {
 import { runAtOnce, SeededRandom, utf8Encode } from "@quorate/base";
 import { describe, expect, test } from "vitest";
 import { decodeCommittedTxn, decodeLargeTxn } from "./large-txn.ts";
-import { countTxnOps } from "./txn-size.ts";
 
 const put = (size = 0): RequestOp => ({
   ...newRequestOp(),

@@ -1,14 +1,19 @@
 import {
+  allOpsMaxOf,
+  countTxnOps,
+  decodeTxnRequest,
   newRequestOp,
   newTxnRequest,
+  OpCounter,
   readCompare,
   Reader,
   readRequestOp,
   type RequestOp,
+  txnDepthMax,
+  txnTag,
   type TxnRequest,
 } from "@quorate/api";
 import { PartMeter, type Steps } from "@quorate/base";
-import { allOpsMaxOf, OpCounter, tag, txnDepthMax } from "./txn-size.ts";
 
 /** A longer transaction is decoded in parts, because it can have thousands of operations. */
 export const txnBytesAtOnce = 8192;
@@ -17,6 +22,18 @@ const workPerPart = 500;
 const bytesPerWorkShift = 6;
 /** An operation up to this size is decoded at once, although it can be a transaction with hundreds of operations. */
 const opBytesAtOnce = 1024;
+
+/**
+ * Decodes the `TxnRequest` of a client, a long one in parts.
+ *
+ * @param opsMax maximum of operations per level.
+ * @returns undefined if there are too many operations or levels.
+ * @throws ProtoError if the message is malformed.
+ */
+export function* decodeTxn(message: Uint8Array, opsMax: number): Steps<TxnRequest | undefined> {
+  if (message.length > txnBytesAtOnce) return yield* decodeLargeTxn(message, opsMax);
+  return countTxnOps(message, opsMax) === undefined ? undefined : decodeTxnRequest(message);
+}
 
 /**
  * Decodes a `TxnRequest` in parts. The result is the same as that of `countTxnOps` and `decodeTxnRequest`.
@@ -62,11 +79,11 @@ class LargeTxnDecoder {
       const leftBefore = this.#counter.left;
       const from = reader.at;
       if (!this.#counter.permits(depthLeft)) return undefined;
-      if (found === tag.compare) txn.compare.push(readCompare(reader, reader.lengthEnd()));
-      else if (found === tag.success || found === tag.failure) {
+      if (found === txnTag.compare) txn.compare.push(readCompare(reader, reader.lengthEnd()));
+      else if (found === txnTag.success || found === txnTag.failure) {
         const op = yield* this.#op(reader.lengthEnd(), depthLeft);
         if (op === undefined) return undefined;
-        (found === tag.success ? txn.success : txn.failure).push(op);
+        (found === txnTag.success ? txn.success : txn.failure).push(op);
       } else reader.skipUnknown(found, [1, 2, 3]);
       // Those in nested transactions count again on each level, which does no harm.
       this.#meter.count((reader.at - from) >> bytesPerWorkShift);
@@ -80,7 +97,7 @@ class LargeTxnDecoder {
   *#op(end: number, depthLeft: number): Steps<RequestOp | undefined> {
     const reader = this.#reader;
     const from = reader.at;
-    if (end - from > opBytesAtOnce && reader.tag(end) === tag.requestTxn && reader.lengthEnd() === end) {
+    if (end - from > opBytesAtOnce && reader.tag(end) === txnTag.requestTxn && reader.lengthEnd() === end) {
       reader.enter();
       const requestTxn = yield* this.txn(end, depthLeft - 1);
       reader.leave();

@@ -1,10 +1,12 @@
 import { type Compare, CompareResult, CompareTarget, type RequestOp, type TxnRequest } from "@quorate/api";
 import { compareBytes, emptyBytes, type LeaseId, type PartMeter, type Steps } from "@quorate/base";
-import { type KeyState, leaseOf, type MvccStore, valueOf } from "@quorate/mvcc";
+import { type KeyState, keyWork, leaseOf, type MvccStore, valueOf } from "@quorate/mvcc";
 import type { OperationCounts } from "./operation-counts.ts";
 import { bytesPerWork } from "./range-reader.ts";
 
 const noLease = 0n as LeaseId;
+/** A search compares its keys with many stored ones. So each kilobyte of a key counts as several visited keys. */
+const longKeyCost = 8;
 
 /** The branch that a transaction takes. */
 export interface TxnPath {
@@ -54,6 +56,7 @@ export class PathChooser {
   /** A compare of a range must hold for each key. */
   *#holdsForRange(compare: Compare): Steps<boolean> {
     const walk = this.#store.stateWalk(compare.key, compare.rangeEnd, this.#revision);
+    this.#meter.count(longKeyCost * (keyWork(compare.key) + keyWork(compare.rangeEnd) - 2));
     let isEmpty = true;
     for (let state = walk.next(); !walk.ended; state = walk.next()) {
       if (state !== undefined) {

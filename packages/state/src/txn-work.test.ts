@@ -42,6 +42,15 @@ test("a transaction that would read all keys thousands of times on all members i
   expect(isTooMuch(txn(put, nested(...times(5, range()))), 10_000_000)).toBe(true);
 });
 
+test("compares of ranges with long keys are checked in several parts", () => {
+  const compare = (bytes: number): TxnRequest => {
+    const one = { ...newCompare(), key: new Uint8Array(bytes), rangeEnd: new Uint8Array(bytes).fill(1) };
+    return { ...txn(put), compare: times(120, one) };
+  };
+  const pauses = (request: TxnRequest): number => [...readsTooMuch(request, storeWith(3000, 0))].length;
+  expect([pauses(compare(10)), pauses(compare(6000)) > 20]).toEqual([1, true]);
+});
+
 test("keys that were deleted or existed earlier are counted, too", () => {
   const many = (more: Partial<RangeRequest>): TxnRequest => txn(put, nested(...times(1000, range(more))));
   expect(isTooMuch(many({ countOnly: true, revision: 5 }), 10_000)).toBe(true);

@@ -1,11 +1,13 @@
 import type { RangeRequest, RequestOp, TxnRequest } from "@quorate/api";
 import { PartMeter, type Steps } from "@quorate/base";
-import type { MvccStore } from "@quorate/mvcc";
+import { keyWork, type MvccStore } from "@quorate/mvcc";
 
 /** The count pauses after this number of ranges. */
 const rangesPerPart = 300;
 /** Counting this number of keys takes about as long as searching one range. */
 const keysPerRange = 1000;
+/** A search compares its keys with many stored ones. So each kilobyte of a key counts as several ranges. */
+const longKeyCost = 8;
 /** A transaction may read this number of keys, or all keys a few times. This takes some seconds. */
 const keysMax = 5_000_000;
 const readingsMax = 4;
@@ -37,7 +39,7 @@ class WorkCounter {
     if (this.#left < 0) return Number.POSITIVE_INFINITY;
     const keys = this.#store.countVisited(key, rangeEnd, limit);
     this.#left -= keys;
-    this.#meter.count(keys / keysPerRange);
+    this.#meter.count(keys / keysPerRange + longKeyCost * (keyWork(key) + keyWork(rangeEnd) - 2));
     return keys;
   }
 

@@ -1,4 +1,13 @@
-import { hexId, type MemberId, parseHexId, toMemberId, utf8Decode, utf8Encode } from "@quorate/base";
+import {
+  hexId,
+  type MemberId,
+  parseHexId,
+  runAtOnce,
+  type Steps,
+  toMemberId,
+  utf8Decode,
+  utf8Encode,
+} from "@quorate/base";
 import { JsonScanner } from "./json-scanner.ts";
 import { goString, type MemberRecord } from "./member-record.ts";
 import type { Membership } from "./membership.ts";
@@ -45,13 +54,21 @@ function memberNode(member: MemberRecord): readonly [string, string] {
   return [id, directory(path, children)];
 }
 
+/** Written without `leaf`, because there can be tens of thousands. */
+function removedNode(id: MemberId): string {
+  const name = hexId(id);
+  return (
+    `"${name}":{"Path":"/0/removed_members/${name}","CreatedIndex":0,"ModifiedIndex":0,"ExpireTime":"${noExpiry}",` +
+    `"Value":"","Children":null}`
+  );
+}
+
 /** Encodes a v2 store with the current members. */
 export function encodeV2Store(membership: Pick<Membership, "list" | "removed" | "clusterVersion">): Uint8Array {
   const zero: (readonly [string, string])[] = [["members", directory("/0/members", membership.list().map(memberNode))]];
   const removed = membership.removed();
   if (removed.length > 0) {
-    const marks = removed.map((id) => [hexId(id), leaf(`/0/removed_members/${hexId(id)}`, "")] as const);
-    zero.push(["removed_members", directory("/0/removed_members", marks)]);
+    zero.push(["removed_members", node("/0/removed_members", "", `{${removed.map(removedNode).join(",")}}`)]);
   }
   if (membership.clusterVersion !== "") zero.push(["version", leaf("/0/version", membership.clusterVersion)]);
   const root = directory("/", [
@@ -80,7 +97,7 @@ const valueOf = (value: unknown): string =>
   isObject(value) && typeof value["Value"] === "string" ? value["Value"] : "";
 
 /** A node with a member or the version is much smaller. */
-const nodeBytesMax = 256 * 1024;
+const nodeBytesMax = 128 * 1024;
 /** Nobody can remove so many members. */
 const removedMax = 1_000_000;
 
@@ -88,6 +105,9 @@ function parseNode(json: Uint8Array): unknown {
   if (json.length > nodeBytesMax) throw new SyntaxError("a node of the v2 store is too large");
   return JSON.parse(utf8Decode(json));
 }
+
+/** Decodes the members of a v2 store at once. See `decodeV2StoreInParts`. */
+export const decodeV2Store = (data: Uint8Array): V2Cluster | undefined => runAtOnce(decodeV2StoreInParts(data));
 
 /**
  * Decodes the members of a v2 store. It can also contain very many keys of users, which are skipped.
@@ -97,41 +117,38 @@ function parseNode(json: Uint8Array): unknown {
  * @returns undefined if `data` is empty or contains no members.
  * @throws SyntaxError if `data` is not JSON.
  */
-export function decodeV2Store(
+export function* decodeV2StoreInParts(
   data: Uint8Array,
   membersMax: number = Number.POSITIVE_INFINITY,
   namesMax: number = Number.POSITIVE_INFINITY,
-): V2Cluster | undefined {
+): Steps<V2Cluster | undefined> {
   if (data.length === 0) return undefined;
   const json = new JsonScanner(data, namesMax);
   const members: MemberRecord[] = [];
   const removed: MemberId[] = [];
   let clusterVersion = "";
-  const visitChildren = (visit: (name: string) => void): void =>
-    json.fields((name) => {
-      if (name === "Children") json.fields(visit);
-    });
-  const visitMember = (name: string): void => {
+  const visitChildren = (visit: (name: string) => Steps<void> | void): Steps<void> =>
+    json.fields((name) => (name === "Children" ? json.fields(visit) : undefined));
+  function* visitMember(name: string): Steps<void> {
     const id = parseHexId(name);
-    const parts = id === undefined || members.length >= membersMax ? {} : children(parseNode(json.value()));
+    const parts = id === undefined || members.length >= membersMax ? {} : children(parseNode(yield* json.value()));
     if (id !== undefined && parts["raftAttributes"] !== undefined) members.push(toMember(toMemberId(id), parts));
-  };
+    // Parsing a large one takes milliseconds.
+    yield;
+  }
   const visitRemoved = (name: string): void => {
     const id = parseHexId(name);
     if (id !== undefined && removed.push(toMemberId(id)) > removedMax)
       throw new SyntaxError("too many removed members");
   };
-  const visitCluster = (name: string): void => {
-    if (name === "members") visitChildren(visitMember);
-    else if (name === "removed_members") visitChildren(visitRemoved);
-    else if (name === "version") clusterVersion = valueOf(parseNode(json.value()));
-  };
-  json.fields((name) => {
-    if (name !== "Root") return;
-    visitChildren((top) => {
-      if (top === "0") visitChildren(visitCluster);
-    });
-  });
+  function* visitCluster(name: string): Steps<void> {
+    if (name === "members") yield* visitChildren(visitMember);
+    else if (name === "removed_members") yield* visitChildren(visitRemoved);
+    else if (name === "version") clusterVersion = valueOf(parseNode(yield* json.value()));
+  }
+  yield* json.fields((name) =>
+    name === "Root" ? visitChildren((top) => (top === "0" ? visitChildren(visitCluster) : undefined)) : undefined,
+  );
   return members.length === 0 ? undefined : { members, removed, clusterVersion };
 }
 

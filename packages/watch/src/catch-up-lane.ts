@@ -16,10 +16,12 @@ class Sweep {
   readonly group: WatchGroup;
   readonly #joining: Watcher[];
   readonly #joined: Watcher[] = [];
+  readonly #leave: (watcher: Watcher) => void;
 
-  /** @param first the first revision that one of the watchers needs. */
-  constructor(feed: ChangeFeed, watchers: Watcher[], first: number) {
-    this.group = new WatchGroup(feed, first, false);
+  /** @param leave called with each watcher that leaves. */
+  constructor(group: WatchGroup, watchers: Watcher[], leave: (watcher: Watcher) => void) {
+    this.#leave = leave;
+    this.group = group;
     this.#joining = watchers;
   }
 
@@ -28,17 +30,12 @@ class Sweep {
     this.#joined.push(watcher);
   }
 
-  /**
-   * Does a small part of the work.
-   *
-   * @param leave called with each watcher that leaves.
-   * @returns true after all watchers have left.
-   */
-  step(leave: (watcher: Watcher) => void): boolean {
+  /** Does a small part of the work. @returns true after all watchers have left. */
+  step(): boolean {
     const { group } = this;
     if (this.#joining.length > 0) this.#joinSome();
-    else if (group.isDelivering || !(group.isCurrent || group.isOvertaken)) group.step();
-    else return this.#leaveSome(leave);
+    else if (group.isBusy || !(group.isCurrent || group.isOvertaken)) group.step();
+    else return this.#leaveSome();
     return false;
   }
 
@@ -50,13 +47,13 @@ class Sweep {
     }
   }
 
-  #leaveSome(leave: (watcher: Watcher) => void): boolean {
+  #leaveSome(): boolean {
     for (let i = 0; i < watchersPerStep; i++) {
       const watcher = this.#joined.pop();
       if (watcher === undefined) return true;
       if (watcher.group !== this.group) continue;
       this.group.remove(watcher);
-      leave(watcher);
+      this.#leave(watcher);
     }
     return this.#joined.length === 0;
   }
@@ -69,15 +66,20 @@ class Sweep {
 export class CatchUpLane {
   readonly #feed: ChangeFeed;
   readonly #leave: (watcher: Watcher) => void;
+  readonly #isPinned: boolean;
   #sweep: Sweep | undefined = undefined;
   #next: Watcher[] = [];
   /** The first revision that one of them needs. */
   #nextFrom = Number.POSITIVE_INFINITY;
 
-  /** @param leave called with each watcher that has left a sweep. It must place the watcher again. */
-  constructor(feed: ChangeFeed, leave: (watcher: Watcher) => void) {
+  /**
+   * @param leave called with each watcher that has left a sweep. It must place the watcher again.
+   * @param isPinned whether compactions wait for the watchers of this lane.
+   */
+  constructor(feed: ChangeFeed, leave: (watcher: Watcher) => void, isPinned = false) {
     this.#feed = feed;
     this.#leave = leave;
+    this.#isPinned = isPinned;
   }
 
   get isIdle(): boolean {
@@ -97,10 +99,12 @@ export class CatchUpLane {
   step(): void {
     if (this.#sweep === undefined) {
       if (this.#next.length === 0) return;
-      this.#sweep = new Sweep(this.#feed, this.#next, this.#nextFrom);
+      const postpone = (watcher: Watcher): void => this.add(watcher);
+      const options = { isLive: false, isPinned: this.#isPinned, postpone };
+      this.#sweep = new Sweep(new WatchGroup(this.#feed, this.#nextFrom, options), this.#next, this.#leave);
       this.#next = [];
       this.#nextFrom = Number.POSITIVE_INFINITY;
     }
-    if (this.#sweep.step(this.#leave)) this.#sweep = undefined;
+    if (this.#sweep.step()) this.#sweep = undefined;
   }
 }

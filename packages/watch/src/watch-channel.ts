@@ -16,7 +16,13 @@ export interface WatchSink {
 }
 
 /** Why a watcher was not created. */
-export type WatchRefusal = "emptyRange" | "duplicateId" | "noMemory";
+export type WatchRefusal = "emptyRange" | "duplicateId" | "longKey" | "noMemory";
+
+/**
+ * Maximum length of the key and the end of a watched range. Each change is compared with many of them, so megabytes would
+ * take long.
+ */
+const keyBytesMax = 64 * 1024;
 
 /** Approximate memory of a watcher without its keys. */
 const watcherBytes = 400;
@@ -30,6 +36,8 @@ const bytesOf = (key: string, rangeEnd = ""): number => watcherBytes + key.lengt
 export interface ChannelHub {
   /** Adds a watcher to the group or lane that fits its next revision. */
   place(watcher: Watcher): void;
+  /** Compactions need not wait any more for this watcher: it was cancelled, or its client does not read. */
+  forget(watcher: Watcher): void;
   /** Places watchers again that had to wait for their client. */
   placeAll(watchers: Watcher[]): void;
   /** The current revision. Undefined until the live group has delivered all events up to it. */
@@ -84,6 +92,7 @@ export class WatchChannel {
    * @param revision the current revision of the store.
    */
   create(spec: WatchSpec, revision: number): Watcher | WatchRefusal {
+    if (Math.max(spec.key.length, spec.rangeEnd?.length ?? 0) > keyBytesMax) return "longKey";
     const key = textOfBytes(spec.key);
     let rangeEnd = spec.rangeEnd === undefined ? undefined : textOfBytes(spec.rangeEnd);
     if (rangeEnd !== undefined && rangeEnd !== "" && rangeEnd <= key) return "emptyRange";
@@ -133,6 +142,7 @@ export class WatchChannel {
     this.#hub.onWatchers(-1, -bytes);
     watcher.isCanceled = true;
     watcher.group?.remove(watcher);
+    this.#hub.forget(watcher);
     return watcher;
   }
 
@@ -155,6 +165,7 @@ export class WatchChannel {
   deliver(watcher: Watcher, batch: EventBatch, revision: number): void {
     if (this.#isBlocked) {
       watcher.group?.remove(watcher);
+      this.#hub.forget(watcher);
       if (!this.isClosed) this.#held.push(watcher);
       return;
     }

@@ -8,6 +8,8 @@ import type { Watcher } from "./watcher.ts";
 const changesPerDelivery = 100_000;
 const bytesPerDelivery = 1024 * 1024;
 const eventsPerBatchMax = 1000;
+/** Above this size, some watchers must wait. One revision can delete a million keys, and have thousands of batches. */
+const gatheredBytesMax = 64 * 1024 * 1024;
 /** The approximate memory of a batch without its events. */
 const batchBytes = 100;
 const changesPerStep = 256;
@@ -21,6 +23,15 @@ const noChanges: readonly Change[] = [];
 const lastRowsMax = 100;
 const lastRowBytesMax = 64 * 1024;
 
+export interface GroupOptions {
+  /** Whether this is the live group. It delivers its batches after each revision, as clients expect. */
+  readonly isLive: boolean;
+  /** Whether compactions wait for the group. Then it can read changes that are compacted already, but not removed. */
+  readonly isPinned: boolean;
+  /** Receives watchers that must read the same revisions again later. They have left the group. */
+  readonly postpone: (watcher: Watcher) => void;
+}
+
 /**
  * Watchers at the same position in the history. Each change is processed once for all of them.
  *
@@ -31,8 +42,8 @@ const lastRowBytesMax = 64 * 1024;
 export class WatchGroup {
   readonly keys: WatchedKeys = new WatchedKeys();
   readonly #feed: ChangeFeed;
-  /** Whether this is the live group. It delivers its batches after each revision, as clients expect. */
   #isLive: boolean;
+  readonly #isPinned: boolean;
   /** All changes below this revision are processed. */
   position: number;
   /** The highest revision with a processed change. */
@@ -45,6 +56,8 @@ export class WatchGroup {
   isDelivering = false;
   #gatheredChanges = 0;
   #gatheredBytes = 0;
+  #selection: BatchSelection | undefined = undefined;
+  readonly #postpone: (watcher: Watcher) => void;
   /** The change that some of its watchers still have to get. Its search in `keys` continues. */
   #event: WatchEvent | undefined = undefined;
   /** How many more watchers can get an event in this step, and how many bytes it can read and encode. */
@@ -60,7 +73,9 @@ export class WatchGroup {
   readonly #lastRows: Map<string, Uint8Array | undefined> = new Map();
   readonly #row: RowReader = new RowReader();
 
-  constructor(feed: ChangeFeed, position: number, isLive: boolean) {
+  constructor(feed: ChangeFeed, position: number, { isLive, isPinned, postpone }: GroupOptions) {
+    this.#postpone = postpone;
+    this.#isPinned = isPinned;
     this.#feed = feed;
     this.position = position;
     this.#newest = position - 1;
@@ -79,7 +94,7 @@ export class WatchGroup {
 
   /** Whether `step` must process or deliver more changes of a transaction from `take`. */
   get isBusy(): boolean {
-    return this.isDelivering || this.#changes.length > 0;
+    return this.isDelivering || this.#changes.length > 0 || this.#selection !== undefined;
   }
 
   /** Whether a compaction has removed changes that the group has not processed. */
@@ -87,10 +102,10 @@ export class WatchGroup {
     return this.position < this.#readableFrom;
   }
 
-  /** The first revision that the group can read. Compactions wait for the live group. */
+  /** The first revision that the group can read. */
   get #readableFrom(): number {
     const { store } = this.#feed;
-    return this.#isLive ? store.completeFrom : store.compactRevision;
+    return this.#isPinned ? store.completeFrom : store.compactRevision;
   }
 
   /** Whether a watcher that needs the changes from `revision` on can join without missing any. */
@@ -180,6 +195,7 @@ export class WatchGroup {
 
   /** Adds the current change to the batches of its watchers. Returns false if the next step must continue. */
   #gatherSome(): boolean {
+    if (this.#selection !== undefined) return false;
     const event = this.#event;
     if (event === undefined) return this.#hasTime;
     const { revision, isDeletion } = event;
@@ -188,7 +204,9 @@ export class WatchGroup {
       const watcher = this.keys.next();
       if (watcher === undefined) {
         this.#event = undefined;
-        return true;
+        if (this.#gatheredBytes <= gatheredBytesMax) return true;
+        this.#selection = new BatchSelection();
+        return false;
       }
       if (revision < watcher.nextRevision || (isDeletion ? watcher.skipDeletions : watcher.skipPuts)) continue;
       if (watcher.batch === undefined) this.#waiting.push(watcher);
@@ -216,6 +234,7 @@ export class WatchGroup {
   step(): void {
     this.#beginStep();
     if (this.isDelivering) this.#deliverSome();
+    else if (this.#selection !== undefined) this.#selectSome(this.#selection);
     else if (this.#changes.length > 0) this.#takeSome();
     else if (this.#event !== undefined) this.#gatherSome();
     else if (this.position <= this.#feed.store.revision) this.#read();
@@ -234,6 +253,22 @@ export class WatchGroup {
     this.#waiting = [];
     this.#delivered = 0;
     this.isDelivering = false;
+  }
+
+  /** Keeps the batches that have room, and postpones the other watchers. */
+  #selectSome(selection: BatchSelection): void {
+    for (let i = 0; i < deliveriesPerStep; i++) {
+      const watcher = this.#waiting.pop();
+      if (watcher === undefined) {
+        this.#waiting = selection.watchers;
+        this.#gatheredBytes = selection.bytes;
+        this.#selection = undefined;
+        return;
+      }
+      if (watcher.group !== this || watcher.batch === undefined || selection.takes(watcher, watcher.batch)) continue;
+      this.remove(watcher);
+      this.#postpone(watcher);
+    }
   }
 
   #read(): void {
@@ -289,5 +324,23 @@ export class WatchGroup {
   get #wantsDelivery(): boolean {
     if (this.#isLive) return this.#waiting.length > 0;
     return this.#gatheredChanges >= changesPerDelivery || this.#gatheredBytes >= bytesPerDelivery;
+  }
+}
+
+/** Selects watchers whose batches together need at most half of the permitted memory, or one larger batch. */
+class BatchSelection {
+  readonly watchers: Watcher[] = [];
+  readonly #batches: Set<EventBatch> = new Set();
+  bytes = 0;
+
+  takes(watcher: Watcher, batch: EventBatch): boolean {
+    if (!this.#batches.has(batch)) {
+      const bytes = batch.byteLength + batch.count * batchBytes;
+      if (this.#batches.size > 0 && this.bytes + bytes > gatheredBytesMax / 2) return false;
+      this.#batches.add(batch);
+      this.bytes += bytes;
+    }
+    this.watchers.push(watcher);
+    return true;
   }
 }

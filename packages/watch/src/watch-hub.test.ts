@@ -2,17 +2,11 @@ import { DiskError, SeededRandom, utf8Encode } from "@quorate/base";
 import { largestMapIn, VisitedEntries } from "@quorate/base/testing";
 import { describe, expect, test, vi } from "vitest";
 import { type Watcher, WatchHub, type WatchSpec } from "./index.ts";
-import { type Op, TestClient, type ReceivedEvent, WatchWorld } from "./testing/watch-world.ts";
+import { createWatcher, type Op, TestClient, type ReceivedEvent, WatchWorld } from "./testing/watch-world.ts";
 
 const bytes = utf8Encode;
 /** All keys. */
 const everything = { key: bytes("\0"), rangeEnd: bytes("") };
-
-function create(world: WatchWorld, client: TestClient, spec: WatchSpec): Watcher {
-  const watcher = client.channel.create(spec, world.store.revision);
-  if (typeof watcher === "string") throw new Error(watcher);
-  return watcher;
-}
 
 const revisions = (events: readonly ReceivedEvent[] | undefined): number[] =>
   (events ?? []).map(({ revision }) => revision);
@@ -21,7 +15,7 @@ describe("watchers", () => {
   test("a watcher of a single key gets only the changes of this key, each one at once", () => {
     const world = new WatchWorld();
     const client = new TestClient(world.hub);
-    const { id } = create(world, client, { key: bytes("a") });
+    const { id } = createWatcher(world, client, { key: bytes("a") });
     world.apply({ put: "a" });
     expect(revisions(client.events.get(id))).toEqual([2]);
     world.apply({ put: "b" }, { put: "aa" });
@@ -36,7 +30,7 @@ describe("watchers", () => {
     const world = new WatchWorld();
     for (let i = 0; i < 5; i++) world.apply({ put: "a" });
     const client = new TestClient(world.hub);
-    const { id } = create(world, client, { key: bytes("a"), startRevision: 4 });
+    const { id } = createWatcher(world, client, { key: bytes("a"), startRevision: 4 });
     world.apply({ put: "a" });
     expect(client.events.get(id)).toBeUndefined();
     world.settle();
@@ -48,7 +42,7 @@ describe("watchers", () => {
     const world = new WatchWorld();
     for (let i = 0; i < 10; i++) world.apply({ put: "a", value: "v".repeat(300 * 1024) });
     const client = new TestClient(world.hub);
-    const { id } = create(world, client, { key: bytes("a"), startRevision: 2 });
+    const { id } = createWatcher(world, client, { key: bytes("a"), startRevision: 2 });
     world.settle();
     expect(client.events.get(id)).toEqual(world.history);
   });
@@ -56,7 +50,7 @@ describe("watchers", () => {
   test("a watcher from a future revision gets no earlier events", () => {
     const world = new WatchWorld();
     const client = new TestClient(world.hub);
-    const watcher = create(world, client, { key: bytes("a"), startRevision: 4 });
+    const watcher = createWatcher(world, client, { key: bytes("a"), startRevision: 4 });
     world.apply({ put: "a" });
     expect(world.hub.isCurrent(watcher)).toBe(false);
     world.apply({ put: "a" });
@@ -65,11 +59,20 @@ describe("watchers", () => {
     expect(world.hub.isCurrent(watcher)).toBe(true);
   });
 
+  test("keys above 64 KiB cannot be watched, because each change is compared with them", () => {
+    const world = new WatchWorld();
+    const { channel } = new TestClient(world.hub);
+    const key = bytes("k".repeat(65_537));
+    expect(channel.create({ key }, 1)).toBe("longKey");
+    expect(channel.create({ key: bytes("a"), rangeEnd: key }, 1)).toBe("longKey");
+    expect(channel.size).toBe(0);
+  });
+
   test("keys of any length have their own events", () => {
     const world = new WatchWorld();
     const client = new TestClient(world.hub);
     const long = "k".repeat(40_000);
-    const { id } = create(world, client, { key: bytes(`${long}a`) });
+    const { id } = createWatcher(world, client, { key: bytes(`${long}a`) });
     world.apply({ put: `${long}b` }, { put: `${long}a` });
     world.settle();
     expect(client.events.get(id)).toHaveLength(1);
@@ -80,7 +83,7 @@ describe("watchers", () => {
     const client = new TestClient(world.hub);
     const key = (i: number): string => `${"k".repeat(17_000)}${1000 + i}`;
     const count = 4000;
-    const ids = Array.from({ length: count }, (_, i) => create(world, client, { key: bytes(key(i)) }).id);
+    const ids = Array.from({ length: count }, (_, i) => createWatcher(world, client, { key: bytes(key(i)) }).id);
     // In a map, each search for one of these keys would take 14 ms.
     for (let i = 0; i < count; i++) world.apply({ put: key(i) });
     world.settle();
@@ -93,10 +96,10 @@ describe("watchers", () => {
     const count = 40_000;
     const key = (i: number): string => `${100_000 + i}-the same middle and end`;
     const largest = largestMapIn(() => {
-      for (let i = 0; i < count; i++) create(world, client, { key: bytes(key(i)), startRevision: 2 });
+      for (let i = 0; i < count; i++) createWatcher(world, client, { key: bytes(key(i)), startRevision: 2 });
     });
     expect(largest).toBe(32_768);
-    const second = create(world, client, { key: bytes(key(count - 1)) });
+    const second = createWatcher(world, client, { key: bytes(key(count - 1)) });
     client.channel.cancel(count - 2);
     for (const i of [0, count - 2, count - 1]) world.apply({ put: key(i) });
     expect([...client.events.keys()].sort((a, b) => a - b)).toEqual([0, count - 1, second.id]);
@@ -109,9 +112,9 @@ describe("watchers", () => {
   test("a stream with thousands of IDs in a row that its client has chosen continues above all of them", () => {
     const world = new WatchWorld();
     const client = new TestClient(world.hub);
-    for (let id = 1; id <= 2000; id++) create(world, client, { key: bytes("a"), id });
-    create(world, client, { key: bytes("a"), id: 3000 });
-    const next = (): number => create(world, client, { key: bytes("a") }).id;
+    for (let id = 1; id <= 2000; id++) createWatcher(world, client, { key: bytes("a"), id });
+    createWatcher(world, client, { key: bytes("a"), id: 3000 });
+    const next = (): number => createWatcher(world, client, { key: bytes("a") }).id;
     expect([next(), next(), next()]).toEqual([0, 3001, 3002]);
   });
 
@@ -143,13 +146,13 @@ describe("watchers", () => {
   test("a transaction with many changes and very many watchers of each key is processed in several turns", () => {
     const world = new WatchWorld();
     const client = new TestClient(world.hub);
-    for (let i = 0; i < 5000; i++) create(world, client, { ...everything, skipPuts: true });
-    const { id } = create(world, client, everything);
+    for (let i = 0; i < 5000; i++) createWatcher(world, client, { ...everything, skipPuts: true });
+    const { id } = createWatcher(world, client, everything);
     world.apply(...Array.from({ length: 100 }, (_, i) => ({ put: `k${i}` })));
     world.apply({ put: "a" });
     // Watchers that leave and join meanwhile do not disturb the others.
     client.channel.cancel(1);
-    const late = create(world, client, everything);
+    const late = createWatcher(world, client, everything);
     expect(world.hub.currentRevision).toBeUndefined();
     world.settle();
     expect(world.hub.currentRevision).toBe(world.store.revision);
@@ -163,8 +166,8 @@ describe("watchers", () => {
     world.apply({ delete: "a" });
     world.compact(7);
     const client = new TestClient(world.hub);
-    const late = create(world, client, { key: bytes("a"), startRevision: 6 });
-    const exact = create(world, client, { key: bytes("a"), startRevision: 7 });
+    const late = createWatcher(world, client, { key: bytes("a"), startRevision: 6 });
+    const exact = createWatcher(world, client, { key: bytes("a"), startRevision: 7 });
     world.settle();
     expect(client.compactedAt).toEqual(new Map([[late.id, 7]]));
     expect(client.events.get(exact.id)).toEqual([{ revision: 7, key: "a", isDeletion: true }]);
@@ -177,7 +180,7 @@ describe("watchers", () => {
     const world = new WatchWorld();
     world.apply({ put: "a" });
     const client = new TestClient(world.hub);
-    const { id } = create(world, client, { key: bytes("a"), withPrevious: true });
+    const { id } = createWatcher(world, client, { key: bytes("a"), withPrevious: true });
     world.apply({ put: "a" });
     world.apply({ delete: "a" });
     world.apply({ put: "a" });
@@ -185,7 +188,7 @@ describe("watchers", () => {
     expect(events).toEqual(["a@2", "a@3", undefined]);
     world.apply({ put: "a" });
     world.compact(6);
-    const late = create(world, client, { key: bytes("a"), withPrevious: true, startRevision: 6 });
+    const late = createWatcher(world, client, { key: bytes("a"), withPrevious: true, startRevision: 6 });
     world.settle();
     expect(client.batches.get(late.id)?.map(({ batch }) => WatchWorld.kv(batch).previous)).toEqual([undefined]);
   });
@@ -195,8 +198,8 @@ describe("watchers", () => {
     const client = new TestClient(world.hub);
     const keys = Array.from({ length: 300 }, (_, i) => ({ put: `k${1000 + i}` }));
     world.apply(...keys);
-    const all = create(world, client, { ...everything, withPrevious: true });
-    const other = create(world, client, { key: bytes("x") });
+    const all = createWatcher(world, client, { ...everything, withPrevious: true });
+    const other = createWatcher(world, client, { key: bytes("x") });
     // These are too many changes to deliver them in one turn.
     world.apply({ delete: "k", end: "l" });
     world.apply({ put: "x" });
@@ -214,7 +217,7 @@ describe("watchers", () => {
   test("a deletion of many long keys is processed in several turns", () => {
     const world = new WatchWorld();
     const client = new TestClient(world.hub);
-    const { id } = create(world, client, { key: bytes("x") });
+    const { id } = createWatcher(world, client, { key: bytes("x") });
     const long = "k".repeat(100 * 1024);
     for (let i = 0; i < 100; i++) world.apply({ put: `${long}${i}` });
     world.settle();
@@ -233,7 +236,7 @@ describe("watchers", () => {
     const world = new WatchWorld();
     const client = new TestClient(world.hub);
     const value = "v".repeat(64 * 1024);
-    const { id } = create(world, client, { ...everything, skipPuts: true, withPrevious: true });
+    const { id } = createWatcher(world, client, { ...everything, skipPuts: true, withPrevious: true });
     for (let i = 0; i < count; i++) world.apply({ put: `k${1000 + i}`, value });
     world.settle();
     const reads = vi.spyOn(world.store, "previousRow");
@@ -279,7 +282,7 @@ test("watchers with the same events share the encoded bytes, for new changes and
   world.apply({ put: "a" });
   world.apply({ put: "a" }, { put: "b" });
   const client = new TestClient(world.hub);
-  const ids = [0, 0, 0].map(() => create(world, client, { ...everything, startRevision: 2 }).id);
+  const ids = [0, 0, 0].map(() => createWatcher(world, client, { ...everything, startRevision: 2 }).id);
   world.settle();
   world.apply({ put: "a" });
   const [first, ...others] = ids.map((id) => client.batches.get(id)?.map(({ batch }) => batch.parts[0]));
@@ -291,7 +294,7 @@ test("a history that cannot be read stops the watch hub, which reports the error
   const world = new WatchWorld();
   for (let i = 0; i < 3; i++) world.apply({ put: "a" });
   const client = new TestClient(world.hub);
-  const { id } = create(world, client, { key: bytes("a"), startRevision: 2 });
+  const { id } = createWatcher(world, client, { key: bytes("a"), startRevision: 2 });
   const error = new DiskError("read", "/data/member/snap/db", "EIO");
   vi.spyOn(world.feed, "historyFrom").mockImplementation(() => {
     throw error;
@@ -305,7 +308,7 @@ test("a client that does not read gets only one more message, and all missed eve
   const world = new WatchWorld();
   const slow = new TestClient(world.hub);
   const quick = new TestClient(world.hub);
-  const ids = [slow, quick].map((client) => create(world, client, everything).id);
+  const ids = [slow, quick].map((client) => createWatcher(world, client, everything).id);
   slow.reads = false;
   for (let i = 0; i < 100; i++) world.apply({ put: "a" });
   world.settle();
@@ -320,7 +323,7 @@ test("a client that does not read gets only one more message, and all missed eve
 test("a watcher gets the changes that a snapshot contains before those that follow", () => {
   const world = new WatchWorld();
   const client = new TestClient(world.hub);
-  const { id } = create(world, client, everything);
+  const { id } = createWatcher(world, client, everything);
   world.apply({ put: "a" });
   world.installSnapshot([[{ put: "b" }], [{ put: "c" }]], undefined);
   world.apply({ put: "d" });
@@ -332,7 +335,7 @@ test("the history of a key with 60,000 revisions and their previous values is re
   const world = new WatchWorld();
   for (let i = 0; i < 60_000; i++) world.apply({ put: "a" });
   const client = new TestClient(world.hub);
-  const { id } = create(world, client, { key: bytes("a"), startRevision: 2, withPrevious: true });
+  const { id } = createWatcher(world, client, { key: bytes("a"), startRevision: 2, withPrevious: true });
   const startedMs = performance.now();
   world.settle();
   const batches = client.batches.get(id) ?? [];
@@ -347,7 +350,7 @@ test("the history of long keys and large values is read without keeping them, an
   const value = (round: number): string => `${round}`.repeat(round === 2 ? 100_000 : 1);
   for (let round = 1; round <= 4; round++) for (const put of keys) world.apply({ put, value: value(round) });
   const client = new TestClient(world.hub);
-  const { id } = create(world, client, { ...everything, startRevision: 2, withPrevious: true });
+  const { id } = createWatcher(world, client, { ...everything, startRevision: 2, withPrevious: true });
   const set = vi.spyOn(Map.prototype, "set");
   world.settle();
   const kept = set.mock.calls;
@@ -365,7 +368,7 @@ test("the history of long keys and large values is read without keeping them, an
 test("all changes of one transaction are in one message, also if there are very many", () => {
   const world = new WatchWorld();
   const client = new TestClient(world.hub);
-  const { id } = create(world, client, everything);
+  const { id } = createWatcher(world, client, everything);
   world.apply(...Array.from({ length: 2000 }, (_, i) => ({ put: `k${i}` })));
   world.settle();
   expect(client.batches.get(id)).toHaveLength(1);
@@ -375,7 +378,7 @@ test("all changes of one transaction are in one message, also if there are very 
 test("a message with very many events keeps only the bytes of older ones", () => {
   const world = new WatchWorld();
   const client = new TestClient(world.hub);
-  const { id } = create(world, client, everything);
+  const { id } = createWatcher(world, client, everything);
   const count = 30_000;
   world.apply(...Array.from({ length: count }, (_, i) => ({ put: `k${100_000 + i}` })));
   world.settle();
@@ -392,7 +395,7 @@ test("the parts of a batch contain all events in order, and each has few small e
   const random = new SeededRandom(7);
   const world = new WatchWorld();
   const client = new TestClient(world.hub);
-  const { id } = create(world, client, everything);
+  const { id } = createWatcher(world, client, everything);
   for (let round = 0; round < 40; round++) {
     const value = (): string =>
       "v".repeat(round % 2 === 0 && random.below(8) === 0 ? random.below(40_000) : random.below(round * 20 + 1));
@@ -432,7 +435,7 @@ test("a channel is up to date when all its watchers are, also those with a futur
 test("the watchers of a disconnected client get no events and are removed", () => {
   const world = new WatchWorld();
   const client = new TestClient(world.hub);
-  for (let i = 0; i < 200; i++) create(world, client, { key: bytes(`k${i % 7}`) });
+  for (let i = 0; i < 200; i++) createWatcher(world, client, { key: bytes(`k${i % 7}`) });
   client.channel.close();
   client.channel.close();
   world.apply({ put: "k1" });
@@ -447,7 +450,7 @@ test("work for all watchers of a client takes several turns, if it has thousands
   const world = new WatchWorld();
   const client = new TestClient(world.hub);
   const count = 5000;
-  for (let i = 0; i < count; i++) create(world, client, { key: bytes("a") });
+  for (let i = 0; i < count; i++) createWatcher(world, client, { key: bytes("a") });
   // The snapshot lacks changes that the live group has not read.
   world.installSnapshot([[{ put: "b" }], [{ put: "b" }]], world.store.revision + 2);
   const turns = Array.from({ length: 100 }, () => visited.in(() => void world.clock.runTurn()));
@@ -512,7 +515,7 @@ describe("random transactions, compactions, snapshots, slow clients and cancella
         const revision = world.store.revision;
         const copies = random.below(10) === 0 ? 150 : 1;
         for (let i = 0; i < copies; i++) {
-          const watcher = create(world, client, spec);
+          const watcher = createWatcher(world, client, spec);
           watched.push({ client, watcher, spec, from: start === 0 ? revision + 1 : start });
         }
       };

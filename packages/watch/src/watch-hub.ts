@@ -58,6 +58,11 @@ export class WatchHub implements ChangeListener, ChannelHub {
   #live: WatchGroup;
   readonly #lanes: readonly CatchUpLane[];
   #nextLane = 0;
+  /** Watchers that did not lag, but must read a very large revision again. Compactions wait for them. */
+  readonly #postponed: Set<Watcher> = new Set();
+  /** The first revision that one of them needs. */
+  #postponedFrom = Number.POSITIVE_INFINITY;
+  readonly #postponedLane: CatchUpLane;
   #tasks: WatcherTask[] = [];
   /** Watchers that need compacted changes. Their clients do not know it yet. */
   #compacted: Watcher[] = [];
@@ -83,12 +88,17 @@ export class WatchHub implements ChangeListener, ChannelHub {
     this.#onFailure = onFailure;
     this.#live = this.#newLive();
     const place = (watcher: Watcher): void => this.place(watcher);
-    this.#lanes = laneRevisions.map(() => new CatchUpLane(feed, place));
+    this.#postponedLane = new CatchUpLane(feed, place, true);
+    this.#lanes = [...laneRevisions.map(() => new CatchUpLane(feed, place)), this.#postponedLane];
     feed.subscribe(this);
   }
 
   #newLive(): WatchGroup {
-    return new WatchGroup(this.#feed, this.#feed.store.revision + 1, true);
+    return new WatchGroup(this.#feed, this.#feed.store.revision + 1, {
+      isLive: true,
+      isPinned: true,
+      postpone: (watcher) => this.#postpone(watcher),
+    });
   }
 
   get channelCount(): number {
@@ -145,9 +155,27 @@ export class WatchHub implements ChangeListener, ChannelHub {
     this.#schedule();
   }
 
-  /** Lets compactions wait until the live group has read the changes that they would remove, and the previous values. */
+  /**
+   * Lets compactions wait until the live group and the postponed watchers have read the changes that they would remove, and
+   * the previous values.
+   */
   #pinHistory(): void {
-    this.#pin(this.#live.isCurrent || this.#isStopped ? 0 : this.#live.position - 1);
+    const needed = Math.min(this.#live.isCurrent ? Number.POSITIVE_INFINITY : this.#live.position, this.#postponedFrom);
+    this.#pin(this.#isStopped || needed === Number.POSITIVE_INFINITY ? 0 : needed - 1);
+  }
+
+  #postpone(watcher: Watcher): void {
+    this.#postponed.add(watcher);
+    this.#postponedFrom = Math.min(this.#postponedFrom, watcher.nextRevision);
+    this.#postponedLane.add(watcher);
+    this.#pinHistory();
+    this.#schedule();
+  }
+
+  forget(watcher: Watcher): void {
+    if (!this.#postponed.delete(watcher) || this.#postponed.size > 0) return;
+    this.#postponedFrom = Number.POSITIVE_INFINITY;
+    this.#pinHistory();
   }
 
   #pin(revision: number): void {
@@ -160,10 +188,17 @@ export class WatchHub implements ChangeListener, ChannelHub {
   // Called by the channels
 
   place(watcher: Watcher): void {
-    if (watcher.isClosed) return;
-    const { revision, compactRevision } = this.#feed.store;
+    const { revision, compactRevision, completeFrom } = this.#feed.store;
     const { nextRevision } = watcher;
-    if (nextRevision > revision) {
+    const isCurrent = nextRevision > revision;
+    if (this.#postponed.has(watcher) && !isCurrent && nextRevision >= completeFrom && !watcher.isClosed) {
+      this.#postponedLane.add(watcher);
+      this.#schedule();
+      return;
+    }
+    this.forget(watcher);
+    if (watcher.isClosed) return;
+    if (isCurrent) {
       this.#live.add(watcher);
       return;
     }
@@ -206,7 +241,12 @@ export class WatchHub implements ChangeListener, ChannelHub {
 
   onChannelClosed(channel: WatchChannel): void {
     this.#channels.delete(channel);
-    this.#tasks.push(new WatcherTask(channel.watchers, (watcher) => watcher.group?.remove(watcher)));
+    this.#tasks.push(
+      new WatcherTask(channel.watchers, (watcher) => {
+        watcher.group?.remove(watcher);
+        this.forget(watcher);
+      }),
+    );
     this.#schedule();
   }
 

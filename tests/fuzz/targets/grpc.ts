@@ -95,7 +95,8 @@ export const grpcMessages: Target = {
           void seen.push(`${fault.code} ${fault.message}`),
       };
       const reader = new MessageReader(sink, messageBytesMax, encoding);
-      for (const part of parts) reader.feed(part, 0, part.length);
+      // The limit for each call depends on the parts.
+      for (const part of parts) reader.feed(part, 0, part.length, Number.POSITIVE_INFINITY);
       return [...seen, reader.atBoundary];
     });
   },

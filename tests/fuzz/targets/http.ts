@@ -75,7 +75,11 @@ export const peerPort: Target = {
   run: async (input) => {
     peerServer ??= memoryServer(peerHandler());
     const server = peerServer;
-    await readInPartsLater(input, (parts) => responsesTo(server, parts));
+    await readInPartsLater(input, async (parts) => {
+      const responses = await responsesTo(server, parts);
+      // It depends on the time how many uploads run together.
+      return responses?.includes("too many snapshots") === true ? undefined : responses;
+    });
   },
 };
 

@@ -1,4 +1,5 @@
 /** The leasing protocol of `quorate grpc-proxy` with slow and fast requests in any order. */
+import { GrpcServer } from "@quorate/grpc";
 import { setTimeout as pause } from "node:timers/promises";
 import { decodeKeyValue, newPutRequest, newRangeRequest, newRequestOp, newTxnRequest } from "@quorate/api";
 import { emptyBytes, SeededRandom } from "@quorate/base";
@@ -44,6 +45,7 @@ class Proxy {
       metrics: new ProxyMetrics(),
       logger: { log: () => undefined } as never,
       clock: new NodeClock(),
+      answers: () => new GrpcServer().answers,
     };
     this.leasing = new Leasing(context, "leasing/", 0);
     this.leasing.start();

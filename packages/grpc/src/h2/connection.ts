@@ -293,8 +293,7 @@ export abstract class Connection implements FrameSink, SenderOwner, Flushable, R
     this.#flushWanted = false;
     if (this.sender.closed) return;
     this.sender.output.flush();
-    this.sender.resumeBlocked();
-    this.sender.pump();
+    this.sender.startTurn();
   }
 
   #onDrain(): void {

@@ -24,6 +24,8 @@ const unsentBytesMax = 256 * 1024;
 /** A writer must wait above this amount, and may continue below half of it. */
 const streamPendingBytesMax = 64 * 1024;
 const messagePrefixBytes = 5;
+/** Maximum number of waiting streams that one turn resumes, and of frames that it sends. 20,000 responses can wait. */
+const streamsPerTurn = 500;
 
 /** Receives the events of the sender. Implemented by the connection. */
 export interface SenderOwner {
@@ -48,7 +50,10 @@ export class Sender {
   readonly #queue: Set<Http2Stream> = new Set();
   /** Streams that have data to send and wait for their window. */
   readonly #blocked: Set<Http2Stream> = new Set();
-  #mayResume = false;
+  /** Goes through `#blocked` after the initial window has grown. */
+  #resuming: Iterator<Http2Stream> | undefined;
+  /** How many frames `pump` may still send in this turn. */
+  #framesLeft = streamsPerTurn;
   closed = false;
   /** Number of sent DATA and HEADERS frames. Pings are legitimate while it grows. */
   productiveFrames = 0;
@@ -196,17 +201,30 @@ export class Sender {
     return this.#initialWindow + stream.sendWindowChange;
   }
 
-  /** Changes the peer's flow-control window of all streams, also of new ones. Then call `resumeBlocked` once a turn. */
+  /** Changes the peer's flow-control window of all streams, also of new ones. Then call `startTurn` in each turn. */
   setInitialWindow(bytes: number): void {
-    if (bytes > this.#initialWindow) this.#mayResume = true;
+    if (bytes > this.#initialWindow) this.#resuming = this.#blocked.values();
     this.#initialWindow = bytes;
   }
 
+  /** Continues to send waiting data. Call it once a turn, after each `wantFlush`. */
+  startTurn(): void {
+    this.#framesLeft = streamsPerTurn;
+    if (this.#resuming !== undefined) this.#resumeBlocked(this.#resuming);
+    this.pump();
+  }
+
   /** Resumes the streams whose window has opened because the initial window has changed. */
-  resumeBlocked(): void {
-    if (!this.#mayResume) return;
-    this.#mayResume = false;
-    for (const stream of this.#blocked) this.resume(stream);
+  #resumeBlocked(blocked: Iterator<Http2Stream>): void {
+    for (let i = 0; i < streamsPerTurn; i++) {
+      const next = blocked.next();
+      if (next.done === true) {
+        this.#resuming = undefined;
+        return;
+      }
+      this.resume(next.value);
+    }
+    this.#owner.wantFlush();
   }
 
   /** Tells whether a message of `length` bytes can be sent immediately. */
@@ -249,12 +267,17 @@ export class Sender {
     this.#queue.add(stream);
   }
 
-  /** Sends one frame of each stream in turn, until the windows or the output are full. */
+  /** Sends one frame of each stream in turn, until the windows or the output are full. The rest follows in later turns. */
   pump(): void {
     // Streams that are added meanwhile come last.
     for (const stream of this.#queue) {
       if (this.closed || this.output.unsentBytes >= unsentBytesMax) return;
       if (this.connectionWindow <= 0 && stream.pendingBytes > 0) return;
+      if (this.#framesLeft === 0) {
+        this.#owner.wantFlush();
+        return;
+      }
+      this.#framesLeft -= 1;
       this.#leaveQueue(stream);
       this.#sendFrame(stream);
     }

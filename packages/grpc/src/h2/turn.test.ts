@@ -31,7 +31,7 @@ test("when flushing many connections takes too long, it continues in later turns
   const names = Array.from({ length: 100 }, (_, i) => `c${i}`);
   for (const name of names) flusher.add(connection(name));
   turns.shift()?.();
-  expect(flushed.length).toBeLessThan(40);
+  expect(flushed.length).toBeLessThan(12);
   expect(turns.length).toBe(1);
   flusher.add(connection("late"));
   expect(turns.length).toBe(1);

@@ -4,7 +4,7 @@ import { type Clock, TurnBudget } from "@quorate/base";
 /** After this time, the remaining connections wait for the next turn. */
 const turnBudgetMs = 5;
 /** Connections to flush between two checks of the clock. */
-const flushesPerCheck = 16;
+const flushesPerCheck = 4;
 
 export interface Flushable {
   flushTurn(): void;

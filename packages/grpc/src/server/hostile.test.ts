@@ -314,6 +314,27 @@ describe("floods", () => {
     expect(peer.goAwayCode(peer.receive())).toBe(-1);
   });
 
+  const extension = frame(FrameType.windowUpdate, 0, 0, uint32(2 ** 24));
+  test.each([
+    ["streams", 0, extension, settingsFrame([Setting.initialWindowSize, 1000])],
+    ["connection", 1000, settingsFrame(), extension],
+  ])(
+    "5,000 responses that wait for the window of their %s are sent in several turns",
+    (_what, window, first, opening) => {
+      const setup = new ServerSetup();
+      const peer = setup.open([Setting.initialWindowSize, window]);
+      peer.send(first);
+      for (let i = 0; i < 5000; i++) peer.send(peer.unary(1 + 2 * i, "/test.Echo/Say", Buffer.alloc(95)));
+      const answerBytes = (): number =>
+        peer.receive().reduce((sum, { type, payload }) => sum + (type === FrameType.data ? payload.length : 0), 0);
+      const early = answerBytes();
+      const before = peer.socket.writes.length;
+      peer.send(opening);
+      expect([early < 100_000, early + answerBytes()]).toEqual([true, 5000 * 100]);
+      expect(peer.socket.writes.length - before).toBeGreaterThan(8);
+    },
+  );
+
   test("after a message that ends its call, the rest of the same frame does not count as an incomplete message", () => {
     const setup = new ServerSetup();
     const peer = setup.open();

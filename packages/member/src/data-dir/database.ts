@@ -16,7 +16,7 @@ import type { ConfState } from "@quorate/raft";
 import {
   type BucketName,
   bucketNames,
-  decodeV2Store,
+  decodeV2StoreInParts,
   type MachineOptions,
   StateMachine,
   type Table,
@@ -202,18 +202,22 @@ export async function restoreOrClose(state: State, ports: MemberPorts, check: ()
   }
 }
 
+/** Time for decoding the members of a snapshot in one turn. */
+const decodeMs = 2;
+
 /**
  * Completes the state of a database that was received with a snapshot. etcd 3.4 and 3.5 send the members in the v2
  * store of the snapshot.
  */
-export function adoptSnapshot(
+export async function adoptSnapshot(
   machine: StateMachine,
+  clock: Clock,
   data: Uint8Array,
   index: LogIndex,
   term: Term,
   confState: ConfState,
-): void {
-  const v2 = decodeV2Store(data);
+): Promise<void> {
+  const v2 = await runInTurns(clock, decodeMs, decodeV2StoreInParts(data));
   if (v2 !== undefined) machine.membership.replaceUnlessEqual(v2.members, v2.removed, v2.clusterVersion);
   if (machine.appliedState.index < index) machine.appliedState.advance(index, term);
   machine.appliedState.setConfState(confState);

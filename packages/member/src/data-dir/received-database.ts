@@ -145,7 +145,8 @@ export async function openReceivedDatabase(
   checkStopped();
   const state = await openState(options, ports, databasePath, events);
   try {
-    adoptSnapshot(state.machine, data, metadata.index, metadata.term, metadata.confState);
+    const { index, term, confState } = metadata;
+    await adoptSnapshot(state.machine, ports.clock, data, index, term, confState);
   } catch (error) {
     await state.backend.close();
     throw error;

@@ -1,5 +1,5 @@
 import { textOfBytes } from "@quorate/base";
-import { contains, type KeyRange } from "../key-range.ts";
+import { type KeyRange, RangeSet } from "../key-range.ts";
 
 const keysMax = 10_000;
 const bytesMax = 64 * 1024 * 1024;
@@ -125,9 +125,9 @@ export class LeasedKeys {
     for (const range of writes) {
       const single = range.rangeEnd.length === 0 ? this.find(range.key) : undefined;
       if (single !== undefined) touched.add(single);
-      if (range.rangeEnd.length === 0) continue;
-      for (const known of this.#keys.values()) if (contains(range, known.key)) touched.add(known);
     }
+    const ranges = new RangeSet(writes);
+    if (!ranges.isEmpty) for (const known of this.#keys.values()) if (ranges.has(known.key)) touched.add(known);
     for (const known of touched) {
       known.writes += 1;
       // Its pair is on the way, and may be older than the write.

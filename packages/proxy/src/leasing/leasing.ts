@@ -14,7 +14,7 @@ import {
 import { emptyBytes, equalBytes, errorText, textOfBytes } from "@quorate/base";
 import { Session } from "@quorate/client";
 import type { ProxyContext } from "../context.ts";
-import { contains, type KeyRange, overlaps } from "../key-range.ts";
+import { contains, type KeyRange, overlaps, RangeSet } from "../key-range.ts";
 import { type LeasedKey, LeasedKeys } from "./leased-keys.ts";
 import { type LeasingKey, LeasingRequests, revokeValue } from "./leasing-requests.ts";
 
@@ -30,8 +30,7 @@ const waitMs = 200;
 const keyBytesMax = 4096;
 /** Number of leasing keys in one transaction. */
 const batchSize = 50;
-/** Limits for one transaction. It is compared with all keys of the proxy, which would delay other clients. */
-const writesMax = 10_000;
+/** Limit for one transaction. Its ranges are compared with all keys of the proxy, which would delay other clients. */
 const deletedRangesMax = 100;
 
 const allKeys: KeyRange = { key: emptyBytes, rangeEnd: new Uint8Array(1) };
@@ -224,7 +223,7 @@ export class Leasing {
    */
   async write(txn: TxnRequest, writes: readonly KeyRange[], send: Send): Promise<TxnResponse> {
     const deletedRanges = writes.filter(({ rangeEnd }) => rangeEnd.length > 0).length;
-    if (writes.length > writesMax || deletedRanges > deletedRangesMax) throw new KvError("tooManyOps");
+    if (deletedRanges > deletedRangesMax) throw new KvError("tooManyOps");
     for (let revision = 0; ; ) {
       const { header = newResponseHeader(), succeeded, responses } = await this.#tryWrite(txn, writes, send, revision);
       this.#learn(header);
@@ -242,9 +241,9 @@ export class Leasing {
   async #tryWrite(txn: TxnRequest, writes: readonly KeyRange[], send: Send, revision: number): Promise<TxnResponse> {
     // A client that writes the leasing keys takes them from all proxies.
     const isForAll = writes.some((range) => overlaps(range, this.#requests.all));
-    const ranges = isForAll ? [allKeys] : writes.filter(({ rangeEnd }) => rangeEnd.length > 0);
+    const ranges = new RangeSet(isForAll ? [allKeys] : writes);
     const touched = this.#keys.startWrite(isForAll ? [allKeys] : writes);
-    for (const known of touched) if (ranges.some((range) => contains(range, known.key))) this.#keys.forget(known);
+    for (const known of touched) if (ranges.has(known.key)) this.#keys.forget(known);
     const kept = touched.filter((known) => this.#keys.owns(known));
     const request = isForAll
       ? this.#requests.writeLeasingKeys(txn, revision)

@@ -1,6 +1,7 @@
 import type { Clock } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { Caller, Client } from "@quorate/client";
+import { GrpcServer } from "@quorate/grpc";
 import { fakeConnect, type FakeServers } from "@quorate/client/testing";
 import type { ProxyContext } from "../context.ts";
 import { ProxyMetrics } from "../metrics.ts";
@@ -11,6 +12,7 @@ export function contextFor(
   member: FakeServers,
   { namespace = "", clock = new VirtualClock() }: { readonly namespace?: string; readonly clock?: Clock } = {},
 ): ProxyContext {
+  const memory = new GrpcServer({ clock }).answers;
   const caller = new Caller({ endpoints: ["member"], connect: fakeConnect(member), followMembers: false });
   return {
     caller,
@@ -19,5 +21,6 @@ export function contextFor(
     metrics: new ProxyMetrics(),
     logger: { log: () => undefined } as never,
     clock,
+    answers: () => memory,
   };
 }

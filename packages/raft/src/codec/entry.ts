@@ -123,6 +123,9 @@ export function decodeEntry(bytes: Uint8Array, from = 0, to: number = bytes.leng
   return readEntry(cursor);
 }
 
+/** Members write up to 4 fields. Without a limit, a forged entry could have hundreds of thousands. */
+const fieldsMax = 100;
+
 /** Reads an entry up to the end of the cursor's message. */
 export function readEntry(c: Cursor): Entry {
   const start = c.at;
@@ -132,7 +135,10 @@ export function readEntry(c: Cursor): Entry {
   let data = emptyBytes;
   /** The numbers of the fields in their order, with one octal digit for each. */
   let seen = 0;
+  let fieldsLeft = fieldsMax;
   for (let tag = c.tag(); tag !== 0; tag = c.tag()) {
+    fieldsLeft -= 1;
+    if (fieldsLeft < 0) c.fail("an entry has too many fields");
     seen = seen < 0o1000 ? seen * 8 + (tag >>> 3) : 0o7777;
     switch (tag) {
       case 0x08:

@@ -15,6 +15,7 @@ export {
   decodeInParts,
   decodeMessage,
   encodeMessage,
+  bytesPerPart,
   entriesPerPart,
   messageEntriesMax,
   messageSize,

@@ -31,7 +31,7 @@ export const messageEntriesMax = 65_536;
  */
 export const entriesPerPart = 512;
 /** A part ends after this number of bytes, too. Members send at most about 1 MiB, or one larger entry. */
-const bytesPerPart = 2 * 1024 * 1024;
+export const bytesPerPart: number = 2 * 1024 * 1024;
 
 /** Maximum number of fields besides the entries. etcd sends 13 at most. */
 const otherFieldsMax = 1000;

@@ -1,21 +1,26 @@
+import { KVMethods, LockMethods } from "@quorate/api";
 import { expect, test } from "vitest";
 import { CallMetrics } from "./calls.ts";
 import { MetricsWriter } from "./exposition.ts";
 
-test("calls are counted by method, except invented methods with long names or above 200 of them", () => {
+test("calls are counted by method, except invented methods, which could have any number and length", () => {
   const metrics = new CallMetrics();
   const call = (path: string): void => {
     metrics.callStarted(path, false);
     metrics.callEnded(path, false, 12);
   };
-  call(`/made.up/${"m".repeat(60_000)}`);
+  metrics.declare([KVMethods.put]);
   for (let i = 0; i < 300; i++) call(`/made.up/${i}`);
+  call(KVMethods.put);
+  call(LockMethods.lock);
   const w = new MetricsWriter();
   metrics.write(w, { received: 0, sent: 0 });
   const started = w
     .text()
     .split("\n")
     .filter((line) => line.startsWith("grpc_server_started_total"));
-  expect(started).toHaveLength(200);
-  expect(started[0]).toBe('grpc_server_started_total{grpc_method="0",grpc_service="made.up",grpc_type="unary"} 1');
+  expect(started).toEqual([
+    'grpc_server_started_total{grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"} 1',
+    'grpc_server_started_total{grpc_method="Lock",grpc_service="v3lockpb.Lock",grpc_type="unary"} 1',
+  ]);
 });

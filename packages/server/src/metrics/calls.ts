@@ -1,3 +1,4 @@
+import { ElectionMethods, LockMethods } from "@quorate/api";
 import type { GrpcServerObserver } from "@quorate/grpc";
 import type { MetricsWriter } from "./exposition.ts";
 
@@ -35,9 +36,10 @@ const streaming: ReadonlyMap<string, string> = new Map([
   ["/grpc.health.v1.Health/Watch", "server_stream"],
 ]);
 
-/** Maximum number and length of method names that are counted separately, because clients can invent names. */
-const methodsMax = 200;
-const nameLengthMax = 256;
+/** Methods that appear in the metrics after their first call. Others are not counted, because clients can invent names. */
+const laterMethods: ReadonlySet<string> = new Set(
+  [LockMethods, ElectionMethods].flatMap((service): string[] => Object.values(service)),
+);
 
 /** Counts gRPC calls by method and code. */
 export class CallMetrics implements GrpcServerObserver {
@@ -45,13 +47,14 @@ export class CallMetrics implements GrpcServerObserver {
 
   /** Adds methods with a count of zero, so that rates are correct from the first call on. */
   declare(paths: readonly string[]): void {
-    for (const path of paths) this.#method(path, streaming.has(path));
+    for (const path of paths) this.#add(path, streaming.has(path));
   }
 
   #method(path: string, isStream: boolean): Method | undefined {
-    if (path.length > nameLengthMax) return undefined;
-    const known = this.#methods.get(path);
-    if (known !== undefined || this.#methods.size >= methodsMax) return known;
+    return this.#methods.get(path) ?? (laterMethods.has(path) ? this.#add(path, isStream) : undefined);
+  }
+
+  #add(path: string, isStream: boolean): Method {
     const [, service = "", method = ""] = path.split("/");
     const labels = {
       grpc_type: isStream ? (streaming.get(path) ?? "bidi_stream") : "unary",

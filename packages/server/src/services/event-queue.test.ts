@@ -41,7 +41,8 @@ test("a queue that gets too many events at a time tells its caller to read the k
     new AbortController().signal,
   );
   const [watcher, later] = [{} as Watcher, { events: [{}], count: 1, byteLength: 1 } as unknown as EventBatch];
-  queue.deliver(watcher, { events: [{}], count: 10_001, byteLength: 1 } as unknown as EventBatch, 2);
+  // Thousands of observers can get the same large batch, so none of them may even read its events.
+  queue.deliver(watcher, { count: 1001, byteLength: 1 } as unknown as EventBatch, 2);
   queue.deliver(watcher, later, 3);
   expect(await queue.next()).toBeUndefined();
   queue.close();

@@ -31,9 +31,10 @@ export class EventQueue implements WatchSink {
     this.#signal = signal;
     this.#channel = hub.open(this);
     for (const spec of specs) {
-      if (this.#channel.create(spec, revision) !== "noMemory") continue;
+      const created = this.#channel.create(spec, revision);
+      if (created !== "noMemory" && created !== "longKey") continue;
       this.#channel.close();
-      throw new KvError("tooManyRequests");
+      throw new KvError(created === "longKey" ? "requestTooLarge" : "tooManyRequests");
     }
     signal.addEventListener("abort", this.#onAbort, { once: true });
   }
@@ -41,12 +42,12 @@ export class EventQueue implements WatchSink {
   deliver(_watcher: Watcher, batch: EventBatch, revision: number): boolean {
     // The caller reads the keys again, so it does not need later events.
     if (this.#isCompacted) return true;
-    const { events } = batch;
-    if (events.length < batch.count) {
+    // The events of a large transaction would need memory for each of thousands of callers.
+    if (batch.count > queuedMax) {
       this.compacted();
       return true;
     }
-    for (const event of events) this.#events.push({ event, revision });
+    for (const event of batch.events) this.#events.push({ event, revision });
     this.#queuedBytes += batch.byteLength;
     this.#wake?.();
     return this.#events.length < queuedMax && this.#queuedBytes < queuedBytesMax;
@@ -54,6 +55,7 @@ export class EventQueue implements WatchSink {
 
   compacted(): void {
     this.#isCompacted = true;
+    this.#events = [];
     this.#wake?.();
   }
 
@@ -86,5 +88,6 @@ export class EventQueue implements WatchSink {
   close(): void {
     this.#signal.removeEventListener("abort", this.#onAbort);
     this.#channel.close();
+    this.#events = [];
   }
 }

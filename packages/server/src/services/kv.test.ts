@@ -1,4 +1,5 @@
 import {
+  encodeDeleteRangeRequest,
   AlarmAction,
   AlarmType,
   decodeAlarmResponse,
@@ -61,6 +62,16 @@ test("a member without space refuses a put with an empty key because of the spac
   await served.clock.advance(100);
   expect(served.member.machine.alarms.noSpace).toBe(true);
   await expect(served.call(KVMethods.put, put("", 1024 * 1024))).rejects.toThrow("database space exceeded");
+});
+
+test("a write is refused while the index has little room for keys, because a full one would end all members", async () => {
+  const served = await ServedMember.start();
+  await served.call(KVMethods.put, put("a", 1));
+  const full = vi.spyOn(served.member.machine.store.index.arena, "isNearlyFull", "get").mockReturnValue(true);
+  await expect(served.call(KVMethods.put, put("b", 1))).rejects.toThrow("database space exceeded");
+  await served.call(KVMethods.deleteRange, encodeDeleteRangeRequest({ key: utf8Encode("a") }));
+  full.mockRestore();
+  await served.call(KVMethods.put, put("b", 1));
 });
 
 test("while a long change is applied, the keys of a range are counted in steps", async () => {

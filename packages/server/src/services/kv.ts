@@ -6,7 +6,6 @@ import {
   decodeDeleteRangeRequest,
   decodePutRequest,
   decodeRangeRequest,
-  decodeTxnRequest,
   encodeAlarmRequest,
   encodeCompactionResponse,
   encodeDeleteRangeResponse,
@@ -27,9 +26,7 @@ import {
   checkPut,
   checkRange,
   checkTxn,
-  countTxnOps,
-  decodeLargeTxn,
-  txnBytesAtOnce,
+  decodeTxn,
   isReadOnlyTxn,
   isSerializableTxn,
   hasRangeRevision,
@@ -101,7 +98,7 @@ export class KvService {
     this.#context = context;
     this.#headers = headers;
     this.#slices = { headers, clock: context.clock, answers };
-    this.#steps = new StepQueue(context.clock);
+    this.#steps = new StepQueue(context.clock, (isFull) => context.member.holdEntries(isFull));
   }
 
   register(server: GrpcServer): void {
@@ -122,7 +119,7 @@ export class KvService {
 
   /** Answers a write. The applier calls this, so an error here must not stop it. */
   settle(call: ServerCall, outcome: Outcome): void {
-    this.#guard(call, () => this.answer(call, outcome));
+    this.#guard(call, () => this.answer(call, outcome, true));
   }
 
   fail(call: ServerCall, error: Error): void {
@@ -181,9 +178,9 @@ export class KvService {
   }
 
   /** Encodes and sends a large response. */
-  #respondInSteps(call: ServerCall, steps: Steps<readonly Uint8Array[]>): void {
+  #respondInSteps(call: ServerCall, steps: Steps<readonly Uint8Array[]>, isCommitted: boolean): void {
     const fail = (error: unknown): void => failCall(this.#context, call, error);
-    this.#steps.encode(call, steps, (parts) => call.respond(parts), fail);
+    this.#steps.encode(call, steps, isCommitted, (parts) => call.respond(parts), fail);
   }
 
   #put(call: ServerCall): void {
@@ -215,9 +212,7 @@ export class KvService {
 
   *#checkedTxn(message: Uint8Array): Steps<TxnRequest> {
     const { txnOpsMax } = this.#context.member.options;
-    let request: TxnRequest | undefined;
-    if (message.length > txnBytesAtOnce) request = yield* decodeLargeTxn(message, txnOpsMax);
-    else if (countTxnOps(message, txnOpsMax) !== undefined) request = decodeTxnRequest(message);
+    const request = yield* decodeTxn(message, txnOpsMax);
     if (request === undefined) throw new KvError("tooManyOps");
     const cost = txnCost(request);
     if (cost > 0) this.checkQuota(cost);
@@ -278,6 +273,11 @@ export class KvService {
   /** Refuses a write that would exceed the quota, and raises the NOSPACE alarm. */
   checkQuota(cost: number): void {
     const { member } = this.#context;
+    if (member.machine.store.index.arena.isNearlyFull) {
+      throw new KvError("noSpace", {
+        explanation: "The index has no room for further keys. Delete some, and compact.",
+      });
+    }
     // With this alarm, the applier refuses the request.
     if (member.machine.alarms.corrupt || !member.machine.overQuota(cost)) return;
     this.raiseNoSpace();
@@ -298,7 +298,7 @@ export class KvService {
     member.propose(RequestKind.alarm, encodeAlarmRequest(request), { settle: done, fail: done }, anonymous);
   }
 
-  answer(call: ServerCall, outcome: Outcome): void {
+  answer(call: ServerCall, outcome: Outcome, isCommitted = false): void {
     const header = this.#headers.at(outcome.revision);
     switch (outcome.kind) {
       case "put":
@@ -309,13 +309,13 @@ export class KvService {
         return;
       case "deleteRange": {
         const response = { ...outcome.response, header };
-        if (isLarge(response.prevKvs)) this.#respondInSteps(call, deleteRangeParts(response));
+        if (isLarge(response.prevKvs)) this.#respondInSteps(call, deleteRangeParts(response), isCommitted);
         else call.respond(encodeDeleteRangeResponse(response));
         return;
       }
       case "txn": {
         const response = { ...outcome.response, header };
-        if (areLarge(response.responses)) this.#respondInSteps(call, txnParts(response));
+        if (areLarge(response.responses)) this.#respondInSteps(call, txnParts(response), isCommitted);
         else call.respond(encodeTxnResponse(response));
         return;
       }

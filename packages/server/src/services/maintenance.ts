@@ -126,11 +126,17 @@ export function registerMaintenance(
     await (stoppedByDefrag === undefined ? done : stoppedByDefrag.pauseDuring(done));
     return encodeDefragmentResponse({});
   });
+  /** Activations of alarms that are not applied yet. */
+  let activations = 0;
   unaryAsync(server, context, MaintenanceMethods.alarm, decodeAlarmRequest, async ({ action }, _signal, call) => {
-    if (action === AlarmAction.ACTIVATE && member.machine.alarms.size >= alarmsMax) {
+    const isActivation = action === AlarmAction.ACTIVATE;
+    if (isActivation && member.machine.alarms.size + activations >= alarmsMax) {
       throw new KvError("tooManyRequests", { explanation: `${alarmsMax} alarms are active; deactivate some of them.` });
     }
-    const outcome = await proposed(member, RequestKind.alarm, call.message);
+    activations += Number(isActivation);
+    const outcome = await proposed(member, RequestKind.alarm, call.message).finally(() => {
+      activations -= Number(isActivation);
+    });
     const alarms = outcome.kind === "alarm" ? (outcome.response.alarms ?? []) : [];
     return encodeAlarmResponse({ header: headers.now(), alarms });
   });

@@ -52,10 +52,10 @@ function* placesOf(
   const sorted = Float64Array.from(new Set(createRevisions)).sort();
   const existing: Set<number> = new Set();
   const between: (OlderKey | undefined)[] = Array.from({ length: sorted.length });
+  const meter = new PartMeter(keysPerStep);
   const release = store.pinNewest();
   try {
     const walk = store.stateWalk(prefix, endOf(prefix), revision);
-    const meter = new PartMeter(keysPerStep);
     while (!walk.ended) {
       const state = walk.next();
       if (state !== undefined) {
@@ -77,6 +77,7 @@ function* placesOf(
   for (const [at, createRevision] of sorted.entries()) {
     older = between[at] ?? older;
     places.set(createRevision, { revision, exists: existing.has(createRevision), older });
+    if (meter.add()) yield;
   }
   return places;
 }

@@ -115,7 +115,7 @@ class SlicedRange {
         if (rows.length > 0) this.#parts.push(rows);
         if (slice.done) break;
         this.#partBytes += rows.length;
-        if (!this.#reserve(this.#partBytes + cursor.sortBytes)) return;
+        if (!this.#reserve(this.#partBytes + cursor.heldBytes)) return;
         if (!turn.isOver) continue;
         SharedTurns.of(this.#clock).continue(this.#slice);
         return;

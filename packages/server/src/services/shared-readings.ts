@@ -1,4 +1,4 @@
-import { runInSharedTurns, type Steps, textOfBytes } from "@quorate/base";
+import { continueInGroups, runInSharedTurns, type Steps, textOfBytes } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { mapKeyOf } from "@quorate/platform";
 
@@ -74,7 +74,14 @@ export class SharedReadings<Question, Answer> {
         resolve(answerTo(question));
       }
     } catch (error) {
-      for (const { reject } of clients) reject(error as Error);
+      continueInGroups(
+        clock,
+        clients.map(
+          ({ reject }) =>
+            () =>
+              reject(error as Error),
+        ),
+      );
     }
   }
 }

@@ -68,7 +68,7 @@ test("of a thousand large requests, 64 keep the result of their first part while
       responses -= 1;
       done.push(i);
     };
-    queue.encode(call, encode(i), sent, fail);
+    queue.encode(call, encode(i), false, sent, fail);
   };
   const count = 1000;
   for (let i = 0; i < count; i++) queue.start(call, () => read(i), respond, fail);
@@ -76,4 +76,30 @@ test("of a thousand large requests, 64 keep the result of their first part while
   expect(done).toEqual(Array.from({ length: count }, (_, i) => i));
   // The last one has just begun.
   expect(most).toEqual({ running: 65, responses: 1 });
+});
+
+test("while the large outcomes of four committed entries wait, no further ones are made, but reads do not count", async () => {
+  const clock = new VirtualClock();
+  const events: string[] = [];
+  const queue = new StepQueue(clock, (isFull) => events.push(isFull ? "full" : "free"));
+  const call = { cancelled: false } as unknown as ServerCall;
+  function* encode(): Steps<void> {
+    yield;
+  }
+  const respond = (isOutcome: boolean): void =>
+    queue.encode(
+      call,
+      encode(),
+      isOutcome,
+      () => events.push(isOutcome ? "write" : "read"),
+      () => undefined,
+    );
+  for (let i = 0; i < 6; i++) respond(false);
+  for (let i = 0; i < 3; i++) respond(true);
+  expect(events).toEqual([]);
+  respond(true);
+  expect(events).toEqual(["full"]);
+  await clock.advance(10);
+  // Reads come later, so that they cannot prolong the pause.
+  expect(events).toEqual(["full", "write", "free", ...Array(3).fill("write"), ...Array(6).fill("read")]);
 });

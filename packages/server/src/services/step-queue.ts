@@ -3,8 +3,12 @@ import type { ServerCall } from "@quorate/grpc";
 
 /** Time budget for large requests in one turn. */
 const turnBudgetMs = 2;
+/** The part of this time that they get even if other work has already used up the turn. Finished responses free memory. */
+const guaranteedMs = 1;
 /** Number of waiting requests that keep the result of their first part, which can be megabytes. The others begin again. */
 const begunMax = 64;
+/** While this number of large outcomes waits, no further ones should be made. Each can have a gigabyte. */
+const outcomesMax = 4;
 
 /** The work for one call. */
 class Work<T> {
@@ -54,10 +58,15 @@ export class StepQueue {
   readonly #requests: Fifo<Pick<Work<unknown>, "next">> = new Fifo();
   /** They come before requests, because their data is in memory already. */
   readonly #responses: Fifo<Pick<Work<unknown>, "next">> = new Fifo();
+  /** The responses to committed entries. They come first, because further entries wait for them. */
+  readonly #outcomes: Fifo<Pick<Work<unknown>, "next">> = new Fifo();
   #isScheduled = false;
+  readonly #onFull: (isFull: boolean) => void;
 
-  constructor(clock: Clock) {
+  /** @param onFull called when too many large outcomes wait, and again when they do not any more. */
+  constructor(clock: Clock, onFull: (isFull: boolean) => void = () => undefined) {
     this.#clock = clock;
+    this.#onFull = onFull;
   }
 
   /**
@@ -74,11 +83,22 @@ export class StepQueue {
     this.#schedule();
   }
 
-  /** Encodes a response. The parameters are those of `start`. */
-  encode<T>(call: ServerCall, steps: Steps<T>, done: (result: T) => void, fail: (error: unknown) => void): void {
+  /**
+   * Encodes a response. The other parameters are those of `start`.
+   *
+   * @param isOutcome whether it is the outcome of a committed entry.
+   */
+  encode<T>(
+    call: ServerCall,
+    steps: Steps<T>,
+    isOutcome: boolean,
+    done: (result: T) => void,
+    fail: (error: unknown) => void,
+  ): void {
     const work = new Work(call, steps, done, fail);
     if (work.next()) return;
-    this.#responses.push(work);
+    (isOutcome ? this.#outcomes : this.#responses).push(work);
+    if (isOutcome && this.#outcomes.length === outcomesMax) this.#onFull(true);
     this.#schedule();
   }
 
@@ -90,12 +110,15 @@ export class StepQueue {
 
   #run(): void {
     this.#isScheduled = false;
-    const budget = new TurnBudget(this.#clock, turnBudgetMs);
+    const budget = new TurnBudget(this.#clock, turnBudgetMs, guaranteedMs);
     do {
-      const queue = this.#responses.length > 0 ? this.#responses : this.#requests;
+      const queue = [this.#outcomes, this.#responses].find(({ length }) => length > 0) ?? this.#requests;
       if (queue.first === undefined) return;
-      if (queue.first.next()) queue.shift();
+      if (queue.first.next()) {
+        queue.shift();
+        if (queue === this.#outcomes && queue.length === outcomesMax - 1) this.#onFull(false);
+      }
     } while (!budget.isOver);
-    if (this.#responses.length + this.#requests.length > 0) this.#schedule();
+    if (this.#outcomes.length + this.#responses.length + this.#requests.length > 0) this.#schedule();
   }
 }

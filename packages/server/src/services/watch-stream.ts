@@ -23,6 +23,7 @@ const zeroKey: Uint8Array = Uint8Array.of(0);
 const notifyBudgetMs = 1;
 const refusals: Readonly<Record<WatchRefusal, string>> = {
   emptyRange: "mvcc: watcher range is empty",
+  longKey: "the key of a watch can have at most 64 KiB",
   noMemory: "the watches of this server have reached their memory limit; cancel some watches and try again",
   duplicateId: "mvcc: duplicate watch ID provided on the WatchStream",
 };

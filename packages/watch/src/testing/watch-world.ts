@@ -1,7 +1,14 @@
 import { type Clock, SeededRandom, silentLogger, textOfBytes, type Timer, utf8Encode } from "@quorate/base";
 import { ChangeFeed, decodeKeyValue, MvccStore, noLease } from "@quorate/mvcc";
 import { MemoryMeta, MemoryRows } from "@quorate/mvcc/conformance";
-import { type EventBatch, type WatchChannel, type Watcher, WatchHub, type WatchSink } from "../index.ts";
+import {
+  type EventBatch,
+  type WatchChannel,
+  type Watcher,
+  WatchHub,
+  type WatchSink,
+  type WatchSpec,
+} from "../index.ts";
 
 export type Op = { readonly put: string; readonly value?: string } | { readonly delete: string; readonly end?: string };
 
@@ -83,6 +90,13 @@ export class TestClient implements WatchSink {
     this.reads = true;
     this.channel.resume();
   }
+}
+
+/** Creates a watcher. @throws Error if it is refused. */
+export function createWatcher(world: WatchWorld, client: TestClient, spec: WatchSpec): Watcher {
+  const watcher = client.channel.create(spec, world.store.revision);
+  if (typeof watcher === "string") throw new Error(watcher);
+  return watcher;
 }
 
 /** A store with a watch hub, and the complete history of its changes. */
