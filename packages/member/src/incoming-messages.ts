@@ -73,7 +73,8 @@ export class IncomingMessages {
     const { applier, context, snapshots } = this.#parts;
     const { machine } = this.#storage;
     return {
-      ...this.#limits,
+      txnOpsMax: this.#limits.txnOpsMax,
+      requestBytesMax: this.#limits.requestBytesMax,
       channel,
       isLogFull: snapshots.isLogFull,
       alarms: machine.alarms.size,

@@ -67,44 +67,35 @@ export function* checkRows(rows: Pick<RowStore, "range">, meta: Pick<MetaStore, 
   }
 }
 
-/** Leases of keys, by slot. A `Map` can have 16 million entries, and takes longer and longer to grow. */
+const slotsPerChunk = 4096;
+
+/** Leases of keys, by slot. A `Map` can have only 16 million entries, and takes longer and longer to grow. */
 class SlotLeases {
-  readonly #chunks: (LeaseChunk | undefined)[] = [];
+  /** An empty chunk stays, because the history of a lock attaches and removes a lease millions of times. */
+  readonly #chunks: (BigInt64Array | undefined)[] = [];
 
   set(slot: number, lease: LeaseId): void {
     const at = Math.floor(slot / slotsPerChunk);
     while (this.#chunks.length <= at) this.#chunks.push(undefined);
-    const chunk = (this.#chunks[at] ??= { leases: new BigInt64Array(slotsPerChunk), used: 0 });
-    if (chunk.leases[slot % slotsPerChunk] === noLease) chunk.used += 1;
-    chunk.leases[slot % slotsPerChunk] = lease;
+    const chunk = (this.#chunks[at] ??= new BigInt64Array(slotsPerChunk));
+    chunk[slot % slotsPerChunk] = lease;
   }
 
   delete(slot: number): void {
-    const at = Math.floor(slot / slotsPerChunk);
-    const chunk = this.#chunks[at];
-    if (chunk === undefined || chunk.leases[slot % slotsPerChunk] === noLease) return;
-    chunk.leases[slot % slotsPerChunk] = noLease;
-    chunk.used -= 1;
-    if (chunk.used === 0) this.#chunks[at] = undefined;
+    const chunk = this.#chunks[Math.floor(slot / slotsPerChunk)];
+    if (chunk !== undefined) chunk[slot % slotsPerChunk] = noLease;
   }
 
   *entries(): Generator<LeasedKey, void> {
     for (const [at, chunk] of this.#chunks.entries()) {
       if (chunk === undefined) continue;
       for (let i = 0; i < slotsPerChunk; i++) {
-        const lease = chunk.leases[i] as LeaseId;
+        const lease = chunk[i] as LeaseId;
         if (lease !== noLease) yield { slot: at * slotsPerChunk + i, lease };
       }
     }
   }
 }
-
-interface LeaseChunk {
-  /** 0: no lease. */
-  readonly leases: BigInt64Array;
-  used: number;
-}
-const slotsPerChunk = 4096;
 
 /**
  * Rebuilds the key index from the rows, in steps. The rows are in the order of their revisions, so each row is the newest

@@ -29,10 +29,10 @@ const allowedMethods = "POST, GET, OPTIONS, PUT, DELETE";
 const metricsType = "text/plain; version=0.0.4; charset=utf-8; escaping=underscores";
 const allowedHeaders = "accept, content-type, authorization";
 
-/** Returns the host of a `Host` header without its port. */
 /** The longest name in DNS. */
 const hostLengthMax = 253;
 
+/** Returns the host of a `Host` header without its port. */
 const hostName = (header: string): string => header.replace(/:\d*$/, "").replace(/^\[(.*)\]$/, "$1");
 
 /** Answers HTTP requests that are not gRPC, by their path. */
