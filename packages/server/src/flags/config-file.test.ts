@@ -99,6 +99,13 @@ socket-options: {reuse-port: true}
     expect(refusal(["--config-file=f"], {}, { f: text }).slice(0, 2)).toEqual([message, 1]);
   });
 
+  test("a configuration file with a value that contains itself is refused with one line", () => {
+    const message = "f: a value contains itself, or has more than 100 levels";
+    for (const f of ["cors: &a [*a]", "socket-options: &a {b: *a}"]) {
+      expect(refusal(["--config-file=f"], {}, { f }).slice(0, 2)).toEqual([message, 1]);
+    }
+  });
+
   test("a configuration file with a wrong merge key is refused with one line", () => {
     const message = "f: Merge sources must be maps or map aliases";
     expect(refusal(["--config-file=f"], {}, { f: "<<: name" }).slice(0, 2)).toEqual([message, 1]);

@@ -37,10 +37,14 @@ function refusable<T>(call: () => T): T {
   }
 }
 
-function toValue(value: unknown): YamlValue {
-  if (Array.isArray(value)) return value.map(toValue);
+/** Settings have at most three levels. */
+const levelsMax = 100;
+
+function toValue(value: unknown, level = 1): YamlValue {
+  if (level > levelsMax) throw new YamlError(`a value contains itself, or has more than ${levelsMax} levels`);
+  if (Array.isArray(value)) return value.map((inner) => toValue(inner, level + 1));
   if (value instanceof Map) {
-    return new Map([...value].map(([key, inner]) => [String(key), toValue(inner)])) satisfies YamlMap;
+    return new Map([...value].map(([key, inner]) => [String(key), toValue(inner, level + 1)])) satisfies YamlMap;
   }
   if (typeof value === "object" && value !== null)
     throw new YamlError("binary values and sets are not supported in a configuration file");
