@@ -177,6 +177,13 @@ export abstract class Session extends Connection {
     const stream = this.#dataStream;
     if (stream === undefined) return;
     const length = end - start;
+    const announced = stream.declaredBytes - stream.receivedBytes;
+    if (announced > 0 && announced < length) {
+      // The announced bytes count first, so that the result does not depend on how the network divides the frame.
+      this.onDataPiece(bytes, start, start + announced);
+      this.onDataPiece(bytes, start + announced, end);
+      return;
+    }
     this.#paddedLength -= length;
     stream.receivedBytes += length;
     if (stream.declaredBytes >= 0 && stream.receivedBytes > stream.declaredBytes) {

@@ -345,6 +345,21 @@ describe("floods", () => {
     setup.server.verify();
   });
 
+  test("a frame that exceeds content-length has the same effect whether it arrives whole or in two parts", () => {
+    const messagesOf = (cut: number): string[] => {
+      const setup = new ServerSetup();
+      const seen: string[] = [];
+      setup.server.stream("/test.Echo/Note", (call) => call.onMessage((one) => seen.push(Buffer.from(one).toString())));
+      const peer = setup.open();
+      const data = peer.data(1, Buffer.concat([grpcMessage(hello), grpcMessage(hello)]), false);
+      peer.send(peer.request(1, "/test.Echo/Note", ["content-length", "10"]), data.subarray(0, cut));
+      peer.send(data.subarray(cut));
+      expect(peer.receive().filter(({ type }) => type === FrameType.rstStream)).toHaveLength(1);
+      return seen;
+    };
+    expect([messagesOf(0), messagesOf(19)]).toEqual([["hello"], ["hello"]]);
+  });
+
   test("cancelled and completed messages no longer count towards the limit for incomplete messages", () => {
     const setup = new ServerSetup({ heldBytesMax: 100_000 });
     setup.server.unary("/test.Echo/Count", (call) => call.respond(hello));
