@@ -15,3 +15,13 @@ test("a growing buffer begins small, because thousands of calls can begin a mess
   expect(buffer.take().equals(Buffer.alloc(1_999_001, 7))).toBe(true);
   expect(buffer.length).toBe(0);
 });
+
+test("a growing buffer does not copy megabytes again while a message of 40 MB arrives", () => {
+  const allocate = vi.spyOn(Buffer, "allocUnsafeSlow");
+  const buffer = new GrowingBuffer();
+  const piece = Buffer.alloc(16_000);
+  while (buffer.length < 40_000_000) buffer.append(piece, 0, piece.length, 40_000_000);
+  const sizes = allocate.mock.calls.map(([size]) => size);
+  allocate.mockRestore();
+  expect(sizes.filter((size) => size > 2 ** 21)).toEqual([40_000_000]);
+});

@@ -2,6 +2,11 @@
 const firstBytes = 1024;
 /** After this many bytes, the buffer grows faster. */
 const trustedBytes = 128 * 1024;
+/**
+ * After this many bytes, the buffer gets its full size. The system provides the memory only when it is written, and
+ * growing step by step would copy up to hundreds of megabytes in one turn.
+ */
+const copiedBytesMax = 2 * 1024 * 1024;
 
 const noBytes: Buffer = Buffer.alloc(0);
 
@@ -28,6 +33,7 @@ export class GrowingBuffer {
   #grow(length: number, lengthMax: number): void {
     let size = this.#bytes.length === 0 ? firstBytes : this.#bytes.length;
     while (size < length) size *= size < trustedBytes ? 2 : 16;
+    if (size > copiedBytesMax) size = lengthMax;
     const larger = Buffer.allocUnsafeSlow(Math.max(length, Math.min(size, lengthMax)));
     this.#bytes.copy(larger, 0, 0, this.#length);
     this.#bytes = larger;
