@@ -16,6 +16,8 @@ export class WatchEvent {
   readonly isDeletion: boolean;
   /** The encoded `KeyValue` of the change. For a deletion, it has only the key and the revision. */
   readonly kv: Uint8Array;
+  /** Whether the encoded event may be part of a slab. Then a message needs a copy, because it can wait for long. */
+  usesSlab = false;
   /** Returns the previous row of the key. Undefined if there was none, or if it is compacted. */
   readonly #findPrevious: () => Uint8Array | undefined;
   #previous: Uint8Array | undefined | null = null;
@@ -59,7 +61,9 @@ export class WatchEvent {
     const previous = withPrevious ? this.previous : undefined;
     const last = previous === undefined ? this.#plain : this.#withPrevious;
     if (last !== undefined && last.before === batch) return last;
-    const encoded = last === undefined ? encodeEvent(this.kv, this.isDeletion, previous) : last.encoded;
+    this.usesSlab ||= batch !== undefined && batch.count >= eventsPerPart;
+    const encoded =
+      last?.encoded ?? encodeEvent(this.kv, this.isDeletion, previous, this.usesSlab ? fromSlab : ownBuffer);
     const next = new EventBatch(batch, this, encoded);
     if (previous === undefined) this.#plain = next;
     else this.#withPrevious = next;
@@ -127,7 +131,7 @@ export class EventBatch {
 
   #allParts(): PartList | undefined {
     if (this.#openCount === 0) return this.#complete;
-    this.#openPart ??= this.#openCount === 1 ? this.encoded : this.#joinOpen();
+    this.#openPart ??= this.#openCount === 1 && !this.event.usesSlab ? this.encoded : this.#joinOpen();
     return { part: this.#openPart, before: this.#complete };
   }
 
@@ -181,9 +185,34 @@ function putField(out: Uint8Array, from: number, tag: number, bytes: Uint8Array)
   return at + bytes.length;
 }
 
-function encodeEvent(kv: Uint8Array, isDeletion: boolean, previous: Uint8Array | undefined): Uint8Array {
+const slabBytes = 64 * 1024;
+let slab: Uint8Array = new Uint8Array(0);
+let slabUsed = 0;
+
+const ownBuffer = (size: number): Uint8Array => new Uint8Array(size);
+
+/**
+ * Allocates memory for an event of a long batch. While V8 collects garbage, each new buffer can cost milliseconds, so a
+ * step must not allocate hundreds of them.
+ */
+function fromSlab(size: number): Uint8Array {
+  if (size >= largeEventBytes) return ownBuffer(size);
+  if (slabUsed + size > slab.length) {
+    slab = new Uint8Array(slabBytes);
+    slabUsed = 0;
+  }
+  slabUsed += size;
+  return slab.subarray(slabUsed - size, slabUsed);
+}
+
+function encodeEvent(
+  kv: Uint8Array,
+  isDeletion: boolean,
+  previous: Uint8Array | undefined,
+  allocate: (size: number) => Uint8Array,
+): Uint8Array {
   const length = (isDeletion ? 2 : 0) + fieldSize(kv) + (previous === undefined ? 0 : fieldSize(previous));
-  const out = new Uint8Array(1 + varintSize(length) + length);
+  const out = allocate(1 + varintSize(length) + length);
   out[0] = 0x5a;
   let at = writeVarint(out, 1, length);
   if (isDeletion) {
