@@ -2,13 +2,13 @@
 // docs/benchmarks.md describes the method.
 import { Client as GrpcClient, credentials } from "@grpc/grpc-js";
 import { errorText, type LeaseId } from "@quorate/base";
-import { ctlOk, pause, Scope, ServerCluster, type ServerMember } from "../support/index.ts";
+import { ctlOk, pause, Scope, ServerCluster, type ServerMember, startFront } from "../support/index.ts";
 import { newDataDir, quotaFlag } from "./bench-data.ts";
-import { type CrowdResult, runCrowds } from "./crowds.ts";
+import { type CrowdResult, crowds, runCrowd } from "./crowds.ts";
 import { type LargeRequest, largestRequests } from "./largest-requests.ts";
 import { followChanges, largestStreams } from "./largest-streams.ts";
 import { fill, withClient } from "./member-calls.ts";
-import { postLargestAppend, postLargestProposal } from "./peer-message.ts";
+import { peerMessages } from "./peer-message.ts";
 import { rawFloods } from "./raw-floods.ts";
 import { probeEnvironment, TurnRecord } from "./turn-record.ts";
 
@@ -36,6 +36,7 @@ const turnMsMax = 20;
 /** Work that continues after the response, such as a commit of the database. */
 const settleMs = 300;
 const gzip = 2;
+const nameWidth = 60;
 
 function call(url: string, { method, body, gzip: isCompressed }: LargeRequest): Promise<string> {
   const client = new GrpcClient(new URL(url).host, credentials.createInsecure(), {
@@ -69,61 +70,97 @@ async function prepare(url: string, keys: number): Promise<LeaseId> {
   });
 }
 
-async function measureCrowds(member: ServerMember, turns: TurnRecord, only: string): Promise<readonly CrowdResult[]> {
+/** Calls `body` with a new member, and checks afterwards that the member is healthy. */
+async function withMember<T>(
+  { nodeOptions }: CostOptions,
+  body: (member: ServerMember, scope: Scope) => Promise<T>,
+): Promise<T> {
+  const scope = new Scope();
+  try {
+    const flags = ["--log-level=error", quotaFlag];
+    const shape = { program: "quorate", members: 1, dir: newDataDir(scope), flags, nodeOptions, env: probeEnvironment };
+    const cluster = await ServerCluster.start(scope, shape);
+    const result = await body(await cluster.leader(), scope);
+    await ctlOk(["endpoint", "health"], { endpoints: [(await cluster.leader()).clientUrl] });
+    return result;
+  } finally {
+    await scope.close();
+  }
+}
+
+interface Measurement {
+  readonly what: string;
+  readonly run: () => Promise<string>;
+}
+
+function clientRequests(url: string, leaseId: LeaseId): Measurement[] {
+  const big = { key: Buffer.from("big/"), rangeEnd: Buffer.from("big0") };
+  return largestRequests(big, leaseId).map((request) => ({ what: request.what, run: () => call(url, request) }));
+}
+
+/** Prints and returns the cost of each measurement whose name contains `only`. */
+async function measure(all: readonly Measurement[], turns: TurnRecord, only: string): Promise<Cost[]> {
+  const costs: Cost[] = [];
+  for (const { what, run } of all) {
+    if (!what.includes(only)) continue;
+    await pause(settleMs);
+    await turns.forget();
+    const startedMs = performance.now();
+    const outcome = await run();
+    const tookMs = performance.now() - startedMs;
+    await pause(settleMs);
+    const cost = { what, turnMs: (await turns.longestMs()) ?? 0, tookMs, outcome };
+    costs.push(cost);
+    const verdict = cost.turnMs <= turnMsMax ? "" : `over ${turnMsMax} ms`;
+    const figures = `${cost.turnMs.toFixed(1).padStart(9)}${tookMs.toFixed(0).padStart(9)}`;
+    console.log(`${what.padEnd(nameWidth)}${figures}  ${verdict.padEnd(12)}${outcome.slice(0, 90)}`);
+  }
+  return costs;
+}
+
+async function measureMember(member: ServerMember, { keys, only }: CostOptions): Promise<Cost[]> {
+  const url = member.clientUrl;
+  const all = [
+    ...[...largestStreams, ...rawFloods].map(({ what, run }) => ({ what, run: () => run(url) })),
+    ...clientRequests(url, await prepare(url, keys)),
+    ...Object.entries(peerMessages).map(([what, run]) => ({ what, run: () => run(member) })),
+  ];
+  const stopFollowing = followChanges(url);
+  return measure(all, new TurnRecord([member]), only).finally(stopFollowing);
+}
+
+/** A proxy with a namespace must change each key of a request and of its response. */
+async function measureProxy(member: ServerMember, scope: Scope, { keys, only }: CostOptions): Promise<Cost[]> {
+  const shape = { endpoints: [member.clientUrl], flags: ["--namespace=n/"], env: probeEnvironment };
+  const proxy = await startFront(scope, { program: "grpc-proxy", ...shape });
+  const url = `http://${proxy.address}`;
+  const all = clientRequests(url, await prepare(url, keys)).map(({ what, run }) => ({ what: `proxy: ${what}`, run }));
+  return measure(all, new TurnRecord([proxy]), only);
+}
+
+/** Each crowd gets a new member, because a member that has served large requests could use their memory again. */
+async function measureCrowds(options: CostOptions): Promise<CrowdResult[]> {
   console.log(`\n${"".padEnd(46)}connections  more MB  turn ms  slowest put ms`);
-  const results = await runCrowds(member, turns, only);
-  for (const { what, connections, megabytes, turnMs, slowestPutMs } of results) {
+  const results: CrowdResult[] = [];
+  for (const crowd of crowds.filter(({ what }) => what.includes(options.only))) {
+    const result = await withMember(options, async (member) => {
+      await fill(member.clientUrl, options.keys);
+      return runCrowd(crowd, member);
+    });
+    results.push(result);
+    const { what, connections, megabytes, turnMs, slowestPutMs } = result;
     const figures = [megabytes, turnMs, slowestPutMs].map((value) => value.toFixed(0).padStart(9)).join("");
     console.log(`${what.padEnd(46)}${String(connections).padStart(11)}${figures}`);
   }
   return results;
 }
 
-/** Measures all requests on one member, prints a table, and returns the results. */
+/** Measures all requests and crowds, prints tables, and returns the results. */
 export async function runCosts(options: CostOptions): Promise<readonly (Cost | CrowdResult)[]> {
-  const { keys, only, nodeOptions } = options;
-  const scope = new Scope();
-  const costs: (Cost | CrowdResult)[] = [];
-  try {
-    const flags = ["--log-level=error", quotaFlag];
-    const shape = { program: "quorate", members: 1, dir: newDataDir(scope), flags, nodeOptions, env: probeEnvironment };
-    const cluster = await ServerCluster.start(scope, shape);
-    const member = await cluster.leader();
-    const leaseId = await prepare(member.clientUrl, keys);
-    const turns = new TurnRecord([member]);
-    const big = { key: Buffer.from("big/"), rangeEnd: Buffer.from("big0") };
-    const calls = [...largestStreams, ...rawFloods].map(({ what, run }) => ({
-      what,
-      run: () => run(member.clientUrl),
-    }));
-    for (const request of largestRequests(big, leaseId)) {
-      calls.push({ what: request.what, run: () => call(member.clientUrl, request) });
-    }
-    calls.push(
-      { what: "message of a member with a million operations", run: () => postLargestProposal(member) },
-      { what: "message of a member with 65,000 entries", run: () => postLargestAppend(member) },
-    );
-    const stopFollowing = followChanges(member.clientUrl);
-    for (const { what, run } of calls) {
-      if (!what.includes(only)) continue;
-      await pause(settleMs);
-      await turns.forget();
-      const startedMs = performance.now();
-      const outcome = await run();
-      const tookMs = performance.now() - startedMs;
-      await pause(settleMs);
-      const cost = { what, turnMs: (await turns.longestMs()) ?? 0, tookMs, outcome };
-      costs.push(cost);
-      const verdict = cost.turnMs <= turnMsMax ? "" : `over ${turnMsMax} ms`;
-      const figures = `${cost.turnMs.toFixed(1).padStart(9)}${tookMs.toFixed(0).padStart(9)}`;
-      console.log(`${what.padEnd(54)}${figures}  ${verdict.padEnd(12)}${outcome.slice(0, 90)}`);
-    }
-    stopFollowing();
-    await cluster.leader(); // The last message has deposed it.
-    costs.push(...(await measureCrowds(member, turns, only)));
-    await ctlOk(["endpoint", "health"], { endpoints: [member.clientUrl] });
-  } finally {
-    await scope.close();
-  }
-  return costs;
+  console.log(`${"".padEnd(nameWidth)}  turn ms  took ms`);
+  return [
+    ...(await withMember(options, (member) => measureMember(member, options))),
+    ...(await withMember(options, (member, scope) => measureProxy(member, scope, options))),
+    ...(await measureCrowds(options)),
+  ];
 }

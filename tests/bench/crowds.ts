@@ -3,7 +3,7 @@ import { connect, type Socket } from "node:net";
 import { encodeRangeRequest, newRangeRequest } from "@quorate/api";
 import { clientPreface, frame, grpcMessage, HpackEncoder, settingsFrame, uint32 } from "@quorate/grpc/testing";
 import { pause, type ServerMember } from "../support/index.ts";
-import type { TurnRecord } from "./turn-record.ts";
+import { TurnRecord } from "./turn-record.ts";
 import { resetPeak, usageOf } from "./usage.ts";
 import { withClient } from "./member-calls.ts";
 
@@ -16,7 +16,7 @@ const cancel = 8;
 const greeting = Buffer.concat([clientPreface, settingsFrame()]);
 
 /** Returns the headers of the first request of a connection, or of the next one with the same encoder. */
-function requestHead(stream: number, method: string, encoder: HpackEncoder = new HpackEncoder()): Buffer {
+export function requestHead(stream: number, method: string, encoder: HpackEncoder = new HpackEncoder()): Buffer {
   const path = `/etcdserverpb.KV/${method}`;
   const pseudo = [":method", "POST", ":scheme", "http", ":path", path, ":authority", "member"];
   const block = encoder.encode([...pseudo, "content-type", "application/grpc", "te", "trailers"]);
@@ -48,7 +48,7 @@ interface Crowd {
   readonly reads: boolean;
 }
 
-const crowds: readonly Crowd[] = [
+export const crowds: readonly Crowd[] = [
   { what: "idle connections", connections: 10_000, sends: Buffer.alloc(0), reads: true },
   { what: "clients that do not read all keys", connections: 500, sends: rangeAll, reads: false },
   { what: "clients that send 1 MB of a put", connections: 2_000, sends: halfPut, reads: true },
@@ -86,31 +86,26 @@ async function open({ connections, sends, reads }: Crowd, port: number): Promise
   return sockets;
 }
 
-/** Lets each crowd whose name contains `only` attack a member, and measures its memory and the puts of another client. */
-export async function runCrowds(member: ServerMember, turns: TurnRecord, only: string): Promise<CrowdResult[]> {
-  const results: CrowdResult[] = [];
+/** Lets a crowd attack a member, and measures its memory and the puts of another client. */
+export function runCrowd(crowd: Crowd, member: ServerMember): Promise<CrowdResult> {
   const { pid } = member.process;
-  await withClient(member.clientUrl, async (client) => {
-    for (const crowd of crowds) {
-      if (!crowd.what.includes(only)) continue;
-      resetPeak([pid]);
-      const before = usageOf([pid]).peakMegabytes;
-      await turns.forget();
-      const opening = open(crowd, Number(new URL(member.clientUrl).port));
-      let slowestPutMs = 0;
-      const untilMs = performance.now() + observedMs;
-      for (let isOpen = false; !isOpen || performance.now() < untilMs; ) {
-        const startedMs = performance.now();
-        await client.put({ key: Buffer.from("other"), value: Buffer.from("v") });
-        slowestPutMs = Math.max(slowestPutMs, performance.now() - startedMs);
-        isOpen ||= await Promise.race([opening.then(() => true), pause(5).then(() => false)]);
-      }
-      const megabytes = usageOf([pid]).peakMegabytes - before;
-      const turnMs = (await turns.longestMs()) ?? 0;
-      for (const socket of await opening) socket.destroy();
-      results.push({ what: crowd.what, connections: crowd.connections, megabytes, turnMs, slowestPutMs });
-      await pause(3_000);
+  const turns = new TurnRecord([member]);
+  return withClient(member.clientUrl, async (client) => {
+    resetPeak([pid]);
+    const before = usageOf([pid]).peakMegabytes;
+    await turns.forget();
+    const opening = open(crowd, Number(new URL(member.clientUrl).port));
+    let slowestPutMs = 0;
+    const untilMs = performance.now() + observedMs;
+    for (let isOpen = false; !isOpen || performance.now() < untilMs; ) {
+      const startedMs = performance.now();
+      await client.put({ key: Buffer.from("other"), value: Buffer.from("v") });
+      slowestPutMs = Math.max(slowestPutMs, performance.now() - startedMs);
+      isOpen ||= await Promise.race([opening.then(() => true), pause(5).then(() => false)]);
     }
+    const megabytes = usageOf([pid]).peakMegabytes - before;
+    const turnMs = (await turns.longestMs()) ?? 0;
+    for (const socket of await opening) socket.destroy();
+    return { what: crowd.what, connections: crowd.connections, megabytes, turnMs, slowestPutMs };
   });
-  return results;
 }

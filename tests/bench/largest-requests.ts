@@ -1,5 +1,6 @@
 /** Requests of each kind, as expensive as the limits of a server permit. */
 import {
+  ClusterMethods,
   CompareTarget,
   ElectionMethods,
   encodeCompactionRequest,
@@ -9,9 +10,12 @@ import {
   encodeLeaseLeasesRequest,
   encodeLeaseRevokeRequest,
   encodeLeaseTimeToLiveRequest,
+  encodeLockRequest,
+  encodeMemberAddRequest,
   encodePutRequest,
   encodeRangeRequest,
   encodeTxnRequest,
+  LockMethods,
   newCompare,
   newDeleteRangeRequest,
   newPutRequest,
@@ -46,6 +50,8 @@ function nested(width: number, leaf: (id: number) => RequestOp): Uint8Array {
     times(width, () => (depth === 1 ? leaf(id++) : txnOp({ success: level(depth - 1) })));
   return encodeTxnRequest({ success: level(3) });
 }
+
+export const nestedPuts = (): Uint8Array => nested(27, (i) => put(i.toString(36)));
 
 /** One kind of request. */
 export interface LargeRequest {
@@ -147,7 +153,7 @@ export function largestRequests(big: { key: Uint8Array; rangeEnd: Uint8Array }, 
       method: `${kv}/Txn`,
       body: txn(times(opsMax, (i) => put(`t${i}`, 11_000))),
     },
-    { what: "transaction, 27³ nested puts", method: `${kv}/Txn`, body: nested(27, (i) => put(i.toString(36))) },
+    { what: "transaction, 27³ nested puts", method: `${kv}/Txn`, body: nestedPuts() },
     {
       what: "transaction, 27³ nested deletions",
       method: `${kv}/Txn`,
@@ -169,6 +175,16 @@ export function largestRequests(big: { key: Uint8Array; rangeEnd: Uint8Array }, 
       what: "leader of an election with all keys as candidates",
       method: ElectionMethods.leader,
       body: encodeLeaderRequest({ name: Buffer.from("prefix") }),
+    },
+    {
+      what: "lock with a name of 16 kB",
+      method: LockMethods.lock,
+      body: encodeLockRequest({ name: Buffer.alloc(16_000, "n"), lease: leaseId }),
+    },
+    {
+      what: "new member with 100,000 URLs",
+      method: ClusterMethods.memberAdd,
+      body: encodeMemberAddRequest({ peerUrls: times(100_000, () => "http://a:1"), isLearner: true }),
     },
     { what: "hash of all keys", method: "/etcdserverpb.Maintenance/HashKV", body: empty },
     { what: "hash of the database", method: "/etcdserverpb.Maintenance/Hash", body: empty },

@@ -1,9 +1,10 @@
 /** Messages to the peer port of the only member of a cluster, as expensive as the limits permit. */
 import { encodePutRequest } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
-import { encodeMessage, type Message, MessageType, newEntry, newMessage } from "@quorate/raft";
+import { encodeMessage, MessageType, newEntry, newMessage } from "@quorate/raft";
 import { encodeRaftRequest, RequestKind } from "@quorate/state";
 import type { ServerMember } from "../support/index.ts";
+import { nestedPuts } from "./largest-requests.ts";
 import { withClient } from "./member-calls.ts";
 
 /** A message can have 65,536 entries. */
@@ -17,10 +18,13 @@ interface RaftState {
   readonly index: number;
 }
 
-async function post({ clientUrl, peerUrl }: ServerMember, make: (state: RaftState) => Message): Promise<string> {
+async function post(
+  { clientUrl, peerUrl }: ServerMember,
+  make: (state: RaftState) => Uint8Array,
+  path = "/raft",
+): Promise<string> {
   const { header, raftTerm, raftIndex } = await withClient(clientUrl, (client) => client.status());
-  const message = make({ id: (header?.memberId ?? 0n) as MemberId, term: raftTerm, index: raftIndex });
-  const { status } = await fetch(`${peerUrl}/raft`, {
+  const response = await fetch(peerUrl + path, {
     method: "POST",
     headers: {
       "X-Server-From": hexId(sender),
@@ -28,27 +32,51 @@ async function post({ clientUrl, peerUrl }: ServerMember, make: (state: RaftStat
       "X-Etcd-Cluster-ID": hexId(header?.clusterId ?? 0n),
       "X-PeerURLs": "http://127.0.0.1:1",
     },
-    body: encodeMessage(message),
+    body: make({ id: (header?.memberId ?? 0n) as MemberId, term: raftTerm, index: raftIndex }),
   });
-  return status === 204 ? "ok" : `status ${status}`;
+  return response.status === 204 ? "ok" : `${response.status} ${(await response.text()).trim()}`;
 }
 
-/** Proposes a transaction with a million empty operations. */
-export function postLargestProposal(member: ServerMember): Promise<string> {
-  const txn = Buffer.alloc(2_000_000, Buffer.of(0x12, 0));
-  const entry = newEntry(0, 0, 0, encodeRaftRequest(RequestKind.txn, txn, origin));
-  return post(member, ({ id }) => ({ ...newMessage(MessageType.prop, id, sender, 0), entries: [entry] }));
+function propose(member: ServerMember, kind: number, body: Uint8Array): Promise<string> {
+  const entry = newEntry(0, 0, 0, encodeRaftRequest(kind, body, origin));
+  return post(member, ({ id }) => encodeMessage({ ...newMessage(MessageType.prop, id, sender, 0), entries: [entry] }));
+}
+
+/** Uploads a snapshot with a message of 60 MB. The member refuses it, because no database follows. */
+function uploadLongMessage(member: ServerMember): Promise<string> {
+  const make = ({ id, term, index }: RaftState): Uint8Array => {
+    const confState = { voters: [id], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+    const snapshot = { data: Buffer.alloc(60_000_000, "["), metadata: { confState, index: index + 100, term } };
+    const message = encodeMessage({ ...newMessage(MessageType.snap, id, sender, term), snapshot });
+    const length = Buffer.alloc(8);
+    length.writeUInt32BE(message.length, 4);
+    return Buffer.concat([length, message]);
+  };
+  return post(member, make, "/raft/snapshot");
 }
 
 /**
  * Appends as many small entries as permitted, as a new leader would do. The member follows this leader, and is elected
  * again later.
  */
-export function postLargestAppend(member: ServerMember): Promise<string> {
+function postLargestAppend(member: ServerMember): Promise<string> {
   const put = encodePutRequest({ key: Buffer.from("k"), value: Buffer.from("v") });
   const data = encodeRaftRequest(RequestKind.put, put, origin);
   return post(member, ({ id, term, index }) => {
     const entries = Array.from({ length: entriesMax }, (_, i) => newEntry(0, term + 1, index + 1 + i, data));
-    return { ...newMessage(MessageType.app, id, sender, term + 1), index, logTerm: term, entries };
+    return encodeMessage({ ...newMessage(MessageType.app, id, sender, term + 1), index, logTerm: term, entries });
   });
 }
+
+/** The messages by their names. The last one deposes the member. */
+export const peerMessages: Readonly<Record<string, (member: ServerMember) => Promise<string>>> = {
+  "peer port: a million operations": (member) =>
+    propose(member, RequestKind.txn, Buffer.alloc(2_000_000, Buffer.of(0x12, 0))),
+  "peer port: 27³ nested puts": (member) => propose(member, RequestKind.txn, nestedPuts()),
+  "peer port: 64 KB of checkpoints of leases": (member) =>
+    propose(member, RequestKind.leaseCheckpoint, Buffer.alloc(64_000, Buffer.of(0x0a, 0))),
+  "peer port: put of 10 MB": (member) =>
+    propose(member, RequestKind.put, encodePutRequest({ key: Buffer.from("k"), value: Buffer.alloc(10_000_000) })),
+  "peer port: snapshot with a message of 60 MB": uploadLongMessage,
+  "peer port: 65,000 entries": postLargestAppend,
+};

@@ -6,8 +6,11 @@ const probe = "tests/e2e/support/turn-probe.mjs";
 export const probeEnvironment = { NODE_OPTIONS: `--import=${join(repositoryRoot, probe)}` };
 const turnPattern = /longest turn: ([\d.]+) ms/g;
 
+/** A member or a proxy. */
+type Probed = Pick<ServerMember, "process">;
+
 /** Asks the probe in a member for the longest turn since the last request. Returns all its results so far. */
-async function askTurnsOf({ process }: ServerMember): Promise<number[]> {
+async function askTurnsOf({ process }: Probed): Promise<number[]> {
   const told = (): number[] => [...process.output.matchAll(turnPattern)].map((match) => Number(match[1]));
   const before = told().length;
   process.signal("SIGUSR2");
@@ -16,12 +19,12 @@ async function askTurnsOf({ process }: ServerMember): Promise<number[]> {
 
 /** Measures the longest turns of Quorate's members. */
 export class TurnRecord {
-  readonly #members: readonly ServerMember[];
+  readonly #members: readonly Probed[];
   /** The number of earlier results of each probe. They are ignored. */
   readonly #forgotten: number[] = [];
 
   /** @param members empty for other servers, because they have no event loop. */
-  constructor(members: readonly ServerMember[]) {
+  constructor(members: readonly Probed[]) {
     this.#members = members;
   }
 

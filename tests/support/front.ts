@@ -16,15 +16,19 @@ interface FrontOptions {
   readonly flags?: readonly string[];
   /** A real etcd such as `etcd-3.7`. Default: `quorate`. */
   readonly of?: string;
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 /** Starts a proxy or a gateway in front of a cluster. */
-export async function startFront(scope: Scope, { program, endpoints, flags = [], of }: FrontOptions): Promise<Front> {
+export async function startFront(
+  scope: Scope,
+  { program, endpoints, flags = [], of, env = {} }: FrontOptions,
+): Promise<Front> {
   const address = `127.0.0.1:${await freePort()}`;
   const command = of === undefined ? ownBinary("quorate") : (realBinary(of) ?? of);
   const own = program === "grpc-proxy" ? ["--advertise-client-url", address] : [];
   const args = [program, "start", "--listen-addr", address, "--endpoints", endpoints.join(), ...own, ...flags];
-  const process = scope.spawn({ name: `${of ?? "quorate"} ${program}`, command, args });
+  const process = scope.spawn({ name: `${of ?? "quorate"} ${program}`, command, args, env });
   await process.waitForOutput(/started gRPC proxy|ready to proxy client requests/);
   return { address, process };
 }
