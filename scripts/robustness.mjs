@@ -78,15 +78,22 @@ function written(scenarios, tests, findings) {
   return `${lines.join("\n")}\n`;
 }
 
-// Tests that need a real etcd are not listed if it is missing.
-const absent = ["etcd-3.5", "etcd-3.6", "etcd-3.7"].filter((name) => !existsSync(join(root, ".peers/bin", name)));
 const checks = process.argv.includes("--check");
-if (absent.length > 0) {
-  const reason = `${absent.join(", ")} missing, so vitest cannot list the tests that need them; run "npm run peers"`;
+
+/** Ends the program, because vitest does not list tests that skip themselves. */
+function giveUp(reason) {
   if (!checks || process.env["CI"] === "true") fail(reason);
   console.log(`not checked: ${reason}`);
   process.exit(0);
 }
+
+const absent = ["etcd-3.5", "etcd-3.6", "etcd-3.7"].filter((name) => !existsSync(join(root, ".peers/bin", name)));
+if (absent.length > 0) {
+  giveUp(`${absent.join(", ")} missing, so vitest cannot list the tests that need them; run "npm run peers"`);
+}
+const golden = "../shared/golden";
+if (!existsSync(join(root, golden)))
+  giveUp(`${golden} is missing, so vitest cannot list the tests that need this data`);
 
 const text = written(read("scenarios.json"), await allTests(), read("findings.json"));
 if (checks) {
