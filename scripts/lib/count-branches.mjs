@@ -4,45 +4,45 @@
 //
 // All changes stay within their line, so source maps and stack traces remain correct.
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { root } from "./run.mjs";
 
 /**
- * A plugin for one bundle. The bundle needs a global `branchHits`, an array with `count()` numbers.
+ * A plugin for one bundle. The bundle needs a global `branchHits`, an array with a number for each of `places`.
  *
- * @returns {Promise<{ plugin: import("esbuild").Plugin, count: () => number }>}
+ * @returns {Promise<{ plugin: import("esbuild").Plugin, places: string[] }>} `places` gets `file:line` of each branch.
  */
 export async function branchCounter() {
   const { default: ts } = await import("typescript");
-  let next = 0;
+  const places = [];
   const setup = (build) =>
     build.onLoad({ filter: /\.ts$/ }, ({ path }) => {
       if (!path.startsWith(join(root, "packages")) || path.includes("/testing/")) return undefined;
       const text = readFileSync(path, "utf8");
-      return {
-        contents: withCounters(ts, ts.createSourceFile(path, text, ts.ScriptTarget.Latest), () => next++),
-        loader: "ts",
-      };
+      const file = ts.createSourceFile(path, text, ts.ScriptTarget.Latest);
+      const name = relative(root, path);
+      const newId = (at) => places.push(`${name}:${file.getLineAndCharacterOfPosition(at).line + 1}`) - 1;
+      return { contents: withCounters(ts, file, newId), loader: "ts" };
     });
-  return { plugin: { name: "count-branches", setup }, count: () => next };
+  return { plugin: { name: "count-branches", setup }, places };
 }
 
-/** @param {typeof import("typescript")} ts @param {import("typescript").SourceFile} file @param {() => number} newId */
+/** @param {typeof import("typescript")} ts @param {import("typescript").SourceFile} file @param {(at: number) => number} newId */
 function withCounters(ts, file, newId) {
   /** @type {{ at: number, text: string }[]} */
   const insertions = [];
   const insert = (at, text) => insertions.push({ at, text });
-  const count = () => `branchHits[${newId()}]++`;
+  const count = (node) => `branchHits[${newId(node.getStart(file))}]++`;
   const around = (node, before, after) => {
     insert(node.getStart(file), before);
     visit(node);
     insert(node.end, after);
   };
-  const expression = (node) => around(node, `(${count()},`, ")");
+  const expression = (node) => around(node, `(${count(node)},`, ")");
   const statement = (node) => {
     if (node === undefined) return;
     if (ts.isBlock(node)) visit(node);
-    else around(node, `{${count()};`, "}");
+    else around(node, `{${count(node)};`, "}");
   };
 
   function visit(node) {
@@ -61,8 +61,8 @@ function withCounters(ts, file, newId) {
     } else if (ts.isArrowFunction(node) && !ts.isBlock(node.body)) {
       expression(node.body);
     } else {
-      if (ts.isBlock(node)) insert(node.getStart(file) + 1, `${count()};`);
-      if (ts.isCaseOrDefaultClause(node)) insert(node.statements.pos, `${count()};`);
+      if (ts.isBlock(node)) insert(node.getStart(file) + 1, `${count(node)};`);
+      if (ts.isCaseOrDefaultClause(node)) insert(node.statements.pos, `${count(node)};`);
       ts.forEachChild(node, visit);
     }
   }

@@ -1,8 +1,9 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { Fuzzer } from "./engine/fuzzer.ts";
+import { addToTotals } from "./engine/totals.ts";
 import { firstInputs } from "./inputs.ts";
 import { fuzz } from "./main.ts";
 import { targets } from "./targets/index.ts";
@@ -33,9 +34,18 @@ test("the fuzzer finds a parser that leaves memory behind", async () => {
   };
   const corpus = mkdtempSync(join(tmpdir(), "fuzz-"));
   const lines: string[] = [];
-  const findings = await fuzz({ targets: [target], minutes: 0.01, seed: 1, corpus, keep: false }, (line) =>
+  const { findings } = await fuzz({ targets: [target], minutes: 0.01, seed: 1, corpus, keep: false }, (line) =>
     lines.push(line),
   );
   rmSync(corpus, { recursive: true });
   expect([findings, lines.at(-1)]).toEqual([1, expect.stringMatching(/leaky: \d+ inputs have left \d+ MiB/)]);
+});
+
+test("the totals of the fuzzer add up the runs of each target", () => {
+  const folder = mkdtempSync(join(tmpdir(), "fuzz-"));
+  const file = join(folder, "totals.json");
+  for (const target of ["b", "a", "b"]) addToTotals(file, target, { cpuSeconds: 60.9, executions: 5 });
+  const totals: unknown = JSON.parse(readFileSync(file, "utf8"));
+  rmSync(folder, { recursive: true });
+  expect(totals).toEqual({ a: { cpuSeconds: 60, executions: 5 }, b: { cpuSeconds: 120, executions: 10 } });
 });

@@ -1,13 +1,15 @@
 /** The command of `npm run fuzz`. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { attempt } from "./engine/attempt.ts";
+import { attempt, cpuMs } from "./engine/attempt.ts";
 import { Corpus } from "./engine/corpus.ts";
+import type { Coverage } from "./engine/coverage.ts";
 import { hashOf } from "./engine/cuts.ts";
 import { type Finding, Fuzzer } from "./engine/fuzzer.ts";
 import { MemoryWatch } from "./engine/memory.ts";
 import { minimised, shortest } from "./engine/minimise.ts";
 import type { Target } from "./engine/target.ts";
+import { addToTotals } from "./engine/totals.ts";
 import { committedCorpus, firstInputs } from "./inputs.ts";
 import { root } from "./root.ts";
 
@@ -18,33 +20,47 @@ export interface FuzzOptions {
   readonly seed: number;
   /** Directory of further inputs. New ones are stored there. */
   readonly corpus: string;
-  /** Replaces the committed inputs by the shortest ones that reach the same code. */
+  /** Replaces the committed inputs by the shortest ones that reach the same code, and adds the run to the totals. */
   readonly keep: boolean;
+}
+
+export interface FuzzResult {
+  readonly findings: number;
+  /** Tells whether an input of any target has reached the branch. */
+  hasReached(branch: number): boolean;
 }
 
 type Print = (line: string) => void;
 
-/** Runs each target. Returns the number of findings. */
-export async function fuzz(options: FuzzOptions, print: Print): Promise<number> {
+/** Runs each target. */
+export async function fuzz(options: FuzzOptions, print: Print): Promise<FuzzResult> {
   let count = 0;
+  const coverages: Coverage[] = [];
   for (const target of options.targets) {
     const corpus = new Corpus(options.corpus, target.name);
     const fuzzer = new Fuzzer(target, options.seed);
     await fuzzer.begin([...firstInputs(target), ...corpus.read()]);
     const memory = new MemoryWatch();
+    const branchesBefore = fuzzer.coverage.branches;
+    const startedMs = cpuMs();
     await fuzzer.run(performance.now() + options.minutes * 60_000, (input) => void corpus.add(input));
     const { executions, coverage, inputs, findings } = fuzzer;
+    const cpuSeconds = (cpuMs() - startedMs) / 1000;
+    coverages.push(coverage);
     print(
-      `${target.name.padEnd(16)} ${executions} executions, ${coverage.branches} branches, ` +
-        `${inputs.length} inputs, ${findings.size} findings`,
+      `${target.name.padEnd(16)} ${executions} executions in ${cpuSeconds.toFixed(0)} s of CPU time, ` +
+        `${coverage.branches} branches (${coverage.branches - branchesBefore} new), ${inputs.length} inputs, ${findings.size} findings`,
     );
     for (const finding of findings.values()) await report(target, finding, print);
     const fault = memory.fault(executions);
     if (fault !== undefined) print(`\nFOUND in ${target.name}: ${fault}\n`);
-    if (options.keep) committedCorpus(target).replace(await shortest(target, inputs));
+    if (options.keep) {
+      committedCorpus(target).replace(await shortest(target, inputs));
+      addToTotals(join(root, "tests/fuzz/totals.json"), target.name, { cpuSeconds, executions });
+    }
     count += findings.size + Number(fault !== undefined);
   }
-  return count;
+  return { findings: count, hasReached: (branch) => coverages.some((coverage) => coverage.hasReached(branch)) };
 }
 
 /** Stores the shortest input that still fails, and prints how to repeat it. */

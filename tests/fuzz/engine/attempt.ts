@@ -19,7 +19,7 @@ function usedMemory(): number {
 }
 
 /** Returns the CPU time of this process. It does not grow while other processes run. */
-function cpuMs(): number {
+export function cpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;
 }

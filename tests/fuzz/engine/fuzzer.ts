@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises";
 import { SeededRandom } from "@quorate/base";
 import { attempt, type Failure } from "./attempt.ts";
 import { Coverage } from "./coverage.ts";
@@ -13,6 +14,8 @@ export interface Finding extends Failure {
 const longTimes = 16;
 /** One input in so many is long. */
 const longEvery = 1000;
+/** Node frees some memory only between two turns of the event loop, for example that of zlib. */
+const inputsPerTurn = 200;
 /** A target with this number of different findings is stopped. */
 const findingsMax = 10;
 
@@ -65,6 +68,7 @@ export class Fuzzer {
     while (performance.now() < endMs && this.findings.size < findingsMax) {
       const input = this.#next();
       if (await this.take(input)) onNew(input);
+      if (this.executions % inputsPerTurn === 0) await setImmediate();
     }
   }
 

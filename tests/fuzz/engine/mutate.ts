@@ -17,7 +17,7 @@ const borders = [0, 1, 0x7f, 0x80, 0xff, 0x7fff, 0x8000, 0xffff, 0x7fff_ffff, 0x
 
 export const toBytes = (word: string | Uint8Array): Uint8Array => (typeof word === "string" ? utf8Encode(word) : word);
 
-const pick = <T>(list: readonly T[], random: SeededRandom): T => list[random.below(list.length)] as T;
+export const pick = <T>(list: readonly T[], random: SeededRandom): T => list[random.below(list.length)] as T;
 
 /** Replaces `[from, to)` by `bytes`. */
 const replaced = (input: Uint8Array, from: number, to: number, bytes: Uint8Array): Uint8Array =>

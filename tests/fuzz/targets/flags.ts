@@ -1,6 +1,8 @@
 /** The configuration file, the command line and the variables of the server. */
-import { utf8Decode, utf8Encode } from "@quorate/base";
-import { load } from "@quorate/server/testing";
+import { type SeededRandom, utf8Decode, utf8Encode } from "@quorate/base";
+import { load, serverFlags, variableOf } from "@quorate/server/testing";
+import { oddValues } from "../engine/json.ts";
+import { pick } from "../engine/mutate.ts";
 import type { Target } from "../engine/target.ts";
 
 const file = "/etc/quorate.yaml";
@@ -17,10 +19,36 @@ cors: [a, b]
 quota-backend-bytes: 0x10
 `;
 
+const values: readonly string[] = [
+  ...oddValues,
+  ...["1", "50000", "1ns", "1.5h", "2562048h", "-1s", "periodic", "revision", "existing", "TLS1.3", "a=true", file],
+  ...["https://a:1", "http://0.0.0.0:1", "unix://a:1", "default=http://localhost:2380", "&b [*b]", "!!set {a}"],
+];
+const sections = ["client-transport-security", "peer-transport-security", "socket-options", "discovery-config"];
+const sectionKeys = ["cert-file", "key-file", "auto-tls", "allowed-cn", "client-cert-auth", "reuse-port", "endpoints"];
+
+/** Adds or replaces a line. `format` gets a flag that exists, and a value that may be wrong. */
+function withFlag(
+  input: Uint8Array,
+  random: SeededRandom,
+  format: (name: string, value: string) => string,
+): Uint8Array {
+  const lines = random.below(8) === 0 ? [] : utf8Decode(input).split("\n", 20);
+  const { name, fallback, choices = ["true"] } = pick(serverFlags, random);
+  const line = format(name, pick(random.below(3) === 0 ? [fallback, ...choices] : values, random));
+  return utf8Encode(lines.toSpliced(random.below(lines.length + 1), random.below(2), line).join("\n"));
+}
+
 export const configFile: Target = {
   name: "config-file",
   words: [": ", "\n- ", "&a ", "*a", "<<: ", "!!binary ", "? ", "{", "}", "|\n ", "ns", "wal-dir", "log-level"],
   seeds: () => [utf8Encode(yaml), utf8Encode('{"name":"n1","snapshot-count":5}'), utf8Encode("<<: name")],
+  mutate: (input, random) =>
+    withFlag(input, random, (name, value) =>
+      random.below(8) === 0
+        ? `${pick(sections, random)}: {${pick(sectionKeys, random)}: ${value}}`
+        : `${name}: ${value}`,
+    ),
   bytesMax: 1024,
   microsecondsPerByte: 60,
   run: (input) => void load([`--config-file=${file}`], {}, { [file]: utf8Decode(input) }),
@@ -54,6 +82,8 @@ export const commandLine: Target = {
       "--listen-client-urls=https://[::1]:1\n--cert-file=a\n--key-file=b\n--experimental-corrupt-check-time=1m",
     ),
   ],
+  mutate: (input, random) =>
+    withFlag(input, random, (name, value) => `${random.below(4) === 0 ? variableOf(name) : `--${name}`}=${value}`),
   microsecondsPerByte: 30,
   run(input) {
     const lines = utf8Decode(input).split("\n");

@@ -12,6 +12,7 @@ import {
   settingsFrame,
 } from "@quorate/grpc/testing";
 import { readInParts } from "../engine/cuts.ts";
+import { randomGrpcMessage } from "../engine/http2-frames.ts";
 import { expectSame, refusalOr, type Target } from "../engine/target.ts";
 
 /** Returns each frame as text, and the error at the end. */
@@ -85,6 +86,7 @@ export const grpcMessages: Target = {
     concatBytes([Uint8Array.of(0), grpcMessage(utf8Encode("first")), grpcMessage(utf8Encode("second"))]),
     concatBytes([Uint8Array.of(1), grpcMessage(gzipSync("hello hello hello"), true), grpcMessage(new Uint8Array(0))]),
   ],
+  mutate: (input, random) => concatBytes([input, randomGrpcMessage(random, 1.2 * messageBytesMax)]),
   run(input) {
     const encoding = [undefined, "gzip", "identity"][(input[0] ?? 0) % 3];
     readInParts(input.subarray(1), (parts) => {

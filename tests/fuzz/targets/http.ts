@@ -3,11 +3,27 @@ import type { RequestListener, Server } from "node:http";
 import { concatBytes, silentLogger, utf8Encode } from "@quorate/base";
 import { encodeMessage, MessageType } from "@quorate/raft";
 import { defaultLimits, FakeHost, messageWith, PeerHandler, RefusalLog } from "@quorate/peer/testing";
-import { HealthCounters, Router, ServedMember } from "@quorate/server/testing";
+import { HealthCounters, metricsOnly, Router, ServedMember } from "@quorate/server/testing";
 import { readInPartsLater } from "../engine/cuts.ts";
 import { memoryServer, responsesTo } from "../engine/http-connection.ts";
+import { mutatedRequest } from "../engine/http-request.ts";
+import { InternalErrors } from "../engine/internal-errors.ts";
 import { stoppedClock } from "../engine/stopped-clock.ts";
-import type { Target } from "../engine/target.ts";
+import { Difference, type Target } from "../engine/target.ts";
+
+const errors = new InternalErrors();
+
+const peerWords = [
+  ...["/raft", "/raft/snapshot", "/raft/stream", "/raft/stream/msgapp/1", "/raft/stream/message/", "/raft/probing"],
+  ...["/members", "/members/hashkv", "/members/promote/", "/leases/internal", "/downgrade/enabled", "/version"],
+  ...["ffffffffffffffff", "18446744073709551616", "3.0.0", "4.0.0", ",unix://b:1", "?<a>"],
+];
+/** The ID of a member with the default flags. */
+const memberPath = "/v2/members/8e9e05c52164694d";
+const clientWords = [
+  ...["/health", "/livez", "/livez/", "/readyz", "/readyz/", "/metrics", "/debug/vars", "/version", "/v2/members"],
+  ...[memberPath, "/linearizable_read", "/non_learner", "?exclude=NOSPACE", "&exclude=", "?serializable=", "&verbose"],
+];
 
 function peerHandler(): RequestListener {
   const host = new FakeHost(2n);
@@ -17,7 +33,7 @@ function peerHandler(): RequestListener {
   const handler = new PeerHandler({
     host,
     clock,
-    logger: silentLogger,
+    logger: errors,
     limits: defaultLimits,
     refusals: new RefusalLog(host, stoppedClock, silentLogger),
     peer: () => undefined,
@@ -71,6 +87,7 @@ export const peerPort: Target = {
       request("POST /leases", utf8Encode("lease")),
     ];
   },
+  mutate: (input, random) => mutatedRequest(input, random, peerWords),
   microsecondsPerByte: 30,
   run: async (input) => {
     peerServer ??= memoryServer(peerHandler());
@@ -80,11 +97,13 @@ export const peerPort: Target = {
       // It depends on the time how many uploads run together.
       return responses?.includes("too many snapshots") === true ? undefined : responses;
     });
+    errors.expectNone();
   },
 };
 
 interface ClientPort {
   readonly server: Server;
+  readonly metricsServer: Server;
   readonly settle: () => Promise<void>;
 }
 
@@ -95,7 +114,7 @@ async function openClientPort(): Promise<ClientPort> {
   Object.defineProperty(member, "changes", { value: { add: changed, remove: changed, update: changed } });
   const router = new Router({
     member,
-    logger: silentLogger,
+    logger: errors,
     health: new HealthCounters(),
     enableV2: true,
     cors: ["http://a"],
@@ -105,6 +124,7 @@ async function openClientPort(): Promise<ClientPort> {
   });
   return {
     server: memoryServer(router.handle),
+    metricsServer: memoryServer(metricsOnly(router.handleFromAnywhere)),
     settle: () => new Promise((done) => setImmediate(done)).then(() => clock.settle()),
   };
 }
@@ -131,6 +151,7 @@ export const routes: Target = {
     const urls = utf8Encode('{"peerURLs":["http://10.0.0.1:2380"]}');
     return [
       request("POST /v2/members", urls, json),
+      request(`DELETE ${memberPath}`, undefined, json),
       request("PUT /v2/members/a1", urls, json),
       ...["/health?serializable=true", "/livez/serializable_read?verbose", "/readyz?exclude=data_corruption"].map(
         (path) => request(`GET ${path}`, undefined, json),
@@ -138,10 +159,18 @@ export const routes: Target = {
       ...["/v2/members/leader", "/version"].map((path) => request(`GET ${path}`, undefined, json)),
     ];
   },
+  mutate: (input, random) => mutatedRequest(input, random, clientWords),
   microsecondsPerByte: 30,
   run: async (input) => {
     clientPort ??= openClientPort();
-    const { server, settle } = await clientPort;
-    await readInPartsLater(input, (parts) => responsesTo(server, parts, settle));
+    const { server, metricsServer, settle } = await clientPort;
+    await readInPartsLater(input, async (parts) => {
+      const responses = await responsesTo(server, parts, settle);
+      // The memory in the response of /debug/vars changes all the time.
+      return responses?.includes('"cmdline"') === true ? undefined : responses;
+    });
+    const ofMetricsPort = await responsesTo(metricsServer, [Buffer.from(input)], settle);
+    if (/^X-Etcd-Cluster-ID: /m.test(ofMetricsPort ?? "")) throw new Difference("the metrics port serves /v2/members");
+    errors.expectNone();
   },
 };

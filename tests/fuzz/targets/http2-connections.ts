@@ -13,12 +13,34 @@ import {
   uint32,
 } from "@quorate/grpc/testing";
 import { readInParts } from "../engine/cuts.ts";
+import { type HeaderChoices, mutatedFrames } from "../engine/http2-frames.ts";
 import { expectSame, type Target } from "../engine/target.ts";
 
 const block = (encoder: HpackEncoder, fields: readonly string[]): Uint8Array => Uint8Array.from(encoder.encode(fields));
 
 /** Limits that a short input can reach. The number of resets in one chunk depends on the chunks. */
 const flood = { idleFramesMax: 20, rapidResetsMax: Number.POSITIVE_INFINITY };
+
+const commonHeaders: HeaderChoices = {
+  "content-type": ["application/grpc", "application/grpc+proto", "text/plain", undefined],
+  "content-length": [undefined, undefined, "0", "10", "-1"],
+  "grpc-encoding": ["gzip", "identity", "snappy", undefined],
+  "x-bin": [undefined, "AAEC", "A,B", "!", "A".repeat(1000)],
+};
+const requestHeaders: HeaderChoices = {
+  ":method": ["POST", "GET", "HEAD", "CONNECT"],
+  ":scheme": ["http"],
+  ":path": ["/t.T/Talk", "/t.T/Say", "/t.T/Wait", "/t.T/Pause", "/other"],
+  ":authority": ["a", undefined],
+  ...commonHeaders,
+  "grpc-timeout": [undefined, "1n", "1S", "0m", "99999999H", "S"],
+};
+const trailerHeaders: HeaderChoices = {
+  "grpc-status": ["0", "14", "99", "-1", "", undefined],
+  "grpc-message": [undefined, "%", "%ff%00", "a"],
+  "grpc-status-details-bin": [undefined, "CAU", "!"],
+};
+const responseHeaders: HeaderChoices = { ":status": ["200", "100", "404", "503", "x"], ...commonHeaders };
 
 function serve(parts: readonly Buffer[]): unknown {
   const clock = new FakeClock();
@@ -36,16 +58,32 @@ function serve(parts: readonly Buffer[]): unknown {
     headerBytesMax: 1000,
     receiveMessageBytesMax: 1000,
     http1: (socket) => void socket.destroy(),
+    http2: (exchange) => exchange.respond(200, [], concatBytes([utf8Encode(exchange.path), exchange.body])),
   });
   server.unary("/t.T/Say", (call) => call.respond(call.message));
   server.stream("/t.T/Talk", (call) => {
     call.onMessage((message) => void call.write(message));
     call.onHalfClose(() => call.end());
   });
+  server.unary("/t.T/Wait", (call) => {
+    log.push(`${call.authority} ${call.metadata.getBytes("x-bin")?.length}`);
+    call.onCancel((reason) => void log.push(reason));
+    clock.startTimer(1500, () => call.respond(new Uint8Array(100)));
+  });
+  server.stream("/t.T/Pause", (call) => {
+    call.onMessage((message) => {
+      call.write(message);
+      call.pause();
+      clock.startTimer(600, () => call.resume());
+    });
+    call.onHalfClose(() => call.end());
+  });
   const socket = new FakeSocket();
   server.attach(socket.asSocket());
   for (const part of parts) if (!socket.destroyed) socket.emit("data", part);
   clock.turn();
+  // Some connections stay open until their deadlines and timeouts have passed.
+  if (log.length % 2 === 1) clock.advance(12_000);
   const sent = socket.take().toString("hex");
   server.verify();
   socket.destroy();
@@ -79,6 +117,7 @@ export const http2Server: Target = {
     const messages = concatBytes([hello, hello, hello.subarray(0, 8)]);
     return [...calls, concatBytes([settingsFrame(), frame(1, 4, 1, headers("/t.T/Say")), frame(0, 0, 1, messages)])];
   },
+  mutate: (input, random) => mutatedFrames(input, random, [requestHeaders]),
   microsecondsPerByte: 12,
   run: (input) => void readInParts(concatBytes([clientPreface, input]), serve),
 };
@@ -136,6 +175,8 @@ export const http2Client: Target = {
       ]),
     );
   },
+  mutate: (input, random) =>
+    mutatedFrames(input, random, [responseHeaders, trailerHeaders, { ...responseHeaders, ...trailerHeaders }]),
   microsecondsPerByte: 12,
   run: (input) => void readInParts(input, ask),
 };

@@ -1,7 +1,17 @@
 /** Streams between members: message and append streams, their chunked encoding, and the response before them. */
 import type { Socket } from "node:net";
 import { concatBytes, CorruptError, noMember, runAtOnce, type Steps, toMemberId, utf8Encode } from "@quorate/base";
-import { decodeMessage, encodeMessage, type Message, MessageType, newEntry } from "@quorate/raft";
+import {
+  decodeConfChange,
+  decodeConfChangeV2,
+  decodeMessage,
+  encodeConfChange,
+  encodeConfChangeV2,
+  encodeMessage,
+  type Message,
+  MessageType,
+  newEntry,
+} from "@quorate/raft";
 import {
   ChunkBuilder,
   ChunkedBody,
@@ -130,7 +140,7 @@ export const appendStream: Target = {
     readStream(input, (take) => new MsgAppDecoder(members.from, members.to, take), new MsgAppEncoder(), isAppend),
 };
 
-/** Messages in POST requests and in streams. */
+/** Messages in POST requests and in streams, and the changes of members in their entries. */
 export const raftMessages: Target = {
   name: "raft-messages",
   seeds: () => [encodeMessage(append(7)), encodeMessage(snapshot)],
@@ -138,6 +148,10 @@ export const raftMessages: Target = {
   run(input) {
     const message = refusalOr([CorruptError], () => decodeMessage(input));
     if (typeof message !== "string" && hasKnownType(message)) expectStable(message, encodeMessage, decodeMessage);
+    const change = refusalOr([CorruptError], () => decodeConfChange(input));
+    if (typeof change !== "string") expectStable(change, encodeConfChange, decodeConfChange);
+    const joint = refusalOr([CorruptError], () => decodeConfChangeV2(input));
+    if (typeof joint !== "string") expectStable(joint, encodeConfChangeV2, decodeConfChangeV2);
   },
 };
 

@@ -15,42 +15,14 @@ import {
   type Snapshot,
 } from "@quorate/raft";
 import { encodeRaftRequest, RequestKind } from "@quorate/state";
-import { mutatedMessage, wrapped } from "../engine/protobuf.ts";
+import { pick } from "../engine/mutate.ts";
+import { wrapped } from "../engine/protobuf.ts";
+import { randomMessage, typeOf } from "../engine/schema.ts";
+import { changeSteps, encodeSteps, step, stepsOf } from "../engine/steps.ts";
 import { refusalOr } from "../engine/target.ts";
 
 export const Kind = { post: 0, upload: 1, put: 2, wait: 3, restart: 4 } as const;
-const kinds = Object.keys(Kind).length;
-
-/** A step is encoded as its kind, the length of its data in two bytes, and the data. */
-export interface Step {
-  readonly kind: number;
-  readonly data: Uint8Array;
-}
-
-export function stepsOf(input: Uint8Array): Step[] {
-  const steps: Step[] = [];
-  for (let at = 0; at + 2 < input.length; ) {
-    const length = ((input[at + 1] as number) << 8) | (input[at + 2] as number);
-    const data = input.subarray(at + 3, at + 3 + length);
-    steps.push({ kind: (input[at] as number) % kinds, data });
-    at += 3 + data.length;
-  }
-  return steps;
-}
-
-const step = (kind: number, data: Uint8Array = new Uint8Array(0)): Uint8Array =>
-  concatBytes([Uint8Array.of(kind, data.length >> 8, data.length & 255), data]);
-
-/** Changes the data of one step, or repeats it at another place. */
-export function changeSteps(input: Uint8Array, random: SeededRandom): Uint8Array {
-  const steps = stepsOf(input);
-  if (steps.length === 0) return step(random.below(kinds));
-  const at = random.below(steps.length);
-  const { kind, data } = steps[at] as Step;
-  const all = steps.map((one) => step(one.kind, one.data));
-  if (random.below(4) === 0) return concatBytes(all.toSpliced(random.below(all.length + 1), 0, all[at] as Uint8Array));
-  return concatBytes(all.with(at, step(kind, mutatedMessage(data, random).subarray(0, 65_535))));
-}
+export const kinds: number = Object.keys(Kind).length;
 
 const stranger = toMemberId(9n);
 /** Stands for the ID of the member. */
@@ -135,6 +107,22 @@ const snapshot = encodeMessage(
 );
 
 const wait = step(Kind.wait, Uint8Array.of(10));
+
+/** Returns an entry with any request that etcd's log can have. Most of them are requests for keys and leases. */
+function randomRequest(random: SeededRandom): Uint8Array {
+  const all = typeOf("InternalRaftRequest").fieldsArray.filter(({ resolvedType }) => resolvedType !== null);
+  const { id, resolvedType } = pick(random.below(8) === 0 ? all : all.filter((field) => field.id < 100), random);
+  return request(id, randomMessage(typeOf(resolvedType?.name ?? ""), random));
+}
+
+/** Changes a step, or inserts an append with new requests. */
+export function changePosts(input: Uint8Array, random: SeededRandom): Uint8Array {
+  if (random.below(2) === 0) return changeSteps(input, random, kinds);
+  const steps = stepsOf(input, kinds);
+  const contents = Array.from({ length: 1 + random.below(6) }, () => randomRequest(random));
+  const post = { kind: Kind.post, data: append(EntryType.normal, contents) };
+  return encodeSteps(steps.toSpliced(random.below(steps.length + 1), 0, post, ...stepsOf(wait, kinds)));
+}
 
 export const postSeeds = (): Uint8Array[] => [
   concatBytes([step(Kind.post, append(EntryType.normal, requests)), wait, step(Kind.put), step(Kind.restart)]),

@@ -5,8 +5,9 @@ import { databaseOf, TestCluster } from "@quorate/member/testing";
 import { FakeHost, refusalToStep } from "@quorate/peer/testing";
 import type { Message } from "@quorate/raft";
 import { isRemoved, memberName, restart, running, upload } from "../engine/one-member.ts";
+import { type Step, stepsOf } from "../engine/steps.ts";
 import { expectSame, type Target } from "../engine/target.ts";
-import { changeSteps, Kind, messageFor, postSeeds, type Step, stepsOf } from "./post-steps.ts";
+import { changePosts, Kind, kinds, messageFor, postSeeds } from "./post-steps.ts";
 
 /** So that a few entries are enough for a snapshot. */
 const overrides = { snapshotCount: 8, snapshotCatchUpEntries: 2 };
@@ -51,11 +52,11 @@ async function keysOf(cluster: TestCluster, revision = 0): Promise<Awaited<Retur
 export const posts: Target = {
   name: "posts",
   seeds: postSeeds,
-  mutate: changeSteps,
+  mutate: changePosts,
   microsecondsPerByte: 1000,
   run: async (input) => {
     const cluster = await TestCluster.start(1, { overrides });
-    for (const step of stepsOf(input)) await perform(cluster, step);
+    for (const step of stepsOf(input, kinds)) await perform(cluster, step);
     await cluster.clock.advance(100);
     const before = isRemoved(cluster) ? undefined : await keysOf(cluster);
     await restart(cluster);

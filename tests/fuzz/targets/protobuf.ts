@@ -1,13 +1,12 @@
 /** The generated codecs of all messages of etcd's API. */
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
 import * as api from "@quorate/api";
 import { concatBytes, utf8Encode } from "@quorate/base";
 import protobuf from "protobufjs";
 import { expectStable } from "../engine/cuts.ts";
 import { mutatedMessage, varint, wrapped } from "../engine/protobuf.ts";
+import { randomMessage, typeOf } from "../engine/schema.ts";
 import { Difference, refusalOr, type Target } from "../engine/target.ts";
-import { root } from "../root.ts";
+import { checkLongTxn } from "./transactions.ts";
 
 interface Codec {
   readonly name: string;
@@ -29,29 +28,6 @@ function codecsOf(module: object): Codec[] {
 const codecs: readonly Codec[] = [api, api.leasepb, api.membershippb, api.authpb]
   .flatMap(codecsOf)
   .toSorted((a, b) => (a.name < b.name ? -1 : 1));
-
-const protoFolder = join(root, "packages/api/proto");
-const schema = new protobuf.Root();
-for (const file of readdirSync(protoFolder)) {
-  protobuf.parse(readFileSync(join(protoFolder, file), "utf8"), schema, { keepCase: true });
-}
-schema.resolveAll();
-
-/** Finds the types in all packages. */
-function* typesIn(namespace: protobuf.NamespaceBase): Generator<protobuf.Type> {
-  for (const nested of namespace.nestedArray) {
-    if (nested instanceof protobuf.Type) yield nested;
-    if (nested instanceof protobuf.Namespace) yield* typesIn(nested);
-  }
-}
-
-const types: ReadonlyMap<string, protobuf.Type> = new Map([...typesIn(schema)].map((type) => [type.name, type]));
-
-function typeOf(name: string): protobuf.Type {
-  const type = types.get(name);
-  if (type === undefined) throw new Error(`${name} is in no definition`);
-  return type;
-}
 
 /** Returns a message with a value in every field. */
 function filled(type: protobuf.Type, levels: number): Uint8Array {
@@ -86,11 +62,15 @@ export const protobufMessages: Target = {
     const txn = wrapped(18, wrapped(34, wrapped(18, put)));
     return [...codecs.map(({ name }) => of(name, filled(typeOf(name), 2))), of("TxnRequest", txn)];
   },
-  mutate: (input, random) => concatBytes([input.subarray(0, 1), mutatedMessage(input.subarray(1), random)]),
+  mutate: (input, random) => {
+    if (random.below(16) === 0) return of("TxnRequest", randomMessage(typeOf("TxnRequest"), random));
+    return concatBytes([input.subarray(0, 1), mutatedMessage(input.subarray(1), random)]);
+  },
   microsecondsPerByte: 6,
   run(input) {
     const codec = codecs[(input[0] ?? 0) % codecs.length] as Codec;
     const bytes = input.subarray(1);
+    if (codec.name === "TxnRequest") checkLongTxn(bytes);
     const message = refusalOr([api.ProtoError], () => codec.decode(bytes));
     if (typeof message === "string") return;
     expectStable(message, codec.encode, codec.decode);

@@ -1,10 +1,11 @@
 /** Short texts and JSON from members and clients: paths, URLs, versions, lists of members. The first byte selects one. */
-import { CorruptError, utf8Decode, utf8Encode } from "@quorate/base";
+import { concatBytes, CorruptError, utf8Decode, utf8Encode } from "@quorate/base";
 import { EndpointError, parseEndpoint } from "@quorate/client";
 import { hashRevisionOf, parseMembers, parseTarget, parseVersion, requestPath } from "@quorate/peer/testing";
 import { addressText, parseAddress, withoutScheme } from "@quorate/proxy/testing";
 import { decodeV2Store, parseMemberJson, parseRaftRequest } from "@quorate/state";
 import { ProtoError } from "@quorate/api";
+import { mutatedJson } from "../engine/json.ts";
 import { Difference, refusalOr, type Target } from "../engine/target.ts";
 
 const isJson = (text: string): boolean => {
@@ -25,7 +26,8 @@ function parseRevision(text: string): void {
 
 const members = '[{"id":18446744073709551615,"peerURLs":["http://a:1"],"name":"n","clientURLs":[],"isLearner":true}]';
 const v2Store =
-  '{"Root":{"Children":{"0":{"Children":{"members":{"Children":{"a1":{"Children":{"raftAttributes":' +
+  '{"Root":{"Children":{"0":{"Children":{"version":{"Value":"3.5.0"},"removed_members":{"Children":{"b2":{}}},' +
+  '"members":{"Children":{"a1":{"Children":{"raftAttributes":' +
   '{"Value":"{\\"peerURLs\\":[\\"http://a:1\\"]}"},"attributes":{"Value":"{\\"name\\":\\"n\\"}"}}}}}}}}}}';
 
 const parsers: readonly (readonly [seed: string, parse: (text: string) => void])[] = [
@@ -59,5 +61,7 @@ export const texts: Target = {
   name: "texts",
   words: ["%2f", "://", "\\u0000", "null", "e1", "-0", "[", "{", '"id":', "]", "}", "01"],
   seeds: () => parsers.map(([seed], at) => Uint8Array.of(at, ...utf8Encode(seed))),
+  mutate: (input, random) =>
+    concatBytes([input.subarray(0, 1), utf8Encode(mutatedJson(utf8Decode(input.subarray(1, 4096)), random))]),
   run: (input) => parsers[(input[0] ?? 0) % parsers.length]?.[1](utf8Decode(input.subarray(1))),
 };

@@ -1,5 +1,7 @@
 /** The parts of the server that read input, for tests of other packages. */
+export { serverFlags, variableOf } from "../flags/table.ts";
+export { metricsOnly } from "../http/extra-listener.ts";
 export { Router, type RouterParts } from "../http/router.ts";
 export { HealthCounters } from "../metrics/health.ts";
 export { load } from "./flags.ts";
-export { ServedMember } from "./served-member.ts";
+export { ServedMember, type TestStream } from "./served-member.ts";

@@ -1,4 +1,4 @@
-import { concatBytes, SeededRandom, silentLogger } from "@quorate/base";
+import { concatBytes, type Logger, SeededRandom, silentLogger } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import {
   type AnswerMemory,
@@ -163,7 +163,13 @@ export class ServedMember {
   readonly #streamHandlers: Map<string, StreamHandler> = new Map();
   readonly streams: OpenStreams;
 
-  private constructor(member: Member, clock: VirtualClock, metrics: ServerMetrics, config: ServerConfig) {
+  private constructor(
+    member: Member,
+    clock: VirtualClock,
+    metrics: ServerMetrics,
+    config: ServerConfig,
+    logger: Logger,
+  ) {
     this.member = member;
     this.clock = clock;
     this.metrics = metrics;
@@ -174,7 +180,7 @@ export class ServedMember {
     const server = registry as GrpcServer;
     const context: CallContext = {
       member,
-      logger: silentLogger,
+      logger,
       clock,
       metrics: metrics.requests,
       onFatal: (error) => {
@@ -186,7 +192,7 @@ export class ServedMember {
   }
 
   /** Starts a member with these command line flags, and waits until it is the leader. */
-  static async start(flags: readonly string[] = []): Promise<ServedMember> {
+  static async start(flags: readonly string[] = [], logger: Logger = silentLogger): Promise<ServedMember> {
     const config = configOf(flags);
     const clock = new VirtualClock();
     const metrics = new ServerMetrics(config.warningApplyDurationMs, () => undefined);
@@ -195,7 +201,7 @@ export class ServedMember {
       clock,
       random: new SeededRandom(1),
       disk,
-      logger: silentLogger,
+      logger,
       directory: alone,
       observer: metrics.store.observer,
     };
@@ -209,7 +215,7 @@ export class ServedMember {
     const member = new Member(options, ports, opening.storage as Storage, noLink, () => undefined);
     member.start();
     await clock.until(() => member.isLeader && member.publisher.isPublished);
-    return new ServedMember(member, clock, metrics, config);
+    return new ServedMember(member, clock, metrics, config, logger);
   }
 
   /** Starts a call. Time stands still until `answerTo`. */
@@ -229,6 +235,10 @@ export class ServedMember {
 
   call(path: string, message: Uint8Array): Promise<Uint8Array> {
     return this.answerTo(this.begin(path, message));
+  }
+
+  hasStream(path: string): boolean {
+    return this.#streamHandlers.has(path);
   }
 
   stream(path: string, metadata: Metadata = new Metadata()): TestStream {
