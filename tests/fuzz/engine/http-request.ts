@@ -5,6 +5,8 @@ import { mutated, pick, toBytes } from "./mutate.ts";
 import { mutatedMessage } from "./protobuf.ts";
 
 const methods = ["GET", "GET", "POST", "PUT", "DELETE", "HEAD", "OPTIONS", "PATCH"];
+/** For path traversal. A filter and a router may disagree about which of them separate the parts of a path. */
+const separators = ["/", "\\", "%2F", "%5C"];
 const urlParts = ["/", "//", "/..", "\\..", "\\", "/%2e%2e", "%2F", "%", "%00", "%ff", "?", "&", "=", "#", "http://a"];
 
 interface RequestParts {
@@ -39,6 +41,7 @@ export function mutatedRequest(input: Uint8Array, random: SeededRandom, words: r
     () => ({ method: pick(methods, random), url: pick(words, random) }),
     () => ({ url: old.url + pick(words, random) }),
     () => ({ url: pick(words, random) + pick(urlParts, random).repeat(random.below(4)) + old.url }),
+    () => ({ url: pick(words, random) + `/../..${old.url}`.replaceAll("/", pick(separators, random)) }),
     () => ({ url: `/${changed(old.url.slice(1))}` }),
     () => ({ headers: old.headers.toSpliced(at, 1) }),
     () => ({ headers: old.headers.toSpliced(at, random.below(2), `${name}: ${changed(value)}`) }),
