@@ -106,6 +106,11 @@ socket-options: {reuse-port: true}
     }
   });
 
+  test("a configuration file with an error after a million carriage returns is refused before the test times out", () => {
+    const f = `a: b${"\r".repeat(1_000_000)}c: d: e`;
+    expect(refusal(["--config-file=f"], {}, { f })[0]).toMatch(/^f: line 1: Nested mappings/);
+  });
+
   test("a configuration file with a wrong merge key is refused with one line", () => {
     const message = "f: Merge sources must be maps or map aliases";
     expect(refusal(["--config-file=f"], {}, { f: "<<: name" }).slice(0, 2)).toEqual([message, 1]);

@@ -3,7 +3,7 @@
  * when needed.
  */
 import { errorText } from "@quorate/base";
-import { parseDocument, type Tags } from "yaml";
+import { LineCounter, parseDocument, type Tags } from "yaml";
 import { type YamlMap, YamlError, type YamlValue } from "./yaml-value.ts";
 
 /** Removes sexagesimal numbers such as `12:30`, and dates. Go's YAML library supports neither. */
@@ -12,19 +12,20 @@ const withoutTimes = (tags: Tags): Tags =>
 
 /** @throws YamlError with the line number. */
 export function parseYaml(text: string): YamlValue {
+  const lineCounter = new LineCounter();
   const options = {
     schema: "yaml-1.1",
     merge: true,
     customTags: withoutTimes,
     intAsBigInt: true,
     uniqueKeys: false,
+    // The library needs quadratic time to quote a line with many carriage returns.
+    prettyErrors: false,
+    lineCounter,
   } as const;
   const document = refusable(() => parseDocument(text, options));
   const [error] = document.errors;
-  if (error !== undefined) {
-    const message = error.message.split(/ at line \d/)[0] ?? "";
-    throw new YamlError(`line ${error.linePos?.[0].line ?? 1}: ${message}`);
-  }
+  if (error !== undefined) throw new YamlError(`line ${lineCounter.linePos(error.pos[0]).line}: ${error.message}`);
   return toValue(refusable((): unknown => document.toJS({ mapAsMap: true })));
 }
 
