@@ -7,7 +7,15 @@ import {
   leasepb,
 } from "@quorate/api";
 import type { BatchTx } from "@quorate/backend";
-import { concatBytes, emptyBytes, type LeaseId, type SeededRandom, toMemberId, utf8Encode } from "@quorate/base";
+import {
+  concatBytes,
+  emptyBytes,
+  type LeaseId,
+  type SeededRandom,
+  toMemberId,
+  utf8Decode,
+  utf8Encode,
+} from "@quorate/base";
 import { anonymous, type Member } from "@quorate/member";
 import { changedDatabase, databaseOf, TestCluster } from "@quorate/member/testing";
 import { encodeKeyValue, revisionKey } from "@quorate/mvcc";
@@ -15,6 +23,7 @@ import { messageWith } from "@quorate/peer/testing";
 import { type Message, MessageType } from "@quorate/raft";
 import { type BucketName, bucketNames, type Outcome, RequestKind } from "@quorate/state";
 import { restart, running, upload } from "../engine/one-member.ts";
+import { mutatedJson } from "../engine/json.ts";
 import { mutatedMessage } from "../engine/protobuf.ts";
 import type { Target } from "../engine/target.ts";
 
@@ -49,7 +58,9 @@ function changeRow(input: Uint8Array, random: SeededRandom): Uint8Array {
   if (rows.length === 0) return input;
   const at = random.below(rows.length);
   const row = rows[at] as Row;
-  const value = mutatedMessage(row.value, random).subarray(0, 255);
+  const text = utf8Decode(row.value);
+  const changed = text.startsWith("{") ? utf8Encode(mutatedJson(text, random)) : mutatedMessage(row.value, random);
+  const value = changed.subarray(0, 255);
   return concatBytes(rows.with(at, { ...row, value }).map(encoded));
 }
 
