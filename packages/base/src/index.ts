@@ -5,6 +5,7 @@ export * from "./errors.ts";
 export * from "./fifo.ts";
 export * from "./holder.ts";
 export * from "./ids.ts";
+export * from "./ip-address.ts";
 export * from "./listen-host.ts";
 export * from "./log-limit.ts";
 export * from "./long-step.ts";

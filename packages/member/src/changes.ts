@@ -1,12 +1,12 @@
 import { KvError, type KvErrorCode } from "@quorate/api";
 import { emptyBytes, hexId, type MemberId, noMember, type Signal, AbortError } from "@quorate/base";
 import { type ConfChange, ConfChangeType, encodeConfChange } from "@quorate/raft";
-import { changeContext, type MemberRecord } from "@quorate/state";
+import { changeContext, type MemberRecord, parseVersion } from "@quorate/state";
 import type { MemberContext } from "./context.ts";
 import { memberIdFor } from "./identity.ts";
-import { membershipFault } from "./membership-entries.ts";
+import { checkedPeerUrls, isPeerUrlOfEtcd34 } from "./member-data.ts";
+import { membershipFault, removedMembersMax } from "./membership-entries.ts";
 import {
-  checkedPeerUrls,
   checkAdd,
   checkLastVoter,
   checkPromote,
@@ -65,17 +65,27 @@ export class MembershipChanges {
 
   /** Returns the new member. Rejects with a `KvError`, or with an `AbortError` if the signal fired. */
   async add(urls: readonly string[], isLearner: boolean, signal?: Signal): Promise<MemberRecord> {
-    const peerUrls = checkedPeerUrls(urls);
-    if (peerUrls === undefined) throw badUrlsError(urls);
+    const peerUrls = this.#checkUrls(urls);
     const check = (): Refusal | undefined =>
       this.#context.options.strictReconfigCheck ? checkAdd(viewOf(this.#context), isLearner) : undefined;
-    refuse(check());
+    refuse(checkRemovedCount(this.#context.membership.removedCount) ?? check());
     const id = this.#newId(peerUrls);
     const member: MemberRecord = { id, peerUrls, isLearner, name: "", clientUrls: [] };
     const type = isLearner ? ConfChangeType.addLearnerNode : ConfChangeType.addNode;
     const isInForce = (): boolean => this.#context.membership.get(id) !== undefined;
     await this.#propose({ type, nodeId: id, context: changeContext(member) }, check, isInForce, signal);
     return member;
+  }
+
+  /** Returns the sorted URLs. @throws KvError if a member could not use them. */
+  #checkUrls(urls: readonly string[]): string[] {
+    const peerUrls = checkedPeerUrls(urls);
+    if (peerUrls === undefined) throw badUrlsError(urls);
+    if (parseVersion(this.#context.membership.clusterVersion)?.minor === 4 && !peerUrls.every(isPeerUrlOfEtcd34)) {
+      const explanation = "members of etcd 3.4 cannot parse these URLs; use the form unix://NAME:PORT.";
+      throw new KvError("memberBadUrls", { explanation });
+    }
+    return peerUrls;
   }
 
   /** The ID depends on the current second. The ID of a removed member can never be used again. */
@@ -98,8 +108,7 @@ export class MembershipChanges {
   }
 
   async update(id: MemberId, urls: readonly string[], signal?: Signal): Promise<void> {
-    const peerUrls = checkedPeerUrls(urls);
-    if (peerUrls === undefined) throw badUrlsError(urls);
+    const peerUrls = this.#checkUrls(urls);
     const member: MemberRecord = { id, peerUrls, isLearner: false, name: "", clientUrls: [] };
     const check = (): undefined => undefined;
     const isInForce = (): boolean => this.#context.membership.get(id)?.peerUrls.join() === peerUrls.join();
@@ -333,11 +342,20 @@ function refuse(refusal: Refusal | undefined): void {
   if (refusal !== undefined) throw new KvError(refusal.code, { explanation: refusal.explanation });
 }
 
+/** Each added member may be removed later, and the cluster keeps its ID for ever. */
+function checkRemovedCount(count: number): Refusal | undefined {
+  if (count < removedMembersMax) return undefined;
+  return {
+    code: "tooManyRequests",
+    explanation: `this cluster has removed ${count} members, and its snapshots have no room for more; restore a backup into a new cluster.`,
+  };
+}
+
 /** Clients accept only short errors. */
 const shownUrlsMax = 200;
 
 function badUrlsError(urls: readonly string[]): KvError {
   return new KvError("memberBadUrls", {
-    explanation: `[${urls.join(", ").slice(0, shownUrlsMax)}]: use http or https URLs with host and port but no path, or unix or unixs URLs.`,
+    explanation: `[${urls.join(", ").slice(0, shownUrlsMax)}]: use http or https URLs with host and port but no path, or unix or unixs URLs; at most 100 URLs with 16 KiB together.`,
   });
 }

@@ -23,6 +23,7 @@ import {
   RequestKind,
   understands,
 } from "@quorate/state";
+import { areAttributesTooLong } from "./member-data.ts";
 import { memberBytesMax, membershipFault, unsupportedText } from "./membership-entries.ts";
 
 /** Maximum number of fields of a request in an entry. Members write up to 17. */
@@ -134,6 +135,7 @@ function announcementFault(request: RaftRequest): string | undefined {
     return request.kind === RequestKind.v2 ? undefined : `this version does not support request ${request.kind}`;
   }
   if (announcement.kind === "attributes") {
+    if (areAttributesTooLong(announcement)) return "the name and the client URLs of a member are too long";
     const { name, clientUrls } = announcement;
     return name === "" && clientUrls.length === 0 ? "a member publishes no attributes" : undefined;
   }

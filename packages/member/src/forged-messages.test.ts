@@ -1,4 +1,4 @@
-import { encodePutRequest, newPutRequest } from "@quorate/api";
+import { encodePutRequest, membershippb, newPutRequest } from "@quorate/api";
 import type { BatchTx, Bucket } from "@quorate/backend";
 import { type MemberId, utf8Encode } from "@quorate/base";
 import { revisionKey } from "@quorate/mvcc";
@@ -79,9 +79,27 @@ const unappliable: Readonly<Record<string, Entry>> = {
   "a member with another ID": addition('{"id":154,"peerURLs":["http://m9:2380"]}'),
   "a member without URLs": addition('{"id":153,"peerURLs":[]}'),
   "a member with an invalid URL": addition('{"id":153,"peerURLs":["m9"]}'),
+  "a member with a URL that etcd cannot parse": addition('{"id":153,"peerURLs":["http://m9:x"]}'),
+  "a member whose URL is very long in JSON": addition(`{"id":153,"peerURLs":["http://${"<".repeat(10_000)}:1"]}`),
+  "a member whose name is very long in JSON": addition(
+    `{"id":153,"peerURLs":["http://m9:1"],"name":"${"<".repeat(10_000)}"}`,
+  ),
+  "attributes that are very long in JSON": newEntry(
+    EntryType.normal,
+    0,
+    0,
+    encodeRaftRequest(
+      RequestKind.clusterMemberAttrSet,
+      membershippb.encodeClusterMemberAttrSetRequest({
+        memberId: attacker,
+        memberAttributes: { name: "<".repeat(10_000), clientUrls: [] },
+      }),
+      by,
+    ),
+  ),
   "a member with very many URLs": addition(`{"id":153,"peerURLs":[${'"http://m9:2380",'.repeat(5000)}"http://m9:1"]}`),
-  "a member with a thousand URLs": addition(
-    `{"id":153,"peerURLs":[${Array.from({ length: 1000 }, (_, i) => `"http://m9:${i}"`).join(",")}]}`,
+  "a member with 500 URLs": addition(
+    `{"id":153,"peerURLs":[${Array.from({ length: 500 }, (_, i) => `"http://m9:${i}"`).join(",")}]}`,
   ),
   "a v2 request with very many fields": newEntry(
     EntryType.normal,

@@ -21,6 +21,7 @@ export {
 } from "./data-dir/index.ts";
 export { clusterIdFor, memberIdFor } from "./identity.ts";
 export { leasePaths } from "./lease-requests.ts";
+export { checkedPeerUrls } from "./member-data.ts";
 export { Member, type StopReason } from "./member.ts";
 export type {
   ClusterDirectory,
@@ -37,6 +38,5 @@ export type {
   SameUrls,
 } from "./options.ts";
 export type { ReadWaiter } from "./reads.ts";
-export { checkedPeerUrls } from "./reconfiguration.ts";
 export type { Waiter } from "./pending-proposals.ts";
 export { anonymous, type Requester } from "./requests.ts";

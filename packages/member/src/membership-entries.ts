@@ -10,15 +10,16 @@ import {
   type V2Cluster,
   type Version,
 } from "@quorate/state";
+import { areAttributesTooLong, arePeerUrlsTooLong, isPeerUrl } from "./member-data.ts";
 
-/** Even a member with very many URLs needs less. */
+/** Maximum size of an entry with the data of a member. It is checked before the entry is decoded. */
 export const memberBytesMax: number = 64 * 1024;
-
-/** Each new URL is compared with those of all members. */
-const urlsMax = 100;
 
 /** Raft and the transport do some work for each member at each heartbeat. */
 export const snapshotMembersMax = 1000;
+
+/** Above this number of removed members, no member is added. The receiver of a snapshot accepts 50,000. */
+export const removedMembersMax = 40_000;
 
 /** The version is formatted again, because the text in a message can be long. */
 export const unsupportedText = (version: Version): string =>
@@ -35,9 +36,6 @@ export function clusterFault({
   const isKnown = version === undefined || understands(version);
   return isKnown ? undefined : unsupportedText(version);
 }
-
-/** The form of URLs that etcd accepts in the log. With any other, its process ends. */
-const peerUrl = /^(https?:\/\/([^/?#@]*@)?(\[[^/?#\]]*\]|[^/?#:@[\]]*):[^/?#:]*|unixs?:\/\/\S+)$/;
 
 const emptyChange: ConfChange = {
   id: 0n,
@@ -78,8 +76,9 @@ export function membershipFault(data: Uint8Array): string | undefined {
   if (type === ConfChangeType.removeNode) return undefined;
   const { record, isPromote } = parseMemberJson(context);
   if (record.id !== nodeId || nodeId === noMember) return "a change of members does not name one member";
-  if (record.peerUrls.length > urlsMax) return "a member has too many peer URLs";
-  const hasUrls = record.peerUrls.length > 0 && record.peerUrls.every((url) => peerUrl.test(url));
+  if (arePeerUrlsTooLong(record.peerUrls)) return "a member has too many or too long peer URLs";
+  if (areAttributesTooLong(record)) return "the name and the client URLs of a member are too long";
+  const hasUrls = record.peerUrls.length > 0 && record.peerUrls.every(isPeerUrl);
   if (!isPromote && !hasUrls) return "a member has no valid peer URLs";
   return undefined;
 }

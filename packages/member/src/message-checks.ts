@@ -1,11 +1,11 @@
 import { emptyBytes, type LogIndex, runAtOnce, type Steps } from "@quorate/base";
 import { type ConfState, type Message, type MessageChannel, MessageType, type Snapshot } from "@quorate/raft";
-import { decodeV2StoreInParts, txnBytesAtOnce } from "@quorate/state";
+import { decodeV2StoreInParts, txnBytesAtOnce, type V2Limits } from "@quorate/state";
 import { entriesFault, type EntryContext } from "./entry-checks.ts";
 import { clusterFault, snapshotMembersMax } from "./membership-entries.ts";
 
-/** Maximum number of names in the v2 store of a snapshot. Each member has one, also if it was removed. */
-const snapshotNamesMax = 50_000;
+/** Limits for the v2 store of a snapshot. Each member has a name in it, also if it was removed. */
+const v2Limits: V2Limits = { membersMax: snapshotMembersMax + 1, namesMax: 50_000, nodeBytesMax: 128 * 1024 };
 
 /**
  * Reads, heartbeats and votes have a context of up to 16 bytes. The receiver stores it and sends it back, perhaps to a
@@ -62,7 +62,7 @@ export function* contentFault(message: Message, context: CheckContext): Steps<st
   try {
     if (message.type !== MessageType.snap) return yield* entriesFault(message, context);
     const data = message.snapshot?.data ?? emptyBytes;
-    const cluster = yield* decodeV2StoreInParts(data, snapshotMembersMax + 1, snapshotNamesMax);
+    const cluster = yield* decodeV2StoreInParts(data, v2Limits);
     return cluster === undefined ? undefined : clusterFault(cluster);
   } catch (error) {
     // Only the content of the message can cause errors here.

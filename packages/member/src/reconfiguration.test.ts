@@ -1,14 +1,7 @@
 import { type MemberId, toMemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import { describe, expect, test } from "vitest";
-import {
-  checkedPeerUrls,
-  checkAdd,
-  checkLastVoter,
-  checkPromote,
-  checkRemove,
-  type ReconfigurationView,
-} from "./reconfiguration.ts";
+import { checkAdd, checkLastVoter, checkPromote, checkRemove, type ReconfigurationView } from "./reconfiguration.ts";
 
 const id = (n: number): MemberId => toMemberId(BigInt(n));
 
@@ -111,24 +104,4 @@ test("the check of a promotion counts the learner as started", () => {
   expect(checkPromote(view({ voters: 1, seconds: [0] }), id(1))).toBeUndefined();
   const oneStarted = view({ voters: 3, started: 1, seconds: [9, 0, 0, 1], learners: 1 });
   expect(checkPromote(oneStarted, id(4))?.code).toBe("notEnoughStarted");
-});
-
-test("peer URLs consist of a scheme, a host and a port only", () => {
-  expect(checkedPeerUrls(["http://b:2", "http://a:1"])).toEqual(["http://a:1", "http://b:2"]);
-  expect(checkedPeerUrls(["https://[::1]:2380"])).toEqual(["https://[::1]:2380"]);
-  expect(checkedPeerUrls(["unix://m1"])).toEqual(["unix://m1"]);
-  expect(checkedPeerUrls([" http://b:2", "http://a:1\t"])).toEqual(["http://a:1", "http://b:2"]);
-  for (const bad of [
-    "",
-    "a:1",
-    "http://a",
-    "http://a:1/",
-    "http://a:1/x",
-    "ftp://a:1",
-    "http://a:99999",
-    "http://:1",
-  ]) {
-    expect(checkedPeerUrls([bad]), bad).toBeUndefined();
-  }
-  expect(checkedPeerUrls([])).toBeUndefined();
 });

@@ -126,22 +126,3 @@ export function checkPromote(view: ReconfigurationView, id: MemberId): Refusal |
 
 /** A learner can be promoted if it has this share of the leader's log. */
 export const learnerReadyShare = 0.9;
-
-/** All URLs are compared with those of the other members. */
-const peerUrlsMax = 100;
-
-/**
- * Checks the peer URLs of an addition or update as etcd does. Spaces around a URL are ignored.
- *
- * @returns the sorted URLs, or undefined if one is invalid.
- */
-export function checkedPeerUrls(given: readonly string[]): string[] | undefined {
-  if (given.length === 0 || given.length > peerUrlsMax) return undefined;
-  const urls = given.map((url) => url.trim());
-  for (const url of urls) {
-    if (/^unixs?:\/\/[^\s]+$/.test(url)) continue;
-    if (!/^https?:\/\/(\[[0-9A-Fa-f:.%]+\]|[^\s/?#:@[\]]+):\d{1,5}$/.test(url)) return undefined;
-    if (Number(url.slice(url.lastIndexOf(":") + 1)) > 65_535) return undefined;
-  }
-  return urls.sort();
-}

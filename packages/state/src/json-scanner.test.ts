@@ -2,7 +2,7 @@ import { runAtOnce, utf8Decode, utf8Encode } from "@quorate/base";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { JsonScanner } from "./json-scanner.ts";
-import { decodeV2Store } from "./v2-store.ts";
+import { decodeV2Store, decodeV2StoreInParts } from "./v2-store.ts";
 
 const scannerOf = (text: string): JsonScanner => new JsonScanner(utf8Encode(text));
 
@@ -58,7 +58,8 @@ test("a snapshot with millions of tiny objects is decoded quickly (X15)", () => 
   expect(decodeV2Store(data)?.members).toMatchObject([{ id: 1n, peerUrls: ["http://a:1"] }]);
   expect(performance.now() - startedMs).toBeLessThan(1000);
   const large = utf8Encode(`{"Root":{"Children":{"0":{"Children":{"members":{"Children":{"1":${objects}}}}}}}}`);
-  expect(() => decodeV2Store(large)).toThrow("too large");
+  const limits = { membersMax: 10, namesMax: 100, nodeBytesMax: 128 * 1024 };
+  expect(() => runAtOnce(decodeV2StoreInParts(large, limits))).toThrow("too large");
 });
 
 test("the number of names can be limited", () => {

@@ -86,6 +86,10 @@ export class Membership {
     return this.#removed.has(id);
   }
 
+  get removedCount(): number {
+    return this.#removed.size;
+  }
+
   /** Returns the IDs of removed members in ascending order. */
   removed(): MemberId[] {
     return [...this.#removed].sort(compareIds);

@@ -96,15 +96,25 @@ function children(value: unknown): Json {
 const valueOf = (value: unknown): string =>
   isObject(value) && typeof value["Value"] === "string" ? value["Value"] : "";
 
-/** A node with a member or the version is much smaller. */
-const nodeBytesMax = 128 * 1024;
 /** Nobody can remove so many members. */
 const removedMax = 1_000_000;
 
-function parseNode(json: Uint8Array): unknown {
-  if (json.length > nodeBytesMax) throw new SyntaxError("a node of the v2 store is too large");
-  return JSON.parse(utf8Decode(json));
+/** Limits for a v2 store that comes from the network. */
+export interface V2Limits {
+  /** Further members are skipped. */
+  readonly membersMax: number;
+  /** Maximum number of nodes and their fields, without the keys of users. */
+  readonly namesMax: number;
+  /** Maximum size of a node with a member or the version. */
+  readonly nodeBytesMax: number;
 }
+
+/** A member must be able to read its own snapshots, which can contain everything that a leader of etcd has accepted. */
+const noLimits: V2Limits = {
+  membersMax: Number.POSITIVE_INFINITY,
+  namesMax: Number.POSITIVE_INFINITY,
+  nodeBytesMax: Number.POSITIVE_INFINITY,
+};
 
 /** Decodes the members of a v2 store at once. See `decodeV2StoreInParts`. */
 export const decodeV2Store = (data: Uint8Array): V2Cluster | undefined => runAtOnce(decodeV2StoreInParts(data));
@@ -112,21 +122,22 @@ export const decodeV2Store = (data: Uint8Array): V2Cluster | undefined => runAtO
 /**
  * Decodes the members of a v2 store. It can also contain very many keys of users, which are skipped.
  *
- * @param membersMax the other members are skipped.
- * @param namesMax maximum number of nodes and their fields, without the keys of users.
  * @returns undefined if `data` is empty or contains no members.
- * @throws SyntaxError if `data` is not JSON.
+ * @throws SyntaxError if `data` is not JSON, or exceeds a limit.
  */
 export function* decodeV2StoreInParts(
   data: Uint8Array,
-  membersMax: number = Number.POSITIVE_INFINITY,
-  namesMax: number = Number.POSITIVE_INFINITY,
+  { membersMax, namesMax, nodeBytesMax }: V2Limits = noLimits,
 ): Steps<V2Cluster | undefined> {
   if (data.length === 0) return undefined;
   const json = new JsonScanner(data, namesMax);
   const members: MemberRecord[] = [];
   const removed: MemberId[] = [];
   let clusterVersion = "";
+  const parseNode = (node: Uint8Array): unknown => {
+    if (node.length > nodeBytesMax) throw new SyntaxError("a node of the v2 store is too large");
+    return JSON.parse(utf8Decode(node));
+  };
   const visitChildren = (visit: (name: string) => Steps<void> | void): Steps<void> =>
     json.fields((name) => (name === "Children" ? json.fields(visit) : undefined));
   function* visitMember(name: string): Steps<void> {

@@ -1,8 +1,8 @@
-import { decodeRangeResponse } from "@quorate/api";
+import { ClusterMethods, decodeRangeResponse, encodeMemberAddRequest } from "@quorate/api";
 import { GrpcClient } from "@quorate/grpc";
 import { afterAll, describe, expect, test } from "vitest";
 import { realBinary, Scope, ServerCluster, type ServerMember } from "../../support/index.ts";
-import { transferLeadership } from "./support.ts";
+import { etcdctl, quickMemberChanges, transferLeadership } from "./support.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
@@ -20,6 +20,21 @@ describe.skipIf(realBinary(etcd) === undefined)("a cluster with Quorate and etcd
     // The key again, but with the wire type of a number.
     await expect(put("0a016b0801")).rejects.toThrow("field 1 has the wrong wire type 0");
     await put("0a016b");
+    expect(cluster.members.map((member) => member.process.exit)).toEqual([undefined, undefined, undefined]);
+    await client.close();
+  });
+
+  test("a peer URL that etcd cannot parse does not reach the log, where it would end each etcd member", async () => {
+    const members = ["quorate", etcd, etcd];
+    const cluster = await ServerCluster.start(scope, { program: "quorate", members, flags: [quickMemberChanges] });
+    const { hostname, port } = new URL(cluster.endpoints[0] as string);
+    const client = new GrpcClient({ target: { host: hostname, port: Number(port) } });
+    for (const url of ["http://a|b:1", "http://a%zz:1", "http://[1.2]:1", "unix://socket:name", "unix:///a%"]) {
+      const request = encodeMemberAddRequest({ peerUrls: [url], isLearner: true });
+      const added = client.call(ClusterMethods.memberAdd, request, { timeoutMs: 10_000 });
+      await expect(added, url).rejects.toThrow("given member URLs are invalid");
+    }
+    await etcdctl(cluster.members.slice(1), "put", "k", "v");
     expect(cluster.members.map((member) => member.process.exit)).toEqual([undefined, undefined, undefined]);
     await client.close();
   });

@@ -11,6 +11,7 @@ import {
 import { ConfChangeType, EntryType, type Entry, encodeConfChange, type HardState, newEntry } from "@quorate/raft";
 import { changeContext, compareMinor, type MemberRecord, parseVersion, understands } from "@quorate/state";
 import { clusterIdFor, memberIdFor } from "../identity.ts";
+import { areAttributesTooLong, arePeerUrlsTooLong } from "../member-data.ts";
 import type { ClusterDirectory, MemberOptions, MemberPorts, RemoteCluster, RemoteMember } from "../options.ts";
 
 /** The member cannot start with these flags or files. `message` is one line that names the flag, file or member. */
@@ -42,6 +43,12 @@ function clusterText(cluster: ReadonlyMap<string, readonly string[]>): string {
   const pairs: string[] = [];
   for (const [name, urls] of cluster) for (const url of urls) pairs.push(`${name}=${url}`);
   return pairs.sort().join(",");
+}
+
+/** @throws BootError if other members would refuse the name and the client URLs that this member publishes. */
+export function checkAttributes({ name, advertiseClientUrls }: MemberOptions): void {
+  if (!areAttributesTooLong({ name, clientUrls: advertiseClientUrls })) return;
+  throw new BootError("--name and --advertise-client-urls have more than 16 KiB together; make them shorter");
 }
 
 /**
@@ -79,6 +86,9 @@ function checkConfiguration({ initialCluster, name }: ClusterDescription): void 
   }
   const seen = new Set<string>();
   for (const urls of initialCluster.values()) {
+    if (arePeerUrlsTooLong(urls)) {
+      throw new BootError("a member in --initial-cluster has more than 100 URLs or 16 KiB; give it fewer URLs");
+    }
     for (const url of urls) {
       if (seen.has(url)) {
         throw new BootError(`initial cluster ${clusterText(initialCluster)} has duplicate url (--initial-cluster)`);

@@ -13,6 +13,7 @@ import type { InitialState, Snapshot } from "@quorate/raft";
 import { StateMachine } from "@quorate/state";
 import type { Snapshotter, Wal } from "@quorate/wal";
 import type { MemberOptions, MemberPorts, RemoteMember } from "../options.ts";
+import { checkAttributes } from "./bootstrap.ts";
 import { restoreOrClose, type State, type StorageEvents } from "./database.ts";
 import { Defragmentation } from "./defragmentation.ts";
 import { ReplacedDatabases } from "./replaced-databases.ts";
@@ -78,6 +79,7 @@ export class Storage {
 
   /** Opens or creates all files. @throws BootError with one line for the operator. */
   static async open(options: MemberOptions, ports: MemberPorts): Promise<Storage> {
+    checkAttributes(options);
     try {
       return await openStorage(options, ports, (parts) => new Storage(parts));
     } catch (error) {

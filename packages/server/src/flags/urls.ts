@@ -1,4 +1,5 @@
 /** URLs of listeners and members, with etcd's rules. */
+import { isIpAddress } from "@quorate/base";
 import { goQuote, ValueError } from "./go-values.ts";
 
 /** An address to listen on or to advertise. */
@@ -90,23 +91,6 @@ export function parseMemberUrls(texts: readonly string[]): MemberUrl[] {
 
 function byText(a: MemberUrl, b: MemberUrl): number {
   return a.text < b.text ? -1 : a.text > b.text ? 1 : 0;
-}
-
-/** Tells whether `host` is an IPv4 or IPv6 address without a zone. */
-function isIpAddress(host: string): boolean {
-  if (/^\d{1,3}(\.\d{1,3}){3}$/.test(host)) {
-    return host.split(".").every((part) => Number(part) <= 255 && String(Number(part)) === part);
-  }
-  if (!/^[0-9a-fA-F:.]+$/.test(host) || !host.includes(":")) return false;
-  const v4 = /:(\d{1,3}(\.\d{1,3}){3})$/.exec(host);
-  if (v4 !== null) {
-    return isIpAddress(v4[1] as string) && isIpAddress(`${host.slice(0, v4.index)}:0:0`);
-  }
-  const halves = host.split("::");
-  if (halves.length > 2 || host.includes(".")) return false;
-  const groups = halves.flatMap((half) => (half === "" ? [] : half.split(":")));
-  if (!groups.every((group) => /^[0-9a-fA-F]{1,4}$/.test(group))) return false;
-  return halves.length === 2 ? groups.length <= 7 : groups.length === 8;
 }
 
 /**
