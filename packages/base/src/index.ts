@@ -6,6 +6,7 @@ export * from "./fifo.ts";
 export * from "./holder.ts";
 export * from "./ids.ts";
 export * from "./ip-address.ts";
+export * from "./json-scanner.ts";
 export * from "./listen-host.ts";
 export * from "./log-limit.ts";
 export * from "./long-step.ts";

@@ -1,5 +1,6 @@
 import {
   hexId,
+  JsonScanner,
   type MemberId,
   parseHexId,
   runAtOnce,
@@ -8,7 +9,6 @@ import {
   utf8Decode,
   utf8Encode,
 } from "@quorate/base";
-import { JsonScanner } from "./json-scanner.ts";
 import { goString, type MemberRecord } from "./member-record.ts";
 import type { Membership } from "./membership.ts";
 

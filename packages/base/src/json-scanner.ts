@@ -1,4 +1,5 @@
-import { PartMeter, type Steps, utf8Decode } from "@quorate/base";
+import { utf8Decode } from "./bytes.ts";
+import { PartMeter, type Steps } from "./steps.ts";
 
 const quote = 0x22;
 const comma = 0x2c;
