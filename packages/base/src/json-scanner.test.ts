@@ -26,6 +26,24 @@ test("the scanner finds the same fields and values as JSON.parse", () => {
   );
 });
 
+test("the scanner finds the same items as JSON.parse, and refuses the same malformed lists", () => {
+  const itemsOf = (text: string): unknown[] => {
+    const [scanner, found] = [scannerOf(text), [] as unknown[]];
+    runAtOnce(scanner.items((item) => void found.push(JSON.parse(utf8Decode(item)))));
+    scanner.expectEnd();
+    return found;
+  };
+  fc.assert(
+    fc.property(fc.array(fc.jsonValue()), fc.constantFrom(0, 1), (items, indent) => {
+      const text = `${JSON.stringify(items, undefined, indent)}\n`;
+      expect(itemsOf(text)).toEqual(JSON.parse(text));
+    }),
+  );
+  for (const text of ["", "{}", "[", "[1", "[1,", "[1,]", "[,1]", "[1 2]", "[]x"]) {
+    expect(() => itemsOf(text), text).toThrow(SyntaxError);
+  }
+});
+
 test("the scanner refuses a text that ends too early or has no value", () => {
   for (const text of [
     "",

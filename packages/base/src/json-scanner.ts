@@ -74,6 +74,22 @@ export class JsonScanner {
     }
   }
 
+  /** Reads a list. @param visit called with the bytes of each item. */
+  *items(visit: (item: Uint8Array) => Steps<void> | void): Steps<void> {
+    this.#expect(openList);
+    for (let isFirst = true; this.#next() !== closeList; isFirst = false) {
+      if (!isFirst) this.#expect(comma);
+      const visiting = visit(yield* this.value());
+      if (visiting !== undefined) yield* visiting;
+    }
+    this.#at += 1;
+  }
+
+  /** Checks that only spaces follow. */
+  expectEnd(): void {
+    if (this.#next() !== undefined) this.#fail();
+  }
+
   /** Returns the bytes of the next value, and continues after it. */
   *value(): Steps<Uint8Array> {
     const first = this.#next();

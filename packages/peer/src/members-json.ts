@@ -1,4 +1,4 @@
-import { type MemberId, toMemberId } from "@quorate/base";
+import { JsonScanner, type MemberId, type Steps, toMemberId, utf8Decode } from "@quorate/base";
 
 /** A member as shown by `/members`. */
 export interface PeerMember {
@@ -17,7 +17,7 @@ const stringsAndNumbers = /"(?:[^"\\]|\\.)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
  *
  * @throws SyntaxError if `text` is not JSON.
  */
-export function parseJsonExact(text: string): unknown {
+function parseJsonExact(text: string): unknown {
   // Refuse invalid numbers, such as 01. In quotes, they would be valid.
   JSON.parse(text);
   return JSON.parse(text.replace(stringsAndNumbers, (token) => (token.startsWith('"') ? token : `"${token}"`)));
@@ -40,26 +40,39 @@ function stringsOf(value: unknown): string[] {
   return Array.isArray(value) ? value.filter((item): item is string => typeof item === "string") : [];
 }
 
+/** Each member is parsed at once. A megabyte could take 0.2 s. */
+const memberBytesMax = 64 * 1024;
+const membersMax = 1000;
+
 /**
  * Parses the body of `/members`. As in etcd, `null` means no members.
  *
- * @throws SyntaxError if it is not an array of members.
+ * @throws SyntaxError if it is not an array of members, or exceeds a limit.
  */
-export function parseMembers(text: string): PeerMember[] {
-  const list = parseJsonExact(text);
-  if (list === null) return [];
-  if (!Array.isArray(list)) throw new SyntaxError("the members are not an array");
-  return list.map((item: unknown): PeerMember => {
-    const fields = (typeof item === "object" && item !== null ? item : {}) as Record<string, unknown>;
-    const id = fields["id"];
-    // With the ID 0, a joining member would create a data directory with which it can never start.
-    if (typeof id !== "string" || !/^(?=\d*[1-9])\d{1,20}$/.test(id)) throw new SyntaxError("a member has no id");
-    return {
-      id: toMemberId(BigInt(id)),
-      peerUrls: stringsOf(fields["peerURLs"]),
-      isLearner: fields["isLearner"] === true,
-      name: typeof fields["name"] === "string" ? fields["name"] : "",
-      clientUrls: stringsOf(fields["clientURLs"]),
-    };
+export function* parseMembers(body: Uint8Array): Steps<PeerMember[]> {
+  if (body.length < 100 && /^null[ \t\r\n]*$/.test(utf8Decode(body))) return [];
+  const members: PeerMember[] = [];
+  const json = new JsonScanner(body);
+  yield* json.items(function* (item) {
+    if (item.length > memberBytesMax) throw new SyntaxError("a member is too large");
+    if (members.push(toMember(parseJsonExact(utf8Decode(item)))) > membersMax)
+      throw new SyntaxError("too many members");
+    yield;
   });
+  json.expectEnd();
+  return members;
+}
+
+function toMember(item: unknown): PeerMember {
+  const fields = (typeof item === "object" && item !== null ? item : {}) as Record<string, unknown>;
+  const id = fields["id"];
+  // With the ID 0, a joining member would create a data directory with which it can never start.
+  if (typeof id !== "string" || !/^(?=\d*[1-9])\d{1,20}$/.test(id)) throw new SyntaxError("a member has no id");
+  return {
+    id: toMemberId(BigInt(id)),
+    peerUrls: stringsOf(fields["peerURLs"]),
+    isLearner: fields["isLearner"] === true,
+    name: typeof fields["name"] === "string" ? fields["name"] : "",
+    clientUrls: stringsOf(fields["clientURLs"]),
+  };
 }

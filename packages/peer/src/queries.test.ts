@@ -9,7 +9,7 @@ import {
   postPromote,
 } from "./queries.ts";
 import type { TestMember } from "./testing/cluster.ts";
-import { MemoryLogger, testCluster } from "./testing/fake-host.ts";
+import { MemoryLogger, processClock, testCluster } from "./testing/fake-host.ts";
 import { StartedMembers } from "./testing/started-members.ts";
 
 const scope = new StartedMembers();
@@ -24,7 +24,7 @@ afterEach(() => scope.close());
 
 describe("queries to members", () => {
   const logger = new MemoryLogger();
-  const options = { timeoutMs: 2_000, logger };
+  const options = { timeoutMs: 2_000, logger, clock: processClock };
 
   test("the members of a cluster are read from the first URL that responds, with IDs of 64 bits", async () => {
     const cluster = await fetchMembers([member.url, "http://127.0.0.1:1"], options);
@@ -52,6 +52,15 @@ describe("queries to members", () => {
     member.host.urls = ["x".repeat(60_000)];
     expect((await fetchMembers([member.url], options)).members).toHaveLength(1);
     member.host.urls = ["x".repeat(70_000)];
+    await expect(fetchMembers([member.url], options)).rejects.toThrow("could not retrieve cluster information");
+  });
+
+  test("the list of members can be read if several members have the longest permitted URLs and names", async () => {
+    const [url, name] = [`http://${"u".repeat(16_000)}:1`, "n".repeat(16_000)];
+    const members = Array.from({ length: 30 }, (_, i) => ({ id: i + 1, peerURLs: [url], name }));
+    member.host.membersJson = () => JSON.stringify(members);
+    expect((await fetchMembers([member.url], options)).members).toHaveLength(30);
+    member.host.membersJson = () => JSON.stringify([...members, ...members]);
     await expect(fetchMembers([member.url], options)).rejects.toThrow("could not retrieve cluster information");
   });
 

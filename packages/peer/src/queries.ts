@@ -1,4 +1,13 @@
-import { type ClusterId, hexId, type Logger, type MemberId, toClusterId, errorText } from "@quorate/base";
+import {
+  type Clock,
+  type ClusterId,
+  errorText,
+  hexId,
+  type Logger,
+  type MemberId,
+  runInTurns,
+  toClusterId,
+} from "@quorate/base";
 import { Dialer, type DialSettings, type HttpAnswer } from "./dialer.ts";
 import {
   clusterIdHeader,
@@ -44,12 +53,19 @@ export interface QueryAnswer {
  *
  * @throws Error if none responds.
  */
-export async function fetchMembers(peerUrls: readonly string[], options: QueryOptions): Promise<PeerCluster> {
-  const found = await firstOf([...peerUrls].sort(), "/members", options, { answerBytesMax: listBytesMax }, (answer) => {
-    const clusterId = parsePaddedId(headerOf(answer.headers, clusterIdHeader) ?? "");
+export async function fetchMembers(
+  peerUrls: readonly string[],
+  options: QueryOptions & { readonly clock: Clock },
+): Promise<PeerCluster> {
+  const read = async ({ headers, bytes }: HttpAnswer): Promise<PeerCluster> => {
+    const clusterId = parsePaddedId(headerOf(headers, clusterIdHeader) ?? "");
     if (clusterId === undefined) throw new Error("the response has no cluster ID");
-    return { clusterId: toClusterId(clusterId), members: parseMembers(answer.body) };
-  });
+    return {
+      clusterId: toClusterId(clusterId),
+      members: await runInTurns(options.clock, parseMs, parseMembers(bytes)),
+    };
+  };
+  const found = await firstOf([...peerUrls].sort(), "/members", options, { answerBytesMax: listBytesMax }, read);
   if (found === undefined) throw new Error("could not retrieve cluster information from the given URLs");
   return found;
 }
@@ -168,8 +184,10 @@ export async function findRunning(
   return (await Promise.all(found)).find((url) => url !== undefined);
 }
 
-/** The longest list of members. Parsing a megabyte could take 0.2 s. */
-const listBytesMax = 64 * 1024;
+/** The longest list of members. It has room for 30 members with the longest permitted URLs and names. */
+const listBytesMax = 1024 * 1024;
+/** Time for parsing such a list in one turn. */
+const parseMs = 2;
 
 interface QueryRequest {
   readonly method?: string;
@@ -184,7 +202,7 @@ async function firstOf<T>(
   path: string,
   options: QueryOptions,
   request: QueryRequest,
-  read: (answer: HttpAnswer) => T,
+  read: (answer: HttpAnswer) => T | Promise<T>,
 ): Promise<T | undefined> {
   const { timeoutMs, tls, localAddress, logger } = options;
   const dialer = new Dialer({ dialTimeoutMs: timeoutMs, tls, localAddress });
@@ -192,7 +210,8 @@ async function firstOf<T>(
     for (const url of urls) {
       try {
         const { method = "GET", ...rest } = request;
-        return read(await dialer.exchange(url, method, path, { ...rest, timeoutMs, repeatable: method === "GET" }));
+        const answer = await dialer.exchange(url, method, path, { ...rest, timeoutMs, repeatable: method === "GET" });
+        return await read(answer);
       } catch (cause) {
         logger.log("warn", "failed to get an answer from a peer URL", {
           address: `${url}${path}`,

@@ -35,7 +35,7 @@ async function start(id: bigint, tls: TlsPolicy): Promise<TestMember> {
 
 /** Requests the members from a member with these TLS settings. Returns them or the error. */
 const asks = (url: string, tls: TlsPolicy): Promise<unknown> =>
-  fetchMembers([url], { tls, timeoutMs: 3_000, logger: new MemoryLogger() });
+  fetchMembers([url], { tls, timeoutMs: 3_000, logger: new MemoryLogger(), clock: processClock });
 
 test("members with certificates of the same authority connect in both directions", async () => {
   const [a, b] = [await start(0xa1n, certificates.policy("good")), await start(0xb2n, certificates.policy("good"))];

@@ -19,7 +19,8 @@ export function createDirectory(clock: Clock, logger: Logger, dial: DialSettings
   const leaseQueries = new LeaseQueries(dial);
   return {
     lease: async (urls, path, body, timeoutMs) => await leaseQueries.ask(urls, path, body, timeoutMs),
-    members: async (urls, timeoutMs): Promise<RemoteCluster> => await fetchMembers(urls, options(timeoutMs)),
+    members: async (urls, timeoutMs): Promise<RemoteCluster> =>
+      await fetchMembers(urls, { ...options(timeoutMs), clock }),
     versions: async (urls, timeoutMs): Promise<RemoteVersions | undefined> =>
       await fetchVersions(urls, options(timeoutMs)),
     sameUrls: async (a, b) => await sameUrls(a, b, { clock, timeoutMs: resolveMs }),

@@ -1,4 +1,4 @@
-import { hexId, silentLogger } from "@quorate/base";
+import { type Clock, hexId, silentLogger } from "@quorate/base";
 import { BootError, type Storage } from "@quorate/member";
 import { type DialSettings, fetchMembers, findRunning, type QueryOptions } from "@quorate/peer";
 import { etcdVersion, type ServerConfig } from "./flags/index.ts";
@@ -15,7 +15,12 @@ const answerMs = 1000;
  *
  * @throws BootError that names the URL of the running member.
  */
-export async function checkRunsOnce(config: ServerConfig, storage: Storage, dial: DialSettings): Promise<void> {
+export async function checkRunsOnce(
+  config: ServerConfig,
+  storage: Storage,
+  dial: DialSettings,
+  clock: Clock,
+): Promise<void> {
   const { memberId, clusterId, machine } = storage;
   const members = machine.membership.list();
   const recorded = members.find(({ id }) => id === memberId)?.peerUrls;
@@ -27,7 +32,7 @@ export async function checkRunsOnce(config: ServerConfig, storage: Storage, dial
   const told = members
     .filter(({ id }) => id !== memberId)
     .map(async ({ peerUrls }) => {
-      const remote = await fetchMembers(peerUrls, options);
+      const remote = await fetchMembers(peerUrls, { ...options, clock });
       return remote.members.find(({ id }) => id === memberId)?.peerUrls ?? [];
     });
   const elsewhere = Promise.any(told).then(

@@ -166,7 +166,7 @@ export class QuorateServer {
     const isNew = !hasLog(config, ports.disk);
     const storage = await Storage.open(options, { ...ports, logger });
     try {
-      await checkRunsOnce(config, storage, dial);
+      await checkRunsOnce(config, storage, dial, clock);
       await defragmentAtStart(storage, logger, config.bootstrapDefragThresholdMegabytes);
       if (config.featureGates.InitialCorruptCheck && !isNew) await checkInitialData(storage, logger, dial);
     } catch (error) {
