@@ -39,6 +39,8 @@ export interface MemberOptions {
   readonly compactionSleepMs?: number;
   readonly pageCacheBytesMax: number;
   readonly quotaBytes: number;
+  /** With so many leases, this member refuses to grant more. Default: no limit. */
+  readonly leasesMax?: number;
   readonly requestBytesMax: number;
   readonly txnOpsMax: number;
   /** A deletion of more keys takes several turns of the loop. Default: 1,000. */

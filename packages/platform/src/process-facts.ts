@@ -1,6 +1,7 @@
 /** Statistics of this process from `/proc`. */
 import { readdirSync, readFileSync } from "node:fs";
 import { availableParallelism, cpus } from "node:os";
+import { getHeapStatistics } from "node:v8";
 
 /** Current values. Undefined if the operating system does not provide them. */
 export interface ProcessFacts {
@@ -18,6 +19,9 @@ export interface ProcessFacts {
 export function processors(): { readonly usable: number; readonly all: number } {
   return { usable: availableParallelism(), all: cpus().length };
 }
+
+/** Returns the size at which V8 ends the process. Node's option `--max-old-space-size` changes it. */
+export const heapBytesMax = (): number => getHeapStatistics().heap_size_limit;
 
 /** The value for "no limit". */
 const unlimited = 2 ** 64;

@@ -1,8 +1,15 @@
 import type { Disk } from "@quorate/base";
 import { BootError, type MemberOptions, toBootError } from "@quorate/member";
+import { heapBytesMax } from "@quorate/platform";
 import { etcdVersion, type MemberUrl, parseInitialCluster, type ServerConfig, ValueError } from "./flags/index.ts";
 
 const pageCacheBytesMax = 256 * 1024 * 1024;
+
+/**
+ * The quota permits more leases than fit into the heap. A leader needs up to 700 bytes for each, and they may use a third
+ * of the heap.
+ */
+const heapBytesPerLease = 3 * 700;
 
 const textsOf = (urls: readonly MemberUrl[]): string[] => urls.map((url) => url.text).sort();
 
@@ -66,6 +73,7 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     compactionSleepMs: config.compactionSleepIntervalMs,
     pageCacheBytesMax,
     quotaBytes: config.quotaBackendBytes,
+    leasesMax: Math.floor(heapBytesMax() / heapBytesPerLease),
     requestBytesMax: config.maxRequestBytes,
     txnOpsMax: config.maxTxnOps,
     leaseCheckpoints: config.featureGates.LeaseCheckpoint,

@@ -36,6 +36,16 @@ test("refused lease requests have the same texts as in etcd", async () => {
   await expect(served.call(LeaseMethods.leaseRevoke, unknown)).rejects.toThrow("requested lease not found");
 });
 
+test("at its limit of leases, a member refuses grants without an alarm, until a lease is revoked", async () => {
+  const served = await ServedMember.start();
+  Object.assign(served.member.options, { leasesMax: 1 });
+  const { id } = await grant(served, 10);
+  await expect(grant(served, 10)).rejects.toThrow("database space exceeded");
+  await served.call(LeaseMethods.leaseRevoke, encodeLeaseRevokeRequest({ id }));
+  await grant(served, 10);
+  expect(served.member.machine.alarms.size).toBe(0);
+});
+
 test("a keep-alive stream answers in order, accepts unknown leases, and ends after the client's last request", async () => {
   const served = await ServedMember.start();
   const { id } = await grant(served, 10);

@@ -10,6 +10,7 @@ import {
   encodeLeaseLeasesResponse,
   encodeLeaseRevokeResponse,
   encodeLeaseTimeToLiveResponse,
+  KvError,
   LeaseMethods,
 } from "@quorate/api";
 import { type LeaseId, TurnGate } from "@quorate/base";
@@ -35,13 +36,25 @@ const renewalsMax = 1000;
 /** Maximum number of renewals of all streams that begin in one turn. */
 const renewalsPerTurn = 128;
 
+/** @throws KvError if the database or the memory has no room for another lease. */
+function checkRoom({ machine, options }: CallContext["member"], kv: Pick<KvService, "checkQuota">): void {
+  kv.checkQuota(leaseCost);
+  const count = machine.leases.size;
+  if (count < (options.leasesMax ?? Number.POSITIVE_INFINITY)) return;
+  throw new KvError("noSpace", {
+    explanation:
+      `The cluster has ${count} leases, and this member has no memory for more. Revoke some, or start all members ` +
+      "with a larger heap: NODE_OPTIONS=--max-old-space-size=MEGABYTES.",
+  });
+}
+
 /** Grants a lease. The server chooses the id if the request has none. */
 export async function grantLease(
   { member }: Pick<CallContext, "member">,
   kv: Pick<KvService, "checkQuota">,
   ttl: number,
 ): Promise<LeaseId> {
-  kv.checkQuota(leaseCost);
+  checkRoom(member, kv);
   const id = member.newLeaseId();
   await proposed(member, RequestKind.leaseGrant, encodeLeaseGrantRequest({ id, ttl }));
   return id;
@@ -57,7 +70,7 @@ export function registerLease(
 ): void {
   const { member } = context;
   unaryProposed(server, context, LeaseMethods.leaseGrant, decodeLeaseGrantRequest, ({ id: asked, ttl }, call) => {
-    kv.checkQuota(leaseCost);
+    checkRoom(member, kv);
     const id = asked === noLease ? member.newLeaseId() : asked;
     const encode = (outcome: Outcome): Uint8Array => {
       const granted = outcome.kind === "leaseGrant" ? (outcome.response.ttl ?? ttl) : ttl;
