@@ -14,7 +14,7 @@ export * from "./ports.ts";
 export * from "./applied-state.ts";
 export * from "./request.ts";
 export { eachRow } from "./table-rows.ts";
-export { decodeTxn, txnBytesAtOnce } from "./large-txn.ts";
+export { decodeTxn, encodeTxn, txnBytesAtOnce } from "./large-txn.ts";
 export { readsTooMuch } from "./txn-work.ts";
 export * from "./v2-store.ts";
 export * from "./version.ts";

@@ -13,7 +13,7 @@ import {
 } from "@quorate/api";
 import { runAtOnce, SeededRandom, utf8Encode } from "@quorate/base";
 import { describe, expect, test } from "vitest";
-import { decodeCommittedTxn, decodeLargeTxn } from "./large-txn.ts";
+import { decodeCommittedTxn, decodeLargeTxn, encodeTxn } from "./large-txn.ts";
 
 const put = (size = 0): RequestOp => ({
   ...newRequestOp(),
@@ -103,4 +103,12 @@ describe("decoding a large transaction in parts", () => {
     const message = encodeTxnRequest({ success: times(3000, put) });
     expect(() => decode(message.subarray(0, -1))).toThrow("truncated");
   });
+});
+
+test("a long transaction is encoded in many parts, with the same result as at once", () => {
+  const inner = (): RequestOp => nested({ compare: times(50, newCompare), success: times(50, put), failure: [put(9)] });
+  const txn = { compare: [newCompare()], success: times(100, inner), failure: [put(5000), nested({})] };
+  // The buffer must grow, because the expected size is too small.
+  expect(runAtOnce(encodeTxn(txn, 10_000))).toEqual(encodeTxnRequest(txn));
+  expect([...encodeTxn(txn, 10_000)].length).toBeGreaterThan(20);
 });

@@ -2,6 +2,7 @@ import {
   allOpsMaxOf,
   countTxnOps,
   decodeTxnRequest,
+  encodeTxnRequest,
   newRequestOp,
   newTxnRequest,
   OpCounter,
@@ -12,6 +13,9 @@ import {
   txnDepthMax,
   txnTag,
   type TxnRequest,
+  writeCompare,
+  Writer,
+  writeRequestOp,
 } from "@quorate/api";
 import { PartMeter, type Steps } from "@quorate/base";
 
@@ -108,5 +112,47 @@ class LargeTxnDecoder {
     if (this.#counter.opExceeds(end, depthLeft)) return undefined;
     reader.at = from;
     return readRequestOp(reader, end);
+  }
+}
+
+/**
+ * Encodes a `TxnRequest`, a long one in parts. The result is the same as that of `encodeTxnRequest`.
+ *
+ * @param expectedBytes the approximate size of the result.
+ */
+export function* encodeTxn(txn: TxnRequest, expectedBytes: number): Steps<Uint8Array> {
+  if (expectedBytes <= txnBytesAtOnce) return encodeTxnRequest(txn);
+  // Other requests use the shared writer between two parts.
+  const writer = new Writer(expectedBytes + txnBytesAtOnce);
+  yield* writeTxn(writer, txn, new PartMeter(workPerPart));
+  return writer.finish();
+}
+
+/** Writes the last field first, and the header of each field after its content. See `Writer`. */
+function* writeTxn(writer: Writer, { compare, success, failure }: TxnRequest, meter: PartMeter): Steps<void> {
+  const writeHeader = (tag: number, end: number): void => {
+    writer.uvarint(end - writer.mark());
+    writer.uvarint(tag);
+  };
+  const isPartOver = (end: number): boolean => meter.add(1 + ((end - writer.mark()) >> bytesPerWorkShift));
+  function* writeOps(tag: number, ops: readonly RequestOp[]): Steps<void> {
+    for (const op of ops.toReversed()) {
+      const end = writer.mark();
+      if (op.requestTxn === undefined) writeRequestOp(writer, op);
+      else {
+        yield* writeTxn(writer, op.requestTxn, meter);
+        writeHeader(txnTag.requestTxn, end);
+      }
+      writeHeader(tag, end);
+      if (isPartOver(end)) yield;
+    }
+  }
+  yield* writeOps(txnTag.failure, failure);
+  yield* writeOps(txnTag.success, success);
+  for (const one of compare.toReversed()) {
+    const end = writer.mark();
+    writeCompare(writer, one);
+    writeHeader(txnTag.compare, end);
+    if (isPartOver(end)) yield;
   }
 }

@@ -1,8 +1,8 @@
 import { ClusterMethods, decodeRangeResponse, encodeMemberAddRequest } from "@quorate/api";
-import { GrpcClient } from "@quorate/grpc";
+import type { GrpcClient } from "@quorate/grpc";
 import { afterAll, describe, expect, test } from "vitest";
 import { realBinary, Scope, ServerCluster, type ServerMember } from "../../support/index.ts";
-import { etcdctl, quickMemberChanges, transferLeadership } from "./support.ts";
+import { clientOf, etcdctl, quickMemberChanges, transferLeadership } from "./support.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
@@ -12,8 +12,7 @@ const etcd = "etcd-3.6";
 describe.skipIf(realBinary(etcd) === undefined)("a cluster with Quorate and etcd", () => {
   test("a request that etcd cannot decode does not reach the log, where it would end each etcd member", async () => {
     const cluster = await ServerCluster.start(scope, { program: "quorate", members: ["quorate", etcd, etcd] });
-    const { hostname, port } = new URL(cluster.endpoints[0] as string);
-    const client = new GrpcClient({ target: { host: hostname, port: Number(port) } });
+    const client = clientOf(cluster.members[0] as ServerMember);
     const put = (hex: string): Promise<unknown> =>
       client.call("/etcdserverpb.KV/Put", Buffer.from(hex, "hex"), { timeoutMs: 10_000 });
     await put("0a016b");
@@ -27,8 +26,7 @@ describe.skipIf(realBinary(etcd) === undefined)("a cluster with Quorate and etcd
   test("a peer URL that etcd cannot parse does not reach the log, where it would end each etcd member", async () => {
     const members = ["quorate", etcd, etcd];
     const cluster = await ServerCluster.start(scope, { program: "quorate", members, flags: [quickMemberChanges] });
-    const { hostname, port } = new URL(cluster.endpoints[0] as string);
-    const client = new GrpcClient({ target: { host: hostname, port: Number(port) } });
+    const client = clientOf(cluster.members[0] as ServerMember);
     for (const url of ["http://a|b:1", "http://a%zz:1", "http://[1.2]:1", "unix://socket:name", "unix:///a%"]) {
       const request = encodeMemberAddRequest({ peerUrls: [url], isLearner: true });
       const added = client.call(ClusterMethods.memberAdd, request, { timeoutMs: 10_000 });
@@ -46,10 +44,7 @@ describe.skipIf(realBinary(etcd) === undefined)("a cluster with Quorate and etcd
     const cluster = await ServerCluster.start(scope, { program: "quorate", members: [receiver, "quorate", "quorate"] });
     // A leader of Quorate would refuse the request.
     await transferLeadership(cluster, cluster.members[0] as ServerMember);
-    const clients = cluster.endpoints.map((endpoint) => {
-      const { hostname, port } = new URL(endpoint);
-      return new GrpcClient({ target: { host: hostname, port: Number(port) } });
-    });
+    const clients = cluster.members.map(clientOf);
     const [etcdClient, ownClient] = clients as [GrpcClient, GrpcClient];
     await etcdClient.call("/etcdserverpb.KV/Put", Buffer.from(hex, "hex"), { timeoutMs: 10_000 });
     const { message } = await ownClient.call("/etcdserverpb.KV/Range", Buffer.from("0a016b", "hex"), {

@@ -1,3 +1,4 @@
+import { GrpcClient } from "@quorate/grpc";
 import { KvClient } from "../../e2e/support/kv-client.ts";
 import { ctlOk, realBinary, type ServerCluster, type ServerMember, statuses, waitFor } from "../../support/index.ts";
 
@@ -21,6 +22,12 @@ export const shortLog = (program: string): string[] =>
         "--snapshot-count=100",
         program === "etcd-3.6" ? "--experimental-snapshot-catchup-entries=10" : "--snapshot-catchup-entries=10",
       ];
+
+/** Returns a client that sends requests as bytes. */
+export function clientOf({ clientUrl }: ServerMember): GrpcClient {
+  const { hostname, port } = new URL(clientUrl);
+  return new GrpcClient({ target: { host: hostname, port: Number(port) } });
+}
 
 /** Runs etcdctl with the endpoints of some members. */
 export const etcdctl = (members: readonly ServerMember[], ...args: string[]): Promise<string> =>

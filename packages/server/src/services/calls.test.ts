@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { ApplyMetrics } from "../metrics/applies.ts";
 import { RequestMetrics } from "../metrics/requests.ts";
 import { type CallContext, frontRefusal } from "./calls.ts";
-import { alarmText } from "./maintenance.ts";
+import { alarmText } from "./alarms.ts";
 
 const range = "/etcdserverpb.KV/Range";
 

@@ -8,6 +8,7 @@ import {
   decodeRangeRequest,
   encodeAlarmRequest,
   encodeCompactionResponse,
+  encodeDeleteRangeRequest,
   encodeDeleteRangeResponse,
   encodePutResponse,
   encodeRangeResponse,
@@ -27,6 +28,7 @@ import {
   checkRange,
   checkTxn,
   decodeTxn,
+  encodeTxn,
   isReadOnlyTxn,
   isSerializableTxn,
   hasRangeRevision,
@@ -42,6 +44,12 @@ import { sliceRange, type SlicesWorld } from "./range-slices.ts";
 import { areLarge, deleteRangeParts, isLarge, txnParts } from "./response-parts.ts";
 import { StepQueue } from "./step-queue.ts";
 import { anonymous } from "@quorate/member";
+
+interface CheckedTxn {
+  readonly request: TxnRequest;
+  /** The request for the log. Undefined if it only reads. */
+  readonly body: Uint8Array | undefined;
+}
 
 /** A proposed write. It answers its call after it was applied. */
 class WriteCall implements Waiter<Outcome> {
@@ -131,8 +139,13 @@ export class KvService {
     if (refusal !== undefined) throw refusal;
   }
 
-  #propose(call: ServerCall, kind: number): void {
-    this.#context.member.propose(kind, call.message, new WriteCall(this, call), anonymous);
+  /**
+   * @param body only requests with simple fields may reach the log as the client has sent them. Deletions and
+   *   transactions are encoded again, as etcd does. Otherwise members of etcd would apply some of them differently: they
+   *   read an empty `range_end` as "all further keys", and etcd 3.7 merges repeated fields.
+   */
+  #propose(call: ServerCall, kind: number, body: Uint8Array = call.message): void {
+    this.#context.member.propose(kind, body, new WriteCall(this, call), anonymous);
   }
 
   #range(call: ServerCall): void {
@@ -194,23 +207,24 @@ export class KvService {
 
   #deleteRange(call: ServerCall): void {
     this.#refuseFront(call);
-    const code = checkDeleteRange(decodeDeleteRangeRequest(call.message));
+    const request = decodeDeleteRangeRequest(call.message);
+    const code = checkDeleteRange(request);
     if (code !== undefined) throw new KvError(code);
-    this.#propose(call, RequestKind.deleteRange);
+    this.#propose(call, RequestKind.deleteRange, encodeDeleteRangeRequest(request));
   }
 
   #txn(call: ServerCall): void {
     this.#refuseFront(call);
     const { message } = call;
-    const begin = (): Steps<TxnRequest> => this.#checkedTxn(message);
-    this.#inSteps(call, begin, (request) => {
-      if (!isReadOnlyTxn(request)) this.#writeTxn(call, request);
+    const begin = (): Steps<CheckedTxn> => this.#checkedTxn(message);
+    this.#inSteps(call, begin, ({ request, body }) => {
+      if (body !== undefined) this.#writeTxn(call, request, body);
       else if (isSerializableTxn(request)) this.readTxn(call, request);
       else this.#context.member.linearizable(new ReadCall(this, call, undefined, request));
     });
   }
 
-  *#checkedTxn(message: Uint8Array): Steps<TxnRequest> {
+  *#checkedTxn(message: Uint8Array): Steps<CheckedTxn> {
     const { txnOpsMax } = this.#context.member.options;
     const request = yield* decodeTxn(message, txnOpsMax);
     if (request === undefined) throw new KvError("tooManyOps");
@@ -218,20 +232,21 @@ export class KvService {
     if (cost > 0) this.checkQuota(cost);
     const code = yield* checkTxn(request, txnOpsMax);
     if (code !== undefined) throw new KvError(code);
-    if (!isReadOnlyTxn(request) && (yield* readsTooMuch(request, this.#context.member.machine.store))) {
+    if (isReadOnlyTxn(request)) return { request, body: undefined };
+    if (yield* readsTooMuch(request, this.#context.member.machine.store)) {
       const explanation =
         "The compares and nested ranges of this transaction would read millions of keys on all members. Use smaller ranges.";
       throw new KvError("tooManyOps", { explanation });
     }
-    return request;
+    return { request, body: yield* encodeTxn(request, message.length) };
   }
 
   /**
    * Proposes a transaction. If a range in it names a revision, this member first checks that the revision can be read.
    */
-  #writeTxn(call: ServerCall, request: TxnRequest): void {
+  #writeTxn(call: ServerCall, request: TxnRequest, body: Uint8Array): void {
     if (!hasRangeRevision(request)) {
-      this.#propose(call, RequestKind.txn);
+      this.#propose(call, RequestKind.txn, body);
       return;
     }
     this.#context.member.linearizable({
@@ -239,7 +254,7 @@ export class KvService {
         const begin = (): Steps<KvErrorCode | undefined> => this.#context.member.machine.kv.unreadableRange(request);
         this.#inSteps(call, begin, (code) => {
           if (code !== undefined) throw new KvError(code);
-          this.#propose(call, RequestKind.txn);
+          this.#propose(call, RequestKind.txn, body);
         });
       },
       fail: (error) => this.fail(call, error),

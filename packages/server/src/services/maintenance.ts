@@ -1,14 +1,9 @@
 import {
-  AlarmAction,
-  type AlarmMember,
-  AlarmType,
-  decodeAlarmRequest,
   decodeDefragmentRequest,
   decodeHashKVRequest,
   decodeHashRequest,
   decodeMoveLeaderRequest,
   decodeStatusRequest,
-  encodeAlarmResponse,
   encodeDefragmentResponse,
   encodeHashKVResponse,
   encodeHashResponse,
@@ -20,28 +15,11 @@ import {
 import { AbortError, noMember } from "@quorate/base";
 import type { GrpcServer } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
-import { RequestKind } from "@quorate/state";
 import type { RequestMetrics } from "../metrics/requests.ts";
-import { type CallContext, proposed, unaryAsync } from "./calls.ts";
+import { alarmText, registerAlarm } from "./alarms.ts";
+import { type CallContext, unaryAsync } from "./calls.ts";
 import type { Headers } from "./header.ts";
 import type { Serving } from "./serving.ts";
-
-/** Returns the name of an alarm type, as in `/health`. */
-export function alarmName(type: number): string {
-  return type === AlarmType.NOSPACE ? "NOSPACE" : type === AlarmType.CORRUPT ? "CORRUPT" : "UNKNOWN";
-}
-
-/** Formats an alarm as protobuf does: without member 0, and with the number of an unknown type. */
-export function alarmText({ memberId, alarm }: AlarmMember): string {
-  const name = alarm === AlarmType.NOSPACE || alarm === AlarmType.CORRUPT ? alarmName(alarm) : String(alarm);
-  return `${memberId === noMember ? "" : `memberID:${memberId} `}alarm:${name} `;
-}
-
-/**
- * Clients can activate alarms of any type for any member ID. Each status response lists all of them, so more would take
- * seconds.
- */
-const alarmsMax = 1000;
 
 const int64Max = 2n ** 63n - 1n;
 
@@ -126,20 +104,7 @@ export function registerMaintenance(
     await (stoppedByDefrag === undefined ? done : stoppedByDefrag.pauseDuring(done));
     return encodeDefragmentResponse({});
   });
-  /** Activations of alarms that are not applied yet. */
-  let activations = 0;
-  unaryAsync(server, context, MaintenanceMethods.alarm, decodeAlarmRequest, async ({ action }, _signal, call) => {
-    const isActivation = action === AlarmAction.ACTIVATE;
-    if (isActivation && member.machine.alarms.size + activations >= alarmsMax) {
-      throw new KvError("tooManyRequests", { explanation: `${alarmsMax} alarms are active; deactivate some of them.` });
-    }
-    activations += Number(isActivation);
-    const outcome = await proposed(member, RequestKind.alarm, call.message).finally(() => {
-      activations -= Number(isActivation);
-    });
-    const alarms = outcome.kind === "alarm" ? (outcome.response.alarms ?? []) : [];
-    return encodeAlarmResponse({ header: headers.now(), alarms });
-  });
+  registerAlarm(server, context, headers);
   unaryAsync(server, context, MaintenanceMethods.hash, decodeHashRequest, async () => {
     const startedMs = performance.now();
     const hash = await member.storage.hash();
