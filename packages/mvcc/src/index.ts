@@ -27,7 +27,8 @@ export {
   SortOrder,
   SortTarget,
 } from "./range-query.ts";
-export { checkRows, type LeasedKey, type RestoreJob } from "./restore.ts";
+export { checkRows, type RestoreJob } from "./restore.ts";
+export type { LeasedKey } from "./slot-leases.ts";
 export { isTombstoneKey, mainOf, revisionBound, revisionKey, subOf } from "./revision.ts";
 export { SortedRuns } from "./sorted-runs.ts";
 export type { Change, KeyState, WriteTxn } from "./write-txn.ts";

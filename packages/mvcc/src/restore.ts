@@ -1,22 +1,16 @@
-import { CorruptError, emptyBytes, type LeaseId, type Steps } from "@quorate/base";
+import { CorruptError, emptyBytes, type Steps } from "@quorate/base";
 import type { KeyIndex } from "./key-index.ts";
 import { noLease, RowReader } from "./key-value.ts";
 import { finishedCompact, readMark, scheduledCompact } from "./meta-keys.ts";
 import type { MetaStore, RowStore } from "./ports.ts";
 import { checkRevisionKey, isTombstoneKey, mainOf, revisionKey, subOf } from "./revision.ts";
+import { type LeasedKey, SlotLeases } from "./slot-leases.ts";
 
 /** A step ends after rows of this size. */
 const bytesPerStep = 256 * 1024;
 
 /** A bound after all rows. */
 const lastBound: Uint8Array = new Uint8Array(8).fill(0xff);
-
-/** An existing key that is attached to a lease. */
-export interface LeasedKey {
-  /** See `KeyIndex`. */
-  readonly slot: number;
-  readonly lease: LeaseId;
-}
 
 /** Reads a row with the key `key`. Throws `CorruptError` if one of them is malformed. */
 function readRow(reader: RowReader, key: Uint8Array, row: Uint8Array): void {
@@ -64,36 +58,6 @@ export function* checkRows(rows: Pick<RowStore, "range">, meta: Pick<MetaStore, 
     if (visited < checkedPerStep && bytes < bytesPerStep) return Math.max(revision, compacted);
     from = revisionKey(revision, sub + 1, false);
     yield;
-  }
-}
-
-const slotsPerChunk = 4096;
-
-/** Leases of keys, by slot. A `Map` can have only 16 million entries, and takes longer and longer to grow. */
-class SlotLeases {
-  /** An empty chunk stays, because the history of a lock attaches and removes a lease millions of times. */
-  readonly #chunks: (BigInt64Array | undefined)[] = [];
-
-  set(slot: number, lease: LeaseId): void {
-    const at = Math.floor(slot / slotsPerChunk);
-    while (this.#chunks.length <= at) this.#chunks.push(undefined);
-    const chunk = (this.#chunks[at] ??= new BigInt64Array(slotsPerChunk));
-    chunk[slot % slotsPerChunk] = lease;
-  }
-
-  delete(slot: number): void {
-    const chunk = this.#chunks[Math.floor(slot / slotsPerChunk)];
-    if (chunk !== undefined) chunk[slot % slotsPerChunk] = noLease;
-  }
-
-  *entries(): Generator<LeasedKey, void> {
-    for (const [at, chunk] of this.#chunks.entries()) {
-      if (chunk === undefined) continue;
-      for (let i = 0; i < slotsPerChunk; i++) {
-        const lease = chunk[i] as LeaseId;
-        if (lease !== noLease) yield { slot: at * slotsPerChunk + i, lease };
-      }
-    }
   }
 }
 
