@@ -1,9 +1,12 @@
 /** Messages to the peer port of the only member of a cluster, as expensive as the limits permit. */
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { encodePutRequest } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
 import { encodeMessage, MessageType, newEntry, newMessage } from "@quorate/raft";
 import { encodeRaftRequest, RequestKind } from "@quorate/state";
-import type { ServerMember } from "../support/index.ts";
+import { pause, type ServerMember } from "../support/index.ts";
 import { nestedPuts } from "./largest-requests.ts";
 import { withClient } from "./member-calls.ts";
 
@@ -42,15 +45,20 @@ function propose(member: ServerMember, kind: number, body: Uint8Array): Promise<
   return post(member, ({ id }) => encodeMessage({ ...newMessage(MessageType.prop, id, sender, 0), entries: [entry] }));
 }
 
+/** Returns the eight bytes that precede a message in a stream or an upload. */
+function lengthOf(message: Uint8Array): Buffer {
+  const length = Buffer.alloc(8);
+  length.writeUInt32BE(message.length, 4);
+  return length;
+}
+
 /** Uploads a snapshot with a message of 60 MB. The member refuses it, because no database follows. */
 function uploadLongMessage(member: ServerMember): Promise<string> {
   const make = ({ id, term, index }: RaftState): Uint8Array => {
     const confState = { voters: [id], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
     const snapshot = { data: Buffer.alloc(60_000_000, "["), metadata: { confState, index: index + 100, term } };
     const message = encodeMessage({ ...newMessage(MessageType.snap, id, sender, term), snapshot });
-    const length = Buffer.alloc(8);
-    length.writeUInt32BE(message.length, 4);
-    return Buffer.concat([length, message]);
+    return Buffer.concat([lengthOf(message), message]);
   };
   return post(member, make, "/raft/snapshot");
 }
@@ -68,6 +76,32 @@ function postLargestAppend(member: ServerMember): Promise<string> {
   });
 }
 
+/** Adds a learner that proposes an entry of 500 MB on its stream. The member reads the whole frame, and then refuses it. */
+async function streamLargestFrame({ clientUrl }: ServerMember): Promise<string> {
+  const learner = createServer().listen(0, "127.0.0.1");
+  await once(learner, "listening");
+  const url = `http://127.0.0.1:${(learner.address() as AddressInfo).port}`;
+  const sent = new Promise<void>((resolve) => {
+    learner.on("request", (request, response) => {
+      const to = /^\/raft\/stream\/message\/(\w+)$/.exec(request.url ?? "")?.[1];
+      if (to === undefined) return void response.writeHead(404).end();
+      const [id, from] = [to, request.headers["x-raft-to"]].map((hex) => BigInt(`0x${String(hex)}`) as MemberId);
+      const entries = [newEntry(0, 0, 0, Buffer.alloc(500_000_000))];
+      const message = encodeMessage({ ...newMessage(MessageType.prop, id ?? sender, from ?? sender, 0), entries });
+      response.writeHead(200, { "X-Server-Version": "3.6.0" }).write(lengthOf(message));
+      response.write(message, () => resolve());
+    });
+  });
+  return withClient(clientUrl, async (client) => {
+    const { member } = await client.memberAdd([url], true);
+    const outcome = await Promise.race([sent.then(() => "ok"), once(AbortSignal.timeout(60_000), "abort")]);
+    await pause(500);
+    await client.memberRemove(member?.id ?? sender);
+    learner.close().closeAllConnections();
+    return typeof outcome === "string" ? outcome : "the member has not read the frame";
+  });
+}
+
 /** The messages by their names. The last one deposes the member. */
 export const peerMessages: Readonly<Record<string, (member: ServerMember) => Promise<string>>> = {
   "peer port: a million operations": (member) =>
@@ -78,5 +112,6 @@ export const peerMessages: Readonly<Record<string, (member: ServerMember) => Pro
   "peer port: put of 10 MB": (member) =>
     propose(member, RequestKind.put, encodePutRequest({ key: Buffer.from("k"), value: Buffer.alloc(10_000_000) })),
   "peer port: snapshot with a message of 60 MB": uploadLongMessage,
+  "peer stream: frame of 500 MB": streamLargestFrame,
   "peer port: 65,000 entries": postLargestAppend,
 };
