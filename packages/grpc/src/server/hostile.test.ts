@@ -507,6 +507,32 @@ test.each([true, false])(
   },
 );
 
+test("compressed messages that end their streams are also processed over several turns", () => {
+  const setup = new ServerSetup();
+  let processed = 0;
+  setup.server.stream("/test.Slow/Refuse", (stream) =>
+    stream.onMessage(() => {
+      setup.clock.spend(2);
+      processed += 1;
+      stream.end();
+    }),
+  );
+  const peer = setup.open();
+  const ids = Array.from({ length: 30 }, (_, i) => 1 + 2 * i);
+  peer.send(...ids.map((id) => peer.request(id, "/test.Slow/Refuse", ["grpc-encoding", "gzip"])));
+  const countsBeforeTurns: number[] = [];
+  const nextTurn = setup.clock.nextTurn.bind(setup.clock);
+  setup.clock.nextTurn = (run) =>
+    nextTurn(() => {
+      countsBeforeTurns.push(processed);
+      run();
+    });
+  peer.send(Buffer.concat(ids.map((id) => peer.data(id, grpcMessage(gzipSync(hello), true), false))));
+  setup.clock.advance(100);
+  expect(processed).toBe(30);
+  expect(countsBeforeTurns[0]).toBeLessThanOrEqual(4);
+});
+
 test("a header block must be completed in time, also if its client sends a byte now and then", () => {
   const setup = new ServerSetup({ handshakeTimeoutMs: 10_000 });
   const peer = setup.open();
