@@ -27,7 +27,7 @@ export const arePeerUrlsTooLong = (urls: readonly string[]): boolean => urls.len
 export const areAttributesTooLong = ({ name, clientUrls }: Pick<MemberRecord, "name" | "clientUrls">): boolean =>
   isTooLong([name, ...clientUrls]);
 
-// The parts of a URL that Go's `url.Parse` accepts in all its versions.
+// The parts of a URL. These rules are stricter than those of Go's `url.Parse`.
 const user = String.raw`(?:[\w.~!$&'()*+,;=:@-]|%[\da-fA-F]{2})*@`;
 const hostName = String.raw`(?:[\w.~!$&'()*+,;=<>"\u0080-\uffff-]|%25|%[89a-fA-F][\da-fA-F])*`;
 const ipv6 = String.raw`\[(?<ipv6>[\da-fA-F.]*:[\da-fA-F:.]*)(?:%25[\w.~-]+)?\]`;
@@ -35,14 +35,14 @@ const path = String.raw`/(?:[^\0-\x20\x7f%?#]|%[\da-fA-F]{2})*`;
 const httpUrl = new RegExp(String.raw`^https?://(?:${user})?(?:${ipv6}|${hostName}):\d*$`);
 const unixUrl = new RegExp(String.raw`^unixs?://(?!$)(?:${user})?(?:${ipv6}|${hostName})(?::\d*)?(?:${path})?$`);
 
-/** Tells whether etcd can parse a peer URL. If its log has any other, its process ends, also at each later start. */
+/** Tells whether etcd can parse a peer URL. An invalid URL in the log ends etcd, also at each later start. */
 export function isPeerUrl(url: string): boolean {
   const match = httpUrl.exec(url) ?? unixUrl.exec(url);
   const address = match?.groups?.["ipv6"];
   return match !== null && (address === undefined || isIpAddress(address));
 }
 
-/** etcd 3.4 also requires the form `host:port` for unix sockets. With any other, its process ends. */
+/** etcd 3.4 also requires the form `host:port` for unix sockets. Other forms end its process. */
 export const isPeerUrlOfEtcd34 = (url: string): boolean => isPeerUrl(url.replace(/^unix/, "http"));
 
 /** Tells whether members can connect to a URL that etcd can parse. */

@@ -18,7 +18,7 @@ export const memberBytesMax: number = 64 * 1024;
 /** Raft and the transport do some work for each member at each heartbeat. */
 export const snapshotMembersMax = 1000;
 
-/** Above this number of removed members, no member is added. The receiver of a snapshot accepts 50,000. */
+/** With this number of removed members, additions are refused. The receiver of a snapshot accepts 50,000. */
 export const removedMembersMax = 40_000;
 
 /** The version is formatted again, because the text in a message can be long. */
