@@ -9,6 +9,7 @@ export * as authpb from "./gen/auth.gen.ts";
 export * from "./gen/lock.gen.ts";
 export * from "./gen/raft_internal.gen.ts";
 export * from "./gen/rpc.gen.ts";
+export * as protocol from "./protocol.ts";
 export * from "./status-details.ts";
 export * from "./txn-size.ts";
 export * from "./wire.ts";

@@ -16,6 +16,7 @@ import {
   encodeDowngradeRequest,
   decodeDeleteRangeResponse,
   decodeHashKVResponse,
+  decodeHealthCheckResponse,
   decodeLeaseGrantResponse,
   decodeLeaseLeasesResponse,
   decodeLeaseRevokeResponse,
@@ -35,6 +36,7 @@ import {
   encodeDefragmentRequest,
   encodeDeleteRangeRequest,
   encodeHashKVRequest,
+  encodeHealthCheckRequest,
   encodeLeaseGrantRequest,
   encodeLeaseLeasesRequest,
   encodeLeaseRevokeRequest,
@@ -50,6 +52,8 @@ import {
   encodeStatusRequest,
   encodeTxnRequest,
   type HashKVResponse,
+  type HealthCheckResponse,
+  HealthMethods,
   KVMethods,
   KvError,
   type LeaseGrantResponse,
@@ -270,6 +274,18 @@ export class Client {
     const message = encodeStatusRequest({});
     return decodeStatusResponse(
       await this.#caller.call(MaintenanceMethods.status, message, "read", { ...options, isForOneMember: true }),
+    );
+  }
+
+  /**
+   * Asks gRPC's health service of one member: the first endpoint that answers.
+   *
+   * @param service empty for the whole server.
+   */
+  async healthCheck(service = "", options?: RequestOptions): Promise<HealthCheckResponse> {
+    const message = encodeHealthCheckRequest({ service });
+    return decodeHealthCheckResponse(
+      await this.#caller.call(HealthMethods.check, message, "read", { ...options, isForOneMember: true }),
     );
   }
 
