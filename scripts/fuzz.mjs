@@ -12,8 +12,7 @@ const usage = `usage: npm run fuzz -- [options]
   --minutes N     time for each target (default: 0.1)
   --seed N        another sequence of inputs (default: 1)
   --corpus DIR    where inputs that reach new code are kept for the next run (default: node_modules/.cache/fuzz/corpus)
-  --keep          replaces the inputs in tests/fuzz/corpus by the shortest ones that reach the same code,
-                  and adds the run to tests/fuzz/totals.json
+  --keep          replaces the inputs in tests/fuzz/corpus by the shortest ones that reach the same code
   --missed PATH   lists the branches below this path that no input has reached, for example packages/grpc
   --replay FILE   runs one input of the target
 `;

@@ -1,9 +1,9 @@
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { Corpus } from "./engine/corpus.ts";
 import { Fuzzer } from "./engine/fuzzer.ts";
-import { addToTotals } from "./engine/totals.ts";
 import { firstInputs } from "./inputs.ts";
 import { fuzz } from "./main.ts";
 import { targets } from "./targets/index.ts";
@@ -41,11 +41,14 @@ test("the fuzzer finds a parser that leaves memory behind", async () => {
   expect([findings, lines.at(-1)]).toEqual([1, expect.stringMatching(/leaky: \d+ inputs have left \d+ MiB/)]);
 });
 
-test("the totals of the fuzzer add up the runs of each target", () => {
+test("a corpus returns the inputs that were stored, also empty ones and those with line ends", () => {
   const folder = mkdtempSync(join(tmpdir(), "fuzz-"));
-  const file = join(folder, "totals.json");
-  for (const target of ["b", "a", "b"]) addToTotals(file, target, { cpuSeconds: 60.9, executions: 5 });
-  const totals: unknown = JSON.parse(readFileSync(file, "utf8"));
+  const corpus = new Corpus(join(folder, "new"), "target");
+  const inputs = [Uint8Array.of(), Uint8Array.of(10, 13, 255)];
+  for (const input of inputs) corpus.add(input);
+  const added = corpus.read();
+  corpus.replace([Uint8Array.of(1), Uint8Array.of(1)]);
+  const replaced = corpus.read();
   rmSync(folder, { recursive: true });
-  expect(totals).toEqual({ a: { cpuSeconds: 60, executions: 5 }, b: { cpuSeconds: 120, executions: 10 } });
+  expect([added, replaced]).toEqual([inputs, [Uint8Array.of(1)]]);
 });

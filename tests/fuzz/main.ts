@@ -9,7 +9,6 @@ import { type Finding, Fuzzer } from "./engine/fuzzer.ts";
 import { MemoryWatch } from "./engine/memory.ts";
 import { minimised, shortest } from "./engine/minimise.ts";
 import type { Target } from "./engine/target.ts";
-import { addToTotals } from "./engine/totals.ts";
 import { committedCorpus, firstInputs } from "./inputs.ts";
 import { root } from "./root.ts";
 
@@ -20,7 +19,7 @@ export interface FuzzOptions {
   readonly seed: number;
   /** Directory of further inputs. New ones are stored there. */
   readonly corpus: string;
-  /** Replaces the committed inputs by the shortest ones that reach the same code, and adds the run to the totals. */
+  /** Replaces the committed inputs by the shortest ones that reach the same code. */
   readonly keep: boolean;
 }
 
@@ -43,7 +42,7 @@ export async function fuzz(options: FuzzOptions, print: Print): Promise<FuzzResu
     const memory = new MemoryWatch();
     const branchesBefore = fuzzer.coverage.branches;
     const startedMs = cpuMs();
-    await fuzzer.run(performance.now() + options.minutes * 60_000, (input) => void corpus.add(input));
+    await fuzzer.run(performance.now() + options.minutes * 60_000, (input) => corpus.add(input));
     const { executions, coverage, inputs, findings } = fuzzer;
     const cpuSeconds = (cpuMs() - startedMs) / 1000;
     coverages.push(coverage);
@@ -54,10 +53,7 @@ export async function fuzz(options: FuzzOptions, print: Print): Promise<FuzzResu
     for (const finding of findings.values()) await report(target, finding, print);
     const fault = memory.fault(executions);
     if (fault !== undefined) print(`\nFOUND in ${target.name}: ${fault}\n`);
-    if (options.keep) {
-      committedCorpus(target).replace(await shortest(target, inputs));
-      addToTotals(join(root, "tests/fuzz/totals.json"), target.name, { cpuSeconds, executions });
-    }
+    if (options.keep) committedCorpus(target).replace(await shortest(target, inputs));
     count += findings.size + Number(fault !== undefined);
   }
   return { findings: count, hasReached: (branch) => coverages.some((coverage) => coverage.hasReached(branch)) };

@@ -1,35 +1,30 @@
-/** Directories of inputs: one for each target, one file for each input. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { hashOf } from "./cuts.ts";
+/** The inputs of a target, in one file: one input a line, in base64. */
+import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 
-const nameOf = (input: Uint8Array): string => hashOf(input).toString(16).padStart(8, "0");
+const lineOf = (input: Uint8Array): string => `${Buffer.from(input).toString("base64")}\n`;
 
 export class Corpus {
-  readonly #folder: string;
+  readonly #file: string;
 
   constructor(root: string, target: string) {
-    this.#folder = join(root, target);
+    this.#file = join(root, `${target}.txt`);
   }
 
-  /** Returns all inputs in the order of their names. */
   read(): Uint8Array[] {
-    if (!existsSync(this.#folder)) return [];
-    const names = readdirSync(this.#folder).sort();
-    return names.map((name) => new Uint8Array(readFileSync(join(this.#folder, name))));
+    if (!existsSync(this.#file)) return [];
+    const lines = readFileSync(this.#file, "latin1").split("\n").slice(0, -1);
+    return lines.map((line) => new Uint8Array(Buffer.from(line, "base64")));
   }
 
-  /** Stores an input. Returns its file. */
-  add(input: Uint8Array): string {
-    mkdirSync(this.#folder, { recursive: true });
-    const file = join(this.#folder, nameOf(input));
-    writeFileSync(file, input);
-    return file;
+  add(input: Uint8Array): void {
+    mkdirSync(dirname(this.#file), { recursive: true });
+    appendFileSync(this.#file, lineOf(input));
   }
 
-  /** Replaces all inputs. */
+  /** Replaces all inputs. The lines are sorted, so that a commit shows only those that have changed. */
   replace(inputs: readonly Uint8Array[]): void {
-    rmSync(this.#folder, { recursive: true, force: true });
-    for (const input of inputs) this.add(input);
+    mkdirSync(dirname(this.#file), { recursive: true });
+    writeFileSync(this.#file, [...new Set(inputs.map(lineOf))].sort().join(""));
   }
 }
