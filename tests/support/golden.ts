@@ -8,14 +8,16 @@ import type { Scope } from "./scope.ts";
 /** The version of etcd that wrote the data. */
 export type GoldenVersion = "etcd-3.4" | "etcd-3.5" | "etcd-3.6" | "etcd-3.7";
 
-const goldenRoot = join(repositoryRoot, "../shared/golden");
+const goldenRoot = join(repositoryRoot, "tests/golden");
 
-/** True if the data of real etcd exists next to the repository. Otherwise the tests that need it skip themselves. */
-export const hasGolden: boolean = existsSync(join(goldenRoot, "README.md"));
-
-/** Returns the path of a file, for example `cluster/m1.data.tar.gz`. The file is read-only. */
+/** Returns the path of a file, for example `cluster/m1.data.tar.gz`. Tests must not change the file. */
 export function goldenPath(version: GoldenVersion, file: string): string {
   return join(goldenRoot, version, file);
+}
+
+/** Tells whether this version has the data directory. Some exist only for some versions. */
+export function hasGoldenSet(version: GoldenVersion, set: string): boolean {
+  return existsSync(goldenPath(version, `${set}.data.tar.gz`));
 }
 
 /** Returns a parsed manifest, for example `single` or `cluster/cluster`. */

@@ -16,7 +16,7 @@ export {
   type GoldenVersion,
   goldenManifest,
   goldenPath,
-  hasGolden,
+  hasGoldenSet,
   unpackGolden,
 } from "./golden.ts";
 export { PeerNetwork } from "./peer-network.ts";

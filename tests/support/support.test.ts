@@ -7,7 +7,6 @@ import {
   ctlOk,
   freePorts,
   goldenManifest,
-  hasGolden,
   realBinary,
   runProgram,
   Scope,
@@ -71,7 +70,7 @@ describe("helpers of the end-to-end tests", () => {
   });
 });
 
-describe.skipIf(!hasGolden)("golden data", () => {
+describe("golden data", () => {
   test("golden data is unpacked into a data directory", async () => {
     const dir = await unpackGolden(scope, "etcd-3.4", "restore1");
     expect(existsSync(join(dir, "member/snap/db"))).toBe(true);

@@ -1,6 +1,5 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { gunzipSync } from "node:zlib";
 import { crc32cUpdate, type Disk, SeededRandom, toHex, utf8Decode } from "@quorate/base";
 import type { MemoryDisk } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
@@ -11,13 +10,11 @@ import {
   bboltCheck,
   bboltKeys,
   etcdutlStatus,
-  fixture,
   goldenDatabase,
   goldenFolder,
   goldenSnapshot,
   haveBbolt,
   haveEtcdutl,
-  haveGolden,
 } from "./testing/real.ts";
 import type { Reader } from "./types.ts";
 
@@ -88,7 +85,7 @@ async function expectValidAfterWork(disk: MemoryDisk): Promise<void> {
 
 describe("databases of etcd", () => {
   test("a snapshot of etcd 3.7 opens, and has the hash that etcd computed", async () => {
-    const disk = await newDisk(goldenSnapshot(fixture("etcd-3.7-final.snapshot.db.gz")));
+    const disk = await newDisk(goldenSnapshot(join(goldenFolder, "etcd-3.7/final.snapshot.db.gz")));
     expect([...check(disk, path)]).toEqual([]);
     const backend = await Backend.open(disk, path, testOptions({ readOnly: true }));
     expect(statusHash(backend.batch)).toBe(3470377773);
@@ -99,12 +96,12 @@ describe("databases of etcd", () => {
   });
 
   test("a snapshot of etcd 3.7 is valid after it was changed", async () => {
-    const disk = await newDisk(goldenSnapshot(fixture("etcd-3.7-final.snapshot.db.gz")));
+    const disk = await newDisk(goldenSnapshot(join(goldenFolder, "etcd-3.7/final.snapshot.db.gz")));
     await expectValidAfterWork(disk);
   });
 
   test.runIf(haveEtcdutl)("etcdutl and Quorate compute the same hash of a changed etcd database", async () => {
-    const disk = await newDisk(goldenSnapshot(fixture("etcd-3.7-final.snapshot.db.gz")));
+    const disk = await newDisk(goldenSnapshot(join(goldenFolder, "etcd-3.7/final.snapshot.db.gz")));
     await work(disk);
     const backend = await Backend.open(disk, path, testOptions());
     // etcdutl reads revisions from the keys of this bucket.
@@ -125,7 +122,7 @@ describe("databases of etcd", () => {
     await backend.close();
   });
 
-  describe.runIf(haveGolden).each(["3.4", "3.5", "3.6", "3.7"])("etcd %s", (version) => {
+  describe.each(["3.4", "3.5", "3.6", "3.7"])("etcd %s", (version) => {
     const folder = join(goldenFolder, `etcd-${version}`);
 
     test(`snapshots of etcd ${version} have the hash and the size that etcd computed`, async () => {
@@ -153,8 +150,8 @@ describe("databases of etcd", () => {
   });
 
   test("a database of etcd 3.4 has the rows that another program read from it", async () => {
-    const disk = await newDisk(goldenSnapshot(fixture("etcd-3.4-single.db.gz")));
-    const expected = JSON.parse(gunzipSync(readFileSync(fixture("etcd-3.4-single.db.json.gz"))).toString()) as unknown;
+    const disk = await newDisk(goldenDatabase(join(goldenFolder, "etcd-3.4/single.data.tar.gz")));
+    const expected = JSON.parse(readFileSync(join(goldenFolder, "etcd-3.4/single.db.json"), "utf8")) as unknown;
     const backend = await Backend.open(disk, path, testOptions());
     const found: Record<string, [string, string][]> = {};
     backend.batch.forEachBucket((name, bucket) => {
@@ -167,12 +164,4 @@ describe("databases of etcd", () => {
     expect(found).toEqual(expected);
     await backend.close();
   });
-
-  test.each(["etcd-3.4-single", "etcd-3.6-crash", "etcd-3.6-restore3"])(
-    "the database %s is valid before and after Quorate writes to it",
-    async (name) => {
-      const disk = await newDisk(goldenSnapshot(fixture(`${name}.db.gz`)));
-      await expectValidAfterWork(disk);
-    },
-  );
 });

@@ -15,10 +15,9 @@ import { Backend } from "@quorate/backend";
 import { silentLogger, utf8Encode } from "@quorate/base";
 import { NodeClock, NodeDisk } from "@quorate/platform";
 import { afterEach, describe, expect, test } from "vitest";
-import { type GoldenVersion, Scope } from "../../../tests/support/index.ts";
+import { copyGoldenSnapshot, type GoldenVersion, Scope, unpackGolden } from "../../../tests/support/index.ts";
 import { BootError } from "./data-dir/bootstrap.ts";
 import { GoldenBoot } from "./testing/golden.ts";
-import { type GoldenSource, goldenSources } from "./testing/golden-source.ts";
 
 /** The data directory `single` has a Raft snapshot at index 401, a newer database, and a log that starts at index 1. */
 const snapshotIndex = 401;
@@ -123,14 +122,11 @@ function flip(path: string, at: number): void {
 const pageBytes = 4096;
 const metaAt = (meta: 0 | 1): number => meta * pageBytes + 40;
 
-// The fixtures are copies from the collection, so it is enough to test one of the two.
-const source = goldenSources[0] as GoldenSource;
-
 describe.each(versions)("damaged data directories of %s", (version) => {
   const damaged = async (): Promise<DamagedDirectory> =>
-    new DamagedDirectory(await source.unpack(scope, version, "single"));
+    new DamagedDirectory(await unpackGolden(scope, version, "single"));
   /** A backup of the same member from long before the Raft snapshot. */
-  const olderDatabase = (): string => source.snapshot(scope, version, "stage1-before-compaction");
+  const olderDatabase = (): string => copyGoldenSnapshot(scope, version, "stage1-before-compaction");
 
   test("a log that ends inside its last record is repaired", async () => {
     const it = await damaged();

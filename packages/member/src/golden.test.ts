@@ -1,6 +1,13 @@
 import { hexId } from "@quorate/base";
 import { afterAll, describe, expect, test } from "vitest";
-import { type GoldenVersion, Scope, waitFor } from "../../../tests/support/index.ts";
+import {
+  goldenManifest,
+  type GoldenVersion,
+  hasGoldenSet,
+  Scope,
+  unpackGolden,
+  waitFor,
+} from "../../../tests/support/index.ts";
 import {
   decimal,
   type GoldenAnswers,
@@ -10,17 +17,12 @@ import {
   goldenMembers,
   keysAt,
 } from "./testing/golden.ts";
-import { goldenSources } from "./testing/golden-source.ts";
 import type { Storage } from "./data-dir/storage.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
 
 const versions: readonly GoldenVersion[] = ["etcd-3.4", "etcd-3.5", "etcd-3.6", "etcd-3.7"];
-
-const cases = goldenSources.flatMap((source) =>
-  versions.filter((version) => source.has(version, "single")).map((version) => ({ source, of: source.name, version })),
-);
 
 /** Compares the storage with the responses of the real server. */
 async function expectAnswers(storage: Storage, golden: GoldenAnswers): Promise<void> {
@@ -59,12 +61,12 @@ interface SingleManifest {
   readonly member_list: { readonly members: readonly GoldenMember[] };
 }
 
-describe.each(cases)("data directories of $version in $of", ({ source, version }) => {
+describe.each(versions)("data directories of %s", (version) => {
   const boot = async (set: string, name = "n1"): Promise<GoldenBoot> =>
-    new GoldenBoot(scope, await source.unpack(scope, version, set), { name });
+    new GoldenBoot(scope, await unpackGolden(scope, version, set), { name });
 
   test("single: the member has the keys, hashes, leases and members that etcd had, at every revision", async () => {
-    const manifest = source.manifest<SingleManifest>(version, "single");
+    const manifest = goldenManifest<SingleManifest>(version, "single");
     const golden = await boot("single");
     const member = await golden.lead();
     const { storage } = member;
@@ -102,59 +104,59 @@ describe.each(cases)("data directories of $version in $of", ({ source, version }
     await golden.close();
   });
 
-  test.runIf(source.has(version, "crash"))(
+  test.runIf(hasGoldenSet(version, "crash"))(
     "crash: entries that the database does not have yet are applied from the log",
     async () => {
       const golden = await boot("crash");
       const { storage } = await golden.lead();
-      await expectAnswers(storage, source.manifest<{ after_restart: GoldenAnswers }>(version, "crash").after_restart);
+      await expectAnswers(storage, goldenManifest<{ after_restart: GoldenAnswers }>(version, "crash").after_restart);
       await golden.close();
     },
   );
 
-  test.runIf(source.has(version, "crash-ahead"))(
+  test.runIf(hasGoldenSet(version, "crash-ahead"))(
     "crash-ahead: entries above the commit index that the database already has are not applied twice",
     async () => {
       const golden = await boot("crash-ahead");
       const { storage } = await golden.lead();
-      const manifest = source.manifest<{ after_restart: GoldenAnswers }>(version, "crash-ahead");
+      const manifest = goldenManifest<{ after_restart: GoldenAnswers }>(version, "crash-ahead");
       await expectAnswers(storage, manifest.after_restart);
       await golden.close();
     },
   );
 
-  test.runIf(source.has(version, "twoseg"))("twoseg: a log with two segments is read completely", async () => {
+  test.runIf(hasGoldenSet(version, "twoseg"))("twoseg: a log with two segments is read completely", async () => {
     const golden = await boot("twoseg");
     const { storage } = await golden.lead();
-    await expectAnswers(storage, source.manifest<{ summary: GoldenAnswers }>(version, "twoseg").summary);
+    await expectAnswers(storage, goldenManifest<{ summary: GoldenAnswers }>(version, "twoseg").summary);
     await golden.close();
   });
 
-  test.runIf(source.has(version, "restore1"))(
+  test.runIf(hasGoldenSet(version, "restore1"))(
     "restore1: after a restore, the member list is that of the new cluster",
     async () => {
       const golden = await boot("restore1");
       const { storage } = await golden.lead();
-      const manifest = source.manifest<{ after_start_restore1: GoldenAnswers }>(version, "restore");
+      const manifest = goldenManifest<{ after_start_restore1: GoldenAnswers }>(version, "restore");
       await expectAnswers(storage, manifest.after_start_restore1);
       await golden.close();
     },
   );
 
-  test.runIf(source.has(version, "restore-bump"))(
+  test.runIf(hasGoldenSet(version, "restore-bump"))(
     "restore-bump: a pending compaction continues after a restore",
     async () => {
       const golden = await boot("restore-bump");
       const { storage } = await golden.lead();
       await storage.whenCompacted();
       type Manifest = { after_start_restore_bump_1000000: GoldenAnswers };
-      await expectAnswers(storage, source.manifest<Manifest>(version, "restore").after_start_restore_bump_1000000);
+      await expectAnswers(storage, goldenManifest<Manifest>(version, "restore").after_start_restore_bump_1000000);
       expect(decimal(storage.machine.appliedState.confState?.voters ?? [])).toEqual(["15582762247457471935"]);
       await golden.close();
     },
   );
 
-  test.runIf(source.has(version, "restore3"))(
+  test.runIf(hasGoldenSet(version, "restore3"))(
     "restore3: one of three restored members knows the others and waits for them",
     async () => {
       const golden = await boot("restore3");
@@ -169,11 +171,11 @@ describe.each(cases)("data directories of $version in $of", ({ source, version }
     },
   );
 
-  const clustered = ["m1", "m2", "m3", "m4"].filter((name) => source.has(version, `cluster/${name}`));
+  const clustered = ["m1", "m2", "m3", "m4"].filter((name) => hasGoldenSet(version, `cluster/${name}`));
   test.each(clustered)(
     "cluster/%s: the member has the keys, the members and the removed member of etcd",
     async (name) => {
-      const manifest = source.manifest<ClusterManifest>(version, "cluster/cluster");
+      const manifest = goldenManifest<ClusterManifest>(version, "cluster/cluster");
       const golden = await boot(`cluster/${name}`, name);
       const member = await golden.start();
       const { storage } = member;

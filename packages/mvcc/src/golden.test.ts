@@ -5,7 +5,6 @@ import {
   type GoldenDb,
   type GoldenHash,
   type GoldenStage,
-  goldenFolders,
   loadDb,
   readBumped,
   readJson,
@@ -62,16 +61,16 @@ function compareHashes(store: MvccStore, version: string, stage: GoldenStage, ha
 const listed = (db: GoldenDb): string[] =>
   db.rows.all.map((row) => `${Buffer.from(row.key).toString("hex")} ${Buffer.from(row.value).toString("hex")}`);
 
-describe.each(goldenFolders)("data of real etcd in $name", (folder) => {
+describe("data of real etcd", () => {
   const stagesOf = (version: string): readonly GoldenStage[] =>
-    (readJson(folder, `etcd-${version}/single.manifest.json`) as { stages: GoldenStage[] }).stages;
+    (readJson(`etcd-${version}/single.manifest.json`) as { stages: GoldenStage[] }).stages;
 
   const snapshotOf = (version: string, stage: GoldenStage): GoldenDb | undefined => {
-    const file = readMaybe(folder, `etcd-${version}/${stage.snapshot_file}`);
+    const file = readMaybe(`etcd-${version}/${stage.snapshot_file}`);
     return file === undefined ? undefined : loadDb(file);
   };
 
-  for (const version of folder.versions) {
+  for (const version of ["3.4", "3.5", "3.6", "3.7"]) {
     test(`a backup of etcd ${version} gives the same HashKV and ranges as the server that wrote it`, () => {
       let compared = 0;
       let ranges = 0;
@@ -153,12 +152,12 @@ describe.each(goldenFolders)("data of real etcd in $name", (folder) => {
   }
 
   // etcdutl 3.4 has no --bump-revision.
-  for (const version of folder.versions.filter((one) => one !== "3.4")) {
+  for (const version of ["3.4", "3.5", "3.6", "3.7"].filter((one) => one !== "3.4")) {
     test(`a backup that etcd ${version} restored with --bump-revision finishes its compaction`, () => {
-      const manifest = readJson(folder, `etcd-${version}/restore.manifest.json`) as {
+      const manifest = readJson(`etcd-${version}/restore.manifest.json`) as {
         after_start_restore_bump_1000000: { hashkv: { HashKV: { hash: number; compact_revision: number } }[] };
       };
-      const db = loadDb(readBumped(folder, version));
+      const db = loadDb(readBumped(version));
       const store = open(db);
       expect([store.revision, store.compactRevision, store.compacting]).toEqual([1_000_382, 1_000_382, true]);
       const answer = manifest.after_start_restore_bump_1000000.hashkv[0]?.HashKV;

@@ -1,4 +1,3 @@
-import { gunzipSync } from "node:zlib";
 import { equalBytes } from "@quorate/base";
 import type { MemoryDisk } from "@quorate/base/testing";
 import {
@@ -18,23 +17,11 @@ import {
   logStart,
   readRecords,
   readWal,
-  segmentName,
   validSnapshots,
   Wal,
   type WalRecord,
 } from "./index.ts";
-import {
-  fileBytes,
-  fixtureArchives,
-  fixtureDisk,
-  fixtureFile,
-  goldenArchives,
-  goldenDisk,
-  goldenJson,
-  haveGolden,
-  putFile,
-} from "./testing/golden.ts";
-import { emptyDisk } from "./testing/log.ts";
+import { fileBytes, goldenArchives, goldenDisk, goldenJson } from "./testing/golden.ts";
 
 const wal = "/member/wal";
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
@@ -83,31 +70,14 @@ function expectKnown(records: readonly WalRecord[], known: readonly Record<strin
   });
 }
 
-test("the beginning of a log of etcd 3.4 has the records that another program has read", () => {
-  const disk = emptyDisk();
-  putFile(disk, `${wal}/${segmentName(0, 0).name}`, fixtureFile("etcd-3.4.wal"));
-  const known = JSON.parse(gunzipSync(fixtureFile("etcd-3.4.wal.json.gz")).toString()) as Record<string, unknown>[];
-  expectKnown(recordsOf(disk), known);
-});
-
-test.skipIf(!haveGolden)("a complete log of etcd 3.4 has the records that another program has read", () => {
+test("a complete log of etcd 3.4 has the records that another program has read", () => {
   const known = goldenJson("etcd-3.4/single.wal.json") as Record<string, unknown>[];
   expectKnown(recordsOf(goldenDisk("etcd-3.4/single.data.tar.gz")), known);
 });
 
-interface Case {
-  readonly name: string;
-  readonly load: () => MemoryDisk;
-}
-
-const cases: readonly Case[] = [
-  ...fixtureArchives.map((name) => ({ name: `${name} in the fixtures`, load: () => fixtureDisk(name) })),
-  ...goldenArchives().map((name) => ({ name, load: () => goldenDisk(name) })),
-];
-
-describe.each(cases)("logs of real etcd: $name", ({ name, load }) => {
+describe.each(goldenArchives())("logs of real etcd: %s", (name) => {
   test("all records of the log are decoded, and encoded to the same bytes", () => {
-    const disk = load();
+    const disk = goldenDisk(name);
     const is37 = name.startsWith("etcd-3.7");
     const frames = new FrameBuffer();
     let file = "";
@@ -131,7 +101,7 @@ describe.each(cases)("logs of real etcd: $name", ({ name, load }) => {
   });
 
   test("the log opens without a repair, and accepts new entries", async () => {
-    const disk = load();
+    const disk = goldenDisk(name);
     const start = validSnapshots(disk, wal).at(-1) ?? logStart;
     const before = readWal(disk, wal, start);
     const opened = await Wal.open(disk, wal, start);
@@ -152,7 +122,7 @@ describe.each(cases)("logs of real etcd: $name", ({ name, load }) => {
 });
 
 test("a log of etcd 3.6 has the hard state and the snapshot records that etcd's tools show", () => {
-  const disk = fixtureDisk("etcd-3.6-single");
+  const disk = goldenDisk("etcd-3.6/single.data.tar.gz");
   expect(readWal(disk, wal, logStart).hardState).toEqual({ term: 2, vote: 2837582100984061513n, commit: 422 });
   expect(validSnapshots(disk, wal).map((s) => [s.index, s.term, s.confState === undefined])).toEqual([
     [0, 0, true],
@@ -160,7 +130,7 @@ test("a log of etcd 3.6 has the hard state and the snapshot records that etcd's 
   ]);
 });
 
-describe.skipIf(!haveGolden).each(["3.4", "3.5", "3.6", "3.7"])("manifests of etcd %s", (version) => {
+describe.each(["3.4", "3.5", "3.6", "3.7"])("manifests of etcd %s", (version) => {
   test(`a log of etcd ${version} has the hard state and the snapshot records of its manifest`, () => {
     const manifest = goldenJson(`etcd-${version}/single.manifest.json`) as { data_dir: DataDir };
     const disk = goldenDisk(`etcd-${version}/single.data.tar.gz`);
@@ -202,26 +172,26 @@ function encodeAgain(records: readonly WalRecord[], sameBytes: boolean): { diffe
 }
 
 describe("Raft records of real etcd", () => {
-  test.each(fixtureArchives)(
+  test.each(["etcd-3.4/twoseg", "etcd-3.6/single", "etcd-3.6/cluster/m4", "etcd-3.7/crash"])(
     "Raft records of etcd are encoded to the same bytes up to version 3.6, and to the same values in 3.7 (%s)",
     (name) => {
-      const { differing, changes } = encodeAgain(recordsOf(fixtureDisk(name)), !name.startsWith("etcd-3.7"));
+      const { differing, changes } = encodeAgain(
+        recordsOf(goldenDisk(`${name}.data.tar.gz`)),
+        !name.startsWith("etcd-3.7"),
+      );
       expect(differing).toBe(0);
       expect(changes).toBeGreaterThan(0);
     },
   );
 
-  test.skipIf(!haveGolden)(
-    "Raft records in the complete collection of etcd's data are encoded to the same bytes or values",
-    () => {
-      let changed = 0;
-      for (const archive of ["etcd-3.4/cluster/m1", "etcd-3.5/cluster/m4", "etcd-3.6/single", "etcd-3.7/cluster/m4"]) {
-        const records = recordsOf(goldenDisk(`${archive}.data.tar.gz`));
-        const { differing, changes } = encodeAgain(records, !archive.startsWith("etcd-3.7"));
-        expect(differing).toBe(0);
-        changed += changes;
-      }
-      expect(changed).toBeGreaterThan(10);
-    },
-  );
+  test("Raft records of etcd clusters that changed their members are encoded to the same bytes or values", () => {
+    let changed = 0;
+    for (const archive of ["etcd-3.4/cluster/m1", "etcd-3.5/cluster/m4", "etcd-3.6/single", "etcd-3.7/cluster/m4"]) {
+      const records = recordsOf(goldenDisk(`${archive}.data.tar.gz`));
+      const { differing, changes } = encodeAgain(records, !archive.startsWith("etcd-3.7"));
+      expect(differing).toBe(0);
+      changed += changes;
+    }
+    expect(changed).toBeGreaterThan(10);
+  });
 });

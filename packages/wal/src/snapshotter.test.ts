@@ -4,7 +4,7 @@ import type { Snapshot } from "@quorate/raft";
 import { beforeEach, describe, expect, test } from "vitest";
 import { decodeSnapshotFile, encodeSnapshotFile, snapshotFileName } from "./snap-file.ts";
 import { Snapshotter } from "./snapshotter.ts";
-import { fileBytes, goldenArchives, goldenDisk, haveGolden, putFile } from "./testing/golden.ts";
+import { fileBytes, goldenArchives, goldenDisk, putFile } from "./testing/golden.ts";
 
 const snapshotAt = (term: number, index: number, text = "{}"): Snapshot => ({
   data: new Uint8Array(Buffer.from(text)),
@@ -261,7 +261,7 @@ test("an unknown file is logged with a warning and not changed", () => {
   expect(disk.list("/snap")).toEqual(["notes.txt"]);
 });
 
-describe.skipIf(!haveGolden)("snapshot files of real etcd", () => {
+describe("snapshot files of real etcd", () => {
   test("snapshot files of etcd are decoded, and encoded to the same bytes up to version 3.6", () => {
     let files = 0;
     for (const archive of goldenArchives().filter((a) => /single|restore3|cluster\/m4/.test(a))) {

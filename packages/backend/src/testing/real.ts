@@ -7,8 +7,7 @@ import { gunzipSync } from "node:zlib";
 
 const repository = fileURLToPath(new URL("../../../../", import.meta.url));
 
-export const goldenFolder: string = join(repository, "../shared/golden");
-export const haveGolden: boolean = existsSync(goldenFolder);
+export const goldenFolder: string = join(repository, "tests/golden");
 
 const bboltPath = join(repository, ".peers/bin/bbolt");
 export const haveBbolt: boolean = existsSync(bboltPath);
@@ -73,10 +72,6 @@ export function goldenDatabase(archive: string): Uint8Array {
     if (run.status !== 0) throw new Error(run.stderr);
     return new Uint8Array(readFileSync(join(folder, "member/snap/db")));
   });
-}
-
-export function fixture(name: string): string {
-  return join(repository, "packages/backend/fixtures", name);
 }
 
 function inTemporaryFolder<T>(use: (folder: string) => T): T {

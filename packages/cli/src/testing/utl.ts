@@ -10,7 +10,7 @@ import { runUtl } from "../utl/main.ts";
 import { FakeIo } from "./fake-io.ts";
 
 /** Data made by real etcd. */
-export const golden: string = fileURLToPath(new URL("../../../../../shared/golden", import.meta.url));
+export const golden: string = fileURLToPath(new URL("../../../../tests/golden", import.meta.url));
 const binaries = fileURLToPath(new URL("../../../../.peers/bin", import.meta.url));
 
 /** Returns the path of a real etcdutl. */

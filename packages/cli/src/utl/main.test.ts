@@ -14,7 +14,7 @@ import { etcdutl, golden, quorateutl, runEtcdutl, Scratch } from "../testing/utl
 const scratch = new Scratch();
 afterAll(() => scratch.remove());
 
-describe.skipIf(!existsSync(golden))("snapshots of real etcd", () => {
+describe("snapshots of real etcd", () => {
   const snapshots = [
     "etcd-3.4/final.snapshot.db",
     "etcd-3.4/stage2-compacted-at-tombstone-6.snapshot.db",

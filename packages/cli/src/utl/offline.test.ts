@@ -17,7 +17,7 @@ afterAll(() => scratch.remove());
 /** The lines for the user, without log lines. */
 const errors = (text: string): string[] => text.split("\n").filter((line) => line.startsWith("Error: "));
 
-describe.skipIf(!existsSync(golden))("quorateutl on data of real etcd", () => {
+describe("quorateutl on data of real etcd", () => {
   test.each(versions)(
     "hashkv prints the hash in the manifest of etcd %s and does not change the file",
     async (version) => {

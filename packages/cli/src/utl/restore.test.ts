@@ -24,7 +24,7 @@ const errors = (text: string): string[] =>
 /** The lines that name the cluster and its members. */
 const identities = (text: string): string[] => text.split("\n").filter((line) => /^(Cluster|Member) /.test(line));
 
-describe.skipIf(!existsSync(golden))("snapshot restore", () => {
+describe("snapshot restore", () => {
   test("--cluster prints a command for each machine, and these commands restore one cluster", async () => {
     const file = backup();
     const plan = await quorateutl("snapshot", "restore", file, "--cluster", threeMembers);

@@ -3,22 +3,7 @@ import { fileURLToPath } from "node:url";
 import { gunzipSync } from "node:zlib";
 import { MemoryMeta, MemoryRows } from "../conformance/index.ts";
 
-const fixtures: string = fileURLToPath(new URL("../../fixtures/", import.meta.url));
-const collection: string = fileURLToPath(new URL("../../../../../shared/golden/", import.meta.url));
-
-/** Data of real etcd. The package has a few files. More are used if the collection exists next to the repository. */
-export interface GoldenFolder {
-  readonly name: string;
-  readonly path: string;
-  readonly versions: readonly string[];
-}
-
-export const goldenFolders: readonly GoldenFolder[] = [
-  { name: "the fixtures", path: fixtures, versions: ["3.6"] },
-  ...(existsSync(collection)
-    ? [{ name: "the collection", path: collection, versions: ["3.4", "3.5", "3.6", "3.7"] }]
-    : []),
-];
+const folder: string = fileURLToPath(new URL("../../../../tests/golden/", import.meta.url));
 
 export interface GoldenHash {
   readonly rev: number;
@@ -50,22 +35,21 @@ export interface GoldenDb {
 }
 
 /** Reads a file, compressed or not. Returns undefined if it is missing. */
-export function readMaybe(folder: GoldenFolder, path: string): Buffer | undefined {
-  const plain = `${folder.path}${path}`;
+export function readMaybe(path: string): Buffer | undefined {
+  const plain = `${folder}${path}`;
   if (existsSync(plain)) return readFileSync(plain);
   return existsSync(`${plain}.gz`) ? gunzipSync(readFileSync(`${plain}.gz`)) : undefined;
 }
 
-export function readJson(folder: GoldenFolder, path: string): unknown {
-  const file = readMaybe(folder, path);
-  if (file === undefined) throw new Error(`${folder.name}: ${path} is missing`);
+export function readJson(path: string): unknown {
+  const file = readMaybe(path);
+  if (file === undefined) throw new Error(`${path} is missing`);
   return JSON.parse(file.toString());
 }
 
 /** Reads the database of a backup that was restored with `--bump-revision`. */
-export function readBumped(folder: GoldenFolder, version: string): Buffer {
-  const alone = readMaybe(folder, `etcd-${version}/restore-bump.db`);
-  return alone ?? readArchived(`${folder.path}etcd-${version}/restore-bump.data.tar.gz`, "member/snap/db");
+export function readBumped(version: string): Buffer {
+  return readArchived(`${folder}etcd-${version}/restore-bump.data.tar.gz`, "member/snap/db");
 }
 
 /** Reads one file of a tar archive. */

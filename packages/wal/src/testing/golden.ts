@@ -1,17 +1,14 @@
-/** Data directories that real etcd has written, unpacked into memory. Tests that need missing ones are skipped. */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+/** Data directories that real etcd has written, unpacked into memory. */
+import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { brotliDecompressSync, gunzipSync } from "node:zlib";
+import { gunzipSync } from "node:zlib";
 import { MemoryDisk } from "@quorate/base/testing";
 
-const root = join(dirname(fileURLToPath(import.meta.url)), "../../../../../shared/golden");
-
-export const haveGolden: boolean = existsSync(root);
+const root = join(dirname(fileURLToPath(import.meta.url)), "../../../../tests/golden");
 
 /** Returns the archives of data directories, for example `etcd-3.4/single.data.tar.gz`. */
 export function goldenArchives(): string[] {
-  if (!haveGolden) return [];
   return readdirSync(root, { recursive: true, encoding: "utf8" })
     .filter((path) => path.endsWith(".data.tar.gz"))
     .sort();
@@ -27,24 +24,13 @@ export function goldenDisk(archive: string): MemoryDisk {
 }
 
 const fixtures = join(dirname(fileURLToPath(import.meta.url)), "../../fixtures");
-/** Size of etcd's log files. In the fixtures, they are stored without the unused zeros at their end. */
-const segmentBytes = 64_000_000;
 
-/** The logs in the fixtures of this package. */
-export const fixtureArchives = ["etcd-3.4-twoseg", "etcd-3.6-single", "etcd-3.6-cluster-m4", "etcd-3.7-crash"] as const;
-
+/**
+ * Reads a file that real etcd has written: `etcd-X.wal` has the first 60 records of the log of the set `single`, and
+ * `etcd-X.snap` is its Raft snapshot at term 2 and index 401.
+ */
 export function fixtureFile(name: string): Buffer {
   return readFileSync(join(fixtures, name));
-}
-
-export function fixtureDisk(name: (typeof fixtureArchives)[number]): MemoryDisk {
-  const disk = unpack(brotliDecompressSync(fixtureFile(`${name}.tar.br`)));
-  for (const file of disk.list("/member/wal")) {
-    const segment = disk.open(`/member/wal/${file}`, "write");
-    if (segment.size() < segmentBytes) segment.truncate(segmentBytes);
-    segment.close();
-  }
-  return disk;
 }
 
 function unpack(tar: Buffer): MemoryDisk {
