@@ -122,7 +122,7 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("large responses and va
     expectShort(turns);
   });
 
-  test("writing, replicating and reading values of 1.5 MB never blocks the event loop", async () => {
+  test("writing, replicating and reading values of 1.5 MB never blocks the event loop (P08)", async () => {
     const value = "x".repeat(1_500_000);
     const endpoints = cluster.endpoints;
     const turns = await longestTurnsDuring(async () => {

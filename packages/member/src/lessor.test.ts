@@ -85,7 +85,7 @@ describe("leases", () => {
     expect(leader.lessor.scheduled).toBe(1);
   });
 
-  test("a lease gets its full time again from a new leader", async () => {
+  test("a lease gets its full time again from a new leader (T10)", async () => {
     const cluster = await TestCluster.start(3);
     await grant(cluster, leaderOf(cluster), 10);
     await cluster.clock.advance(8000);
@@ -98,7 +98,7 @@ describe("leases", () => {
     expect(leaderOf(cluster).machine.leases.has(id)).toBe(false);
   });
 
-  test("a lease is not ended by a leader that was replaced", async () => {
+  test("a lease is not ended by a leader that was replaced (T10)", async () => {
     const cluster = await TestCluster.start(3);
     await grant(cluster, leaderOf(cluster), 5);
     await cluster.clock.advance(4800);
