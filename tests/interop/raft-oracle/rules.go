@@ -10,7 +10,7 @@ import (
 
 // The intended differences between Quorate's Raft core and the library. In each of these cases, the program makes the
 // library behave like Quorate, and then compares everything. No field is excluded. The rules are counted, so that a run
-// shows whether it reached them. docs/divergence.md explains the reasons.
+// shows whether it reached them. README.md explains the reasons.
 const (
 	// After a restart, Quorate raises the term to that of the last entry. It raises the commit index to the applied
 	// index and to the last but one conf change. The library takes both from the hard state.

@@ -116,7 +116,7 @@ export const invariants: Readonly<Record<InvariantId, Invariant>> = {
   },
   I19: {
     statement: "Queues stay within their bounds, and caches hold what they count.",
-    source: "docs/limits.md",
+    source: "ARCHITECTURE.md",
   },
   G1: {
     statement: "What clients saw is strictly serializable.",
