@@ -1,17 +1,21 @@
-// Checks that files, headings and npm scripts named in the documents exist.
+// Checks the Markdown files: the files, headings and npm scripts that they name exist, their tables are whole, and all
+// together are short enough.
 //
-//   node scripts/documents.mjs
+//   node scripts/documents.mjs [--root DIR]
 import { readFileSync } from "node:fs";
-import { dirname, join, normalize } from "node:path";
-import { fail, root, run } from "./lib/run.mjs";
+import { dirname, join, normalize } from "node:path/posix";
+import { filesOf } from "./lib/files.mjs";
+import { fail, parseArgs, root as ownRoot } from "./lib/run.mjs";
 
-const { code, stdout, output } = await run("git", ["ls-files", "--cached", "--others", "--exclude-standard"], {
-  capture: true,
-});
-if (code !== 0) fail(`git cannot list the files\n${output}`);
-const files = stdout.trim().split("\n");
+/** The documents are a short manual. Words are counted as `wc -w` does. */
+const wordsMax = 25_000;
+
+const { options } = parseArgs(process.argv.slice(2), ["root"]);
+const root = typeof options["root"] === "string" ? options["root"] : ownRoot;
+const read = (file) => readFileSync(join(root, file), "utf8").replaceAll("\r\n", "\n");
+const files = await filesOf(root);
 const paths = new Set(files.flatMap((file) => [file, ...parents(file)]));
-const { scripts } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+const { scripts } = JSON.parse(read("package.json"));
 
 function parents(file) {
   const parent = dirname(file);
@@ -26,13 +30,14 @@ const anchorOf = (heading) =>
     .trim()
     .replaceAll(/\s/g, "-");
 
-const withoutCode = (text) => text.replaceAll(/^```.*?^```/gms, "");
+/** Empties the lines of code blocks, so that the other lines keep their numbers. */
+const withoutCode = (text) => text.replaceAll(/^ *```.*?^ *```/gms, (block) => block.replaceAll(/.+/g, ""));
 
 const anchors = new Map();
 function anchorsIn(file) {
   const known = anchors.get(file);
   if (known !== undefined) return known;
-  const text = withoutCode(readFileSync(join(root, file), "utf8"));
+  const text = withoutCode(read(file));
   const found = new Set([...text.matchAll(/^#+ (.+)$/gm)].map(([, heading]) => anchorOf(heading)));
   anchors.set(file, found);
   return found;
@@ -48,8 +53,34 @@ function isFile(name) {
   return paths.has(name) || paths.has(inPackage) || files.some((file) => file.endsWith(`/${name}`));
 }
 
+/** A `|` divides cells even inside backticks, unless it is escaped. */
+const cellsOf = (row) =>
+  row
+    .trim()
+    .replaceAll(/^\||(?<!\\)\|$/g, "")
+    .split(/(?<!\\)\|/);
+
+const isRow = (line) => line?.trimStart().startsWith("|") === true;
+const isDelimiter = (line) => isRow(line) && cellsOf(line).every((cell) => /^\s*:?-+:?\s*$/.test(cell));
+
+function* brokenTablesIn(text) {
+  const lines = withoutCode(text).split("\n");
+  let columns;
+  for (const [i, line] of lines.entries()) {
+    if (!isRow(line)) continue;
+    const cells = cellsOf(line).length;
+    if (!isRow(lines[i - 1])) {
+      columns = isDelimiter(lines[i + 1]) ? cells : undefined;
+      if (columns === undefined) yield `has rows without a header in line ${i + 1}`;
+    } else if (columns !== undefined && cells !== columns) {
+      yield `has ${cells} cells in line ${i + 1}, but the header has ${columns}`;
+    }
+  }
+}
+
 function* problemsIn(file) {
-  const text = readFileSync(join(root, file), "utf8");
+  const text = read(file);
+  yield* brokenTablesIn(text);
   for (const [, target] of withoutCode(text).matchAll(/\]\(([^)\s]+)\)/g)) {
     if (/^[a-z]+:/.test(target)) continue;
     const [path, anchor] = target.split("#");
@@ -69,6 +100,8 @@ function* problemsIn(file) {
 
 const documents = files.filter((file) => file.endsWith(".md"));
 const problems = documents.flatMap((file) => [...problemsIn(file)].map((problem) => `${file} ${problem}`));
+const words = documents.reduce((sum, file) => sum + (read(file).match(/\S+/g)?.length ?? 0), 0);
+if (words > wordsMax) problems.push(`the documents have ${words} words, but may have ${wordsMax}; shorten some`);
 if (documents.length === 0) fail("found no documents");
 if (problems.length > 0) fail(problems.join("\n"));
-console.log(`all files, headings and scripts named in ${documents.length} documents exist`);
+console.log(`${documents.length} documents with ${words} words are in order`);
