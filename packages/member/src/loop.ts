@@ -5,6 +5,7 @@ import type { Applier } from "./applier.ts";
 import type { MembershipChanges } from "./changes.ts";
 import type { ClusterVersionMonitor } from "./cluster-version-monitor.ts";
 import type { RunningContext } from "./context.ts";
+import type { EarlyElection } from "./early-election.ts";
 import type { Effect } from "./effects.ts";
 import type { FirstElection } from "./first-election.ts";
 import { ForwardedChanges } from "./forwarded-changes.ts";
@@ -28,6 +29,7 @@ export interface LoopParts {
   readonly snapshots: Snapshots;
   readonly changes: MembershipChanges;
   readonly clusterVersion: ClusterVersionMonitor;
+  readonly earlyElection: EarlyElection;
   readonly firstElection: FirstElection;
   readonly leaders: LeaderMonitor;
   readonly leadership: Leadership;
@@ -172,6 +174,7 @@ export class Loop {
         requests.reads.onLeadChanged(effect.lead);
         this.#parts.leaders.onLeadChanged(effect.lead, node.term);
         leadership.onLeadChanged(effect.lead);
+        this.#parts.earlyElection.onLeadChanged(effect.lead);
         if (effect.lead !== localId) lessor.demote();
         return;
       case "leaderEntryApplied":

@@ -16,6 +16,7 @@ import { WatchHub } from "@quorate/watch";
 import type { AttributePublisher } from "./attribute-publisher.ts";
 import type { MembershipChanges } from "./changes.ts";
 import type { Storage } from "./data-dir/index.ts";
+import type { EarlyElection } from "./early-election.ts";
 import type { Leadership } from "./leadership.ts";
 import { IncomingMessages, type Refusal } from "./incoming-messages.ts";
 import type { LeaseRequests } from "./lease-requests.ts";
@@ -40,6 +41,7 @@ export class Member {
   /** Publishes this member's name and client URLs. */
   readonly publisher: AttributePublisher;
   readonly leadership: Leadership;
+  readonly earlyElection: Pick<EarlyElection, "isRunning" | "whenOver">;
   /** Revokes and renews leases while this member is the leader. */
   readonly lessor: Lessor;
   /** Renews leases and returns their remaining time. Forwards these requests to the leader. */
@@ -85,6 +87,7 @@ export class Member {
     this.changes = parts.changes;
     this.publisher = parts.publisher;
     this.leadership = parts.leadership;
+    this.earlyElection = parts.earlyElection;
     this.lessor = parts.lessor;
     this.leases = parts.leases;
   }

@@ -46,7 +46,7 @@ async function unhealthyReason(member: Member, query: URLSearchParams): Promise<
     if (!excluded.has(name)) return `ALARM ${name}`;
   }
   const serializable = query.get("serializable") === "true";
-  if (!serializable && member.lead === noMember) return "RAFT NO LEADER";
+  if (!serializable && member.lead === noMember && !member.earlyElection.isRunning) return "RAFT NO LEADER";
   try {
     if (serializable) localRead(member);
     else await linearizableRead(member);

@@ -9,10 +9,9 @@ import {
   MaintenanceMethods,
 } from "@quorate/api";
 import { noMember } from "@quorate/base";
-import type { GrpcServer } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
 import { parseVersion, RequestKind } from "@quorate/state";
-import { type CallContext, proposed, unaryAsync } from "./calls.ts";
+import { type CallContext, type Methods, proposed, unaryAsync } from "./calls.ts";
 import type { Headers } from "./header.ts";
 
 /** Returns the name of an alarm type, as in `/health`. */
@@ -40,7 +39,7 @@ function checkType({ machine }: Member, type: number): void {
 }
 
 /** `etcdserverpb.Maintenance/Alarm`. */
-export function registerAlarm(server: GrpcServer, context: CallContext, headers: Headers): void {
+export function registerAlarm(server: Methods, context: CallContext, headers: Headers): void {
   const { member } = context;
   /** Activations of alarms that are not applied yet. */
   let activations = 0;

@@ -28,6 +28,12 @@ export interface CallContext {
   onFatal(error: unknown): void;
 }
 
+/** Where services register their handlers. */
+export type Methods = Pick<GrpcServer, "unary" | "stream">;
+
+/** Tells whether the client wants an error from a member without a leader. */
+export const requiresLeader = (call: CallBase): boolean => call.metadata.get("hasleader") === "true";
+
 /** Methods that a learner serves. It refuses all others. */
 const learnerMethods: ReadonlySet<string> = new Set([
   "/etcdserverpb.Maintenance/Status",
@@ -56,7 +62,7 @@ function refusalOf(
   const version = call.metadata.get("client-api-version");
   if (version !== undefined && !isUtf8Text(version)) return new KvError("invalidClientApiVersion");
   metrics.onRequest(type, version);
-  if (member.lead === noMember && call.metadata.get("hasleader") === "true") return new KvError("noLeader");
+  if (member.lead === noMember && requiresLeader(call)) return new KvError("noLeader");
   return undefined;
 }
 
@@ -145,7 +151,7 @@ export class ProposedCall implements Waiter<Outcome> {
 
 /** Registers a method whose requests are proposed. `propose` may throw. */
 export function unaryProposed<Request>(
-  server: GrpcServer,
+  server: Methods,
   context: CallContext,
   path: string,
   decode: (bytes: Uint8Array) => Request,
@@ -168,7 +174,7 @@ export function unaryProposed<Request>(
  * @param run gets a signal that fires when the caller disconnects or its deadline passes.
  */
 export function unaryAsync<Request>(
-  server: GrpcServer,
+  server: Methods,
   context: CallContext,
   path: string,
   decode: (bytes: Uint8Array) => Request,

@@ -13,10 +13,9 @@ import {
   KvError,
   type Member as ApiMember,
 } from "@quorate/api";
-import type { GrpcServer } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
 import type { MemberRecord } from "@quorate/state";
-import { type CallContext, unaryAsync } from "./calls.ts";
+import { type CallContext, type Methods, unaryAsync } from "./calls.ts";
 import type { Headers } from "./header.ts";
 import { promoteHere } from "./promotion.ts";
 
@@ -50,7 +49,7 @@ const short =
   };
 
 /** `etcdserverpb.Cluster`. */
-export function registerCluster(server: GrpcServer, context: CallContext, headers: Headers): void {
+export function registerCluster(server: Methods, context: CallContext, headers: Headers): void {
   const { member } = context;
   const list = (): { header: ReturnType<Headers["ofCluster"]>; members: ApiMember[] } => ({
     header: headers.ofCluster(),

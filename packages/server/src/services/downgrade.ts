@@ -7,10 +7,9 @@ import {
   MaintenanceMethods,
   membershippb,
 } from "@quorate/api";
-import type { GrpcServer } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
 import { clusterVersionText, isDowngradeTarget, parseVersion, RequestKind, type Version } from "@quorate/state";
-import { type CallContext, proposed, unaryAsync } from "./calls.ts";
+import { type CallContext, type Methods, proposed, unaryAsync } from "./calls.ts";
 import { whenLinearizable } from "./cluster.ts";
 import type { Headers } from "./header.ts";
 
@@ -58,7 +57,7 @@ async function set(member: Member, target: Version | undefined): Promise<void> {
   await proposed(member, RequestKind.downgradeInfoSet, body);
 }
 
-export function registerDowngrade(server: GrpcServer, context: CallContext, headers: Headers): void {
+export function registerDowngrade(server: Methods, context: CallContext, headers: Headers): void {
   const { member } = context;
   unaryAsync(server, context, MaintenanceMethods.downgrade, decodeDowngradeRequest, async ({ action, version }) => {
     if (action === Action.VALIDATE) await validate(member, version);

@@ -14,9 +14,9 @@ import {
   newPutRequest,
 } from "@quorate/api";
 import { copyBytes, equalBytes, type LeaseId } from "@quorate/base";
-import type { GrpcServer, ServerStream } from "@quorate/grpc";
+import type { ServerStream } from "@quorate/grpc";
 import { decodeKeyValue, encodeKeyValue, type KeyValue } from "@quorate/mvcc";
-import { type CallContext, failCall, streamRefusal, takeOneRequest } from "./calls.ts";
+import { type CallContext, failCall, type Methods, streamRefusal, takeOneRequest } from "./calls.ts";
 import { type Contest, createdAt, type Entry, noValue, op, putOp } from "./contest.ts";
 import type { Headers } from "./header.ts";
 import { ContestError } from "./contest-error.ts";
@@ -51,7 +51,7 @@ async function enterElection(
 
 /** `v3electionpb.Election`. */
 export function registerElection(
-  server: GrpcServer,
+  server: Methods,
   context: CallContext,
   headers: Headers,
   contest: Contest,

@@ -6,15 +6,22 @@ import {
   HealthMethods,
   Status,
 } from "@quorate/api";
-import type { GrpcServer } from "@quorate/grpc";
-import { type CallContext, failCall, frontRefusal, streamRefusal, takeOneRequest, unaryAsync } from "./calls.ts";
+import {
+  type CallContext,
+  failCall,
+  frontRefusal,
+  type Methods,
+  streamRefusal,
+  takeOneRequest,
+  unaryAsync,
+} from "./calls.ts";
 import type { Serving } from "./serving.ts";
 
 /** `HealthCheckResponse.ServingStatus`. */
 const ServingStatus = { serving: 1, notServing: 2, serviceUnknown: 3 } as const;
 
 /** `grpc.health.v1.Health`. The server reports "serving" from its start, with or without a leader. */
-export function registerHealth(server: GrpcServer, context: CallContext, serving: Serving): void {
+export function registerHealth(server: Methods, context: CallContext, serving: Serving): void {
   const status = (): number => (serving.isServing ? ServingStatus.serving : ServingStatus.notServing);
   server.unary(HealthMethods.check, (call) => {
     try {

@@ -20,7 +20,7 @@ import {
   type TxnRequest,
 } from "@quorate/api";
 import type { Steps } from "@quorate/base";
-import type { AnswerMemory, GrpcServer, ServerCall } from "@quorate/grpc";
+import type { AnswerMemory, ServerCall } from "@quorate/grpc";
 import type { ReadWaiter, Waiter } from "@quorate/member";
 import {
   checkDeleteRange,
@@ -38,7 +38,7 @@ import {
   RequestKind,
   txnCost,
 } from "@quorate/state";
-import { type CallContext, failCall, frontRefusal } from "./calls.ts";
+import { type CallContext, failCall, frontRefusal, type Methods } from "./calls.ts";
 import type { Headers } from "./header.ts";
 import { sliceRange, type SlicesWorld } from "./range-slices.ts";
 import { areLarge, deleteRangeParts, isLarge, txnParts } from "./response-parts.ts";
@@ -109,7 +109,7 @@ export class KvService {
     this.#steps = new StepQueue(context.clock, (isFull) => context.member.holdEntries(isFull));
   }
 
-  register(server: GrpcServer): void {
+  register(server: Methods): void {
     server.unary(KVMethods.range, (call) => this.#guard(call, () => this.#range(call)));
     server.unary(KVMethods.put, (call) => this.#guard(call, () => this.#put(call)));
     server.unary(KVMethods.deleteRange, (call) => this.#guard(call, () => this.#deleteRange(call)));

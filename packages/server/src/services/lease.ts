@@ -14,13 +14,14 @@ import {
   LeaseMethods,
 } from "@quorate/api";
 import { type LeaseId, TurnGate } from "@quorate/base";
-import type { GrpcServer, ServerStream } from "@quorate/grpc";
+import type { ServerStream } from "@quorate/grpc";
 import { leaseCost, type Outcome, RequestKind } from "@quorate/state";
 import {
   type CallContext,
   failCall,
-  ProposedCall,
+  type Methods,
   proposed,
+  ProposedCall,
   streamRefusal,
   takeMessages,
   unaryAsync,
@@ -62,7 +63,7 @@ export async function grantLease(
 
 /** `etcdserverpb.Lease`. */
 export function registerLease(
-  server: GrpcServer,
+  server: Methods,
   context: CallContext,
   headers: Headers,
   kv: KvService,

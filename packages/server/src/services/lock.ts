@@ -11,16 +11,16 @@ import {
   Status,
 } from "@quorate/api";
 import { copyBytes } from "@quorate/base";
-import type { GrpcServer, ServerCall } from "@quorate/grpc";
+import type { ServerCall } from "@quorate/grpc";
 import { checkDeleteRange, RequestKind } from "@quorate/state";
-import { type CallContext, explain, proposed, unaryAsync } from "./calls.ts";
+import { type CallContext, explain, type Methods, proposed, unaryAsync } from "./calls.ts";
 import { type Contest, noValue } from "./contest.ts";
 import { ContestError } from "./contest-error.ts";
 import type { Headers } from "./header.ts";
 
 /** Registers a method of the lock service or the election service. */
 export function contestMethod<Request>(
-  server: GrpcServer,
+  server: Methods,
   context: CallContext,
   path: string,
   decode: (bytes: Uint8Array) => Request,
@@ -49,7 +49,7 @@ export function failContest(call: Pick<ServerCall, "fail">, error: unknown): voi
 }
 
 /** `v3lockpb.Lock`. */
-export function registerLock(server: GrpcServer, context: CallContext, headers: Headers, contest: Contest): void {
+export function registerLock(server: Methods, context: CallContext, headers: Headers, contest: Contest): void {
   contestMethod(server, context, LockMethods.lock, decodeLockRequest, async (request, signal, call) => {
     const name = copyBytes(request.name);
     const entry = await contest.enter(name, request.lease, noValue);

@@ -13,11 +13,10 @@ import {
   MaintenanceMethods,
 } from "@quorate/api";
 import { AbortError, noMember } from "@quorate/base";
-import type { GrpcServer } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
 import type { RequestMetrics } from "../metrics/requests.ts";
 import { alarmText, registerAlarm } from "./alarms.ts";
-import { type CallContext, unaryAsync } from "./calls.ts";
+import { type CallContext, type Methods, unaryAsync } from "./calls.ts";
 import type { Headers } from "./header.ts";
 import type { Serving } from "./serving.ts";
 
@@ -60,7 +59,7 @@ export interface MaintenanceOptions {
 
 /** `etcdserverpb.Maintenance`, except snapshots: members, database and hashes. */
 export function registerMaintenance(
-  server: GrpcServer,
+  server: Methods,
   context: CallContext,
   headers: Headers,
   { quotaBytes, stoppedByDefrag }: MaintenanceOptions,

@@ -2,6 +2,7 @@ import { KvError } from "@quorate/api";
 import { actInSharedTurns, type Clock, noMember, type Timer } from "@quorate/base";
 import type { ServerStream } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
+import { requiresLeader } from "./calls.ts";
 
 /** A stream that requires a leader ends after this number of checks in a row without a leader. */
 const looksWithoutLeaderMax = 3;
@@ -43,7 +44,7 @@ export class OpenStreams {
       return;
     }
     this.#streams.set(stream, end);
-    if (stream.metadata.get("hasleader") !== "true") return;
+    if (!requiresLeader(stream)) return;
     this.#needLeader.add(stream);
     this.#lookLater();
   }

@@ -1,11 +1,12 @@
 import type { Random } from "@quorate/base";
-import type { AnswerMemory, GrpcServer } from "@quorate/grpc";
+import type { AnswerMemory } from "@quorate/grpc";
 import type { ServerConfig } from "../flags/index.ts";
-import type { CallContext } from "./calls.ts";
+import type { CallContext, Methods } from "./calls.ts";
 import { registerCluster } from "./cluster.ts";
 import { Contest } from "./contest.ts";
 import { registerDowngrade } from "./downgrade.ts";
 import { registerElection } from "./election.ts";
+import { afterEarlyElection } from "./election-wait.ts";
 import { Headers } from "./header.ts";
 import { registerHealth } from "./health.ts";
 import { KvService } from "./kv.ts";
@@ -31,11 +32,12 @@ export interface ServiceParts {
  * @returns the streaming calls. Close them when the server closes.
  */
 export function registerServices(
-  server: GrpcServer,
+  methods: Methods,
   context: CallContext,
   { config, random, answers }: ServiceParts,
 ): OpenStreams {
   const { member, clock } = context;
+  const server = afterEarlyElection(methods, context);
   const headers = new Headers(member);
   const kv = new KvService(context, headers, answers);
   kv.register(server);

@@ -2,8 +2,8 @@ import { createHash, type Hash } from "node:crypto";
 import { decodeSnapshotRequest, encodeSnapshotResponse, KvError, MaintenanceMethods, startWriter } from "@quorate/api";
 import type { BackendSnapshot } from "@quorate/backend";
 import { LogLimit, SharedTurns, type Timer, TurnBudget } from "@quorate/base";
-import type { GrpcServer, ServerStream } from "@quorate/grpc";
-import { type CallContext, failCall, streamRefusal, takeOneRequest } from "./calls.ts";
+import type { ServerStream } from "@quorate/grpc";
+import { type CallContext, failCall, type Methods, streamRefusal, takeOneRequest } from "./calls.ts";
 
 /** Size of the pieces that etcd sends. */
 const blobBytes = 32 * 1024;
@@ -141,7 +141,7 @@ class DatabaseStream {
 }
 
 /** Registers `etcdserverpb.Maintenance/Snapshot`. Writes continue while the database is sent. */
-export function registerSnapshot(server: GrpcServer, shared: CallContext): void {
+export function registerSnapshot(server: Methods, shared: CallContext): void {
   const context = { ...shared, logger: new LogLimit(shared.logger, shared.clock) };
   const reading: Set<ServerStream> = new Set();
   server.stream(MaintenanceMethods.snapshot, (stream) => {

@@ -1,7 +1,7 @@
 import { decodeWatchRequest, type KvError, WatchMethods } from "@quorate/api";
 import type { Random } from "@quorate/base";
-import type { GrpcServer, ServerStream } from "@quorate/grpc";
-import { type CallContext, failCall, streamRefusal, takeMessages } from "./calls.ts";
+import type { ServerStream } from "@quorate/grpc";
+import { type CallContext, failCall, type Methods, streamRefusal, takeMessages } from "./calls.ts";
 import { EncodedHeaders, type Headers } from "./header.ts";
 import type { OpenStreams } from "./open-streams.ts";
 import { TurnQueue } from "./turn-queue.ts";
@@ -10,7 +10,7 @@ import { WatchStream } from "./watch-stream.ts";
 
 /** `etcdserverpb.Watch`. */
 export function registerWatch(
-  server: GrpcServer,
+  server: Methods,
   context: CallContext,
   headers: Headers,
   streams: OpenStreams,

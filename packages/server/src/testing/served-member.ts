@@ -13,7 +13,7 @@ import { type ClusterDirectory, Member, type PeerLink, Storage } from "@quorate/
 import { memberOptions } from "../member-options.ts";
 import { MetricsWriter } from "../metrics/exposition.ts";
 import { ServerMetrics } from "../metrics/server-metrics.ts";
-import type { CallContext } from "../services/calls.ts";
+import type { CallContext, Methods } from "../services/calls.ts";
 import type { OpenStreams } from "../services/open-streams.ts";
 import { registerServices } from "../services/register.ts";
 import type { ServerConfig } from "../flags/index.ts";
@@ -173,11 +173,10 @@ export class ServedMember {
     this.member = member;
     this.clock = clock;
     this.metrics = metrics;
-    const registry: Pick<GrpcServer, "unary" | "stream"> = {
+    const server: Methods = {
       unary: (path, handler) => void this.#handlers.set(path, handler),
       stream: (path, handler) => void this.#streamHandlers.set(path, handler),
     };
-    const server = registry as GrpcServer;
     const context: CallContext = {
       member,
       logger,

@@ -1,0 +1,44 @@
+import { AbortError, actInSharedTurns } from "@quorate/base";
+import type { CallBase } from "@quorate/grpc";
+import { failCall, type CallContext, type Methods, requiresLeader } from "./calls.ts";
+
+/** Time for starting such calls in one turn. There can be thousands. */
+const turnBudgetMs = 2;
+
+/**
+ * Delays calls that require a leader (`hasleader`) until an early election is over.
+ *
+ * A member of etcd still counts on its dead leader during this time, and accepts these calls. Clients take the refusal
+ * "no leader" for a partition: Kubernetes rebuilds its caches. If the election fails, the handlers refuse the calls.
+ *
+ * @returns where to register the handlers.
+ */
+export function afterEarlyElection(server: Methods, context: CallContext): Methods {
+  const { earlyElection } = context.member;
+  let waiting: (() => void)[] = [];
+  const release = (): void => {
+    const starts = waiting;
+    waiting = [];
+    actInSharedTurns(context.clock, turnBudgetMs, starts, (start) => start());
+  };
+  const delay = (call: CallBase, start: () => void): void => {
+    if (waiting.length === 0) earlyElection.whenOver(() => context.clock.nextTurn(release));
+    // A cancelled call counts towards a limit of its connection until it is answered.
+    waiting.push(() => (call.cancelled ? failCall(context, call, new AbortError("the call was cancelled")) : start()));
+  };
+  const mustWait = (call: CallBase): boolean => earlyElection.isRunning && requiresLeader(call);
+  return {
+    unary: (path, handler) =>
+      server.unary(path, (call) => (mustWait(call) ? delay(call, () => handler(call)) : handler(call))),
+    stream: (path, handler) =>
+      server.stream(path, (stream) => {
+        if (!mustWait(stream)) return handler(stream);
+        // Handlers expect no message before they have returned.
+        stream.pause();
+        delay(stream, () => {
+          handler(stream);
+          stream.resume();
+        });
+      }),
+  };
+}
