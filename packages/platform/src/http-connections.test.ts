@@ -1,15 +1,18 @@
-import { createServer } from "node:http";
+import { createServer, type RequestListener, type ServerResponse } from "node:http";
 import { type AddressInfo, connect, createServer as createTcpServer, type Server, type Socket } from "node:net";
 import { VirtualClock } from "@quorate/base/testing";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import { HttpConnections } from "./http-connections.ts";
 
 let tcp: Server | undefined;
 afterEach(() => tcp?.close());
 
 /** Starts an HTTP server that gets its connections from another listener, as on client ports. */
-async function serve(clock: VirtualClock): Promise<{ connections: HttpConnections; dial: () => Promise<Socket> }> {
-  const http = createServer((_req, res) => res.end("hi"));
+async function serve(
+  clock: VirtualClock,
+  handle: RequestListener = (_req, res) => res.end("hi"),
+): Promise<{ connections: HttpConnections; dial: () => Promise<Socket> }> {
+  const http = createServer(handle);
   const connections = new HttpConnections(http, clock);
   const listener = createTcpServer((socket) => http.emit("connection", socket));
   tcp = listener;
@@ -69,4 +72,24 @@ test("the first of many requests with an unknown expectation is refused, and end
   socket.write("GET / HTTP/1.1\r\nHost: x\r\nExpect: x\r\n\r\n".repeat(1000));
   await closed(socket);
   expect(text.match(/^HTTP\/1.1 \d+/gm)).toEqual(["HTTP/1.1 417"]);
+});
+
+test("draining closes idle HTTP connections at once, answered ones after the response, and the rest after the grace period", async () => {
+  const clock = new VirtualClock();
+  const responses: ServerResponse[] = [];
+  const { connections, dial } = await serve(clock, (_req, res) => responses.push(res));
+  const [idle, slow, stuck] = [await dial(), await dial(), await dial()];
+  const answer = answered(slow);
+  await vi.waitUntil(() => responses.length === 1, 20_000);
+  stuck.write("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
+  await vi.waitUntil(() => responses.length === 2, 20_000);
+  const drained = connections.drain(7000);
+  await closed(idle);
+  await clock.advance(6900);
+  responses[0]?.end("late");
+  await Promise.all([answer, closed(slow)]);
+  expect(responses[1]?.socket?.destroyed).toBe(false);
+  await clock.advance(200);
+  await drained;
+  expect(connections.count).toBe(0);
 });

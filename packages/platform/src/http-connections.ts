@@ -18,6 +18,8 @@ export class HttpConnections {
   readonly #clock: Clock;
   /** Time of each connection's start or last response. */
   readonly #since: Map<Socket, number> = new Map();
+  /** Connections whose current request is not answered yet. */
+  readonly #busy: WeakSet<Socket> = new WeakSet();
   #sweeper: Timer | undefined;
   #closed = false;
 
@@ -36,7 +38,10 @@ export class HttpConnections {
     server.on("request", (_request: unknown, response: ServerResponse) => {
       const { socket } = response;
       if (socket === null) return;
+      this.#busy.add(socket);
       response.once("finish", () => {
+        this.#busy.delete(socket);
+        if (this.#closed) socket.destroySoon();
         if (this.#since.has(socket)) this.#since.set(socket, this.#clock.nowMs());
       });
     });
@@ -61,6 +66,20 @@ export class HttpConnections {
     const limit = this.#clock.nowMs() - unansweredMs;
     for (const [socket, sinceMs] of this.#since) if (sinceMs <= limit) socket.destroy();
     if (this.#since.size > 0) this.#sweeper = this.#clock.startTimer(sweepMs, () => this.#sweep());
+  }
+
+  /** Like `close`, but a request that has arrived gets up to `graceMs` for its response. */
+  async drain(graceMs: number): Promise<void> {
+    this.#closed = true;
+    const grace = this.#clock.startTimer(graceMs, () => this.close());
+    const ends: Promise<unknown>[] = [];
+    for (const socket of this.#since.keys()) {
+      if (this.#busy.has(socket)) ends.push(new Promise((resolve) => socket.once("close", resolve)));
+      else socket.destroy();
+    }
+    await Promise.all(ends);
+    grace.cancel();
+    this.close();
   }
 
   /** Closes all connections. Later ones are closed at once. */

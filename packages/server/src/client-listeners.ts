@@ -15,8 +15,8 @@ const grpcOverheadBytes = 512 * 1024;
  * could use all memory.
  */
 export const concurrentStreamsMax = 20_000;
-/** Time that running calls have to finish when the listeners close. */
-const closeGraceMs = 500;
+/** When the listeners close, a client without running calls has this time to disconnect. */
+const closeIdleMs = 500;
 
 /** The listeners for clients: gRPC and HTTP on the same ports or on separate ports, and ports for metrics only. */
 export class ClientListeners {
@@ -150,14 +150,12 @@ export class ClientListeners {
     this.#logger.log("info", words, { traffic, address: url.text.replace(/^\w+:\/\//, "") });
   }
 
-  /** Closes HTTP connections at once. Resolves when the running gRPC calls have ended. */
-  async close(): Promise<void> {
+  /** Accepts no more clients. Resolves when the running calls and requests have ended, or cuts them off after `graceMs`. */
+  async close(graceMs: number): Promise<void> {
     for (const port of this.#ports) port.close();
-    this.#httpConnections.close();
-    this.#httpAlone.close();
     this.#metrics.close();
-    const closed = this.grpc.close({ graceMs: closeGraceMs });
+    const closed = this.grpc.close({ graceMs, idleMs: closeIdleMs });
     this.onClosing?.();
-    await closed;
+    await Promise.all([closed, this.#httpConnections.drain(graceMs), this.#httpAlone.drain(graceMs)]);
   }
 }

@@ -132,7 +132,7 @@ async function serve(config: ServerConfig, logger: ZapLogger, env: Environment):
     },
   );
   const code = await exit;
-  await settle(server);
+  await settle(server, closeMs);
   return code;
 }
 
@@ -159,10 +159,13 @@ function report(logger: ZapLogger, reason: StopReason): number {
   return 1;
 }
 
-/** Closes the server, but waits at most 5 seconds. */
-async function settle(server: QuorateServer): Promise<void> {
+/** Time for closing the server, in addition to the time for its running calls. */
+const closeMs = 5000;
+
+/** Closes the server, but waits at most `limitMs`. */
+async function settle(server: QuorateServer, limitMs: number): Promise<void> {
   const late = new Promise<void>((resolve) => {
-    setTimeout(resolve, 5000).unref();
+    setTimeout(resolve, limitMs).unref();
   });
   await Promise.race([server.close().catch(() => undefined), late]);
 }
@@ -177,7 +180,7 @@ async function onSignal(
   stopListening: () => void,
 ): Promise<void> {
   logger.log("info", "received signal; shutting down", { signal: signal === "SIGTERM" ? "terminated" : "interrupt" });
-  await settle(server);
+  await settle(server, server.member.requestTimeoutMs + closeMs);
   logger.close();
   if (process.pid === 1) process.exit(0);
   stopListening();

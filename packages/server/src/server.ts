@@ -29,6 +29,9 @@ import { openTlsPolicies, type TlsPolicies } from "./tls/policies.ts";
 import type { Repeated } from "./upkeep/repeat.ts";
 import { checkInitialData, defragmentAtStart, startUpkeep } from "./upkeep/upkeep.ts";
 
+/** Time for the clients of a removed member to receive their last responses. */
+const removedGraceMs = 500;
+
 /** Logs a warning if other users can open the data directory. */
 function warnOfMode(dataDir: string, disk: Disk, logger: ZapLogger): void {
   const info = disk.info(dataDir);
@@ -104,7 +107,7 @@ export class QuorateServer {
     this.#certificates.start();
     // A removed member keeps running until the other members know of the removal. Its clients are disconnected at once.
     this.member.onRetired = () => {
-      this.#listeners.close().catch((error: unknown) => onStop({ kind: "fatal", error }));
+      this.#listeners.close(removedGraceMs).catch((error: unknown) => onStop({ kind: "fatal", error }));
     };
     this.#streams = this.#register(ports, onStop);
     logClusterVersion(this.member, logger);
@@ -178,7 +181,7 @@ export class QuorateServer {
       await server.#listenToPeers();
       await server.#listeners.openMetrics();
     } catch (error) {
-      await server.#listeners.close();
+      await server.#listeners.close(0);
       await server.#transport.close();
       await storage.close();
       throw error;
@@ -246,7 +249,8 @@ export class QuorateServer {
     const facts = { name: this.config.name, "data-dir": this.config.dataDir };
     this.#logger.log("info", "closing etcd server", facts);
     this.#upkeep?.stop();
-    const clients = this.#listeners.close();
+    // As in etcd, running calls get the time after which they would fail anyway.
+    const clients = this.#listeners.close(this.member.requestTimeoutMs);
     // Waiting lock calls delete their keys first, because a leader that transfers its leadership refuses these writes.
     await Promise.race([this.#streams.whenWorkIsOver(), clients]);
     await this.member.leadership.handOver();

@@ -65,6 +65,8 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
   wheelNext: Expiring | undefined = undefined;
   wheelPrevious: Expiring | undefined = undefined;
   cancelled = false;
+  /** True if the call has ended with an error. */
+  hasFailed = false;
   /** True if the handler has responded or the call was cancelled. */
   protected answered = false;
   /** True after the handler was called. */
@@ -292,6 +294,7 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
   }
 
   protected sendStatus(code: number, message: string, details: FailDetails | undefined): void {
+    this.hasFailed = true;
     const fields: string[] = [];
     if (!this.headersSent) {
       this.headersSent = true;

@@ -528,6 +528,38 @@ describe("connections", () => {
     await closed;
   });
 
+  test("a shutdown closes idle connections early, and waits for running calls and for unread responses", async () => {
+    const setup = new ServerSetup();
+    const large = new Uint8Array(1_000_000);
+    let held: ServerCall | undefined;
+    setup.server.unary("/test.Echo/Wait", (call) => {
+      held = call;
+    });
+    setup.server.unary("/test.Echo/Large", (call) => call.respond(large));
+    setup.server.stream("/test.Echo/Fail", (stream) => {
+      stream.write(large);
+      stream.fail(14, "stopped");
+    });
+    const peers = ["Say", "Fail", "Wait", "Large"].map((method) => {
+      const peer = setup.open();
+      peer.send(peer.unary(1, `/test.Echo/${method}`, hello));
+      return peer;
+    });
+    const destroyedAfter = (ms: number): boolean[] => {
+      setup.clock.advance(ms);
+      return peers.map(({ socket }) => socket.destroyed);
+    };
+    const closed = setup.server.close({ graceMs: 5000, idleMs: 500 });
+    expect(destroyedAfter(400)).toEqual([false, false, false, false]);
+    expect(destroyedAfter(200)).toEqual([true, true, false, false]);
+    expect(destroyedAfter(2000)).toEqual([true, true, false, false]);
+    held?.respond(hello);
+    expect(destroyedAfter(300)).toEqual([true, true, false, false]);
+    expect(destroyedAfter(300)).toEqual([true, true, true, false]);
+    expect(destroyedAfter(2000)).toEqual([true, true, true, true]);
+    await closed;
+  });
+
   test("a shutdown closes connections with running calls after the grace period", async () => {
     const setup = new ServerSetup();
     setup.server.unary("/test.Echo/Wait", () => {});

@@ -26,6 +26,15 @@ import { SlowReaders } from "./slow-readers.ts";
 import { StreamCall } from "./stream-call.ts";
 
 const sweepMs = 1000;
+/** Interval in which a closing server looks for connections without running calls. */
+const closingSweepMs = 100;
+
+export interface CloseOptions {
+  /** Time for running calls. */
+  readonly graceMs: number;
+  /** Time for a client without running calls to read the rest and to disconnect. Default: `graceMs`. */
+  readonly idleMs?: number;
+}
 
 export interface AttachOptions {
   /** Disconnect clients that ping more often than the keepalive options allow. Default: true. */
@@ -251,12 +260,12 @@ export class GrpcServer implements PrefaceOutcome {
    * Stops the server: refuses new connections and calls, and waits up to `graceMs` for running calls. Then it closes
    * all connections. Does not wait for HTTP/1.1 connections.
    */
-  close(options: { readonly graceMs: number }): Promise<void> {
-    this.#closing ??= this.#close(options.graceMs);
+  close(options: CloseOptions): Promise<void> {
+    this.#closing ??= this.#close(options);
     return this.#closing;
   }
 
-  async #close(graceMs: number): Promise<void> {
+  async #close({ graceMs, idleMs }: CloseOptions): Promise<void> {
     for (const listener of this.#listeners) listener.close();
     for (const socket of this.#newSockets.keys()) socket.destroy();
     if (this.#sessions.size > 0) {
@@ -264,8 +273,10 @@ export class GrpcServer implements PrefaceOutcome {
         const grace = this.settings.clock.startTimer(graceMs, () => {
           for (const session of this.#sessions) session.socket.destroy();
         });
+        const idle = idleMs === undefined ? undefined : this.#closeIdleSessions(idleMs);
         this.#onEmpty = () => {
           grace.cancel();
+          idle?.cancel();
           resolve();
         };
         for (const session of this.#sessions) session.shutdown();
@@ -273,6 +284,23 @@ export class GrpcServer implements PrefaceOutcome {
     }
     this.#sweeper?.cancel();
     this.#sweeper = undefined;
+  }
+
+  /** Closes each connection that has had no running call for `idleMs`, until the returned timer is cancelled. */
+  #closeIdleSessions(idleMs: number): Timer {
+    const { clock } = this.settings;
+    const startedMs = clock.nowMs();
+    const busyAtMs = new Map<ServerSession, number>();
+    const sweep = (): void => {
+      timer = clock.startTimer(closingSweepMs, sweep);
+      const nowMs = clock.nowMs();
+      for (const session of this.#sessions) {
+        if (session.hasRunningCalls) busyAtMs.set(session, nowMs);
+        else if (nowMs - (busyAtMs.get(session) ?? startedMs) >= idleMs) session.socket.destroy();
+      }
+    };
+    let timer = clock.startTimer(closingSweepMs, sweep);
+    return { cancel: () => timer.cancel() };
   }
 }
 

@@ -11,7 +11,7 @@ import { canDecode } from "../message-reader.ts";
 import { encodeGrpcMessage, GrpcCode } from "../status.ts";
 import type { SocketReadQueue } from "../h2/socket-read-queue.ts";
 import type { TurnFlusher } from "../h2/turn.ts";
-import { type CallServer, okFields, responseFields } from "./grpc-stream.ts";
+import { type CallServer, GrpcStream, okFields, responseFields } from "./grpc-stream.ts";
 import { type HttpHandler, HttpStream } from "./http-exchange.ts";
 import type { OpenCalls } from "./open-calls.ts";
 import type { ServerSettings } from "./options.ts";
@@ -341,6 +341,12 @@ export class ServerSession extends Session {
   }
 
   // Closing
+
+  /** Tells whether a call still needs the connection. A failed call does not, even if the client has not read all of it. */
+  get hasRunningCalls(): boolean {
+    for (const stream of this.streams.values()) if (!(stream instanceof GrpcStream && stream.hasFailed)) return true;
+    return false;
+  }
 
   /** Starts a graceful shutdown: sends GOAWAY, and a ping to learn when the client has seen it. */
   shutdown(): void {

@@ -64,6 +64,12 @@ export class ExtraListener {
     return new TlsGate({ policy, endpoint, logger, clock, protocols: ["http/1.1"], onSecure: this.#serve });
   }
 
+  /** Like `close`, but a request that has arrived gets up to `graceMs` for its response. */
+  async drain(graceMs: number): Promise<void> {
+    for (const port of this.#ports) port.close();
+    await this.#connections.drain(graceMs);
+  }
+
   close(): void {
     for (const port of this.#ports) port.close();
     this.#connections.close();

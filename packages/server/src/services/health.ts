@@ -15,13 +15,14 @@ import {
   takeOneRequest,
   unaryAsync,
 } from "./calls.ts";
+import type { OpenStreams } from "./open-streams.ts";
 import type { Serving } from "./serving.ts";
 
 /** `HealthCheckResponse.ServingStatus`. */
 const ServingStatus = { serving: 1, notServing: 2, serviceUnknown: 3 } as const;
 
 /** `grpc.health.v1.Health`. The server reports "serving" from its start, with or without a leader. */
-export function registerHealth(server: Methods, context: CallContext, serving: Serving): void {
+export function registerHealth(server: Methods, context: CallContext, serving: Serving, streams: OpenStreams): void {
   const status = (): number => (serving.isServing ? ServingStatus.serving : ServingStatus.notServing);
   server.unary(HealthMethods.check, (call) => {
     try {
@@ -52,10 +53,18 @@ export function registerHealth(server: Methods, context: CallContext, serving: S
       tell();
       unwatch = serving.watch(tell);
     };
-    takeOneRequest(context, stream, decodeHealthCheckRequest, watch, () => unwatch());
-    stream.onCancel(() => {
+    const close = (): void => {
+      streams.remove(stream);
       unwatch();
+    };
+    takeOneRequest(context, stream, decodeHealthCheckRequest, watch, close);
+    stream.onCancel(() => {
+      close();
       stream.end();
+    });
+    streams.add(stream, (error) => {
+      unwatch();
+      failCall(context, stream, error);
     });
   });
   unaryAsync(

@@ -50,8 +50,8 @@ export function registerServices(
   });
   registerDowngrade(server, context, headers);
   registerSnapshot(server, context);
-  registerHealth(server, context, serving);
   const streams = new OpenStreams(member, clock);
+  registerHealth(server, context, serving, streams);
   registerWatch(server, context, headers, streams, random, watchOptions(config));
   registerLease(server, context, headers, kv, streams);
   const contest = new Contest(context, kv, streams);
