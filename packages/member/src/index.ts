@@ -19,8 +19,9 @@ export {
   Storage,
   toBootError,
 } from "./data-dir/index.ts";
+export { ownFeatures } from "./features.ts";
 export { clusterIdFor, memberIdFor } from "./identity.ts";
-export { leasePaths } from "./lease-requests.ts";
+export { leasePaths } from "./lease-paths.ts";
 export { checkedPeerUrls } from "./member-data.ts";
 export { Member, type StopReason } from "./member.ts";
 export type {

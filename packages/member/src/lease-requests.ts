@@ -13,14 +13,15 @@ import { keyWork } from "@quorate/mvcc";
 import type { StateMachine } from "@quorate/state";
 import type { MemberContext } from "./context.ts";
 import { SharedRuns } from "./data-dir/index.ts";
+import { lacksLeases, leasePaths } from "./lease-paths.ts";
 import { decodeTimeToLive, encodeTimeToLive, type LeaseTimeToLive, unknownLease } from "./lease-time-to-live.ts";
 import type { Lessor } from "./lessor.ts";
 import type { LeaseAnswer } from "./options.ts";
 import type { Requests } from "./requests.ts";
 import { Retries } from "./retries.ts";
 
-/** Paths for requests about leases to the leader, below its peer URLs. */
-export const leasePaths = { renew: "/leases", timeToLive: "/leases/internal" } as const;
+const leaderWithoutLeases =
+  "The leader runs the release f625f28 of Quorate, which neither renews nor ends leases. Upgrade it, or use 'move-leader'.";
 
 /** Maximum number of lists of keys that other members wait for. */
 const listsMax = 1000;
@@ -161,6 +162,7 @@ export class LeaseRequests {
     const { clock, requestTimeoutMs, directory } = this.#context;
     const lessor = this.#lessor;
     const endMs = clock.nowMs() + requestTimeoutMs;
+    let details: { readonly explanation?: string } = {};
     for (;;) {
       if (!this.#requests.isServing) throw new KvError("stopped");
       if (lessor.isPrimary) {
@@ -178,9 +180,11 @@ export class LeaseRequests {
         const leftMs = Math.max(1, endMs - clock.nowMs());
         const answer = await directory.lease(leader.peerUrls, path, request, leftMs).catch(() => undefined);
         if (answer?.status === 200 && typeof answer.body !== "string") return read(answer.body);
-        if (answer?.status === 404) return undefined;
+        // A client that heard "unknown lease" would give up a lease that still has its keys.
+        if (answer !== undefined && lacksLeases(answer)) details = { explanation: leaderWithoutLeases };
+        else if (answer?.status === 404) return undefined;
       }
-      if (clock.nowMs() >= endMs) throw new KvError(this.#context.lead === noMember ? "noLeader" : "timeout");
+      if (clock.nowMs() >= endMs) throw new KvError(this.#context.lead === noMember ? "noLeader" : "timeout", details);
       await this.#retries.next(endMs, signal);
       if (signal?.aborted === true) throw new KvError("noLeader");
     }

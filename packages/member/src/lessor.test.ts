@@ -4,7 +4,7 @@ import { largestMapIn, TurnCounter, VirtualClock, VisitedEntries } from "@quorat
 import { type Outcome, RequestKind } from "@quorate/state";
 import { describe, expect, test, vi } from "vitest";
 import { LeaseClock } from "./lease-clock.ts";
-import { leasePaths } from "./lease-requests.ts";
+import { leasePaths } from "./lease-paths.ts";
 import type { Member } from "./member.ts";
 import { PendingProposals, type Waiter } from "./pending-proposals.ts";
 import { TestCluster } from "./testing/cluster.ts";
@@ -228,6 +228,22 @@ test("requests about leases from other members get the same HTTP statuses as in 
     400,
     "error unmarshalling request",
   ]);
+});
+
+test("a lease does not count as unknown while the leader runs f625f28, which has no leases", async () => {
+  const cluster = await TestCluster.start(3);
+  const follower = followerOf(cluster);
+  await grant(cluster, follower, 60);
+  const leader = cluster.node(cluster.nameOf(leaderOf(cluster)));
+  const { program } = leader;
+  leader.program = { server: "3.6.14", hasLeases: false };
+  const refusal = { code: "timeout", explanation: expect.stringContaining("f625f28") as unknown };
+  await expect(cluster.settle(follower.leases.keepAlive(id))).rejects.toMatchObject(refusal);
+  await expect(cluster.settle(follower.leases.timeToLive(id, false))).rejects.toMatchObject(refusal);
+  const renewed = follower.leases.keepAlive(id);
+  await cluster.clock.advance(1000);
+  leader.program = program;
+  expect(await cluster.settle(renewed)).toBe(60);
 });
 
 test("the response to another member about a lease has a header, because etcd crashes without it", async () => {

@@ -17,6 +17,7 @@ import type { AttributePublisher } from "./attribute-publisher.ts";
 import type { MembershipChanges } from "./changes.ts";
 import type { Storage } from "./data-dir/index.ts";
 import type { EarlyElection } from "./early-election.ts";
+import type { FeatureCheck } from "./feature-check.ts";
 import type { Leadership } from "./leadership.ts";
 import { IncomingMessages, type Refusal } from "./incoming-messages.ts";
 import type { LeaseRequests } from "./lease-requests.ts";
@@ -40,6 +41,8 @@ export class Member {
   readonly changes: MembershipChanges;
   /** Publishes this member's name and client URLs. */
   readonly publisher: AttributePublisher;
+  /** Finds out whether all members support a kind of entry. */
+  readonly features: FeatureCheck;
   readonly leadership: Leadership;
   readonly earlyElection: Pick<EarlyElection, "isRunning" | "whenOver">;
   /** Revokes and renews leases while this member is the leader. */
@@ -86,6 +89,7 @@ export class Member {
     this.requestTimeoutMs = parts.context.requestTimeoutMs;
     this.changes = parts.changes;
     this.publisher = parts.publisher;
+    this.features = parts.requests.features;
     this.leadership = parts.leadership;
     this.earlyElection = parts.earlyElection;
     this.lessor = parts.lessor;

@@ -130,6 +130,8 @@ export interface RemoteCluster {
 export interface RemoteVersions {
   readonly server: string;
   readonly cluster: string;
+  /** See `features.ts`. Absent if the server announces none: etcd, and Quorate up to b358a180. */
+  readonly features?: readonly string[];
 }
 
 /** Sends requests to the peer URLs of members, outside the Raft streams. Errors have a text for the operator. */

@@ -1,8 +1,10 @@
 import { encodeRequest, KvError, type KvErrorCode, newRequest } from "@quorate/api";
-import { type LogIndex, type Term, toRequestId } from "@quorate/base";
+import { copyBytes, type LogIndex, type Term, toRequestId } from "@quorate/base";
 import { encodeRaftRequest, type Outcome } from "@quorate/state";
 import { recordBytesMax } from "@quorate/wal";
 import type { MemberContext } from "./context.ts";
+import { FeatureCheck } from "./feature-check.ts";
+import { neededFeature } from "./features.ts";
 import { PendingProposals, type Waiter } from "./pending-proposals.ts";
 import type { ProposalErrors } from "./proposal-errors.ts";
 import { Reads, type ReadWaiter } from "./reads.ts";
@@ -30,6 +32,7 @@ export class Requests {
   readonly proposals: PendingProposals<Outcome>;
   readonly reads: Reads;
   readonly errors: ProposalErrors;
+  readonly features: FeatureCheck;
   readonly #context: MemberContext;
   readonly #applied: () => LogIndex;
   /** False after the member was removed or has stopped. */
@@ -41,19 +44,30 @@ export class Requests {
     const { clock, ids, requestTimeoutMs } = context;
     this.#context = context;
     this.errors = errors;
+    this.features = new FeatureCheck(context);
     this.#applied = applied;
     this.proposals = new PendingProposals(clock, ids, requestTimeoutMs);
     this.reads = new Reads(clock, ids, requestTimeoutMs);
   }
 
   /**
-   * Proposes a request.
+   * Proposes a request. If some releases cannot apply it, the members are asked first (see `features.ts`).
    *
    * @param kind field number of the request in `InternalRaftRequest`.
    * @param body the encoded request, which is copied.
    * @param onlyTerm if not 0, the request fails unless this member is leader in this term.
    */
   propose(kind: number, body: Uint8Array, waiter: Waiter<Outcome>, who: Requester, onlyTerm: Term = 0): void {
+    const feature = neededFeature(kind, body.length);
+    if (feature === undefined || !this.features.mustAsk(feature)) return this.#queue(kind, body, waiter, who, onlyTerm);
+    const copy = copyBytes(body);
+    this.features
+      .require(feature)
+      .then(() => this.#queue(kind, copy, waiter, who, onlyTerm))
+      .catch((error: unknown) => (error instanceof KvError ? waiter.fail(error) : this.#context.fail(error)));
+  }
+
+  #queue(kind: number, body: Uint8Array, waiter: Waiter<Outcome>, who: Requester, onlyTerm: Term): void {
     if (!this.isServing) return waiter.fail(new KvError("stopped"));
     const { ids, node, options } = this.#context;
     const { proposals } = this;

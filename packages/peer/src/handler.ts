@@ -21,6 +21,7 @@ import { hashRevisionOf } from "./hash-request.ts";
 import {
   clusterIdHeader,
   clusterIdMismatch,
+  featuresHeader,
   headerOf,
   parsePaddedId,
   peerUrlsHeader,
@@ -106,7 +107,7 @@ export class PeerHandler {
 
   constructor(context: HandlerContext) {
     this.#context = context;
-    const { host, limits, clock } = context;
+    const { limits, clock } = context;
     this.#repeats = new RepeatFilter(() => clock.nowMs());
     this.#memory = new UploadMemory(limits.postBytesMax);
     this.#leaseAnswers = new UnreadAnswers(limits.leaseAnswerBytesMax);
@@ -121,10 +122,7 @@ export class PeerHandler {
       ["/members/promote", ["", (request, response) => redirect(request, response, learnersOnly)]],
       ["/members", ["GET", (_request, response) => this.#onMembers(response)]],
       ["/members/hashkv", ["GET", (request, response) => this.#onHashKv(request, response)]],
-      [
-        "/version",
-        ["GET", (_request, response) => answer(response, { status: 200, body: host.versionJson(), contentType: json })],
-      ],
+      ["/version", ["GET", (_request, response) => this.#onVersion(response)]],
       ["/downgrade/enabled", ["GET", (_request, response) => this.#onDowngradeEnabled(response)]],
       ["/leases", ["POST", (request, response, path) => this.#onLeases(request, response, path)]],
       ["/leases/internal", ["POST", (request, response, path) => this.#onLeases(request, response, path)]],
@@ -345,6 +343,12 @@ export class PeerHandler {
   #onProbe(response: ServerResponse): void {
     const now = new Date(this.#context.clock.wallMs()).toISOString();
     response.writeHead(200, { "Content-Type": textPlain }).end(`{"OK":true,"Now":"${now}"}\n`);
+  }
+
+  #onVersion(response: ServerResponse): void {
+    const { host } = this.#context;
+    const headers = host.features === undefined ? {} : { [featuresHeader]: host.features.join(",") };
+    answer(response, { status: 200, body: host.versionJson(), contentType: json }, headers);
   }
 
   #onMembers(response: ServerResponse): void {

@@ -12,6 +12,8 @@ export const raftTo = "X-Raft-To";
 export const peerUrlsHeader = "X-PeerURLs";
 /** A random text for each process. Only Quorate uses this header. */
 export const processHeader = "X-Quorate-Process";
+/** The features of a member, separated by commas, in the response to `/version`. Only Quorate uses this header. */
+export const featuresHeader = "X-Quorate-Features";
 
 /** Texts for status 412. Both sides compare them. */
 export const incompatibleVersion = "incompatible version";

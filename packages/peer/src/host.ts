@@ -22,6 +22,8 @@ export interface PeerHost {
   readonly clusterId: ClusterId;
   /** `MAJOR.MINOR.PATCH`. Read again for each connection. */
   readonly serverVersion: string;
+  /** The features that this member announces. */
+  readonly features?: readonly string[];
   /** The current term of this member. 0 if it has not heard of any. */
   readonly term: Term;
   /** Returns the advertised peer URLs of this member. */

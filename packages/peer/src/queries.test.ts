@@ -37,6 +37,12 @@ describe("queries to members", () => {
     );
   });
 
+  test("the features of a member are read with its versions, and are absent if it announces none", async () => {
+    expect(await fetchVersion(member.url, options)).not.toHaveProperty("features");
+    Object.assign(member.host, { features: ["one", "two"] });
+    expect((await fetchVersion(member.url, options))?.features).toEqual(["one", "two"]);
+  });
+
   test("versions, a downgrade in progress, and the hash of the keys are read from a member", async () => {
     const versions = { server: "3.6.0", cluster: "3.6.0", storage: "3.6.0" };
     expect(await fetchVersion(member.url, options)).toEqual(versions);

@@ -11,6 +11,7 @@ import {
 import { Dialer, type DialSettings, type HttpAnswer } from "./dialer.ts";
 import {
   clusterIdHeader,
+  featuresHeader,
   headerOf,
   minClusterVersion,
   parsePaddedId,
@@ -40,6 +41,8 @@ export interface PeerVersions {
   readonly cluster: string;
   /** Since etcd 3.6. */
   readonly storage?: string;
+  /** Absent if the server announces no features, like etcd. */
+  readonly features?: readonly string[];
 }
 
 /** The response to a query. */
@@ -79,8 +82,13 @@ export async function fetchVersions(
     const fields = JSON.parse(answer.body) as Partial<Record<string, unknown>> | null;
     const text = (name: string): string => (typeof fields?.[name] === "string" ? fields[name] : "");
     const storage = text("storage");
-    const versions = { server: text("etcdserver"), cluster: text("etcdcluster") };
-    return storage === "" ? versions : { ...versions, storage };
+    const features = headerOf(answer.headers, featuresHeader)?.split(",");
+    return {
+      server: text("etcdserver"),
+      cluster: text("etcdcluster"),
+      ...(storage === "" ? {} : { storage }),
+      ...(features === undefined ? {} : { features }),
+    };
   });
 }
 

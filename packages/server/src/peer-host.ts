@@ -1,6 +1,6 @@
 import { KvError } from "@quorate/api";
 import type { DatabaseSink, ClusterId, MemberId, Term } from "@quorate/base";
-import type { Member } from "@quorate/member";
+import { type Member, ownFeatures } from "@quorate/member";
 import type { PeerAnswer, PeerBinaryAnswer, PeerHost } from "@quorate/peer";
 import type { Message, MessageChannel } from "@quorate/raft";
 import { memberJson } from "@quorate/state";
@@ -13,6 +13,7 @@ import { promoteHere, promotionText } from "./services/promotion.ts";
 export class MemberPeerHost implements PeerHost {
   readonly memberId: MemberId;
   readonly clusterId: ClusterId;
+  readonly features: readonly string[] = ownFeatures;
   readonly #peerUrls: readonly string[];
   readonly #member: () => Member;
   readonly #metrics: ServerMetrics;

@@ -3,6 +3,7 @@ import { invariant, type Logger, type MemberId, SeededRandom, silentLogger, utf8
 import { MemoryDisk, type Unsynced, VirtualClock } from "@quorate/base/testing";
 import { decodeMessage, encodeMessage, type Message } from "@quorate/raft";
 import { type Outcome, RequestKind } from "@quorate/state";
+import { ownFeatures } from "../features.ts";
 import { Member, type StopReason } from "../member.ts";
 import type { ClusterDirectory, MemberOptions, OutgoingDatabase, PeerLink, RemoteCluster } from "../options.ts";
 import { Storage } from "../data-dir/storage.ts";
@@ -18,6 +19,11 @@ export class Node {
   readonly url: string;
   member: Member | undefined;
   stopped: StopReason | undefined;
+  /** What the member tells others about its program. */
+  program: { readonly server: string; readonly features?: readonly string[]; readonly hasLeases?: false } = {
+    server: "3.6.14",
+    features: ownFeatures,
+  };
 
   constructor(name: string, disk: MemoryDisk = new MemoryDisk()) {
     this.name = name;
@@ -246,6 +252,7 @@ export class TestCluster {
       const to = [...this.nodes.values()].find(({ url, member }) => member !== undefined && urls.includes(url));
       return to !== undefined && this.#reaches(from, to) && this.#reaches(to, from) ? to.member : undefined;
     };
+    const programOf = (member: Member): Node["program"] => this.node(this.nameOf(member)).program;
     return {
       members: (urls) => {
         const member = at(urls);
@@ -256,7 +263,7 @@ export class TestCluster {
       versions: (urls) => {
         const member = at(urls);
         if (member === undefined) return Promise.resolve(undefined);
-        return Promise.resolve({ server: "3.6.14", cluster: member.machine.membership.clusterVersion });
+        return Promise.resolve({ ...programOf(member), cluster: member.machine.membership.clusterVersion });
       },
       sameUrls: (a, b) =>
         Promise.resolve(a.join() === b.join() ? { same: true } : { same: false, reason: `${a.join()} != ${b.join()}` }),
@@ -268,8 +275,13 @@ export class TestCluster {
           return { status: 412, body: String(error) };
         }
       },
-      lease: (urls, path, body) =>
-        at(urls)?.leases.answer(path, body) ?? Promise.reject(new Error("no member answers")),
+      lease: (urls, path, body) => {
+        const member = at(urls);
+        if (member === undefined) return Promise.reject(new Error("no member answers"));
+        if (programOf(member).hasLeases === false)
+          return Promise.resolve({ status: 404, body: "404 page not found\n" });
+        return member.leases.answer(path, body);
+      },
     };
   }
 

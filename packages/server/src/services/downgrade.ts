@@ -60,8 +60,11 @@ async function set(member: Member, target: Version | undefined): Promise<void> {
 export function registerDowngrade(server: Methods, context: CallContext, headers: Headers): void {
   const { member } = context;
   unaryAsync(server, context, MaintenanceMethods.downgrade, decodeDowngradeRequest, async ({ action, version }) => {
-    if (action === Action.VALIDATE) await validate(member, version);
-    else if (action === Action.ENABLE) await set(member, await validate(member, version));
+    if (action === Action.VALIDATE) {
+      await validate(member, version);
+      // The other actions get this check with their proposals.
+      await member.features.require("downgrade");
+    } else if (action === Action.ENABLE) await set(member, await validate(member, version));
     else if (action === Action.CANCEL) {
       await whenLinearizable(member);
       // As in etcd, it is no error if there is nothing to cancel.

@@ -1,0 +1,92 @@
+/**
+ * Features: log entries that some servers cannot apply. A member that meets such an entry stops, and again at each
+ * start. So these entries are proposed only after `FeatureCheck` has asked the members.
+ *
+ * To add one, give it a row in `features`. For a kind of request, also name it in `featureByKind`. For anything else,
+ * such as a new kind of configuration change, await `Member.features.require` before the proposal.
+ */
+import { invariant } from "@quorate/base";
+import { compareMinor, RequestKind, type StateMachine, type Version } from "@quorate/state";
+
+/** Members announce these names to each other. Never change the meaning of one. */
+export type Feature = "downgrade" | "large-entries";
+
+interface FeatureRule {
+  /** For the text of a refusal. */
+  readonly description: string;
+  /**
+   * Tells whether a server that announces nothing has the feature. This is etcd, or the release b358a180, which reports
+   * the version 3.6. A feature that b358a180 lacks must not be concluded from this version.
+   */
+  isImpliedBy(version: Version): boolean;
+  /** Tells whether the log may have such entries already. Then a member that does not answer is no obstacle. */
+  isInUse(machine: StateMachine): boolean;
+}
+
+export const features: Readonly<Record<Feature, FeatureRule>> = {
+  downgrade: {
+    description: "a downgrade",
+    isImpliedBy: (version) => compareMinor(version, { major: 3, minor: 5, patch: 0 }) >= 0,
+    // An operator must be able to cancel a downgrade after which a member does not start.
+    isInUse: ({ downgrade }) => downgrade.isEnabled,
+  },
+  "large-entries": {
+    description: "a request of 10 MiB or more",
+    isImpliedBy: () => true,
+    // Clusters with a high --max-request-bytes rely on such writes, also while a member is down.
+    isInUse: () => true,
+  },
+};
+
+/** The features of this version. */
+export const ownFeatures: readonly string[] = Object.keys(features);
+
+/** The log of the release f625f28 takes records below 10 MiB. A record needs a little more than its request. */
+const smallRequestBytesMax = 10 * 1024 * 1024 - 1024;
+
+/** `common`: every release applies it. `unused`: Quorate does not propose it. A new kind does not compile without a row. */
+const featureByKind: Readonly<Record<keyof typeof RequestKind, Feature | "common" | "unused">> = {
+  none: "unused",
+  v2: "common",
+  range: "common",
+  put: "common",
+  deleteRange: "common",
+  txn: "common",
+  compaction: "common",
+  leaseGrant: "common",
+  leaseRevoke: "common",
+  alarm: "common",
+  leaseCheckpoint: "common",
+  header: "unused",
+  authEnable: "unused",
+  authDisable: "unused",
+  authenticate: "unused",
+  authStatus: "unused",
+  authUserGet: "unused",
+  authUserList: "unused",
+  authRoleList: "unused",
+  authRoleGet: "unused",
+  clusterVersionSet: "common",
+  clusterMemberAttrSet: "common",
+  downgradeInfoSet: "downgrade",
+  downgradeVersionTest: "unused",
+};
+
+const featureByNumber = new Map(
+  Object.entries(featureByKind).map(([name, feature]) => {
+    return [RequestKind[name as keyof typeof RequestKind] as number, feature];
+  }),
+);
+
+/**
+ * Returns the feature that all members need for an entry. Undefined if every release can apply it.
+ *
+ * @param kind field number of the request in `InternalRaftRequest`.
+ * @throws InvariantError if Quorate must not propose this kind.
+ */
+export function neededFeature(kind: number, requestBytes: number): Feature | undefined {
+  const feature = featureByNumber.get(kind) ?? "unused";
+  invariant(feature !== "unused", "it is not recorded which members can apply this request", () => ({ kind }));
+  if (feature !== "common") return feature;
+  return requestBytes > smallRequestBytesMax ? "large-entries" : undefined;
+}
