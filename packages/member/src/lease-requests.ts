@@ -7,6 +7,7 @@ import {
   encodeLeaseTimeToLiveResponse,
   KvError,
   leasepb,
+  ProtoError,
 } from "@quorate/api";
 import { inGroups, type LeaseId, noMember, PartMeter, runInSharedTurns, type Signal, type Steps } from "@quorate/base";
 import { keyWork } from "@quorate/mvcc";
@@ -199,7 +200,8 @@ export class LeaseRequests {
     try {
       return { status: 200, body: renews ? await this.#answerRenewal(body) : await this.#answerTimeToLive(body) };
     } catch (error) {
-      if (!(error instanceof KvError)) return { status: 400, body: "error unmarshalling request" };
+      if (error instanceof ProtoError) return { status: 400, body: "error unmarshalling request" };
+      if (!(error instanceof KvError)) throw error;
       if (error.code === "leaseNotFound") return { status: 404, body: "lease not found" };
       if (error.code === "notPrimaryLessor") return { status: renews ? 400 : 500, body: error.message };
       return { status: 408, body: "waiting for node to catch up its applied index has timed out" };

@@ -230,6 +230,14 @@ test("requests about leases from other members get the same HTTP statuses as in 
   ]);
 });
 
+test("a bug in a renewal for another member is not reported as a malformed request", async () => {
+  const cluster = await TestCluster.start(1);
+  const leader = leaderOf(cluster);
+  vi.spyOn(leader.lessor, "renew").mockRejectedValue(new RangeError("a bug"));
+  const answer = leader.leases.answer(leasePaths.renew, encodeLeaseGrantRequest({ id }));
+  await expect(cluster.settle(answer)).rejects.toThrow("a bug");
+});
+
 test("a lease does not count as unknown while the leader runs f625f28, which has no leases", async () => {
   const cluster = await TestCluster.start(3);
   const follower = followerOf(cluster);

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import {
   type Clock,
+  CorruptError,
   errorText,
   hexId,
   type LogFields,
@@ -232,7 +233,9 @@ export class PeerHandler {
         const next = parts.next();
         message = next.value;
         isLast = next.done === true;
-      } catch {
+      } catch (cause) {
+        if (!(cause instanceof CorruptError))
+          this.#warn("decoding a Raft message failed with an internal error", {}, String(cause));
         return answer(response, { status: 400, body: "error unmarshalling raft message" }, headers);
       }
       try {

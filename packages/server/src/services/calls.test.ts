@@ -1,8 +1,10 @@
-import { noMember, toMemberId } from "@quorate/base";
+import { encodeRangeRequest } from "@quorate/api";
+import { type LogFields, noMember, toMemberId } from "@quorate/base";
 import { Metadata, type ServerCall } from "@quorate/grpc";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { ApplyMetrics } from "../metrics/applies.ts";
 import { RequestMetrics } from "../metrics/requests.ts";
+import { ServedMember } from "../testing/served-member.ts";
 import { type CallContext, frontRefusal } from "./calls.ts";
 import { alarmText } from "./alarms.ts";
 
@@ -28,6 +30,22 @@ test("a call whose client version is not UTF-8 is refused, after the refusals of
   expect(refusal({ isLearner: true }, { "client-api-version": "\xff" })).toBe("notSupportedForLearner");
   expect(refusal({ lead: noMember }, { hasleader: "true" })).toBe("noLeader");
   expect(refusal({ lead: noMember }, { hasleader: "TRUE" })).toBeUndefined();
+});
+
+test("a RangeError of a handler is logged as an internal error with its stack, and a malformed request is not", async () => {
+  const errors: (LogFields | undefined)[] = [];
+  const served = await ServedMember.start([], {
+    log: (level, _message, fields) => void (level === "error" && errors.push(fields)),
+  });
+  await expect(served.call(range, Uint8Array.of(0x0a, 0x7f))).rejects.toThrow(/^grpc: error unmarshalling request: /);
+  expect(errors).toEqual([]);
+  vi.spyOn(served.member.machine.kv, "range").mockImplementation(() => {
+    throw new RangeError("Invalid array length");
+  });
+  const request = encodeRangeRequest({ key: Uint8Array.of(1), serializable: true });
+  await expect(served.call(range, request)).rejects.toThrow(/^Invalid array length$/);
+  const stacktrace: unknown = expect.stringContaining("calls.test.ts");
+  expect(errors).toEqual([{ method: range, error: "RangeError: Invalid array length", stacktrace }]);
 });
 
 test("the text of an alarm leaves out member 0, and has the number of an unknown type", () => {

@@ -78,7 +78,7 @@ export function failCall(context: CallContext, call: CallBase, error: unknown): 
     call.fail(error.status, error.message, explain(error));
     return;
   }
-  if (error instanceof ProtoError || error instanceof RangeError) {
+  if (error instanceof ProtoError) {
     call.fail(Status.internal, `grpc: error unmarshalling request: ${error.message}`);
     return;
   }
@@ -94,7 +94,11 @@ export function failCall(context: CallContext, call: CallBase, error: unknown): 
     call.fail(Status.unknown, error.message);
     return;
   }
-  context.logger.log("error", "a gRPC call failed with an internal error", { method: call.path, error: String(error) });
+  context.logger.log("error", "a gRPC call failed with an internal error", {
+    method: call.path,
+    error: String(error),
+    stacktrace: error instanceof Error ? (error.stack ?? "") : "",
+  });
   call.fail(Status.unknown, errorText(error));
   if (error instanceof InvariantError) context.onFatal(error);
 }
