@@ -2,22 +2,24 @@
 import { KvError, ProtoError, Status } from "@quorate/api";
 import type { ResponseMemory } from "@quorate/grpc";
 import { type Connection, Connections } from "./connections.ts";
+import { connectWith, UnaryTransport } from "./custom-connect.ts";
 import { parseEndpoint } from "./endpoint.ts";
 import { ClientError, closedError, codeOfMessage, toError } from "./errors.ts";
-import { grpcConnect } from "./grpc-transport.ts";
+import { grpcConnect, limitsDefault } from "./grpc-transport.ts";
 import { isStaleToken, Login, type User } from "./login.ts";
 import { MemberList } from "./member-list.ts";
+import { givesUp, mayRepeat, mayResume, type Repeat } from "./repeating.ts";
 import { expectManyListeners, firstOf, throwIfAborted } from "./signals.ts";
+import { SilenceMonitor } from "./silence-monitor.ts";
 import type {
   CallOptions,
   Connect,
-  ConnectionLimits,
   Failure,
   Fields,
   Outcome,
   Stream,
+  StreamTransport,
   TlsOptions,
-  Transport,
 } from "./transport.ts";
 
 export interface CallerOptions {
@@ -27,6 +29,8 @@ export interface CallerOptions {
    * keeps working after all members were replaced. Calls for a single member go only to `endpoints`. Default: true.
    */
   readonly followMembers?: boolean;
+  /** Called with the client addresses of all members when the client learns them, and after each change. */
+  readonly onMembers?: (addresses: readonly string[]) => void;
   /** Default: `grpcConnect`. */
   readonly connect?: Connect;
   readonly tls?: TlsOptions | undefined;
@@ -67,9 +71,12 @@ export interface CallerRequest extends RequestOptions {
   readonly metadata?: Fields | undefined;
   /**
    * For calls without a timeout: the time to look for a member that can be reached. Then the call fails with the error
-   * of the last attempt. Default: 0, which tries each address once.
+   * of the last attempt. Default: 0, which tries each address once. If it is set, calls with a timeout also end after
+   * this time when members refuse them.
    */
   readonly searchMs?: number | undefined;
+  /** Repeats a read after "no leader" although its metadata requires a leader. */
+  readonly waitsForLeader?: boolean | undefined;
   /** The call concerns the member that receives it. It is sent only to addresses from the user. */
   readonly isForOneMember?: boolean | undefined;
   /** The call can wait for other clients, for example for a lock. So a timeout does not mean that the member has failed. */
@@ -78,6 +85,8 @@ export interface CallerRequest extends RequestOptions {
 
 /** Receives the messages of a stream. */
 export interface CallerStreamListener {
+  /** Ends the stream as resumable if its member stops answering while another one works. */
+  readonly leavesSilentMember?: boolean;
   /** If this throws a ProtoError, the message is malformed, and the stream ends. */
   message(message: Uint8Array): void;
   /** `write` may be called again after it returned false. */
@@ -94,7 +103,7 @@ export interface CallerStreamListener {
 
 /** A stream to one member. After `cancel`, its listener is not called any more. */
 export interface CallerStream extends Stream {
-  /** Sends a read to the same member. Returns undefined if it fails. */
+  /** Sends a read to the same member, as the same user. Returns undefined if it fails. */
   ask(path: string, message: Uint8Array): Promise<Uint8Array | undefined>;
   /** Cancels the stream because the member does not answer. The next stream uses the next endpoint. */
   abandon(): void;
@@ -105,47 +114,17 @@ export interface CallerStream extends Stream {
  */
 export const requireLeader: readonly [name: string, value: string] = ["hasleader", "true"];
 
-/** Tells whether a call may be repeated if its outcome is unknown. Reads may, writes may not. */
-export type Repeat = "read" | "write";
-
 const requestBytesMaxDefault = 2 * 1024 * 1024;
 const timeoutMsDefault = 5000;
 /** Timeout of `ask`. */
 const askTimeoutMs = 2000;
-const limitsDefault: ConnectionLimits = {
-  dialTimeoutMs: 2000,
-  keepaliveTimeMs: 10_000,
-  keepaliveTimeoutMs: 6000,
-};
 /** The text for every exceeded deadline, whether the client or the server noticed it. */
 const deadlineExceededText = "context deadline exceeded";
 const pauseMsMin = 25;
 const pauseMsMax = 400;
 
-/** Tells whether the error says that another member may serve the call. */
-function wantsOtherMember(failure: Failure): boolean {
-  const code = codeOfMessage(failure.message);
-  return code === "noLeader" || code === "notCapable" || code === "notSupportedForLearner";
-}
-
-/** A read may always be repeated. A write may be repeated only if the server cannot have received it. */
-function mayRepeat(failure: Failure, repeat: Repeat): boolean {
-  if (failure.unsent) return true;
-  if (wantsOtherMember(failure)) return repeat === "read";
-  return repeat === "read" && failure.status === Status.unavailable && codeOfMessage(failure.message) === undefined;
-}
-
-/** Tells whether another member may serve the stream, because this member or the connection to it failed. */
-function mayResume(failure: Failure): boolean {
-  const { status } = failure;
-  return (
-    wantsOtherMember(failure) ||
-    status === Status.unavailable ||
-    status === Status.internal ||
-    // The client did not cancel the stream. A server does so when it stops.
-    status === Status.canceled
-  );
-}
+const isLeaderField = ([name, value]: Fields[number]): boolean =>
+  name === requireLeader[0] && value === requireLeader[1];
 
 function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
@@ -168,6 +147,8 @@ const streamEnded: Failure = {
   unsent: false,
 };
 
+const silent: Failure = { ...streamEnded, message: "the member does not answer" };
+
 const malformed: Failure = {
   ok: false,
   status: Status.internal,
@@ -176,11 +157,19 @@ const malformed: Failure = {
   unsent: false,
 };
 
+/** The outcome of one attempt, and the connection that it came from. */
+interface Attempt {
+  readonly connection: Connection;
+  readonly outcome: Outcome;
+}
+
 /** Sends calls. Starts with the first endpoint, and changes to the next one after a failure. */
 export class Caller {
   readonly #options: CallerOptions;
   readonly #connections: Connections;
-  readonly #members: MemberList | undefined;
+  readonly #connectWith: ReturnType<typeof connectWith>;
+  #members: MemberList | undefined;
+  readonly #silence: SilenceMonitor;
   readonly #login: Login | undefined;
   readonly #closing = new AbortController();
 
@@ -190,14 +179,23 @@ export class Caller {
     this.#login = user && new Login(user, (path, message) => this.#ask(path, message, "read", {}));
     const tls = options.tls !== undefined;
     const given = options.endpoints.map((text) => parseEndpoint(text, tls));
+    this.#connectWith = connectWith(options.connect ?? grpcConnect);
     this.#connections = new Connections(given, (connection) => this.#connect(connection));
     if (options.followMembers !== false) {
       this.#members = new MemberList(
         this.#connections,
         () => this.#metadata([]),
         () => this.nowMs(),
+        options.onMembers,
       );
     }
+    expectManyListeners(this.closing);
+    this.#silence = new SilenceMonitor(this.#connections, {
+      closing: this.closing,
+      nowMs: () => this.nowMs(),
+      hasOthers: () => this.#connections.all.length > 1 || this.#members?.hasSeveral === true,
+      search: () => void this.findMembers().catch(() => undefined),
+    });
   }
 
   /** The addresses in use: those from the caller as they were written, and those of other members. */
@@ -218,7 +216,7 @@ export class Caller {
     if (this.isClosed) throw closedError();
   }
 
-  #connect(connection: Connection): Transport {
+  #connect(connection: Connection): StreamTransport {
     const { endpoint } = connection;
     const tls = endpoint.tls ? (this.#options.tls ?? {}) : undefined;
     const {
@@ -228,17 +226,26 @@ export class Caller {
       responseBytesMax,
       responseMemory,
     } = this.#options;
-    const connect = this.#options.connect ?? grpcConnect;
     const keepalive = { keepaliveTimeMs, keepaliveTimeoutMs };
     const limits = { dialTimeoutMs, ...keepalive, responseBytesMax, responseMemory };
-    return connect(endpoint, tls, limits, () => {
+    const transport = this.#connectWith(endpoint, tls, limits, () => {
       this.#connections.leave(connection);
       this.#members?.onLost();
     });
+    // Its `Connect` may know only the endpoints from the options.
+    if (transport instanceof UnaryTransport && this.#options.followMembers === undefined) {
+      this.#members?.close();
+      this.#members = undefined;
+    }
+    return transport;
   }
 
-  #attempt(to: Connection, path: string, message: Uint8Array, options: CallOptions): Promise<Outcome> {
-    return new Promise((resolve) => to.transport.unary(path, message, options, resolve));
+  #attempt(to: Connection, path: string, message: Uint8Array, options: CallOptions, mayMove = false): Promise<Attempt> {
+    return new Promise((resolve) =>
+      this.#silence.unary(to, path, message, options, mayMove, (outcome, connection) =>
+        resolve({ connection, outcome }),
+      ),
+    );
   }
 
   /** Lets the next call start at another address, and looks for new members. */
@@ -294,8 +301,7 @@ export class Caller {
     if (connection === undefined) throw new ClientError(Status.unavailable, "no endpoints", "");
     let cancelled = false;
     const fail = ({ message }: ProtoError): void => {
-      cancelled = true;
-      stream.cancel();
+      cancel();
       listener.ended(
         toError({ ...malformed, message: `${malformed.message}: ${message}` }, connection.endpoint.text),
         false,
@@ -304,6 +310,7 @@ export class Caller {
     const stream = connection.transport.stream(path, this.#metadata(metadata), {
       message: (message) => {
         if (cancelled) return;
+        this.#silence.onAnswer(connection);
         this.#members?.onAnswer(connection);
         try {
           listener.message(message);
@@ -317,6 +324,7 @@ export class Caller {
       },
       ended: (end) => {
         if (cancelled) return;
+        unfollow?.();
         if (end.ok && listener.completed !== undefined) {
           listener.completed();
           return;
@@ -328,10 +336,20 @@ export class Caller {
     });
     const cancel = (): void => {
       cancelled = true;
+      unfollow?.();
       stream.cancel();
     };
+    const move = (): void => {
+      if (cancelled) return;
+      cancel();
+      listener.ended(toError(silent, connection.endpoint.text), true);
+    };
+    const unfollow = listener.leavesSilentMember === true ? this.#silence.follow(connection, move) : undefined;
     return {
-      write: (message) => stream.write(message),
+      write: (message) => {
+        this.#silence.onRequest(connection);
+        return stream.write(message);
+      },
       end: () => stream.end(),
       pause: () => stream.pause(),
       resume: () => stream.resume(),
@@ -341,8 +359,9 @@ export class Caller {
         this.#leave(connection);
       },
       ask: async (path, message) => {
-        const options = { metadata: this.#metadata([]), timeoutMs: askTimeoutMs, signal: this.#closing.signal };
-        const outcome = await this.#attempt(connection, path, message, options);
+        const credentials = this.#metadata(metadata.filter((field) => !isLeaderField(field)));
+        const options = { metadata: credentials, timeoutMs: askTimeoutMs, signal: this.#closing.signal };
+        const { outcome } = await this.#attempt(connection, path, message, options);
         return outcome.ok ? outcome.message : undefined;
       },
     };
@@ -393,12 +412,12 @@ export class Caller {
     const startedMs = this.nowMs();
     const { timeoutMs = this.#options.timeoutMs ?? timeoutMsDefault, metadata = [] } = request;
     const options = { metadata: this.#metadata(metadata), timeoutMs, isRead: repeat === "read" };
-    connection.transport.unary(path, message, options, (outcome) => {
+    this.#silence.unary(connection, path, message, options, options.isRead, (outcome, from) => {
       if (outcome.ok) {
-        this.#members?.onAnswer(connection);
+        this.#members?.onAnswer(from);
         answered(outcome.message);
       } else {
-        const first = { connection, outcome, startedMs };
+        const first = { connection: from, outcome, startedMs };
         this.#ask(path, message, repeat, request, first).then(answered, failed);
       }
     });
@@ -418,7 +437,7 @@ export class Caller {
     message: Uint8Array,
     repeat: Repeat,
     request: CallerRequest,
-    first?: { readonly connection: Connection; readonly outcome: Failure; readonly startedMs: number },
+    first?: Attempt & { readonly startedMs: number },
   ): Promise<Uint8Array> {
     this.#check(message);
     const { signal } = request;
@@ -430,37 +449,53 @@ export class Caller {
     const given = request.isForOneMember === true ? this.#connections.given() : undefined;
     let pauseMs = pauseMsMin;
     let reason: string | undefined;
+    /** The last refusal, if it was "no leader". It tells more than the deadline or the lost connection after it. */
+    let leaderless: Error | undefined;
+    let target = 0;
     for (let attempt = 1; ; attempt++) {
       throwIfAborted(signal);
       this.throwIfClosed();
       const made = attempt === 1 ? first : undefined;
-      const chosen = given === undefined ? this.#connections.current : given[(attempt - 1) % given.length];
-      const connection = made?.connection ?? chosen;
-      if (connection === undefined) throw new ClientError(Status.unavailable, "no endpoints", "");
-      const { endpoint } = connection;
+      const chosen = given === undefined ? this.#connections.current : given[target % given.length];
+      if (chosen === undefined) throw new ClientError(Status.unavailable, "no endpoints", "");
       const leftMs = deadlineMs - this.nowMs();
       if (made === undefined && leftMs <= 0) {
-        throw new ClientError(Status.deadlineExceeded, deadlineExceededText, endpoint.text, reason);
+        throw (
+          leaderless ?? new ClientError(Status.deadlineExceeded, deadlineExceededText, chosen.endpoint.text, reason)
+        );
       }
       const options = { metadata, timeoutMs: leftMs, signal, isRead: repeat === "read" };
-      const outcome = made?.outcome ?? (await this.#attempt(connection, path, message, options));
+      const mayMove = options.isRead && given === undefined;
+      const { connection, outcome } = made ?? (await this.#attempt(chosen, path, message, options, mayMove));
       if (outcome.ok) {
         this.#members?.onAnswer(connection);
         return outcome.message;
       }
       throwIfAborted(signal);
-      // The next call starts at another endpoint, because this member did not answer in time, or has lost the leader.
+      const { endpoint } = connection;
+      const code = codeOfMessage(outcome.message);
       const isWaiting = request.mayWait === true && this.#members?.isAnswering(connection) === true;
       const isLate = outcome.status === Status.deadlineExceeded && !isWaiting;
-      if (isLate || outcome.status === Status.unavailable) this.#leave(connection);
+      const isRepeatable = mayRepeat(outcome, repeat);
+      // A member that reports a new leader works. The next endpoint may be the old leader, which does not.
+      if (code !== "leaderChanged" && (isLate || isRepeatable || outcome.status === Status.unavailable)) {
+        this.#leave(connection);
+        target += 1;
+      }
+      if (code !== undefined) leaderless = code === "noLeader" ? toError(outcome, endpoint.text) : undefined;
+      if (outcome.status === Status.deadlineExceeded) {
+        throw leaderless ?? toError({ ...outcome, explanation: outcome.explanation ?? reason }, endpoint.text);
+      }
+      if (!isRepeatable) throw toError(outcome, endpoint.text);
       reason = `last error, from ${endpoint.text}: ${outcome.message}`;
-      const elsewhere = mayRepeat(outcome, repeat);
       const count = (given ?? this.#connections.all).length;
-      const hasSearched = this.nowMs() - startedMs >= (request.searchMs ?? 0);
-      const lastRound = timeoutMs === Number.POSITIVE_INFINITY && attempt >= count && hasSearched;
-      const sole = wantsOtherMember(outcome) && attempt >= count;
-      if (!elsewhere || lastRound || sole) throw toError(outcome, endpoint.text);
-      this.#leave(connection);
+      const patience = {
+        hasDeadline: timeoutMs !== Number.POSITIVE_INFINITY,
+        requiresLeader: request.waitsForLeader !== true && metadata.some(isLeaderField),
+        isForwarded: request.searchMs !== undefined,
+        hasSearched: this.nowMs() - startedMs >= (request.searchMs ?? 0),
+      };
+      if (attempt >= count && givesUp(outcome, patience)) throw leaderless ?? toError(outcome, endpoint.text);
       if (attempt % count !== 0) continue;
       await this.pause(Math.max(0, Math.min(pauseMs, deadlineMs - this.nowMs())), signal);
       pauseMs = Math.min(pauseMs * 2, pauseMsMax);
@@ -471,6 +506,7 @@ export class Caller {
   async close(): Promise<void> {
     this.#closing.abort();
     this.#members?.close();
+    this.#silence.close();
     await this.#connections.close();
   }
 }

@@ -4,6 +4,7 @@ import {
   encodeRangeResponse,
   encodeSnapshotResponse,
   encodeTxnResponse,
+  errorTable,
   KVMethods,
   KvError,
   newPutRequest,
@@ -13,11 +14,12 @@ import {
   Status,
 } from "@quorate/api";
 import { expect, test } from "vitest";
+import { requireLeader } from "./caller.ts";
 import { Client, prefixEnd } from "./client.ts";
 import { parseEndpoint } from "./endpoint.ts";
 import { explanationIn } from "./errors.ts";
 import { failed, fakeConnect } from "./testing/index.ts";
-import type { Outcome } from "./transport.ts";
+import type { Outcome, Transport } from "./transport.ts";
 
 interface Call {
   readonly endpoint: string;
@@ -87,12 +89,58 @@ test("after a member without a quorum has refused a call, later ones go to the n
       ? failed(Status.unavailable, "etcdserver: request timed out")
       : fine(call.path === KVMethods.put ? encodePutResponse({}) : encodeRangeResponse({})),
   );
-  for (const send of [(c: Client) => c.put({}), (c: Client) => c.range({})]) {
-    const c = client(2);
-    await expect(send(c)).rejects.toMatchObject({ code: "timeout" });
-    await send(c);
-  }
+  const c = client(2);
+  await expect(c.put({})).rejects.toMatchObject({ code: "timeout" });
+  await c.put({});
+  await client(2).range({});
   expect(calls.map(({ endpoint }) => endpoint)).toEqual(["a:1", "b:1", "a:1", "b:1"]);
+});
+
+const unavailableTexts = Object.values(errorTable).flatMap(([status, text]) =>
+  status === Status.unavailable ? [text] : [],
+);
+
+test.each(unavailableTexts)("a read is repeated at its only endpoint after %j, and a write is not", async (text) => {
+  const { calls, client } = fakeCluster((_call, count) =>
+    count === 4 ? fine(encodeRangeResponse({ count: 3 })) : failed(Status.unavailable, text),
+  );
+  expect((await client(1).range({})).count).toBe(3);
+  await expect(client(1).put({})).rejects.toThrow(text);
+  expect(calls.length).toBe(5);
+});
+
+test("a read stays at a member that reports a new leader, also without a deadline", async () => {
+  const { calls, client } = fakeCluster((_call, count) =>
+    count <= 3 ? failed(Status.unavailable, "etcdserver: leader changed") : fine(encodeRangeResponse({})),
+  );
+  await client(2).range({}, { timeoutMs: Number.POSITIVE_INFINITY });
+  expect(calls.map(({ endpoint }) => endpoint)).toEqual(["a:1", "a:1", "a:1", "a:1"]);
+});
+
+test('a read that finds no leader until its deadline fails with "no leader"', async () => {
+  const { calls, client } = fakeCluster(({ endpoint }) =>
+    endpoint === "a:1"
+      ? failed(Status.unavailable, "etcdserver: no leader")
+      : failed(Status.unavailable, "refused", true),
+  );
+  await expect(client(2).range({})).rejects.toMatchObject({ code: "noLeader" });
+  expect(calls.length).toBeGreaterThan(10);
+});
+
+test("a read that requires a leader fails as soon as each endpoint has none", async () => {
+  let calls = 0;
+  const unary = (): Outcome => {
+    calls += 1;
+    return failed(Status.unavailable, "etcdserver: no leader");
+  };
+  const client = new Client({
+    endpoints: ["a:1", "b:1"],
+    followMembers: false,
+    connect: fakeConnect({ unary }),
+    metadata: [requireLeader],
+  });
+  await expect(client.range({})).rejects.toMatchObject({ code: "noLeader" });
+  expect(calls).toBe(2);
 });
 
 test("a write goes to the next endpoint if no server can have received it", async () => {
@@ -170,8 +218,13 @@ test("a closed client refuses calls", async () => {
   const { client, calls } = fakeCluster(() => fine(encodePutResponse({})));
   const c = client(1);
   await c.close();
-  await expect(c.put({})).rejects.toThrow("the client is closed");
+  await expect(c.put({})).rejects.toMatchObject({ message: "the client is closed", status: Status.canceled });
   expect(calls).toEqual([]);
+});
+
+test("a watch over a transport without streams fails with the reason", async () => {
+  const connect = (): Transport => ({ unary: () => undefined, close: async () => undefined });
+  await expect(new Client({ endpoints: ["a:1"], connect }).watch({}).next()).rejects.toThrow("has no method stream");
 });
 
 test("a request above the size limit of servers is not sent", async () => {

@@ -187,7 +187,7 @@ export class Client {
 
   /**
    * Requests a progress notification. Each watch gets a batch without events: all events up to its revision were
-   * delivered. While a watch is catching up, the server does not answer. Then call this again.
+   * delivered. The server does not answer while a watch is catching up or has just started. Then call this again.
    */
   requestProgress(): void {
     this.#watches.requestProgress();
@@ -221,7 +221,7 @@ export class Client {
 
   /** Renews a lease once. @throws KvError `leaseNotFound` if it has ended. */
   async leaseKeepAliveOnce(id: LeaseId, options: RequestOptions = {}): Promise<LeaseKeepAliveResponse> {
-    const answer = await renew(this.#caller, id, options);
+    const answer = await renew(this.#caller, id, { ...options, waitsForLeader: true });
     if (answer.ttl <= 0) throw new KvError("leaseNotFound");
     return answer;
   }

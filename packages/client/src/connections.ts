@@ -1,9 +1,9 @@
 /** The addresses that a client uses, each with its connection. */
 import type { Endpoint } from "./endpoint.ts";
-import type { Transport } from "./transport.ts";
+import type { StreamTransport } from "./transport.ts";
 
 /** Creates the transport of a connection. */
-export type ConnectTo = (connection: Connection) => Transport;
+export type ConnectTo = (connection: Connection) => StreamTransport;
 
 /** One address of the cluster. */
 export class Connection {
@@ -13,7 +13,9 @@ export class Connection {
   readonly #connect: ConnectTo;
   /** Time of the last answer, if the client follows the members. */
   answeredAtMs: number = Number.NEGATIVE_INFINITY;
-  #transport: Transport | undefined = undefined;
+  /** True while the member does not answer a probe. */
+  isSilent = false;
+  #transport: StreamTransport | undefined = undefined;
 
   constructor(endpoint: Endpoint, isGiven: boolean, connect: ConnectTo) {
     this.endpoint = endpoint;
@@ -21,7 +23,7 @@ export class Connection {
     this.#connect = connect;
   }
 
-  get transport(): Transport {
+  get transport(): StreamTransport {
     this.#transport ??= this.#connect(this);
     return this.#transport;
   }
@@ -40,6 +42,8 @@ export class Connections {
   readonly #connect: ConnectTo;
   #all: readonly Connection[];
   #current = 0;
+  /** The current connection has failed, and there was no other one. */
+  #isStuck = false;
 
   constructor(given: readonly Endpoint[], connect: ConnectTo) {
     this.#connect = connect;
@@ -71,7 +75,17 @@ export class Connections {
 
   /** Lets the next call use the connection after `failed`, unless another call has moved on already. */
   leave(failed: Connection): void {
-    if (this.current === failed) this.#current = (this.#current + 1) % this.#all.length;
+    if (this.current !== failed) return;
+    const others = this.fromCurrent().slice(1);
+    const next = others.find(({ isSilent }) => !isSilent);
+    if (next === undefined) this.#isStuck = true;
+    else this.use(next);
+  }
+
+  /** Lets the next call use this one of `all`. */
+  use(connection: Connection): void {
+    this.#current = this.#all.indexOf(connection);
+    this.#isStuck = false;
   }
 
   /** Creates a connection that no call uses until it is added. */
@@ -81,6 +95,7 @@ export class Connections {
 
   add(learnt: Connection): void {
     this.#all = [...this.#all, learnt];
+    if (this.#isStuck) this.use(learnt);
   }
 
   /** Removes the learnt addresses that are not in `endpoints`. Their running calls may finish. */

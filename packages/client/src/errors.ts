@@ -18,9 +18,11 @@ export class ClientError extends Error {
   }
 }
 
-/** The error for calls of a closed client. Its status tells those that repeat calls to stop. */
+class ClosedError extends ClientError {}
+
+/** The error for calls of a closed client. Unlike other errors with its status, it is not temporary. */
 export function closedError(): ClientError {
-  return new ClientError(Status.failedPrecondition, "the client is closed", "");
+  return new ClosedError(Status.canceled, "the client is closed", "");
 }
 
 const codeOfText: ReadonlyMap<string, KvErrorCode> = new Map(
@@ -67,6 +69,7 @@ const temporary: ReadonlySet<number> = new Set([
 
 /** Tells whether the same call may succeed later or at another member. */
 export function isTemporary(error: unknown): boolean {
+  if (error instanceof ClosedError) return false;
   return (error instanceof KvError || error instanceof ClientError) && temporary.has(error.status);
 }
 

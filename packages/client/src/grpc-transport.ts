@@ -9,20 +9,20 @@ import {
   GrpcStatusError,
   Metadata,
 } from "@quorate/grpc";
-import type { ConnectionOptions } from "node:tls";
+import { isIP } from "node:net";
+import { checkServerIdentity, type ConnectionOptions } from "node:tls";
 import type { Endpoint } from "./endpoint.ts";
 import { explanationIn } from "./errors.ts";
 import type {
   CallOptions,
-  Connect,
   ConnectionLimits,
   Failure,
   Fields,
   Outcome,
   Stream,
   StreamListener,
+  StreamTransport,
   TlsOptions,
-  Transport,
 } from "./transport.ts";
 
 /** Start of the gRPC client's error text if it had no connection and sent nothing. */
@@ -45,6 +45,19 @@ const backoff = { baseMs: 100, maxMs: 800 };
 /** Servers close connections with more than one ping per 5 s. etcd's own client uses at least 10 s too. */
 const keepaliveTimeMsMin = 10_000;
 
+export const limitsDefault: ConnectionLimits = {
+  dialTimeoutMs: 2000,
+  keepaliveTimeMs: 10_000,
+  keepaliveTimeoutMs: 6000,
+};
+
+/** TLS does not allow an IP address as the server name (RFC 6066 §3). So it is only compared with the certificate. */
+function nameOptions(serverName: string): ConnectionOptions {
+  const address = serverName.replace(/^\[(.*)\]$/, "$1");
+  if (isIP(address) === 0) return { servername: serverName };
+  return { servername: "", checkServerIdentity: (_host, certificate) => checkServerIdentity(address, certificate) };
+}
+
 /** Returns the options of `tls.connect` for one connection. */
 export function toNodeTls(tls: TlsOptions): ConnectionOptions {
   const { ca, cert, key } = tls.renewed?.() ?? tls;
@@ -52,7 +65,7 @@ export function toNodeTls(tls: TlsOptions): ConnectionOptions {
     ...(ca === undefined ? {} : { ca }),
     ...(cert === undefined ? {} : { cert }),
     ...(key === undefined ? {} : { key }),
-    ...(tls.serverName === undefined ? {} : { servername: tls.serverName }),
+    ...(tls.serverName === undefined ? {} : nameOptions(tls.serverName)),
     rejectUnauthorized: tls.insecureSkipVerify !== true,
     // As in Go, an authority need not be self-signed.
     allowPartialTrustChain: true,
@@ -102,7 +115,7 @@ interface Line {
   calls: number;
 }
 
-class GrpcTransport implements Transport {
+class GrpcTransport implements StreamTransport {
   readonly #options: GrpcClientOptions;
   readonly #onLost: (() => void) | undefined;
   /** The first one stays. The others exist while all before them are full. */
@@ -170,11 +183,14 @@ class GrpcTransport implements Transport {
       ...(options.isRead === true ? { isRead: true } : {}),
     };
     const line = this.#take();
+    let isSending = true;
     line.client.unary(path, message, { metadata: toMetadata(options.metadata), ...limits }, (error, reply) => {
       this.#release(line);
       if (reply !== undefined) done({ ok: true, message: reply.message });
+      else if (error !== undefined && isSending) queueMicrotask(() => done(failure(error)));
       else if (error !== undefined) done(failure(error));
     });
+    isSending = false;
   }
 
   stream(path: string, metadata: Fields, listener: StreamListener): Stream {
@@ -188,5 +204,17 @@ class GrpcTransport implements Transport {
   }
 }
 
-/** Connects over HTTP/2. */
-export const grpcConnect: Connect = (endpoint, tls, limits, onLost) => new GrpcTransport(endpoint, tls, limits, onLost);
+/**
+ * Connects over HTTP/2. This is the default `Connect`.
+ *
+ * @param limits or only the dial timeout.
+ */
+export function grpcConnect(
+  endpoint: Endpoint,
+  tls: TlsOptions | undefined,
+  limits: ConnectionLimits | number,
+  onLost?: () => void,
+): StreamTransport {
+  const all = typeof limits === "number" ? { ...limitsDefault, dialTimeoutMs: limits } : limits;
+  return new GrpcTransport(endpoint, tls, all, onLost);
+}

@@ -83,7 +83,6 @@ export {
   type CallerStream,
   type CallerStreamListener,
   isOutcomeUnknown,
-  type Repeat,
   type RequestOptions,
   requireLeader,
 } from "./caller.ts";
@@ -92,6 +91,7 @@ export { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
 export { ClientError, codeOfMessage, explanationIn, failureOf } from "./errors.ts";
 export { grpcConnect, toNodeTls } from "./grpc-transport.ts";
 export type { KeepAliveOptions } from "./keep-alive.ts";
+export type { Repeat } from "./repeating.ts";
 export type {
   CallOptions,
   Connect,
@@ -102,6 +102,7 @@ export type {
   Stream,
   StreamEnd,
   StreamListener,
+  StreamTransport,
   TlsOptions,
   Transport,
 } from "./transport.ts";

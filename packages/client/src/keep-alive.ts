@@ -6,7 +6,7 @@ import {
   type LeaseKeepAliveResponse,
 } from "@quorate/api";
 import type { LeaseId } from "@quorate/base";
-import { type Caller, type RequestOptions, requireLeader } from "./caller.ts";
+import { type Caller, type CallerRequest, requireLeader } from "./caller.ts";
 import { isTemporary } from "./errors.ts";
 
 /** A lease is renewed after this fraction of its time to live. Each attempt has the same time as its timeout. */
@@ -36,7 +36,7 @@ function toLease(ttlSeconds: number, fromMs: number): Lease {
  * Renews a lease once. The response has a `ttl` of 0 if the lease does not exist. Uses a stream with one request and
  * one response.
  */
-export async function renew(caller: Caller, id: LeaseId, options: RequestOptions): Promise<LeaseKeepAliveResponse> {
+export async function renew(caller: Caller, id: LeaseId, options: CallerRequest): Promise<LeaseKeepAliveResponse> {
   const message = encodeLeaseKeepAliveRequest({ id });
   const request = { ...options, metadata: [requireLeader] };
   return decodeLeaseKeepAliveResponse(await caller.call(LeaseMethods.leaseKeepAlive, message, "read", request));

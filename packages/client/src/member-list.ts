@@ -3,16 +3,21 @@ import {
   ClusterMethods,
   decodeMemberListResponse,
   decodeStatusResponse,
+  decodeTxnResponse,
   encodeMemberListRequest,
   encodeStatusRequest,
+  encodeTxnRequest,
+  KVMethods,
   MaintenanceMethods,
   type MemberListResponse,
 } from "@quorate/api";
 import type { ClusterId } from "@quorate/base";
 import type { Connection, Connections } from "./connections.ts";
 import { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
+import { codeOfMessage } from "./errors.ts";
 import type { Fields } from "./transport.ts";
 
+const refused = Symbol("refused");
 const noCluster = 0n as ClusterId;
 /** Timeout of the requests in this file. */
 const timeoutMs = 2000;
@@ -44,6 +49,8 @@ function addressesIn({ members }: MemberListResponse, isTls: boolean): Endpoint[
   return endpoints;
 }
 
+const textsOf = (endpoints: readonly Endpoint[]): string[] => endpoints.map(({ text }) => text).sort();
+
 /**
  * Learns the addresses of members. It asks for the member list from time to time, and again when an address fails.
  * A learnt address is used only after it has answered with the ID of the cluster, because another cluster may have
@@ -53,6 +60,7 @@ export class MemberList {
   readonly #connections: Connections;
   readonly #metadata: () => Fields;
   readonly #nowMs: () => number;
+  readonly #onChange: ((addresses: readonly string[]) => void) | undefined;
   readonly #closing = new AbortController();
   /** Known from an address that the user gave. */
   #clusterId: ClusterId | undefined = undefined;
@@ -65,10 +73,21 @@ export class MemberList {
   #lossPauseMs = lossIntervalMs;
   #searching: Promise<void> | undefined = undefined;
 
-  constructor(connections: Connections, metadata: () => Fields, nowMs: () => number) {
+  constructor(
+    connections: Connections,
+    metadata: () => Fields,
+    nowMs: () => number,
+    onChange?: (addresses: readonly string[]) => void,
+  ) {
     this.#connections = connections;
     this.#metadata = metadata;
     this.#nowMs = nowMs;
+    this.#onChange = onChange;
+  }
+
+  /** Tells whether the last list had several addresses. */
+  get hasSeveral(): boolean {
+    return this.#addresses.length > 1;
   }
 
   /** Tells whether a member has answered recently. Its list is read every two seconds while the client is in use. */
@@ -149,14 +168,18 @@ export class MemberList {
     for (const connection of connections) {
       const request = { path: ClusterMethods.memberList, message: encodeMemberListRequest({}) };
       const list = await this.#ask(connection, request, decodeMemberListResponse, this.#metadata());
+      if (list === refused) continue;
       const clusterId = list?.header?.clusterId;
       // A proxy answers without an ID.
       if (list === undefined || clusterId === undefined || clusterId === noCluster) continue;
       connection.answeredAtMs = this.#nowMs();
       if (connection.isGiven) this.#clusterId = clusterId;
       if (clusterId !== this.#clusterId) continue;
+      const before = textsOf(this.#addresses);
       this.#addresses = addressesIn(list, connection.endpoint.tls);
       this.#connections.keepLearnt(this.#addresses);
+      const after = textsOf(this.#addresses);
+      if (after.join() !== before.join()) this.#onChange?.(after);
       return;
     }
   }
@@ -169,26 +192,36 @@ export class MemberList {
   }
 
   async #addIfMember(connection: Connection): Promise<void> {
-    // The address gets no credentials before it is known to be a member.
-    const request = { path: MaintenanceMethods.status, message: encodeStatusRequest({}) };
-    const status = await this.#ask(connection, request, decodeStatusResponse, []);
-    const isMember = status?.header?.clusterId === this.#clusterId;
+    const isMember = (await this.#clusterIdAt(connection)) === this.#clusterId;
+    connection.answeredAtMs = this.#nowMs();
     if (isMember && !this.#closing.signal.aborted) this.#connections.add(connection);
     else await connection.close();
   }
 
-  /** Returns undefined if the call fails. */
+  /** The address gets no credentials before it is known to be a member. */
+  async #clusterIdAt(connection: Connection): Promise<ClusterId | undefined> {
+    const status = { path: MaintenanceMethods.status, message: encodeStatusRequest({}) };
+    const answer = await this.#ask(connection, status, decodeStatusResponse, []);
+    if (answer !== refused) return answer?.header?.clusterId;
+    // With authentication, etcd tells its status only to users. An empty transaction needs no user and no leader.
+    const txn = { path: KVMethods.txn, message: encodeTxnRequest({}) };
+    const second = await this.#ask(connection, txn, decodeTxnResponse, []);
+    return second === refused ? undefined : second?.header?.clusterId;
+  }
+
+  /** Returns `refused` if the call needs a user, and undefined if it fails for another reason. */
   #ask<Answer>(
     { transport }: Connection,
     { path, message }: { readonly path: string; readonly message: Uint8Array },
     decode: (message: Uint8Array) => Answer,
     metadata: Fields,
-  ): Promise<Answer | undefined> {
+  ): Promise<Answer | typeof refused | undefined> {
     const options = { metadata, timeoutMs, signal: this.#closing.signal };
     return new Promise((resolve) => {
       transport.unary(path, message, options, (outcome) => {
         try {
-          resolve(outcome.ok ? decode(outcome.message) : undefined);
+          if (outcome.ok) resolve(decode(outcome.message));
+          else resolve(codeOfMessage(outcome.message) === "userEmpty" ? refused : undefined);
         } catch {
           // Not a server of etcd's API.
           resolve(undefined);

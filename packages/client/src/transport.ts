@@ -65,15 +65,20 @@ export interface Stream {
 }
 
 export interface Transport {
-  /** Calls `done` exactly once. */
+  /** Calls `done` exactly once, and not before it returns. */
   unary(path: string, message: Uint8Array, options: CallOptions, done: (outcome: Outcome) => void): void;
   /**
    * Opens a stream. Does not call the listener before it returns. Without a connection, the stream ends with `unsent`.
+   *
+   * Without this method, watches and snapshots fail, and by default the client uses only the endpoints from its options.
    */
-  stream(path: string, metadata: Fields, listener: StreamListener): Stream;
+  stream?(path: string, metadata: Fields, listener: StreamListener): Stream;
   /** Refuses new calls, waits for the running ones, and closes the connection. */
   close(): Promise<void>;
 }
+
+/** A transport that has streams. */
+export type StreamTransport = Required<Transport>;
 
 /** Certificates and keys as PEM text. */
 export interface TlsOptions {
@@ -82,7 +87,7 @@ export interface TlsOptions {
   readonly key?: string | undefined;
   /** Do not verify the server's certificate. Only for tests. */
   readonly insecureSkipVerify?: boolean | undefined;
-  /** The name in the server's certificate, if it differs from the endpoint's host. */
+  /** The name or IP address in the server's certificate, if it differs from the endpoint's host. */
   readonly serverName?: string | undefined;
   /**
    * Called for each new connection. The result replaces `ca`, `cert` and `key`, so that renewed certificates take effect
@@ -109,11 +114,12 @@ export interface ConnectionLimits {
  * Creates the transport of an endpoint. It may connect only at the first call.
  *
  * @param tls undefined for connections without TLS.
+ * @param limits a function whose transports have no streams may take `limits.dialTimeoutMs` here, as a number.
  * @param onLost called when the server ends an established connection, also if no call is running.
  */
 export type Connect = (
   endpoint: Endpoint,
   tls: TlsOptions | undefined,
-  limits: ConnectionLimits,
+  limits: ConnectionLimits & number,
   onLost?: () => void,
 ) => Transport;

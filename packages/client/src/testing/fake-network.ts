@@ -1,15 +1,15 @@
 /** Endpoints in memory with scripted responses. They pass the same suite as the real transport (`conformance/`). */
 import { Status } from "@quorate/api";
+import type { grpcConnect } from "../grpc-transport.ts";
 import type {
   CallOptions,
-  Connect,
   Failure,
   Fields,
   Outcome,
   Stream,
   StreamEnd,
   StreamListener,
-  Transport,
+  StreamTransport,
 } from "../transport.ts";
 
 /** Returns the outcome of a failed call. */
@@ -195,7 +195,7 @@ class FakeStream implements Stream, FakeServerStream {
   }
 }
 
-class FakeTransport implements Transport {
+class FakeTransport implements StreamTransport {
   readonly #endpoint: string;
   readonly #servers: FakeServers;
   readonly #onLost: (() => void) | undefined;
@@ -246,6 +246,6 @@ class FakeTransport implements Transport {
 }
 
 /** Connects to endpoints with the handlers `servers`. */
-export function fakeConnect(servers: FakeServers): Connect {
+export function fakeConnect(servers: FakeServers): typeof grpcConnect {
   return (endpoint, _tls, _limits, onLost) => new FakeTransport(endpoint.text, servers, onLost);
 }

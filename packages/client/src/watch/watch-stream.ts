@@ -19,6 +19,7 @@ import { type Caller, type CallerStream, requireLeader } from "../caller.ts";
 import { ClientError, isTemporary, toError } from "../errors.ts";
 import { isStaleToken } from "../login.ts";
 import type { Fields } from "../transport.ts";
+import { ProgressOrder } from "./progress-order.ts";
 import { type WatchBatch, Watcher, type WatchOptions, type WatchOwner, type WatchRequest } from "./watcher.ts";
 
 /** Events were compacted before the watch could deliver them. Read the keys again, then watch from there. */
@@ -42,6 +43,8 @@ const pauseMsMin = 25;
 const pauseMsMax = 400;
 /** If a stream has served watches for this time, its loss counts as the first one. */
 const stableMs = 1000;
+/** After this time, a progress request probably gets no answer. */
+const progressAnswerMs = 50;
 
 /** Converts a response that ended or refused a watch to an error. */
 function cancelError(response: WatchResponse): KvError | ClientError {
@@ -69,6 +72,13 @@ async function answersInOrder(stream: CallerStream): Promise<boolean> {
   return minor === 5 ? patch >= 8 : minor === 4 && patch >= 25;
 }
 
+/** A create request without a response. */
+interface Creating {
+  readonly watcher: Watcher;
+  /** The request has no start revision, although the watch has one. */
+  readonly startsNow: boolean;
+}
+
 /** The watches of one user. */
 export class WatchStream implements WatchOwner {
   readonly #caller: Caller;
@@ -77,7 +87,7 @@ export class WatchStream implements WatchOwner {
   /** Watches whose create request was not sent yet. */
   #waiting = new Set<Watcher>();
   /** Watches whose create request was sent. The responses come in the same order. */
-  #creating: Watcher[] = [];
+  #creating: Creating[] = [];
   readonly #live = new Map<number, Watcher>();
   #stream: CallerStream | undefined = undefined;
   /** Number of streams in a row that were lost soon. */
@@ -95,6 +105,15 @@ export class WatchStream implements WatchOwner {
   #hasServed = false;
   /** Tells whether the member of the current stream may be asked for progress. Undefined before the first request. */
   #answersInOrder: Promise<boolean> | undefined = undefined;
+  #progress = new ProgressOrder<Watcher>();
+  /** True if the last progress request came from this class, and not from its user. */
+  #isAskingAgain = false;
+  /** The member of the current stream has at least this revision. */
+  #memberRevision = 0;
+  /** Time of the first progress request after the last notification. */
+  #askedAtMs: number | undefined = undefined;
+  /** True after a watch with a future start has held up progress requests. Then such watches start "now" at the member. */
+  #avoidsFutureStarts = false;
 
   /** @param metadata sent with each stream in addition to the caller's, for example the token of a user. */
   constructor(caller: Caller, metadata: Fields = []) {
@@ -121,13 +140,44 @@ export class WatchStream implements WatchOwner {
     this.#answersInOrder ??= answersInOrder(stream);
     this.#answersInOrder.then(
       (isInOrder) => {
-        if (isInOrder && this.#stream === stream && this.#live.size > 0) this.#send({ progressRequest: {} });
+        if (!isInOrder || this.#stream !== stream || this.#live.size === 0) return;
+        this.#askProgress(false);
+        const nowMs = this.#caller.nowMs();
+        this.#askedAtMs ??= nowMs;
+        if (nowMs - this.#askedAtMs < progressAnswerMs) return;
+        this.#askedAtMs = nowMs;
+        this.#restartFutureWatches(stream).catch(() => undefined);
       },
       () => {
         // The member did not tell its version. The next request asks again.
         if (this.#stream === stream) this.#answersInOrder = undefined;
       },
     );
+  }
+
+  #askProgress(isAgain: boolean): void {
+    this.#isAskingAgain = isAgain;
+    this.#progress.onProgressRequest();
+    this.#send({ progressRequest: {} });
+  }
+
+  /**
+   * A member answers no progress request while a watch of the stream starts after its newest revision, even if it starts
+   * with the next write. So such watches are created again without a start revision, and skip older events themselves.
+   */
+  async #restartFutureWatches(stream: CallerStream): Promise<void> {
+    const future = (): Watcher[] => [...this.#live.values()].filter((one) => one.startAtMember > this.#memberRevision);
+    if (future().length === 0) return;
+    // Responses on the stream may be old. A watch that has started must stay: its start may have been compacted.
+    const status = await stream.ask(MaintenanceMethods.status, encodeStatusRequest({}));
+    const revision = status && decodeStatusResponse(status).header?.revision;
+    if (revision === undefined || this.#stream !== stream) return;
+    this.#memberRevision = Math.max(this.#memberRevision, revision);
+    for (const watcher of future()) {
+      this.#avoidsFutureStarts = true;
+      this.park(watcher);
+      this.resume(watcher);
+    }
   }
 
   /** Ends all watches. */
@@ -175,9 +225,13 @@ export class WatchStream implements WatchOwner {
     for (const watcher of this.#waiting) {
       if (this.#creating.length >= createsMax) return;
       this.#waiting.delete(watcher);
-      this.#creating.push(watcher);
+      const request = watcher.createRequest();
+      const startsNow = this.#avoidsFutureStarts && request.startRevision > this.#memberRevision;
+      watcher.startAtMember = startsNow ? 0 : request.startRevision;
+      this.#creating.push({ watcher, startsNow });
+      this.#progress.onCreateRequest(watcher);
       this.#stream ??= this.#open();
-      this.#send({ createRequest: watcher.createRequest() });
+      this.#send({ createRequest: { ...request, startRevision: watcher.startAtMember } });
     }
   }
 
@@ -200,6 +254,7 @@ export class WatchStream implements WatchOwner {
 
   #open(): CallerStream {
     const listener = {
+      leavesSilentMember: true,
       message: (message: Uint8Array) => this.#onMessage(message),
       ended: (error: KvError | ClientError, isResumable: boolean) => this.#onEnded(error, isResumable),
     };
@@ -212,6 +267,10 @@ export class WatchStream implements WatchOwner {
     this.#isLoggedIn = !this.#caller.hasUser;
     this.#hasServed = false;
     this.#answersInOrder = undefined;
+    this.#progress = new ProgressOrder();
+    this.#memberRevision = 0;
+    this.#askedAtMs = undefined;
+    this.#avoidsFutureStarts = false;
     this.#creating = [];
     this.#live.clear();
   }
@@ -219,10 +278,28 @@ export class WatchStream implements WatchOwner {
   #onMessage(message: Uint8Array): void {
     const response = decodeWatchResponse(message);
     const { watchId } = response;
+    this.#memberRevision = Math.max(this.#memberRevision, response.header?.revision ?? 0);
     if (response.created) this.#onCreated(response);
     else if (response.canceled) this.#onCanceled(response);
-    else if (watchId === allWatches) for (const watcher of [...this.#live.values()]) watcher.take(response, 0);
+    else if (watchId === allWatches) this.#onProgress(response);
     else this.#live.get(watchId)?.take(response, message.length);
+  }
+
+  #onProgress(response: WatchResponse): void {
+    const revision = response.header?.revision ?? 0;
+    const live = [...this.#live.values()];
+    this.#progress.onNotification(revision, live);
+    this.#askedAtMs = undefined;
+    let isOwed = false;
+    for (const watcher of live) {
+      if (revision < watcher.nextRevision) {
+        // The watch has all these events. It needs no copies of a notification that others had to ask for again.
+        if (!this.#isAskingAgain) watcher.take(response, 0);
+      } else if (this.#progress.covers(watcher)) watcher.take(response, 0);
+      else isOwed ||= this.#progress.wasAskedFor(watcher);
+    }
+    // This may have been the answer to the later request, so no other one would come.
+    if (isOwed) this.#askProgress(true);
   }
 
   #onCreated(response: WatchResponse): void {
@@ -234,14 +311,21 @@ export class WatchStream implements WatchOwner {
       return;
     }
     this.#leaderlessAtMs = undefined;
-    const watcher = this.#creating.shift();
-    if (watcher === undefined) return;
+    const creating = this.#creating.shift();
+    if (creating === undefined) return;
+    const { watcher, startsNow } = creating;
+    const revision = response.header?.revision ?? 0;
     if (refusal === undefined) this.#hasServed = true;
     if (refusal !== undefined) watcher.fail(refusal);
     else if (watcher.isOver) this.#cancel(response.watchId);
-    else {
+    else if (startsNow && revision >= watcher.nextRevision) {
+      // The member has events for this watch already. The next request names the start revision.
+      this.#cancel(response.watchId);
+      this.#waiting.add(watcher);
+    } else {
       this.#live.set(response.watchId, watcher);
-      watcher.created(response.watchId, response.header?.revision ?? 0);
+      this.#progress.onCreated(watcher, revision);
+      watcher.created(response.watchId, revision);
     }
     this.#create();
   }

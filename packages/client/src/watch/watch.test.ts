@@ -377,6 +377,95 @@ test("a requested progress notification reaches every watch", async () => {
   expect((await watch.next()).value).toMatchObject({ header: { revision: 15 }, events: [] });
 });
 
+/** Starts a watch from revision 3 after these progress requests, which are still without an answer. */
+async function watchingHistory(requests: number) {
+  const one = fakeCluster(["a:1"]);
+  const { watch: first, served } = await watching(one);
+  for (let i = 0; i < requests; i++) one.client.requestProgress();
+  await settle();
+  const old = one.client.watch({ key, startRevision: 3 });
+  await settle();
+  served.created(1, 15);
+  return { ...one, first, old, served };
+}
+
+test.each([14, 15])(
+  "a progress notification of revision %i that is older than a watch does not skip its history",
+  async (revision) => {
+    const { first, old, served } = await watchingHistory(2);
+    served.send({ watchId: -1 }, revision);
+    served.send({ watchId: -1 }, revision);
+    served.events(1, [put(3), put(12)], 15);
+    expect(revisions(await old.next())).toEqual([3, 12]);
+    expect((await first.next()).value).toMatchObject({ header: { revision }, events: [] });
+    expect(served.progressRequests).toBe(2);
+  },
+);
+
+test("a progress notification above the revision of a watch's creation holds for that watch", async () => {
+  const { old, served } = await watchingHistory(5);
+  served.send({ watchId: -1 }, 16);
+  expect((await old.next()).value).toMatchObject({ header: { revision: 16 }, events: [] });
+});
+
+test("each watch gets one requested progress notification although the member has dropped earlier requests", async () => {
+  const { client, first, old, served } = await watchingHistory(3);
+  client.requestProgress();
+  await settle();
+  for (let answered = 3; answered < served.progressRequests; answered++) {
+    served.send({ watchId: -1 }, 15);
+    await settle();
+  }
+  for (const id of [0, 1]) served.events(id, [put(16)], 16);
+  for (const watch of [first, old]) {
+    expect([revisions(await watch.next()), revisions(await watch.next())]).toEqual([[], [16]]);
+  }
+});
+
+/** Requests progress twice without an answer, while a watch from revision 11 was created at revision 10. */
+async function heldUp(revisionNow: number) {
+  const served: ServedStream[] = [];
+  const header = { ...newResponseHeader(), revision: revisionNow };
+  const connect = fakeConnect({
+    unary: () => ({ ok: true, message: encodeStatusResponse({ header, version: "3.6.0" }) }),
+    stream: (stream) => void served.push(new ServedStream(stream)),
+  });
+  let nowMs = 0;
+  const client = new Client({ followMembers: false, endpoints: ["a:1"], connect, nowMs: () => nowMs });
+  const started = await watching({ client, streams: served, pauses: [] }, { key, startRevision: 11 });
+  for (; nowMs <= 100; nowMs += 100) {
+    client.requestProgress();
+    await settle();
+  }
+  return { ...started, starts: () => started.served.creates.map(({ startRevision }) => startRevision) };
+}
+
+test("a watch from the next revision that holds up progress requests is created again without a start revision", async () => {
+  const { watch, served, starts } = await heldUp(10);
+  expect([served.cancels, starts()]).toEqual([[0], [11, 0]]);
+  served.created(1, 10);
+  served.events(1, [put(11)], 11);
+  expect(revisions(await watch.next())).toEqual([11]);
+});
+
+test("a watch that is created again without a start revision misses no write in between", async () => {
+  const { watch, served, starts } = await heldUp(10);
+  served.created(1, 11);
+  served.events(1, [put(12)], 12);
+  await settle();
+  expect([served.cancels, starts()]).toEqual([
+    [0, 1],
+    [11, 0, 11],
+  ]);
+  served.created(2, 12);
+  served.events(2, [put(11), put(12)], 12);
+  expect(revisions(await watch.next())).toEqual([11, 12]);
+});
+
+test("a watch whose start the member has reached is not created again when progress requests get no answer", async () => {
+  expect((await heldUp(11)).starts()).toEqual([11]);
+});
+
 test("a member that notifies of progress before it has sent all events is not asked for it", async () => {
   const one = fakeCluster(["old:1"]);
   const { served } = await watching(one);

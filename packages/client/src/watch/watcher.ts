@@ -72,6 +72,8 @@ export class Watcher {
   readonly leaderTimeoutMs: number;
   /** The `watch_id` on the current stream. Undefined unless the watch is live. */
   id: number | undefined = undefined;
+  /** The start revision in the last create request. */
+  startAtMember = 0;
   readonly #request: WatchRequest;
   readonly #signal: AbortSignal | undefined;
   readonly #owner: WatchOwner;
@@ -108,6 +110,11 @@ export class Watcher {
 
   get isParked(): boolean {
     return this.#parked;
+  }
+
+  /** All events before this revision were received. 0 until the server has created a watch without a start revision. */
+  get nextRevision(): number {
+    return this.#nextRevision;
   }
 
   // Called by the stream
