@@ -1,4 +1,5 @@
 /** Forwards calls to the cluster without looking into them. */
+import { MaintenanceMethods } from "@quorate/api";
 import type { CallerRequest, Repeat } from "@quorate/client";
 import type { CallBase, GrpcServer, ServerCall, ServerStream } from "@quorate/grpc";
 import type { Converted } from "./message-parts.ts";
@@ -111,6 +112,8 @@ export function forwardStream(
   const upstream = context.caller.stream(
     stream.path,
     {
+      // Only the member that has begun a snapshot can finish it.
+      leavesSilentMember: stream.path !== MaintenanceMethods.snapshot,
       message: (message) =>
         convert(message, response, (converted) => {
           if (!stream.write(converted)) upstream.pause();

@@ -110,6 +110,7 @@ class GrpcProxy {
       responseMemory: { reserve: (bytes, resume) => this.#grpc.answers.reserve(bytes, resume) },
       keepaliveTimeMs: clusterKeepalive.timeMs,
       keepaliveTimeoutMs: clusterKeepalive.timeoutMs,
+      onMembers: (learnt) => ports.logger.log("info", "using the members of the cluster", { endpoints: learnt }),
     });
     this.#context = {
       ...ports,

@@ -7,7 +7,7 @@ import {
 } from "@quorate/api";
 import { VirtualClock } from "@quorate/base/testing";
 import { Caller } from "@quorate/client";
-import { fakeConnect } from "@quorate/client/testing";
+import { failed, fakeConnect, type FakeServers } from "@quorate/client/testing";
 import { type GrpcServer, Metadata, type ServerStream } from "@quorate/grpc";
 import { expect, test } from "vitest";
 import type { ProxyContext } from "./context.ts";
@@ -66,6 +66,9 @@ class ClientStream {
   write(): boolean {
     this.log.push("answer");
     return true;
+  }
+  fail(_status: number, message: string): void {
+    this.log.push(message);
   }
   end(): void {
     this.log.push("end");
@@ -146,4 +149,38 @@ test("a proxy sends renewals to another member if the first one does not answer,
   await settled();
   expect(asked).toEqual(["stuck:1", "alive:1"]);
   expect(client.log).toEqual(["answer"]);
+});
+
+test('renewals through a proxy outlast an election, and fail with "no leader" if the cluster stays without one', async () => {
+  const clock = new VirtualClock();
+  let hasLeader = false;
+  const member: FakeServers = {
+    stream: (stream) => {
+      if (!hasLeader) return failed(14, "etcdserver: no leader");
+      return stream.onMessage(() => {
+        stream.write(encodeLeaseKeepAliveResponse({ id: 7n as never, ttl: 9 }));
+        stream.fail(14, "etcdserver: no leader");
+      });
+    },
+  };
+  const client = new ClientStream();
+  register(contextFor(member, { clock }))(client as unknown as ServerStream);
+  const pass = async (ms: number): Promise<void> => {
+    for (let passed = 0; passed < ms; passed += 100) {
+      await settled();
+      await clock.advance(100);
+    }
+  };
+  for (const expected of [["answer"], ["answer", "answer"]]) {
+    hasLeader = false;
+    client.send(encodeLeaseKeepAliveRequest({ id: 7n as never }));
+    await pass(2500);
+    hasLeader = true;
+    await pass(500);
+    expect(client.log).toEqual(expected);
+  }
+  hasLeader = false;
+  client.send(encodeLeaseKeepAliveRequest({ id: 7n as never }));
+  await pass(4000);
+  expect(client.log).toEqual(["answer", "answer", "etcdserver: no leader"]);
 });

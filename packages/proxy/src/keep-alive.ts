@@ -2,12 +2,13 @@ import {
   decodeLeaseKeepAliveRequest,
   decodeLeaseKeepAliveResponse,
   encodeLeaseKeepAliveRequest,
+  KvError,
   LeaseMethods,
 } from "@quorate/api";
 import { IdMap, type LeaseId } from "@quorate/base";
 import type { CallerStream } from "@quorate/client";
 import type { GrpcServer, ServerStream } from "@quorate/grpc";
-import { type ProxyContext, takeMessages } from "./context.ts";
+import { failCall, type ProxyContext, takeMessages } from "./context.ts";
 import type { LeaderMonitor } from "./leader-monitor.ts";
 
 /** Maximum number of renewals of one client that wait for an answer. Then the proxy stops reading from it. */
@@ -20,8 +21,10 @@ const retryMs = 100;
  */
 const silenceMs = 1000;
 const checkMs = 250;
+/** If no member has had a leader for this time, the waiting renewals fail, as they do at a member. */
+const leaderlessMs = 3000;
 
-type OnAnswer = (message: Uint8Array) => void;
+type OnAnswer = (answer: Uint8Array | KvError) => void;
 
 /** The renewals of one lease. */
 interface Waiting {
@@ -44,6 +47,8 @@ class RenewalStream {
   #isChecking = false;
   /** Since when the member has not answered while renewals were waiting. */
   #silentAtMs = 0;
+  /** Time of the first "no leader" for the renewals that wait. */
+  #leaderlessAtMs: number | undefined;
 
   constructor(context: ProxyContext) {
     this.#context = context;
@@ -63,14 +68,17 @@ class RenewalStream {
   }
 
   #send(id: LeaseId, sent: Set<OnAnswer>): void {
-    if (this.#waiting.size === 0) this.#silentAtMs = this.#context.clock.nowMs();
+    if (this.#waiting.size === 0) {
+      this.#silentAtMs = this.#context.clock.nowMs();
+      this.#leaderlessAtMs = undefined;
+    }
     this.#waiting.set(id, { id, sent, later: new Set() });
     if (!this.#isChecking) this.#checkLater();
     // All waiting renewals are sent after the pause.
     if (this.#isPausing) return;
     this.#stream ??= this.#context.caller.stream(LeaseMethods.leaseKeepAlive, {
       message: (message) => this.#take(message),
-      ended: () => this.#retry(),
+      ended: (error) => this.#onEnded(error),
     });
     this.#stream.write(encodeLeaseKeepAliveRequest({ id }));
   }
@@ -78,6 +86,7 @@ class RenewalStream {
   #take(message: Uint8Array): void {
     const { id } = decodeLeaseKeepAliveResponse(message);
     this.#silentAtMs = this.#context.clock.nowMs();
+    this.#leaderlessAtMs = undefined;
     const waiting = this.#waiting.get(id);
     if (waiting === undefined) return;
     if (waiting.later.size > 0) this.#send(id, waiting.later);
@@ -97,6 +106,18 @@ class RenewalStream {
       }
       this.#checkLater();
     });
+  }
+
+  #onEnded(error: Error): void {
+    this.#retry();
+    if (!(error instanceof KvError) || error.code !== "noLeader") return;
+    const nowMs = this.#context.clock.nowMs();
+    this.#leaderlessAtMs ??= nowMs;
+    if (nowMs - this.#leaderlessAtMs < leaderlessMs) return;
+    for (const { id, sent, later } of [...this.#waiting.values()]) {
+      this.#waiting.delete(id);
+      for (const onAnswer of [...sent, ...later]) onAnswer(error);
+    }
   }
 
   /** Sends the waiting renewals again at another member. A renewal may be repeated. */
@@ -129,6 +150,8 @@ class KeepAliveStream {
   #isHalfClosed = false;
   /** Called when the client has ended the stream and has all answers. A cancelled stream calls `close` instead. */
   onCompleted: () => void = () => undefined;
+  /** Called when a renewal has failed. */
+  onFailed: (error: KvError) => void = () => undefined;
 
   constructor(stream: ServerStream, renewals: RenewalStream) {
     this.#stream = stream;
@@ -144,8 +167,9 @@ class KeepAliveStream {
     const renewal: Renewal = {
       id,
       answer: undefined,
-      onAnswer: (message) => {
-        renewal.answer = message;
+      onAnswer: (answer) => {
+        if (answer instanceof KvError) return this.onFailed(answer);
+        renewal.answer = answer;
         this.#send();
       },
     };
@@ -187,6 +211,10 @@ export function registerKeepAlive(server: GrpcServer, context: ProxyContext, lea
     const client = new KeepAliveStream(stream, renewals);
     const close = leader.follow(stream, () => client.close());
     client.onCompleted = close;
+    client.onFailed = (error) => {
+      close();
+      failCall(context, stream, error);
+    };
     takeMessages(stream, decodeLeaseKeepAliveRequest, ({ id }) => client.take(id), close);
   });
 }

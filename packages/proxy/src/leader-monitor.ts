@@ -51,6 +51,7 @@ export class LeaderMonitor {
   #start(): void {
     if (this.#stream !== undefined || this.#isPausing || this.#listeners.size === 0) return;
     this.#stream = this.#context.caller.stream(WatchMethods.watch, {
+      leavesSilentMember: true,
       message: () => {
         this.#leaderlessAtMs = undefined;
       },

@@ -11,6 +11,7 @@ import {
   realBinary,
   Scope,
   ServerCluster,
+  serverCommand,
   startFront,
   waitFor,
 } from "../../support/index.ts";
@@ -84,6 +85,29 @@ describe("watches through grpc-proxy", () => {
     await waitFor("the event", () => stream.events === 1);
     expect(stream.end).toBe("");
   });
+
+  test.for(["quorate", "etcd-3.6"])(
+    "a new watch of one client does not stall the progress requests of another at %s",
+    async (program, { skip }) => {
+      if (serverCommand(program) === undefined) skip();
+      const cluster = await ServerCluster.start(scope, { program, members: 1 });
+      const { address } = await startProxy(cluster.endpoints);
+      const client = new Client({ endpoints: cluster.endpoints });
+      scope.defer(() => client.close());
+      const [asking, other] = [new Stream(address), new Stream(address)];
+      asking.watch("quiet");
+      await waitFor("the watch", () => asking.created === 1);
+      for (let round = 1; round <= 3; round++) {
+        await client.put({ key: Buffer.from(`k${round - 1}`) });
+        other.watch(`k${round}`);
+        await waitFor("the new watch", () => other.created === round);
+        asking.requestProgress();
+        await waitFor("progress without another write", () => asking.progress === round);
+      }
+      await client.put({ key: Buffer.from("k3") });
+      await waitFor("one event of each new watch", () => other.events === 3);
+    },
+  );
 
   test("many watchers cost one, get progress, and lose nothing when their member dies", async () => {
     const cluster = await ServerCluster.start(scope, { program: "quorate" });

@@ -51,6 +51,32 @@ test("requests for progress that arrive together get one answer, after the watch
   stream.close();
 });
 
+test("the answer to a progress request waits for the old events of a watch that was created after the request", async () => {
+  const header = { ...newResponseHeader(), revision: 9 };
+  const context = contextFor({ unary: () => ({ ok: true, message: encodeRangeResponse({ header }) }) });
+  const ids: number[] = [];
+  const client = {
+    onDrain: () => undefined,
+    holdRequest: () => undefined,
+    resume: () => undefined,
+    write: ([message]: readonly [Uint8Array]) => ids.push(decodeWatchResponse(message).watchId) > 0,
+  };
+  const stream = new WatchStream(client as unknown as ServerStream, partsOf(context));
+  const createRequest = { ...newWatchCreateRequest(), key: Buffer.from("k"), startRevision: 2 };
+  for (const request of [
+    { createRequest },
+    { progressRequest: {} },
+    { createRequest },
+    { cancelRequest: { watchId: 0 } },
+  ]) {
+    stream.take({ ...newWatchRequest(), ...request });
+    await settled();
+  }
+  // Two watches were created, and one was cancelled. The other one has not got its events.
+  expect(ids).toEqual([0, 1, 0]);
+  stream.close();
+});
+
 test("a cancelled watch of a proxy uses no memory while no member can be reached", async () => {
   const context = contextFor({ unary: () => failed(Status.unavailable, "no connection") });
   const parts = partsOf(context);

@@ -167,6 +167,8 @@ export class WatchStream implements WatcherOwner {
     const watcher = new Watcher(id, request, range, startRevision, this);
     this.#watchers.set(id, watcher);
     if (id === this.#nextId) this.#nextId += 1;
+    // The client takes the answer to an earlier progress request for this watcher too.
+    if (startRevision <= (this.#progress?.header.revision ?? 0)) this.#progress?.behind.add(watcher);
     this.#answer({ header, watchId: id, created: true });
     this.#parts.broadcasts.add(range, watcher, header.revision);
   }
