@@ -32,6 +32,8 @@ export class GrpcClient implements SessionOwner {
   #session: ClientSession | undefined = undefined;
   /** All open connections, including those that only finish their running calls. */
   readonly #sessions = new Set<ClientSession>();
+  /** Bun does not check the names of a certificate if no server name was sent, as for an IP address. */
+  #checkIdentity: ((socket: TLSSocket) => Error | undefined) | undefined = undefined;
   /** The socket that is still connecting or in its handshake. */
   #socket: Socket | undefined = undefined;
   #timer: Timer | undefined = undefined;
@@ -185,7 +187,9 @@ export class GrpcClient implements SessionOwner {
         this.#onConnectError("the server does not offer h2 by ALPN");
         return;
       }
-      this.#begin(socket);
+      const mismatch = socket instanceof TLSSocket ? this.#checkIdentity?.(socket) : undefined;
+      if (mismatch === undefined) this.#begin(socket);
+      else this.#onConnectError(errorText(mismatch));
     };
     if (socket instanceof TLSSocket) socket.once("secureConnect", begin);
     else if (socket.connecting) socket.once("connect", begin);
@@ -200,7 +204,11 @@ export class GrpcClient implements SessionOwner {
     const where = "connect" in target ? { socket: target.connect() } : target;
     const name = "host" in target && net.isIP(target.host) === 0 ? { servername: target.host } : {};
     const own = typeof secrets === "function" ? secrets() : secrets;
-    return tls.connect({ ALPNProtocols: ["h2"], minVersion: "TLSv1.2", ...name, ...where, ...own });
+    const options: tls.ConnectionOptions = { ALPNProtocols: ["h2"], minVersion: "TLSv1.2", ...name, ...where, ...own };
+    const { host, servername = "", rejectUnauthorized, checkServerIdentity = tls.checkServerIdentity } = options;
+    const isUnnamed = servername === "" && host !== undefined && rejectUnauthorized !== false;
+    this.#checkIdentity = isUnnamed ? (socket) => checkServerIdentity(host, socket.getPeerCertificate()) : undefined;
+    return tls.connect(options);
   }
 
   #begin(socket: Socket): void {
