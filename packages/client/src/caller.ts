@@ -249,7 +249,8 @@ export class Caller {
   }
 
   /** Lets the next call start at another address, and looks for new members. */
-  #leave(failed: Connection): void {
+  #leave(failed: Connection, isUnreachable = false): void {
+    if (isUnreachable && !failed.isGiven) failed.isDown = true;
     this.#connections.leave(failed);
     this.findMembers().catch(() => undefined);
   }
@@ -330,7 +331,7 @@ export class Caller {
           return;
         }
         const isResumable = end.ok || mayResume(end);
-        if (isResumable) this.#leave(connection);
+        if (isResumable) this.#leave(connection, !end.ok && end.unsent);
         listener.ended(toError(end.ok ? streamEnded : end, connection.endpoint.text), isResumable);
       },
     });
@@ -479,7 +480,7 @@ export class Caller {
       const isRepeatable = mayRepeat(outcome, repeat);
       // A member that reports a new leader works. The next endpoint may be the old leader, which does not.
       if (code !== "leaderChanged" && (isLate || isRepeatable || outcome.status === Status.unavailable)) {
-        this.#leave(connection);
+        this.#leave(connection, outcome.unsent);
         target += 1;
       }
       if (code !== undefined) leaderless = code === "noLeader" ? toError(outcome, endpoint.text) : undefined;

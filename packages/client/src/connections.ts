@@ -15,6 +15,8 @@ export class Connection {
   answeredAtMs: number = Number.NEGATIVE_INFINITY;
   /** True while the member does not answer a probe. */
   isSilent = false;
+  /** True for a learnt address that could not be dialled. It is used again after it has answered a search. */
+  isDown = false;
   #transport: StreamTransport | undefined = undefined;
 
   constructor(endpoint: Endpoint, isGiven: boolean, connect: ConnectTo) {
@@ -42,7 +44,7 @@ export class Connections {
   readonly #connect: ConnectTo;
   #all: readonly Connection[];
   #current = 0;
-  /** The current connection has failed, and there was no other one. */
+  /** The current connection has failed, and there was no other one. A search is looking for one. */
   #isStuck = false;
 
   constructor(given: readonly Endpoint[], connect: ConnectTo) {
@@ -77,7 +79,7 @@ export class Connections {
   leave(failed: Connection): void {
     if (this.current !== failed) return;
     const others = this.fromCurrent().slice(1);
-    const next = others.find(({ isSilent }) => !isSilent);
+    const next = others.find(({ isSilent, isDown }) => !isSilent && !isDown);
     if (next === undefined) this.#isStuck = true;
     else this.use(next);
   }
@@ -85,6 +87,12 @@ export class Connections {
   /** Lets the next call use this one of `all`. */
   use(connection: Connection): void {
     this.#current = this.#all.indexOf(connection);
+    this.#isStuck = false;
+    connection.isDown = false;
+  }
+
+  /** Called when a search has ended. The current connection may work again before the next search. */
+  onSearched(): void {
     this.#isStuck = false;
   }
 
@@ -95,7 +103,13 @@ export class Connections {
 
   add(learnt: Connection): void {
     this.#all = [...this.#all, learnt];
-    if (this.#isStuck) this.use(learnt);
+    this.onUp(learnt);
+  }
+
+  /** Called when a learnt address has answered a search. */
+  onUp(learnt: Connection): void {
+    learnt.isDown = false;
+    if (this.#isStuck && this.#all.includes(learnt)) this.use(learnt);
   }
 
   /** Removes the learnt addresses that are not in `endpoints`. Their running calls may finish. */

@@ -147,6 +147,24 @@ test("a client uses no learnt address that belongs to another cluster, and sends
   expect([...credentials].sort()).toEqual(["a:1", "c:1"]);
 });
 
+test("a client skips a learnt address that was down, until it answers again", async () => {
+  const members = ["http://a:1", "http://b:1", "http://c:1"];
+  const servers = { "a:1": up(...members), "b:1": up(...members), "c:1": up(...members) };
+  const { client, put, puts } = clientOf(servers);
+  await put("1");
+  await client.findMembers();
+  for (const [key, only] of [
+    ["2", "c:1"],
+    ["3", "a:1"],
+    ["4", "b:1"],
+    ["5", "c:1"],
+  ] as const) {
+    for (const [address, server] of Object.entries(servers)) server.isUp = address === only;
+    await put(key);
+  }
+  expect(puts).toEqual(["1 at a:1", "2 at c:1", "3 at a:1", "4 at b:1", "5 at c:1"]);
+});
+
 test("a client does not use learners", async () => {
   const servers = { "a:1": up("learner http://b:1", "http://c:1"), "b:1": up("http://b:1"), "c:1": up("http://c:1") };
   const { put, puts } = clientOf(servers);

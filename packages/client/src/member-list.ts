@@ -143,6 +143,7 @@ export class MemberList {
     if (this.#searching !== undefined) return this.#searching;
     const finish = (): void => {
       this.#searching = undefined;
+      this.#connections.onSearched();
     };
     this.#searching = this.#search().then(finish, finish);
     return this.#searching;
@@ -188,7 +189,14 @@ export class MemberList {
   async #addKnown(): Promise<void> {
     if (this.#closing.signal.aborted) return;
     const unused = this.#addresses.filter((endpoint) => !this.#connections.has(endpoint));
-    await Promise.all(unused.map((endpoint) => this.#addIfMember(this.#connections.prepare(endpoint))));
+    await Promise.all([
+      ...unused.map((endpoint) => this.#addIfMember(this.#connections.prepare(endpoint))),
+      ...this.#connections.all.filter(({ isDown }) => isDown).map((connection) => this.#useIfBack(connection)),
+    ]);
+  }
+
+  async #useIfBack(connection: Connection): Promise<void> {
+    if ((await this.#clusterIdAt(connection)) === this.#clusterId) this.#connections.onUp(connection);
   }
 
   async #addIfMember(connection: Connection): Promise<void> {

@@ -1,6 +1,7 @@
 /** Forwards calls to the cluster without looking into them. */
 import { MaintenanceMethods } from "@quorate/api";
-import type { CallerRequest, Repeat } from "@quorate/client";
+import { copyBytes } from "@quorate/base";
+import { type CallerRequest, type CallerStream, failureOf, type Repeat } from "@quorate/client";
 import type { CallBase, GrpcServer, ServerCall, ServerStream } from "@quorate/grpc";
 import type { Converted } from "./message-parts.ts";
 import { failCall, metadataOf, type ProxyContext } from "./context.ts";
@@ -93,7 +94,7 @@ export function unary(
 
 /**
  * Forwards all messages of a stream in both directions. A slow reader on one side holds back the other side. If a
- * message cannot be converted, the client gets the error.
+ * message cannot be converted, the client gets the error. If a member cannot be dialled, the next one gets the stream.
  */
 export function forwardStream(
   context: ProxyContext,
@@ -109,27 +110,46 @@ export function forwardStream(
       failCall(context, stream, error);
     }
   };
-  const upstream = context.caller.stream(
-    stream.path,
-    {
-      // Only the member that has begun a snapshot can finish it.
-      leavesSilentMember: stream.path !== MaintenanceMethods.snapshot,
-      message: (message) =>
-        convert(message, response, (converted) => {
-          if (!stream.write(converted)) upstream.pause();
-        }),
-      drained: () => stream.resume(),
-      completed: () => stream.end(),
-      ended: (error) => failCall(context, stream, error),
-    },
-    metadataOf(stream),
-  );
+  /** The only request so far, for another attempt. These methods take one request. */
+  let first: Uint8Array | undefined;
+  let isHalfClosed = false;
+  let attemptsLeft = context.caller.endpoints.length - 1;
+  const onEnded = (error: Error): void => {
+    if (attemptsLeft <= 0 || failureOf(error)?.unsent !== true) return failCall(context, stream, error);
+    attemptsLeft -= 1;
+    upstream = open();
+    if (first !== undefined) upstream.write(first);
+    if (isHalfClosed) upstream.end();
+    stream.resume();
+  };
+  const open = (): CallerStream =>
+    context.caller.stream(
+      stream.path,
+      {
+        // Only the member that has begun a snapshot can finish it.
+        leavesSilentMember: stream.path !== MaintenanceMethods.snapshot,
+        message: (message) =>
+          convert(message, response, (converted) => {
+            if (!stream.write(converted)) upstream.pause();
+          }),
+        drained: () => stream.resume(),
+        completed: () => stream.end(),
+        ended: onEnded,
+      },
+      metadataOf(stream),
+    );
+  let upstream = open();
   stream.onDrain(() => upstream.resume());
   stream.onMessage((message) =>
     convert(message, request, (converted) => {
+      if (first === undefined) first = copyBytes(converted);
+      else attemptsLeft = 0;
       if (!upstream.write(converted)) stream.pause();
     }),
   );
-  stream.onHalfClose(() => upstream.end());
+  stream.onHalfClose(() => {
+    isHalfClosed = true;
+    upstream.end();
+  });
   stream.onCancel(() => upstream.cancel());
 }
