@@ -1,4 +1,5 @@
 export { ConnectionBudget, peerConnectionsMax } from "./connection-budget.ts";
+export { decodeText } from "./decode-text.ts";
 export { HostLookups } from "./host-lookups.ts";
 export { hostName, localAddresses } from "./host.ts";
 export { HttpConnections } from "./http-connections.ts";

@@ -1,5 +1,5 @@
 /** Functions for small files: to read them at the start, and to append log lines. */
-import { closeSync, openSync, readFileSync, statSync, writeSync } from "node:fs";
+import { closeSync, openSync, readFileSync, realpathSync, statSync, writeSync } from "node:fs";
 
 /** Reads a file. @throws the system's error. */
 export function readBytes(path: string): Buffer {
@@ -9,6 +9,11 @@ export function readBytes(path: string): Buffer {
 /** Returns the time of the last change in milliseconds since 1970. @throws the system's error. */
 export function modifiedAtMs(path: string): number {
   return statSync(path).mtimeMs;
+}
+
+/** Returns the absolute path without symbolic links. @throws the system's error. */
+export function realPath(path: string): string {
+  return realpathSync(path);
 }
 
 /** Appends text to a file or to an open file descriptor. */

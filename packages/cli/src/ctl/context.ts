@@ -1,12 +1,12 @@
 import { KvError, Status } from "@quorate/api";
 import { errorText, AbortError } from "@quorate/base";
 import { type CallerOptions, Client, ClientError, EndpointError, type TlsOptions } from "@quorate/client";
+import { keyPairProblem, parseCertificates, pemText } from "@quorate/platform";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
 import { makePrinter } from "../print/forms.ts";
 import type { Printer } from "../print/printer.ts";
 import { renewedTls } from "../renewed-tls.ts";
-import { keyPairProblem } from "./key-pair.ts";
 
 const statusNames: readonly string[] = Object.keys(Status).map((name) => name[0]?.toUpperCase() + name.slice(1));
 
@@ -69,7 +69,7 @@ export class Context {
       throw new CommandError(Exit.badArgs, `empty string is passed to --${option} option`);
     }
     try {
-      return new TextDecoder().decode(this.io.readFile(path));
+      return pemText(this.io.readFile(path));
     } catch (error) {
       throw new CommandError(Exit.badArgs, errorText(error));
     }
@@ -79,12 +79,11 @@ export class Context {
     const cert = this.#file("cert");
     const key = this.#file("key");
     const ca = this.#file("cacert");
-    // Node would then trust its own list of authorities.
-    if (ca !== undefined && !ca.includes("-----BEGIN CERTIFICATE-----")) {
-      throw new CommandError(
-        Exit.badArgs,
-        `--cacert ${this.options.string("cacert")}: the file contains no certificate`,
-      );
+    try {
+      // Without a certificate in the file, Node would trust its own list of authorities.
+      if (ca !== undefined) parseCertificates(ca);
+    } catch (error) {
+      throw new CommandError(Exit.badArgs, `--cacert ${this.options.string("cacert")}: ${errorText(error)}`);
     }
     const insecureSkipVerify = this.options.bool("insecure-skip-tls-verify");
     const secured = cert !== undefined || key !== undefined || ca !== undefined || insecureSkipVerify;
@@ -103,9 +102,7 @@ export class Context {
     return this.options.strings("endpoints");
   }
 
-  #callerOptions(given: readonly string[], followMembers: boolean): CallerOptions {
-    // Scripts often leave a comma at the end of the list.
-    const endpoints = given.filter((endpoint) => endpoint !== "");
+  #callerOptions(endpoints: readonly string[], followMembers: boolean): CallerOptions {
     if (endpoints.length === 0) throw new CommandError(Exit.badConnection, "etcdclient: no available endpoints");
     const { io, timeoutMs } = this;
     const requestBytesMax = this.options.number("max-request-bytes");
@@ -115,7 +112,11 @@ export class Context {
       endpoints,
       followMembers,
       connect: io.connect,
-      tls: renewedTls(() => this.#tls()),
+      tls: renewedTls(
+        () => this.#tls(),
+        (problem) =>
+          io.err(`Warning: cannot use the renewed TLS files, so the previous ones stay in use: ${problem}\n`),
+      ),
       timeoutMs,
       dialTimeoutMs,
       keepaliveTimeMs: this.options.number("keepalive-time"),

@@ -1,7 +1,15 @@
 import { errorText } from "@quorate/base";
-import { localAddresses, LogOutputs, NodeClock, NodeRandom, notifyReady, ZapLogger } from "@quorate/platform";
+import {
+  localAddresses,
+  LogOutputs,
+  NodeClock,
+  NodeRandom,
+  notifyReady,
+  parseCertificates,
+  pemText,
+  ZapLogger,
+} from "@quorate/platform";
 import { AddressError, GatewayError, type GatewaySettings, startGateway } from "@quorate/proxy";
-import { X509Certificate } from "node:crypto";
 import { systemConnect } from "../connect.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
 import { durationText, type Options } from "../pflag.ts";
@@ -31,19 +39,11 @@ function readCa({ io, options }: GatewayContext): string | undefined {
   const path = options.string("trusted-ca-file");
   if (path === "") return undefined;
   try {
-    const text = new TextDecoder().decode(io.readFile(path));
-    if (!isCertificate(text)) throw new Error("the file contains no valid certificate in PEM format");
+    const text = pemText(io.readFile(path));
+    parseCertificates(text);
     return text;
   } catch (error) {
     throw new CommandError(Exit.error, `--trusted-ca-file ${path}: ${errorText(error)}`);
-  }
-}
-
-function isCertificate(text: string): boolean {
-  try {
-    return new X509Certificate(text).raw.length > 0;
-  } catch {
-    return false;
   }
 }
 

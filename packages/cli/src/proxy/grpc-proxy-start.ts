@@ -1,12 +1,20 @@
 import { errorText } from "@quorate/base";
 import type { TlsOptions } from "@quorate/client";
-import { LogOutputs, NodeClock, notifyReady, type TlsVersions, ZapLogger } from "@quorate/platform";
+import {
+  keyPairProblem,
+  LogOutputs,
+  NodeClock,
+  notifyReady,
+  parseCertificates,
+  pemText,
+  type TlsVersions,
+  ZapLogger,
+} from "@quorate/platform";
 import { GatewayError, type GrpcProxySettings, findEndpoints, openClientTls, startGrpcProxy } from "@quorate/proxy";
 import { opensslCipher } from "@quorate/server";
 import { X509Certificate } from "node:crypto";
 import { systemConnect } from "../connect.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
-import { keyPairProblem } from "../ctl/key-pair.ts";
 import type { Options } from "../pflag.ts";
 import { renewedTls } from "../renewed-tls.ts";
 
@@ -24,7 +32,7 @@ function readPem({ io, options }: ProxyCommandContext, name: string): string | u
   const path = options.string(name);
   if (path === "") return undefined;
   try {
-    return new TextDecoder().decode(io.readFile(path));
+    return pemText(io.readFile(path));
   } catch (error) {
     return fail(`--${name} ${path}: ${errorText(error)}`);
   }
@@ -33,8 +41,10 @@ function readPem({ io, options }: ProxyCommandContext, name: string): string | u
 /** Reads certificate authorities. Node would ignore a file without any, and trust nobody. */
 function readAuthorities(c: ProxyCommandContext, name: string): string | undefined {
   const text = readPem(c, name);
-  if (text !== undefined && !text.includes("-----BEGIN CERTIFICATE-----")) {
-    fail(`--${name} ${c.options.string(name)}: the file contains no certificate`);
+  try {
+    if (text !== undefined) parseCertificates(text);
+  } catch (error) {
+    fail(`--${name} ${c.options.string(name)}: ${errorText(error)}`);
   }
   return text;
 }
@@ -114,7 +124,11 @@ async function toSettings(c: ProxyCommandContext, logger: ZapLogger): Promise<Gr
   const { options } = c;
   checkNumbers(options);
   checkCombinations(options);
-  const tls = renewedTls(() => clusterTls(c));
+  const tls = renewedTls(
+    () => clusterTls(c),
+    (error) =>
+      logger.log("error", "cannot use the renewed TLS files; the proxy still uses the previous ones", { error }),
+  );
   const listenAddress = options.string("listen-addr");
   const domain = options.string("discovery-srv");
   const isInsecure = options.bool("insecure-discovery");

@@ -23,6 +23,8 @@ export interface CertificateOptions {
   readonly days?: number;
   /** The certificate can sign others. */
   readonly isAuthority?: boolean;
+  /** The key is RSA, not ECDSA. */
+  readonly isRsa?: boolean;
 }
 
 /** Optional files of a policy in addition to its own certificate. */
@@ -59,7 +61,8 @@ export class Certificates {
       isAuthority && "basicConstraints=critical,CA:TRUE",
     ].filter(Boolean);
     writeFileSync(this.path(`${name}.ext`), `${extensions.join("\n")}\n`);
-    this.#openssl("req", ...newKey, "-subj", subject, "-keyout", `${name}.key`, "-out", `${name}.csr`);
+    const key = options.isRsa === true ? ["-newkey", "rsa:2048", "-nodes"] : newKey;
+    this.#openssl("req", ...key, "-subj", subject, "-keyout", `${name}.key`, "-out", `${name}.csr`);
     const signer = ["-CA", `${ca}.pem`, "-CAkey", `${ca}.key`, "-CAcreateserial", "-days", String(days)];
     const files = ["-in", `${name}.csr`, "-extfile", `${name}.ext`, "-out", `${name}.pem`];
     this.#openssl("x509", "-req", ...signer, ...files);

@@ -1,7 +1,8 @@
-import { constants, X509Certificate } from "node:crypto";
+import { constants } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import { errorText } from "@quorate/base";
+import { keyPairProblem, parseCertificates, pemText } from "./pem.ts";
 import type { CertificateInUse, TlsMaterial, TlsVersions } from "./policy.ts";
 import { revokedSerials } from "./revocation-list.ts";
 import { systemAuthorities } from "./system-authorities.ts";
@@ -48,31 +49,34 @@ function read(path: string): Buffer {
   }
 }
 
-const pemCertificate = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
-
-/**
- * Reads all certificates of a file. OpenSSL accepts a file of authorities without any, and then trusts nobody.
- *
- * @throws Error that names the file.
- */
-function certificatesIn(file: string): CertificateInUse[] {
-  const texts = read(file).toString("latin1").match(pemCertificate);
-  if (texts === null) throw new Error(`${file}: the file contains no certificate in PEM format`);
+/** Reads and parses a file. @throws Error that names it. */
+function parsed<T>(file: string, parse: (bytes: Buffer) => T): T {
+  const bytes = read(file);
   try {
-    return texts.map((text) => ({ file, certificate: new X509Certificate(text) }));
+    return parse(bytes);
   } catch (cause) {
-    throw new Error(`${file}: a certificate cannot be read: ${errorText(cause)}`, { cause });
+    throw new Error(`${file}: ${errorText(cause)}`, { cause });
   }
 }
 
-/** @throws Error that names the files, if the certificate does not match its key. */
+function certificatesIn(file: string): CertificateInUse[] {
+  return parsed(file, (bytes) => parseCertificates(pemText(bytes))).map((certificate) => ({ file, certificate }));
+}
+
+/** Reads a certificate and its key. @throws Error that names the files, if they cannot be used together. */
+function readPair(certFile: string, keyFile: string): { readonly cert: string; readonly key: string } {
+  const pair = { cert: pemText(read(certFile)), key: pemText(read(keyFile)) };
+  const problem = keyPairProblem(pair.cert, pair.key);
+  if (problem !== undefined) throw new Error(`certificate ${certFile}, key ${keyFile}: ${problem}`);
+  return pair;
+}
+
+/** @throws Error that names the files, if OpenSSL refuses them. */
 function contextOf(options: SecureContextOptions, certFile: string, keyFile: string): SecureContext {
   try {
     return createSecureContext(options);
   } catch (cause) {
-    const text = errorText(cause);
-    const reason = text.includes("key values mismatch") ? "tls: private key does not match public key" : text;
-    throw new Error(`certificate ${certFile}, key ${keyFile}: ${reason}`, { cause });
+    throw new Error(`certificate ${certFile}, key ${keyFile}: ${errorText(cause)}`, { cause });
   }
 }
 
@@ -141,7 +145,7 @@ export class TlsFiles {
       server,
       serverContext,
       clientContext: client === server ? serverContext : contextOf(client, clientCertFile, clientKeyFile),
-      revoked: crlFile === "" ? new Set() : revokedSerials(read(crlFile)),
+      revoked: crlFile === "" ? new Set() : parsed(crlFile, revokedSerials),
       certificates,
     };
   }
@@ -154,10 +158,10 @@ export class TlsFiles {
       honorCipherOrder: true,
       // As in Go, a trusted authority need not be self-signed. Its own authority may be missing.
       allowPartialTrustChain: true,
-      ...(certFile === "" ? {} : { cert: read(certFile), key: read(keyFile) }),
+      ...(certFile === "" ? {} : readPair(certFile, keyFile)),
       ...(maxVersion === undefined ? {} : { maxVersion }),
       ...(ciphers === undefined ? {} : { ciphers }),
-      ...(this.#authorities === "" ? {} : { ca: read(this.#authorities) }),
+      ...(this.#authorities === "" ? {} : { ca: pemText(read(this.#authorities)) }),
     };
   }
 }

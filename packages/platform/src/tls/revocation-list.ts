@@ -15,6 +15,7 @@
  *   signatureAlgorithm, signatureValue
  * ```
  */
+import { pemText } from "./pem.ts";
 
 const tagInteger = 0x02;
 const tagUtcTime = 0x17;
@@ -39,7 +40,7 @@ export function serialKey(hex: string): string {
  */
 export function revokedSerials(file: Buffer): SerialNumbers {
   const serials = new Set<string>();
-  const blocks = [...file.toString("latin1").matchAll(pemBlock)].map(([, text]) => Buffer.from(text ?? "", "base64"));
+  const blocks = [...pemText(file).matchAll(pemBlock)].map(([, text]) => Buffer.from(text ?? "", "base64"));
   for (const der of blocks.length === 0 ? [file] : blocks) addSerials(der, serials);
   return serials;
 }

@@ -1,3 +1,4 @@
+import { createPrivateKey, X509Certificate } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { type AddressInfo, connect as connectPlain, createServer, type Server, type Socket } from "node:net";
 import { connect, type ConnectionOptions } from "node:tls";
@@ -20,6 +21,7 @@ beforeAll(() => {
   certificates.certificate("server", { names: "IP:127.0.0.1,DNS:localhost" });
   certificates.certificate("good", { names: "DNS:client.test,DNS:*.wild.test" });
   certificates.certificate("second");
+  certificates.certificate("rsa", { isRsa: true });
   certificates.certificate("stranger", { ca: "other-ca" });
   certificates.certificate("expired", { days: -1 });
   certificates.certificate("for-servers", { purposes: "serverAuth" });
@@ -243,6 +245,22 @@ describe("a port with TLS", () => {
     expect([await dial(gate, "second"), await dial(gate, "good")]).toEqual(["", "welcome"]);
   });
 
+  test("a TLS port keeps its pair during a renewal from RSA to ECDSA and back, key first", async () => {
+    for (const end of ["pem", "key"]) certificates.replace(`typed.${end}`, `rsa.${end}`);
+    const policy = certificates.policy("typed", { checkClientAddress: false });
+    const gate = await open(policy);
+    const subject = (): string | undefined => policy.material().certificates[0]?.certificate.subject;
+    for (const [before, after] of [
+      ["rsa", "server"],
+      ["server", "rsa"],
+    ]) {
+      certificates.replace("typed.key", `${after}.key`);
+      expect([await dial(gate, "good"), subject()]).toEqual(["welcome", `CN=${before}`]);
+      certificates.replace("typed.pem", `${after}.pem`);
+      expect([await dial(gate, "good"), subject()]).toEqual(["welcome", `CN=${after}`]);
+    }
+  });
+
   test("a TLS port still accepts its clients after the file of trusted authorities was emptied or damaged", async () => {
     certificates.replace("only-ca.pem", "ca.pem");
     const gate = await open(clientPolicy({ ca: "only-ca" }));
@@ -273,7 +291,78 @@ test("each TLS file is read again after it was replaced, and not before", () => 
   }
 });
 
+test("a key of another type than its certificate is refused, for listeners and for outgoing connections", () => {
+  certificates.replace("mixed.pem", "rsa.pem");
+  certificates.replace("mixed.key", "good.key");
+  const message =
+    "mixed.key: tls: private key type does not match public key type: the key is EC, the certificate is for RSA";
+  expect(() => certificates.policy("mixed")).toThrow(message);
+  expect(() => certificates.policy("server", { client: "mixed" })).toThrow(message);
+});
+
+test.each<[string, (text: string) => string | Buffer]>([
+  ["a byte order mark and CRLF", (text) => `\ufeff${text.replaceAll("\n", "\r\n")}`],
+  ["UTF-16", (text) => Buffer.from(`\ufeff${text}`, "utf16le")],
+  ["big-endian UTF-16", (text) => Buffer.from(`\ufeff${text}`, "utf16le").swap16()],
+  ["indentation", (text) => text.replace(/^/gm, "    ")],
+  ["spaces for line breaks", (text) => text.replaceAll("\n", " ")],
+  ["the quotation marks and escapes of JSON", (text) => JSON.stringify(text)],
+  ["no line break between two blocks", (text) => text.replaceAll("-\n-", "--")],
+])("certificates, keys, authorities and revocation lists with %s work like clean files", async (_form, save) => {
+  const files = {
+    "saved.pem": certificates.read("server.pem"),
+    "saved.key": certificates.read("server.key"),
+    "saved-ca.pem": certificates.read("other-ca.pem") + certificates.read("ca.pem"),
+    "saved.crl": certificates.read("one.pem"),
+  };
+  for (const [file, text] of Object.entries(files)) writeFileSync(certificates.path(file), save(text));
+  const gate = await open(
+    certificates.policy("saved", { ca: "saved-ca", crl: "saved.crl", checkClientAddress: false }),
+  );
+  const answers = await Promise.all(["good", "stranger", "second"].map((name) => dial(gate, name)));
+  expect(answers).toEqual(["welcome", "welcome", ""]);
+});
+
+test("an authority whose first line is a comment is not trusted", async () => {
+  const text = `${certificates.read("ca.pem")}# ${certificates.read("other-ca.pem")}`;
+  writeFileSync(certificates.path("disabled.pem"), text);
+  const gate = await open(certificates.policy("server", { ca: "disabled", checkClientAddress: false }));
+  expect([await dial(gate, "good"), await dial(gate, "stranger")]).toEqual(["welcome", ""]);
+});
+
+test("the error for an unusable certificate or key names the file and the cause", () => {
+  const [cert, key] = [certificates.read("rsa.pem"), certificates.read("rsa.key")];
+  const encrypted = (type: "pkcs1" | "pkcs8"): string | Buffer =>
+    createPrivateKey(key).export({ type, format: "pem", cipher: "aes-128-cbc", passphrase: "secret" });
+  const cases: [cert: string | Buffer, key: string | Buffer, message: RegExp][] = [
+    [cert, encrypted("pkcs8"), /odd\.key: tls: the private key is encrypted/],
+    [cert, encrypted("pkcs1"), /odd\.key: tls: the private key is encrypted/],
+    [cert, createPrivateKey(key).export({ type: "pkcs8", format: "der" }), /odd\.key: .* it is binary \(DER/],
+    [cert, key.slice(0, 200), /odd\.key: .* it is truncated/],
+    [cert, "", /odd\.key: .* it is empty/],
+    [cert, cert, /odd\.key: .* it contains a block "CERTIFICATE"/],
+    [key, cert, /odd\.pem: .* it contains a block "PRIVATE KEY"/],
+    [certificates.read("rsa.csr"), key, /odd\.pem: .* "CERTIFICATE REQUEST"/],
+    [new X509Certificate(cert).raw, key, /odd\.pem: .* it is binary \(DER/],
+    [Buffer.from(cert).toString("base64"), key, /odd\.pem: .* encoded with base64/],
+    [certificates.read("ca.pem") + cert, key, /belongs to a later certificate in the file/],
+  ];
+  for (const [oddCert, oddKey, message] of cases) {
+    writeFileSync(certificates.path("odd.pem"), oddCert);
+    writeFileSync(certificates.path("odd.key"), oddKey);
+    expect(() => certificates.policy("odd")).toThrow(message);
+  }
+  expect(() => certificates.policy("server", { crl: "ca.pem" })).toThrow("ca.pem: not a revocation list");
+});
+
 describe("an outgoing connection with TLS", () => {
+  test("outgoing connections keep their pair while the new key has another type", async () => {
+    for (const end of ["pem", "key"]) certificates.replace(`dials.${end}`, `rsa.${end}`);
+    const policy = certificates.policy("server", { client: "dials" });
+    certificates.replace("dials.key", "good.key");
+    expect(await dial(await open(clientPolicy()), "good", clientTlsOptions(policy))).toBe("welcome");
+  });
+
   test("an outgoing TLS connection checks the alternative names of the server's certificate, not its common name", async () => {
     certificates.certificate("common", { commonName: "127.0.0.1", names: "DNS:elsewhere" });
     const options = clientTlsOptions(certificates.policy("good"));
