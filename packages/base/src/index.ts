@@ -19,6 +19,7 @@ export * from "./shared-turns.ts";
 export * from "./steps.ts";
 export * from "./turn-budget.ts";
 export * from "./turn-gate.ts";
+export * from "./typed-text.ts";
 export * from "./sparse-bytes.ts";
 export * from "./integer-map.ts";
 export * from "./id-map.ts";

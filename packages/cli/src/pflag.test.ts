@@ -83,6 +83,29 @@ test("a variable sets an option without a flag, and conflicts with a given flag"
   expect(() => takeVariables("E_", options, { E_LIMIT: "2" }, () => undefined)).toThrow(CommandError);
 });
 
+test.each(['"a:1,b:2"', "'a:1, b:2,'\r", '"a:1", "b:2"', "\ufeffa:1,\n b:2 "])(
+  "the list %j has two clean items",
+  (text) => {
+    expect(parse("--endpoints", text)[0].strings("endpoints")).toEqual(["a:1", "b:2"]);
+  },
+);
+
+test("variables and flags from a file with quotation marks, Windows line ends and a byte order mark count", () => {
+  const [options] = parse("--limit=3\r", "--prefix\r");
+  const warnings: string[] = [];
+  const variables = { "\ufeffE_ENDPOINTS": '"b:2"\r', E_WRITE_OUT: "json\r", E_COMMAND_TIMEOUT: "'9s'", E_LIMIT: "\r" };
+  takeVariables("E_", options, variables, (text) => warnings.push(text));
+  const values = [options.strings("endpoints"), options.string("write-out"), options.number("command-timeout")];
+  expect([...values, options.number("limit"), options.bool("prefix"), warnings]).toEqual([
+    ["b:2"],
+    "json",
+    9000,
+    3,
+    true,
+    [],
+  ]);
+});
+
 test.each([
   ["1h30m", 5_400_000, "1h30m0s"],
   ["1.5s", 1500, "1.5s"],

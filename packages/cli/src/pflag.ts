@@ -1,5 +1,5 @@
 /** Parses flags in GNU style. Errors have the texts of pflag, the library of etcd's tools. */
-import { errorText } from "@quorate/base";
+import { cleanSetting, errorText, settingItems, strayCharacters, typedVariableName } from "@quorate/base";
 import { CommandError, Exit } from "./io.ts";
 import { toCounter } from "./numbers.ts";
 
@@ -14,6 +14,8 @@ export interface Option {
   readonly help: string;
   /** The command line is invalid without it. */
   readonly required?: boolean;
+  /** Every character of the value counts, as in a password or a key. Other values lose quotation marks and white space. */
+  readonly isExact?: boolean;
 }
 
 /** The command line is invalid. The tool prints the usage to stdout and this message to stderr. */
@@ -84,18 +86,14 @@ function unsigned(text: string): number {
   return integer(text);
 }
 
-/** Splits a list at its commas. As in pflag, an item can be in quotes: `docker run --env-file` passes them on. */
-function listItems(text: string): string[] {
-  return text === "" ? [] : text.split(",").map((item) => item.replace(/^"([^"]*)"$/, "$1"));
-}
-
 type OptionValue = string | number | boolean | readonly string[];
 
-function convert(option: Option, text: string): OptionValue {
+function convert(option: Option, typed: string): OptionValue {
+  const text = option.isExact === true ? typed : cleanSetting(typed);
   if (option.kind === "int") return integer(text);
   if (option.kind === "uint") return unsigned(text);
   if (option.kind === "duration") return Math.min(durationMs(text), timerMsMax);
-  if (option.kind === "list") return listItems(text);
+  if (option.kind === "list") return settingItems(text);
   if (option.kind === "string") return text;
   const value = words.get(text);
   if (value === undefined) throw new Error(`strconv.ParseBool: parsing ${JSON.stringify(text)}: invalid syntax`);
@@ -182,7 +180,7 @@ export function parseOptions(args: readonly string[], options: Options): string[
       return [...positional, ...args.slice(at)];
     }
     if (arg.startsWith("--")) longOption(arg, options, next);
-    else if (arg.startsWith("-") && arg !== "-") letters(arg, options, next);
+    else if (arg.startsWith("-") && arg !== "-") letters(/^-\w\r$/.test(arg) ? arg.trimEnd() : arg, options, next);
     else positional.push(arg);
   }
   return positional;
@@ -190,7 +188,7 @@ export function parseOptions(args: readonly string[], options: Options): string[
 
 function longOption(arg: string, options: Options, next: (what: string) => string): void {
   const equals = arg.indexOf("=");
-  const name = arg.slice(2, equals < 0 ? undefined : equals);
+  const name = equals < 0 ? arg.slice(2).trimEnd() : arg.slice(2, equals);
   if (name === "" || name.startsWith("-")) throw new UsageError(`bad flag syntax: ${arg}`);
   const option = options.find(name);
   if (option === undefined) throw new UsageError(`unknown flag: --${name}`);
@@ -219,6 +217,12 @@ function letters(arg: string, options: Options, next: (what: string) => string):
   }
 }
 
+/** Warns of characters that count in an exact value, although they look like a mistake. */
+export function warnOfStrayCharacters(what: string, text: string, warn: (text: string) => void): void {
+  const stray = strayCharacters(text);
+  if (stray !== undefined) warn(`Warning: ${what} has ${stray}; this counts as a part of it.\n`);
+}
+
 /**
  * Sets options from environment variables, for example `--endpoints` from `ETCDCTL_ENDPOINTS`.
  *
@@ -230,12 +234,15 @@ export function takeVariables(
   variables: Readonly<Record<string, string | undefined>>,
   warn: (text: string) => void,
 ): void {
-  const known = new Set(["API", "WATCH_KEY", "WATCH_RANGE_END"].map((name) => prefix + name));
+  const keys = ["WATCH_KEY", "WATCH_RANGE_END"].map((name) => prefix + name);
+  for (const name of keys) warnOfStrayCharacters(name, variables[name] ?? "", warn);
+  const known = new Set([`${prefix}API`, ...keys]);
   for (const option of options.list) {
     const variable = prefix + option.name.toUpperCase().replaceAll("-", "_");
-    known.add(variable);
-    const text = variables[variable];
-    if (text === undefined || text === "") continue;
+    const typedName = typedVariableName(variables, variable);
+    known.add(typedName);
+    const text = variables[typedName] ?? "";
+    if ((option.isExact === true ? text : cleanSetting(text)) === "") continue;
     if (options.given(option.name)) {
       const advice = "(either unset environment variable or disable flag)";
       const clash = "conflicting environment variable is shadowed by corresponding command-line flag";
@@ -249,6 +256,7 @@ export function takeVariables(
     }
   }
   for (const name of Object.keys(variables)) {
-    if (name.startsWith(prefix) && !known.has(name)) warn(`unrecognized environment variable ${name}\n`);
+    if (name.trim().toUpperCase().startsWith(prefix) && !known.has(name))
+      warn(`unrecognized environment variable ${name}\n`);
   }
 }

@@ -1,9 +1,9 @@
 /**
  * The common part of the tools: find the command, parse the flags, and convert errors to messages and exit statuses.
  */
-import { DiskError } from "@quorate/base";
+import { DiskError, splitListAdvice, splitListIn } from "@quorate/base";
 import { CommandError, Exit, type Io } from "./io.ts";
-import { type Option, Options, parseOptions, UsageError } from "./pflag.ts";
+import { type Option, Options, parseOptions, UsageError, warnOfStrayCharacters } from "./pflag.ts";
 import { diskText } from "./system-words.ts";
 import { findCommand, helpFor } from "./tool-help.ts";
 import type { CommandShape, ToolShape } from "./tool-shape.ts";
@@ -63,11 +63,20 @@ async function runCommand<C>(tool: Tool<C>, command: Command<C>, args: readonly 
     return Exit.error;
   }
   const context = tool.prepare(io, options, words);
+  for (const { name, isExact } of options.list) {
+    if (isExact === true) warnOfStrayCharacters(`the value of --${name}`, options.string(name), (text) => io.err(text));
+  }
   try {
     return await command.run(context);
   } finally {
     await tool.release(context);
   }
+}
+
+/** Warns if a shell has split a list. The tool would take the rest of the list for a command, a key or a file. */
+export function warnOfSplitList(args: readonly string[], io: Io): void {
+  const list = splitListIn(args);
+  if (list !== undefined) io.err(`Warning: ${JSON.stringify(list)}: ${splitListAdvice}.\n`);
 }
 
 /** Runs one invocation. `args` are the arguments without the program's name. Returns the exit status. */

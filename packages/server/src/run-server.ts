@@ -1,7 +1,7 @@
 import { errorText } from "@quorate/base";
 import { BootError, type StopReason } from "@quorate/member";
-import { LogOutputs, NodeDisk, notifyReady, readBytes, ZapLogger } from "@quorate/platform";
-import { type FlagProblem, loadServerConfig, type ServerConfig, versionText } from "./flags/index.ts";
+import { decodeText, LogOutputs, NodeDisk, notifyReady, readBytes, ZapLogger } from "@quorate/platform";
+import { findMember, type FlagProblem, loadServerConfig, type ServerConfig, versionText } from "./flags/index.ts";
 import { hasLog } from "./member-options.ts";
 import { QuorateServer } from "./server.ts";
 import { startFields } from "./start-line.ts";
@@ -11,7 +11,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 /** Reads a file. Errors have the same text as in Go. */
 function readFile(path: string): string {
   try {
-    return readBytes(path).toString("utf8");
+    return decodeText(readBytes(path));
   } catch (error) {
     throw new Error(`open ${path}: ${systemText(error)}`, { cause: error });
   }
@@ -42,9 +42,9 @@ function fileProblem(path: string): string | undefined {
  */
 export async function runServer(args: readonly string[], env: Environment): Promise<number> {
   // The YAML library takes time to load, so it is loaded only when needed.
-  const namesFile = "ETCD_CONFIG_FILE" in env || args.some((arg) => arg.includes("config-file"));
+  const namesFile = [...Object.keys(env), ...args].some((word) => /config.file/i.test(word));
   const parseYaml = namesFile ? (await import("./flags/yaml.ts")).parseYaml : undefined;
-  const command = loadServerConfig(args, { variables: env, readFile, fileProblem, parseYaml });
+  const command = loadServerConfig(args, { variables: env, readFile, fileProblem, findMember, parseYaml });
   switch (command.kind) {
     case "version":
       process.stdout.write(

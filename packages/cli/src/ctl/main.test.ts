@@ -28,6 +28,18 @@ test("quoratectl prints the server's explanation below its error message", async
   });
 });
 
+test.each([
+  [["get", "a"], { ETCDCTL_USER: "root:secret\r" }, "the value of --user has a carriage return (CR)"],
+  [["get", "a", "--user=root"], { ETCDCTL_PASSWORD: '"secret"' }, "the value of --password has quotation marks"],
+  [["get", "a"], { ETCDCTL_WATCH_KEY: '"k"' }, "ETCDCTL_WATCH_KEY has quotation marks"],
+  [["put", "a", "--endpoints", "h:1,", "h:2"], {}, '"h:1,": a space after a comma ends the list'],
+])("quoratectl %j with the variables %j warns of a probable typing error", async (args, variables, warning) => {
+  const connect = fakeConnect({ unary: () => failed(Status.unknown, "refused") });
+  const { err } = await run(args, { connect, variables });
+  expect(err).toContain(`Warning: ${warning}`);
+  expect(err).not.toContain("secret");
+});
+
 test("requests to an endpoint without a server fail with the deadline", async () => {
   const connect = fakeConnect({ unary: () => failed(Status.unavailable, "refused", true) });
   expect(await run(["put", "a", "b"], { connect })).toEqual({

@@ -1,7 +1,7 @@
 /** quoratectl has the commands of etcdctl v3. */
 import { CommandError, Exit, type Io } from "../io.ts";
 import { type Option, Options, takeVariables } from "../pflag.ts";
-import { runTool, type Tool } from "../tool.ts";
+import { runTool, type Tool, warnOfSplitList } from "../tool.ts";
 import { etcdVersion, etcdVersionLine, quorateVersion } from "../version.ts";
 import type { CtlCommand } from "./command.ts";
 import { Context } from "./context.ts";
@@ -66,8 +66,8 @@ export const globalOptions: readonly Option[] = [
   string("cacert", "File with the certificate authorities that sign the servers' certificates"),
   bool("insecure-transport", "true", "Connect without TLS, unless a certificate or an https endpoint is given"),
   bool("insecure-skip-tls-verify", "false", "Do not verify the server's certificate; only for tests"),
-  string("user", "User name, or name:password"),
-  string("password", "Password, if --user does not contain it"),
+  { ...string("user", "User name, or name:password"), isExact: true },
+  { ...string("password", "Password, if --user does not contain it"), isExact: true },
   {
     name: "discovery-srv",
     letter: "d",
@@ -142,5 +142,6 @@ const quoratectl: Tool<Context> = {
 
 /** Runs one invocation of quoratectl. `args` are the arguments without the program's name. Returns the exit status. */
 export function runCtl(args: readonly string[], io: Io): Promise<number> {
+  warnOfSplitList(args, io);
   return runTool(quoratectl, args, io);
 }

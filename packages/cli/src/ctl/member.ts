@@ -7,7 +7,7 @@ import {
   encodeMemberUpdateResponse,
   type MemberAddResponse,
 } from "@quorate/api";
-import { type MemberId, toMemberId } from "@quorate/base";
+import { type MemberId, settingItems, toMemberId } from "@quorate/base";
 import { CommandError, Exit } from "../io.ts";
 import type { Option } from "../pflag.ts";
 import { goQuote } from "../print/go-text.ts";
@@ -40,9 +40,9 @@ function memberArgument(c: Context): MemberId {
 const peerUrls: Option = { name: "peer-urls", kind: "string", fallback: "", help: "Peer URLs, separated by commas" };
 
 function peerUrlsOf(c: Context): string[] {
-  const text = c.options.string("peer-urls");
-  if (text === "") throw badArgs("member peer urls not provided");
-  return text.split(",");
+  const urls = settingItems(c.options.string("peer-urls"));
+  if (urls.length === 0) throw badArgs("member peer urls not provided");
+  return urls;
 }
 
 /** Returns the environment variables with which to start the new member. */
@@ -86,7 +86,7 @@ const add: CtlCommand = {
     const id = response.member?.id ?? toMemberId(0n);
     printer.memberChange({ kind: "add", id, response, encoded: encodeMemberAddResponse(response) });
     if (c.options.string("write-out") === "simple") {
-      c.io.out(environment(name, c.options.string("peer-urls"), response));
+      c.io.out(environment(name, peerUrlsOf(c).join(","), response));
     }
     return Exit.success;
   },

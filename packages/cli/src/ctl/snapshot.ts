@@ -5,6 +5,7 @@ import type { Client } from "@quorate/client";
 import { hasOtherBytes } from "../byte-text.ts";
 import { CommandError, Exit } from "../io.ts";
 import { diskText } from "../system-words.ts";
+import { warnOfStrayCharacters } from "../pflag.ts";
 import { Progress } from "../progress.ts";
 import type { CtlCommand } from "./command.ts";
 import { type Context, toCommandError } from "./context.ts";
@@ -118,6 +119,7 @@ const save: CtlCommand = {
     }
     // Node would write to a file with another name.
     if (hasOtherBytes(path)) throw new CommandError(Exit.badArgs, "the file name must be valid UTF-8");
+    warnOfStrayCharacters("the file name", path, (text) => c.io.err(text));
     if (c.endpoints.length !== 1) {
       const list = c.endpoints.join(" ");
       throw new CommandError(

@@ -81,7 +81,12 @@ const rows: readonly (readonly [name: string, kind: OptionKind, fallback: string
   ],
 ];
 
-const options: readonly Option[] = rows.map(([name, kind, fallback, help]) => ({ name, kind, fallback, help }));
+/** These values are parts of keys in the cluster. */
+const prefixes: readonly string[] = ["namespace", "resolver-prefix", "experimental-leasing-prefix"];
+
+const options: readonly Option[] = rows.map(([name, kind, fallback, help]) => {
+  return { name, kind, fallback, help, isExact: prefixes.includes(name) };
+});
 
 /** Options of etcd that would have no effect here. They are refused. */
 const unsupported: readonly Option[] = [

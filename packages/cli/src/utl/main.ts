@@ -1,7 +1,7 @@
 /** quorateutl works on the files of a stopped member. */
 import type { Disk } from "@quorate/base";
 import { Exit, type Io } from "../io.ts";
-import { runTool, type Tool } from "../tool.ts";
+import { runTool, type Tool, warnOfSplitList } from "../tool.ts";
 import { etcdVersion, etcdVersionLine, quorateVersion } from "../version.ts";
 import type { UtlCommand, UtlContext } from "./context.ts";
 import { offlineCommands } from "./offline-commands.ts";
@@ -45,5 +45,6 @@ export function runUtl(args: readonly string[], io: Io, disk: Disk): Promise<num
     prepare: (own, options, words) => ({ io: own, options, args: words, disk }),
     release: async () => undefined,
   };
+  warnOfSplitList(args, io);
   return runTool(tool, args, io);
 }

@@ -7,6 +7,8 @@ const dataDir: Option = {
   kind: "string",
   fallback: "",
   required: true,
+  // A member may have run with such a path, and these commands must not change another directory.
+  isExact: true,
   help: "Data directory of a stopped member",
 };
 

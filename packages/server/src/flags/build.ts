@@ -1,4 +1,5 @@
 /** Builds the typed configuration from checked values. */
+import { settingItems } from "@quorate/base";
 import type { AuthToken, AutoCompaction, FeatureGate, LogConfig, ServerConfig, TlsConfig } from "./config.ts";
 import { goQuote, parseDurationMs, ValueError } from "./go-values.ts";
 import { FlagFailure } from "./outcome.ts";
@@ -37,7 +38,7 @@ export function autoCompaction(v: FlagValues): AutoCompaction {
 /** Parses `simple`, or `jwt` followed by comma-separated `key=value` options. */
 export function authToken(v: FlagValues): AuthToken {
   const invalid = startFailure("--auth-token", "auth: invalid auth options");
-  const [kind, ...pairs] = v.string("auth-token").split(",");
+  const [kind, ...pairs] = settingItems(v.string("auth-token"));
   const options = new Map<string, string>();
   for (const pair of pairs) {
     const parts = pair.split("=");
@@ -72,7 +73,7 @@ function tls(v: FlagValues, side: "client" | "peer"): TlsConfig {
     clientCertAuth: v.bool(`${prefix}client-cert-auth`),
     trustedCaFile: v.string(`${prefix}trusted-ca-file`),
     crlFile: v.string(side === "client" ? "client-crl-file" : "peer-crl-file"),
-    allowedCommonNames: side === "client" ? [] : v.strings("peer-cert-allowed-cn"),
+    allowedCommonNames: v.strings(`${side}-cert-allowed-cn`),
     allowedHostnames: v.strings(`${side}-cert-allowed-hostname`),
     autoTls: v.bool(`${prefix}auto-tls`),
     skipClientSanVerification: side === "peer" && v.bool("peer-skip-client-san-verification"),

@@ -52,6 +52,11 @@ socket-options: {reuse-port: true}
     expect(command.notices.map((notice) => notice.fields["key"])).toContain("someday");
   });
 
+  test("a configuration file can limit the common names of clients", () => {
+    const f = 'client-transport-security: {allowed-cn: [a, "Example, Inc."]}';
+    expect(config(["--config-file=f"], {}, { f }).clientTls.allowedCommonNames).toEqual(["a", "Example, Inc."]);
+  });
+
   test("empty texts and other spellings that etcd accepts are valid", () => {
     const text = "initial-cluster-state: ''\nlog-level: INFO\nauto-compaction-retention: ''\nwal-dir: /mnt/wal//\n";
     const c = config(["--config-file=f"], {}, { f: text });
@@ -89,10 +94,6 @@ socket-options: {reuse-port: true}
     ["name: *other", expect.stringMatching(/^f: Unresolved alias/)],
     ["name: !!binary YQ==", expect.stringMatching(/^f: binary values/)],
     ["peer-transport-security: 1", "invalid peer-transport-security"],
-    [
-      "client-transport-security: {allowed-cn: [a]}",
-      "client-transport-security.allowed-cn is not supported; use allowed-hostname, or remove it",
-    ],
     ["name: [a", expect.stringMatching(/^f: line 1: Flow sequence .* must .* end with a \]$/)],
     ["a:\n  b: 1\n c: 2", "f: line 3: All mapping items must start at the same column"],
   ])("the configuration file %j is refused", (text, message) => {

@@ -2,18 +2,13 @@
  * The configuration file. Its keys are names of flags, durations are whole nanoseconds, and some groups are nested
  * maps.
  */
+import { cleanSetting } from "@quorate/base";
 import type { FlagDefinition } from "./definition.ts";
 import { goQuote, ValueError } from "./go-values.ts";
 import { FlagFailure, type Notice } from "./outcome.ts";
-import { findFlag } from "./table.ts";
-import { convert, type FlagValues } from "./values.ts";
-import { YamlError, type YamlMap, type YamlValue } from "./yaml-value.ts";
-
-/**
- * etcd's key for the allowed common names of clients. Quorate does not support it. If it ignored the key, every certificate
- * of the authority would be accepted.
- */
-const clientNames = "client-cert-allowed-cn";
+import { findSetting, serverFlags } from "./table.ts";
+import type { FlagValues } from "./values.ts";
+import { YamlError, type YamlMap, type YamlValue, YamlWord } from "./yaml-value.ts";
 
 /** Keys of the nested maps, with their flags. */
 const groups: ReadonlyMap<string, ReadonlyMap<string, string>> = new Map([
@@ -35,11 +30,8 @@ function security(prefix: string): ReadonlyMap<string, string> {
   const side = prefix === "" ? "client" : "peer";
   flags.set("allowed-hostname", `${side}-cert-allowed-hostname`);
   flags.set("crl-file", `${side}-crl-file`);
-  if (side === "client") flags.set("allowed-cn", clientNames);
-  if (side === "peer") {
-    flags.set("allowed-cn", "peer-cert-allowed-cn");
-    flags.set("skip-client-san-verification", "peer-skip-client-san-verification");
-  }
+  flags.set("allowed-cn", `${side}-cert-allowed-cn`);
+  if (side === "peer") flags.set("skip-client-san-verification", "peer-skip-client-san-verification");
   return flags;
 }
 
@@ -65,23 +57,45 @@ const ignoredKeys: ReadonlySet<string> = new Set([
   "v2-deprecation",
 ]);
 
+/** Returns a single value as it stands in the file. */
+function wordOf(value: YamlValue): string {
+  if (typeof value === "string") return value;
+  if (value instanceof YamlWord) return value.text;
+  throw new ValueError("must be a single value");
+}
+
 /** Converts a value to the text that the command line would have. Durations in the file are whole nanoseconds. */
 function textOf(flag: FlagDefinition, value: YamlValue): string {
+  const parsed = value instanceof YamlWord ? value.value : undefined;
+  const isNumber = typeof parsed === "bigint" || (typeof parsed === "number" && !Number.isNaN(parsed));
   if (flag.kind === "duration") {
-    if (typeof value !== "bigint") throw new ValueError("must be a whole number of nanoseconds");
-    return `${value}ns`;
+    if (!Number.isInteger(Number(parsed)) || !isNumber) throw new ValueError("must be a whole number of nanoseconds");
+    return `${BigInt(parsed)}ns`;
   }
-  if (flag.kind === "strings" && Array.isArray(value)) return value.map(String).join(",");
   if (flag.kind === "bool") {
-    if (typeof value !== "boolean") throw new ValueError("must be true or false");
-    return String(value);
+    if (typeof parsed === "boolean") return String(parsed);
+    if (typeof value !== "string" || !/^(true|yes|on|false|no|off)$/i.test(value)) {
+      throw new ValueError("must be true or false");
+    }
+    return String(/^(true|yes|on)$/i.test(value));
   }
   if (flag.kind === "int" || flag.kind === "uint" || flag.kind === "uint32") {
-    if (typeof value !== "number" && typeof value !== "bigint") throw new ValueError("must be a number");
-    return String(value);
+    if (!isNumber) throw new ValueError("must be a number");
+    // An octal number keeps its form, so that it gets its warning.
+    return flag.kind !== "uint32" && /^0[0-7]+$/.test(wordOf(value)) ? wordOf(value) : String(parsed);
   }
-  if (value === null || typeof value === "object") throw new ValueError("must be a single value");
-  return String(value);
+  // This text can be a number, such as 1e6 revisions.
+  if (flag.name === "auto-compaction-retention" && isNumber && !/^\d+$/.test(wordOf(value))) return String(parsed);
+  const isList = flag.kind !== "string" || flag.name === "initial-cluster";
+  return isList && Array.isArray(value) ? value.map(wordOf).join(",") : wordOf(value);
+}
+
+/** Returns the known key that differs from `key` only in case and punctuation, such as `data-dir` for `data_dir`. */
+function similarKey(key: string): string | undefined {
+  const letters = (text: string): string => text.toLowerCase().replace(/^etcd_|[^a-z0-9]/g, "");
+  const wanted = letters(key);
+  const known = [...groups.keys(), ...serverFlags.filter(({ kind }) => kind !== "ignored").map(({ name }) => name)];
+  return known.find((name) => letters(name) === wanted);
 }
 
 export type YamlParser = (text: string) => YamlValue;
@@ -100,24 +114,35 @@ class FileLoader {
     return new FlagFailure({ stage: "verify", flag: this.#path, message });
   }
 
+  #warn(message: string, key: string): void {
+    this.notices.push({ level: "warn", message, fields: { path: this.#path, key } });
+  }
+
+  /**
+   * Returns the entries of a map with their keys in lower case, because etcd ignores the case. Of two spellings, the one
+   * in lower case counts, as in etcd.
+   */
+  entries(map: YamlMap): (readonly [key: string, lower: string, value: YamlValue])[] {
+    return [...map].flatMap(([key, value]) => {
+      const lower = key.toLowerCase();
+      if (key === lower || !map.has(lower)) return [[key, lower, value] as const];
+      this.#warn(`the configuration file has both ${key} and ${lower}; only ${lower} counts`, key);
+      return [];
+    });
+  }
+
   take(key: string, name: string, value: YamlValue): void {
     if (ignoredKeys.has(name)) return;
-    if (name === clientNames) {
-      const isEmpty = value === null || value === "" || (Array.isArray(value) && value.length === 0);
-      if (isEmpty) return;
-      throw this.fail(`${key} is not supported; use allowed-hostname, or remove it`);
-    }
-    const flag = findFlag(spelledOtherwise.get(name) ?? name);
+    const flag = findSetting(spelledOtherwise.get(name) ?? name);
     if (flag === undefined || flag.kind === "ignored") {
-      const fields = { path: this.#path, key };
-      this.notices.push({ level: "warn", message: "unknown key in the configuration file", fields });
+      const similar = similarKey(key);
+      const advice = similar === undefined ? "" : `; it has no effect; write ${similar}`;
+      this.#warn(`unknown key in the configuration file${advice}`, key);
       return;
     }
     if (value === null) return;
     try {
-      const text = textOf(flag, value);
-      if (text !== "" || (flag.kind === "string" && flag.choices === undefined))
-        this.#values.give(flag.name, convert(flag, text));
+      this.#give(key, flag, value);
     } catch (error) {
       if (!(error instanceof ValueError)) throw error;
       const what = typeof value === "string" ? ` ${goQuote(value)}` : "";
@@ -129,13 +154,30 @@ class FileLoader {
     }
   }
 
+  #give(key: string, flag: FlagDefinition, value: YamlValue): void {
+    const text = textOf(flag, value);
+    if (text === "" && (flag.kind !== "string" || flag.choices !== undefined)) return;
+    this.#values.read(flag, text, key);
+    // An item of a list in YAML can contain commas, as in the common name "Example, Inc.".
+    if (flag.kind === "strings" && Array.isArray(value)) {
+      this.#values.give(
+        flag.name,
+        [...new Set(value.map(wordOf).map(cleanSetting))].filter((item) => item !== ""),
+      );
+    }
+    const earlier = value instanceof YamlWord ? String(value.value) : text;
+    if (key === flag.name) this.#values.earlier.set(flag.name, [earlier, text]);
+    if (flag.name === "initial-cluster-token" && earlier !== text) {
+      const cause = `earlier versions read the token ${text} as ${earlier}, which gives a new cluster other IDs`;
+      this.#warn(`${cause}; put the token in quotation marks on all members`, key);
+    }
+  }
+
   group(key: string, keys: ReadonlyMap<string, string>, value: YamlValue): void {
     if (value === null) return;
     if (!(value instanceof Map)) throw this.fail(`invalid ${key}`);
-    for (const [inner, innerValue] of value as YamlMap) {
-      const name = keys.get(inner);
-      if (name === undefined) this.take(`${key}.${inner}`, "", innerValue);
-      else this.take(`${key}.${inner}`, name, innerValue);
+    for (const [inner, lower, innerValue] of this.entries(value as YamlMap)) {
+      this.take(`${key}.${inner}`, keys.get(lower) ?? "", innerValue);
     }
   }
 }
@@ -162,9 +204,9 @@ export function parseConfigFile(
   // A file can consist of comments only.
   content ??= new Map();
   if (!(content instanceof Map)) throw loader.fail(`${path}: every line must have the form key: value`);
-  for (const [key, value] of content as YamlMap) {
-    const keys = groups.get(key);
-    if (keys === undefined) loader.take(key, key, value);
+  for (const [key, lower, value] of loader.entries(content as YamlMap)) {
+    const keys = groups.get(lower);
+    if (keys === undefined) loader.take(key, lower, value);
     else loader.group(key, keys, value);
   }
   return loader.notices;

@@ -47,10 +47,12 @@ export interface FlagDefinition {
   readonly gate?: string;
   /** The warning that etcd logs when the flag is given. */
   readonly deprecation?: string;
+  /** Every character of the value counts, also quotation marks and white space around it. */
+  readonly isExact?: boolean;
 }
 
 /** Optional properties of a flag. */
-export type FlagExtra = Partial<Pick<FlagDefinition, "choices" | "replacement" | "gate" | "deprecation">>;
+export type FlagExtra = Partial<Pick<FlagDefinition, "choices" | "replacement" | "gate" | "deprecation" | "isExact">>;
 
 /** One row of a table of flags. */
 export type FlagRow = readonly [name: string, kind: FlagKind, fallback: string, help: string, extra?: FlagExtra];

@@ -1,6 +1,6 @@
-/** Refuses flags that restrict who may connect but cannot take effect, because the operator relies on them. */
+/** Finds flags that restrict who may connect but cannot take effect. The operator may rely on them. */
 import type { ServerConfig, TlsConfig } from "./config.ts";
-import type { FlagProblem } from "./outcome.ts";
+import type { FlagProblem, Notice } from "./outcome.ts";
 import { securedUrls } from "./verify.ts";
 
 interface Restriction {
@@ -21,7 +21,7 @@ function restrictions(side: "client" | "peer", tls: TlsConfig): Restriction[] {
     one(`${prefix}client-cert-auth`, tls.clientCertAuth, true, false),
     one(`${prefix}trusted-ca-file`, tls.trustedCaFile !== "", true, true),
     one(`--${side}-crl-file`, tls.crlFile !== "", false, true),
-    one("--peer-cert-allowed-cn", tls.allowedCommonNames.length > 0, false, false),
+    one(side === "peer" ? "--peer-cert-allowed-cn" : "allowed-cn", tls.allowedCommonNames.length > 0, false, false),
     one(`--${side}-cert-allowed-hostname`, tls.allowedHostnames.length > 0, false, false),
   ].filter(({ isGiven }) => isGiven);
 }
@@ -29,31 +29,50 @@ function restrictions(side: "client" | "peer", tls: TlsConfig): Restriction[] {
 /** Tells whether the server creates its own certificate, because the operator gave none. */
 export const isSelfSigned = (tls: TlsConfig): boolean => tls.autoTls && tls.certFile === "" && tls.keyFile === "";
 
-/** Returns the first restriction that could not take effect, with the reason. */
-export function unenforceable(config: ServerConfig): FlagProblem | undefined {
+/** Tells whether a listener for clients, or for peers, uses TLS. */
+export function listensWithTls(config: ServerConfig, side: "client" | "peer"): boolean {
   const clientUrls = [...config.listenClientUrls, ...config.listenClientHttpUrls, ...config.listenMetricsUrls];
-  const sides = [
-    ["client", config.clientTls, clientUrls, "--listen-client-urls", "--auto-tls", "--cert-file"],
-    ["peer", config.peerTls, config.listenPeerUrls, "--listen-peer-urls", "--peer-auto-tls", "--peer-cert-file"],
-  ] as const;
-  for (const [side, tls, urls, listenFlag, autoFlag, certFlag] of sides) {
+  return securedUrls(side === "client" ? clientUrls : config.listenPeerUrls).length > 0;
+}
+
+/** Refuses a restriction on a port with a self-signed certificate. Such a port looks protected, but accepts everyone. */
+export function selfSignedProblem(config: ServerConfig): FlagProblem | undefined {
+  for (const [side, tls, prefix] of [
+    ["client", config.clientTls, "--"],
+    ["peer", config.peerTls, "--peer-"],
+  ] as const) {
+    const flag = restrictions(side, tls)[0]?.flag;
+    if (flag === undefined || !isSelfSigned(tls) || !listensWithTls(config, side)) continue;
+    const why = `${prefix}auto-tls accepts every client certificate; set ${prefix}cert-file instead of ${prefix}auto-tls`;
+    return { stage: "start", flag, message: `${flag} cannot be enforced: ${why}` };
+  }
+  return undefined;
+}
+
+/** Returns a warning for each restriction that has no effect. etcd starts with them too. */
+export function unenforcedNotices(config: ServerConfig): Notice[] {
+  const notices: Notice[] = [];
+  for (const [side, tls, prefix] of [
+    ["client", config.clientTls, "--"],
+    ["peer", config.peerTls, "--peer-"],
+  ] as const) {
     const given = restrictions(side, tls);
-    const asks = given.some((restriction) => restriction.asks);
-    for (const { flag, dials, ...restriction } of given) {
-      const refuse = (why: string): FlagProblem => {
-        return { stage: "start", flag, message: `${flag} cannot be enforced: ${why}` };
+    const isAsking = given.some(({ asks }) => asks);
+    for (const { flag, dials } of given) {
+      const warn = (why: string): void => {
+        const rest = dials ? "; it applies only to this member's connections to https:// URLs" : "";
+        notices.push({ level: "warn", message: `${flag} is not enforced: ${why}${rest}`, fields: { flag } });
       };
-      if (isSelfSigned(tls)) {
-        return refuse(`${autoFlag} accepts every client certificate; set ${certFlag} instead of ${autoFlag}`);
-      }
-      if (securedUrls(urls).length === 0 && !dials) {
-        return refuse(`no ${side} URL uses TLS; use https:// in ${listenFlag}, or remove ${flag}`);
-      }
-      if (!restriction.asks && !asks) {
-        const asking = side === "client" ? "--trusted-ca-file" : "--peer-trusted-ca-file";
-        return refuse(`the server does not request certificates from ${side}s; set ${asking}`);
+      if (!listensWithTls(config, side)) {
+        warn(
+          `no ${side} URL uses TLS, so everyone can connect without a certificate; use https:// in --listen-${side}-urls`,
+        );
+      } else if (!isAsking) {
+        warn(
+          `the server does not request certificates from ${side}s, so everyone can connect; set ${prefix}trusted-ca-file`,
+        );
       }
     }
   }
-  return undefined;
+  return notices;
 }

@@ -1,12 +1,13 @@
 /** Turns the command line into a configuration, or into the reasons for a refusal. */
-import { errorText, invariant } from "@quorate/base";
+import { errorText, invariant, splitListAdvice, splitListIn } from "@quorate/base";
 import { buildConfig } from "./build.ts";
 import { parseConfigFile, type YamlParser } from "./config-file.ts";
+import { type FindMember, keepEarlierLocation } from "./earlier-location.ts";
 import { goQuote } from "./go-values.ts";
 import { helpText, usageText } from "./help.ts";
 import { FlagFailure, type FlagProblem, type Notice, type ServerCommand } from "./outcome.ts";
-import { HelpAsked, parseFlags, parseVariables } from "./parse.ts";
-import { serverFlags } from "./table.ts";
+import { configFilePath, HelpAsked, parseFlags, parseVariables } from "./parse.ts";
+import { serverFlags, variableOf } from "./table.ts";
 import { unsupportedNotices, verifySupported } from "./unsupported.ts";
 import { FlagValues } from "./values.ts";
 import { advertiseMissing, verify, verifyOlderNames } from "./verify.ts";
@@ -18,6 +19,7 @@ export interface FlagEnvironment {
   /** Throws an error with the operating system's text, for example `open x: no such file or directory`. */
   readonly readFile: (path: string) => string;
   readonly fileProblem: FileProblem;
+  readonly findMember: FindMember;
   /** Required if a configuration file is given. */
   readonly parseYaml: YamlParser | undefined;
 }
@@ -69,6 +71,9 @@ function configNotices(values: FlagValues): Notice[] {
   if (values.urls("listen-client-http-urls").length === 0) {
     add("warn", "Running http and grpc server on single port. This is not recommended for production.");
   }
+  for (const flag of ["listen-peer-urls", "listen-client-urls"]) {
+    if (values.urls(flag).length === 0) add("warn", `--${flag} is empty, so nobody can connect; set at least one URL`);
+  }
   const name = values.string("name");
   if (name === "default") {
     const advice = "it isn't recommended to use default name, please set a value for --name.";
@@ -93,17 +98,26 @@ function load(args: readonly string[], env: FlagEnvironment, notices: Notice[]):
   const rest = parseFlags(args, values);
   const stray = rest[0];
   if (stray !== undefined) {
-    const message = `${goQuote(stray)} is not a valid flag`;
+    const message = `${goQuote(stray)} is not a valid flag${splitListIn(args) === undefined ? "" : `: ${splitListAdvice}`}`;
     throw new FlagFailure({ stage: "verify", flag: stray, message });
   }
   if (values.bool("version")) return { kind: "version" };
-  const path = values.string("config-file") || (env.variables["ETCD_CONFIG_FILE"] ?? "");
+  const path = configFilePath(env.variables, values);
   let used = values;
   if (path === "") notices.push(...parseVariables(env.variables, values));
   else {
     used = new FlagValues();
     notices.push(...readConfigFile(path, used, env));
+    if (!values.isGiven("config-file") && env.variables["ETCD_CONFIG_FILE"] === undefined) {
+      // The name of the variable has stray characters, so earlier versions used the flags and the other variables.
+      used.earlier.clear();
+      for (const { name } of serverFlags) {
+        const text = values.earlier.get(name)?.[0] ?? env.variables[variableOf(name)] ?? "";
+        if (text !== "") used.earlier.set(name, [text]);
+      }
+    }
   }
+  notices.push(...used.notices, ...keepEarlierLocation(used, env.findMember));
   const conflicts = verifyOlderNames(used);
   notices.push(...applyOlderNames(used));
   const problems = [...conflicts, ...verify(used, path === "" ? "flags" : "file")];

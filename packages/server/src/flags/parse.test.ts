@@ -15,7 +15,7 @@ const unreadable: readonly (readonly [args: string[], message: string])[] = [
   [["--heartbeat-interval", "x"], 'invalid value "x" for flag -heartbeat-interval: parse error'],
   [["--grpc-keepalive-min-time", "5"], 'invalid value "5" for flag -grpc-keepalive-min-time: parse error'],
   [["--initial-cluster-state", "bogus"], 'invalid value "bogus" for flag -initial-cluster-state: invalid value'],
-  [["--v2-deprecation", "not-yet"], 'invalid value "not-yet" for flag -v2-deprecation: invalid value "not-yet"'],
+  [["--v2-deprecation", "never"], 'invalid value "never" for flag -v2-deprecation: invalid value "never"'],
   [["--v2-deprecation", "gone,x"], 'invalid value "gone,x" for flag -v2-deprecation: invalid value "x"'],
   [["--snapshot-count", "-1"], 'invalid value "-1" for flag -snapshot-count: parse error'],
   [
@@ -60,8 +60,8 @@ const unreadable: readonly (readonly [args: string[], message: string])[] = [
     `invalid value "http://[::1:2" for flag -listen-client-urls: parse "http://[::1:2": missing ']' in host`,
   ],
   [
-    ["--listen-client-urls", "http://127.0.0.1:2379,"],
-    'invalid value "http://127.0.0.1:2379," for flag -listen-client-urls: URL scheme must be http, https, unix, or unixs: ',
+    ["--listen-client-urls", "http://127.0.0.1:2379,x"],
+    'invalid value "http://127.0.0.1:2379,x" for flag -listen-client-urls: URL scheme must be http, https, unix, or unixs: x',
   ],
 ];
 

@@ -1,9 +1,11 @@
 /** Reads flags and variables like Go's `flag` package. */
+import { cleanSetting, typedVariableName } from "@quorate/base";
 import type { FlagDefinition } from "./definition.ts";
 import { goQuote, ValueError } from "./go-values.ts";
 import { FlagFailure, type Notice } from "./outcome.ts";
 import { findFlag, serverFlags, variableOf } from "./table.ts";
-import { convert, type FlagValues } from "./values.ts";
+import { meantText } from "./typed-value.ts";
+import type { FlagValues } from "./values.ts";
 
 /** Thrown for `-h` and `--help`. The rest of the command line is ignored. */
 export class HelpAsked extends Error {
@@ -20,7 +22,8 @@ function givesNoValue(flag: FlagDefinition): boolean {
 
 function set(values: FlagValues, flag: FlagDefinition, text: string): void {
   try {
-    values.give(flag.name, convert(flag, text));
+    values.read(flag, text, `--${flag.name}`);
+    values.earlier.set(flag.name, [text]);
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     const name = flag.name;
@@ -48,7 +51,7 @@ export function parseFlags(args: readonly string[], values: FlagValues): readonl
     const body = arg.slice(arg.startsWith("--") ? 2 : 1);
     if (body === "" || body.startsWith("-") || body.startsWith("=")) throw usage(arg, `bad flag syntax: ${arg}`);
     const equals = body.indexOf("=");
-    const name = equals < 0 ? body : body.slice(0, equals);
+    const name = equals < 0 ? body.trimEnd() : body.slice(0, equals);
     const flag = findFlag(name);
     if (flag === undefined) {
       if (name === "help" || name === "h") throw new HelpAsked();
@@ -76,6 +79,11 @@ const knownVariables: ReadonlySet<string> = new Set([
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
+/** Returns the path of the configuration file. Empty if there is none. */
+export function configFilePath(env: Environment, values: FlagValues): string {
+  return values.string("config-file") || cleanSetting(env[typedVariableName(env, "ETCD_CONFIG_FILE")] ?? "");
+}
+
 const shadowed =
   "conflicting environment variable is shadowed by corresponding command-line flag (either unset environment variable or disable flag)";
 
@@ -95,9 +103,12 @@ export function parseVariables(env: Environment, values: FlagValues): Notice[] {
   const names = new Set(knownVariables);
   for (const flag of serverFlags) {
     const variable = variableOf(flag.name);
-    names.add(variable);
-    const text = env[variable];
-    if (text === undefined || text === "" || knownVariables.has(variable)) continue;
+    const typedName = typedVariableName(env, variable);
+    names.add(typedName);
+    const text = env[typedName] ?? "";
+    if (text === "" || knownVariables.has(variable)) continue;
+    if (typedName === variable) values.earlier.set(flag.name, [text]);
+    if (meantText(flag, text) === "") continue;
     if (onCommandLine.has(flag.name)) {
       const message = `${shadowed}: ${variable} and --${flag.name} are both set`;
       throw new FlagFailure({ stage: "verify", flag: `--${flag.name}`, message });
@@ -107,7 +118,8 @@ export function parseVariables(env: Environment, values: FlagValues): Notice[] {
     notices.push({ level: "info", message: "recognized and used environment variable", fields });
   }
   for (const [name, text] of Object.entries(env)) {
-    if (!name.startsWith("ETCD_") || names.has(name)) continue;
+    const isMeant = name.trim().startsWith("ETCD_") || names.has(name.toUpperCase());
+    if (!isMeant || names.has(name)) continue;
     const fields = { "environment-variable": `${name}=${text ?? ""}` };
     notices.push({ level: "warn", message: "unrecognized environment variable", fields });
   }
@@ -116,7 +128,7 @@ export function parseVariables(env: Environment, values: FlagValues): Notice[] {
 
 function takeVariable(values: FlagValues, flag: FlagDefinition, variable: string, text: string): void {
   try {
-    values.give(flag.name, convert(flag, text));
+    values.read(flag, text, variable);
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     const message = `invalid value ${goQuote(text)} for ${variable}: ${error.message}`;

@@ -97,6 +97,8 @@ export const memberFlags: readonly FlagDefinition[] = [
       "string",
       "etcd-cluster",
       "Unique name of the cluster. Give each cluster another token, so that their members never mix.",
+      // The IDs of members and cluster depend on it, so all programs and versions must read it alike.
+      { isExact: true },
     ],
     ["advertise-client-urls", "urls", "http://localhost:2379", "URLs at which clients reach this member."],
     ["discovery", "string", "", "URL of a v2 discovery service."],
@@ -122,7 +124,7 @@ export const memberFlags: readonly FlagDefinition[] = [
       "v3 discovery: file with the certificate authorities that sign the server's certificate.",
     ],
     ["discovery-user", "string", "", "v3 discovery: user name, or name:password."],
-    ["discovery-password", "string", "", "v3 discovery: password."],
+    ["discovery-password", "string", "", "v3 discovery: password.", { isExact: true }],
     ["discovery-fallback", "string", "exit", "What to do when discovery fails.", { choices: ["exit", "proxy"] }],
     ["discovery-proxy", "string", "", "HTTP proxy for a v2 discovery service."],
     ["discovery-srv", "string", "", "DNS domain whose SRV records name the members."],
@@ -158,7 +160,7 @@ export const memberFlags: readonly FlagDefinition[] = [
       "write-only",
       "Stage of the removal of the v2 store.",
       {
-        choices: ["write-only", "write-only-skip-check", "write-only-drop-data", "gone"],
+        choices: ["not-yet", "write-only", "write-only-skip-check", "write-only-drop-data", "gone"],
         deprecation:
           "--v2-deprecation is deprecated and scheduled for removal in v3.8. The default value is enforced, ignoring user input.",
       },

@@ -17,10 +17,20 @@ const commandFlags: readonly FlagDefinition[] = define("Member", [
 /** All flags of the server, in the order of the help text. */
 export const serverFlags: readonly FlagDefinition[] = [...memberFlags, ...commandFlags, ...serviceFlags, ...olderFlags];
 
+/** Settings that only the configuration file has, as in etcd. */
+export const fileSettings: readonly FlagDefinition[] = define("Security", [
+  ["client-cert-allowed-cn", "strings", "", "Common names. The certificate of a client must have one of them."],
+]);
+
 const byName: ReadonlyMap<string, FlagDefinition> = new Map(serverFlags.map((flag) => [flag.name, flag]));
 
 export function findFlag(name: string): FlagDefinition | undefined {
   return byName.get(name);
+}
+
+/** Like `findFlag`, but also finds the settings that only the configuration file has. */
+export function findSetting(name: string): FlagDefinition | undefined {
+  return findFlag(name) ?? fileSettings.find((setting) => setting.name === name);
 }
 
 /** Returns the variable of a flag: `ETCD_DATA_DIR` for `--data-dir`. */

@@ -1,5 +1,5 @@
 /** URLs of listeners and members, with etcd's rules. */
-import { isIpAddress } from "@quorate/base";
+import { cleanSetting, isIpAddress, settingItems } from "@quorate/base";
 import { goQuote, ValueError } from "./go-values.ts";
 
 /** An address to listen on or to advertise. */
@@ -59,7 +59,10 @@ function splitAuthority(text: string, authority: string): readonly [host: string
  * the listener starts.
  */
 function parseMemberUrl(input: string): MemberUrl {
-  const text = input.trim();
+  const text = cleanSetting(input);
+  if (/^https?:/i.test(text) && /[\s;]/.test(text)) {
+    throw parseFailure(text, "a URL cannot contain white space, a semicolon or a comment; separate URLs with commas");
+  }
   if (hasControl(text)) throw parseFailure(text, "net/url: invalid control character in URL");
   const [scheme, rest] = splitScheme(text);
   if (scheme === "unix" || scheme === "unixs") {
@@ -111,10 +114,9 @@ export function bindProblem(url: MemberUrl): string | undefined {
  */
 export function parseInitialCluster(text: string): Map<string, MemberUrl[]> {
   const texts = new Map<string, string[]>();
-  for (const pair of text.split(",")) {
-    if (pair === "") continue;
+  for (const pair of settingItems(text)) {
     const equals = pair.indexOf("=");
-    const name = equals < 0 ? pair : pair.slice(0, equals);
+    const name = cleanSetting(equals < 0 ? pair : pair.slice(0, equals));
     const urls = texts.get(name) ?? [];
     urls.push(equals < 0 ? "" : pair.slice(equals + 1));
     texts.set(name, urls);

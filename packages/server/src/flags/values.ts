@@ -1,9 +1,11 @@
 /** The values of all flags: the given ones and the defaults. */
-import { invariant } from "@quorate/base";
+import { invariant, settingItems } from "@quorate/base";
 import type { FlagDefinition } from "./definition.ts";
 import { goQuote, integerValue, parseBool, parseDurationMs, ValueError } from "./go-values.ts";
-import { findFlag, serverFlags } from "./table.ts";
+import type { Notice } from "./outcome.ts";
+import { fileSettings, findSetting, serverFlags } from "./table.ts";
 import { featureGates, stageGates } from "./table-service.ts";
+import { meantText, typingNotices } from "./typed-value.ts";
 import { type MemberUrl, parseMemberUrls } from "./urls.ts";
 
 /** Feature gates by name. Contains only the given ones. */
@@ -15,8 +17,11 @@ const int64 = { lo: -(2n ** 63n), hi: 2n ** 63n - 1n };
 const uint64 = { lo: 0n, hi: 2n ** 64n - 1n };
 
 /** Splits a list at commas and removes duplicates. An empty text gives an empty list. */
-export function splitList(text: string): string[] {
-  return text === "" ? [] : [...new Set(text.split(","))];
+function splitList(text: string): string[] {
+  const items = settingItems(text);
+  // An empty list of allowed names allows all. `$A,$B` without values must not mean that.
+  if (items.length === 0 && text.includes(",")) throw new ValueError("the list has only commas");
+  return [...new Set(items)];
 }
 
 function uint32(text: string): number {
@@ -39,8 +44,7 @@ function duration(text: string): number {
 /** Reads `Name=true,Other=false`. */
 export function parseGates(text: string): Gates {
   const gates = new Map<string, boolean>();
-  for (const pair of text.split(",")) {
-    if (pair === "") continue;
+  for (const pair of settingItems(text)) {
     const equals = pair.indexOf("=");
     const name = (equals < 0 ? pair : pair.slice(0, equals)).trim();
     if (!featureGates.has(name) && !stageGates.has(name)) throw new ValueError(`unrecognized feature gate: ${name}`);
@@ -63,10 +67,10 @@ function word(flag: FlagDefinition, text: string): string {
 
 /** Parses a list of words. The error names the first word that is not allowed. */
 function words(flag: FlagDefinition, text: string): readonly string[] {
-  if (flag.choices === undefined) return splitList(text);
-  const wrong = text.split(",").find((one) => flag.choices?.includes(one) === false);
+  const items = splitList(text);
+  const wrong = items.find((one) => flag.choices?.includes(one) === false);
   if (wrong !== undefined) throw new ValueError(`invalid value ${goQuote(wrong)}`);
-  return text.split(",");
+  return items;
 }
 
 function bool(text: string): boolean {
@@ -76,7 +80,7 @@ function bool(text: string): boolean {
 }
 
 /** Converts the text of `flag`. Throws `ValueError` with the text that etcd prints after the flag's name. */
-export function convert(flag: FlagDefinition, text: string): FlagValue {
+function convert(flag: FlagDefinition, text: string): FlagValue {
   switch (flag.kind) {
     case "string":
       return word(flag, text);
@@ -91,7 +95,7 @@ export function convert(flag: FlagDefinition, text: string): FlagValue {
     case "duration":
       return duration(text);
     case "urls":
-      return text === "" ? [] : parseMemberUrls(text.split(","));
+      return parseMemberUrls(splitList(text));
     case "strings":
       return words(flag, text);
     case "gates":
@@ -106,9 +110,24 @@ export class FlagValues {
   readonly #values: Map<string, FlagValue> = new Map();
   /** Flags from the command line, variables or the configuration file. */
   readonly given: Set<string> = new Set();
+  /** Given values as earlier versions read them. It lacks the settings that they did not recognize. */
+  readonly earlier: Map<string, readonly string[]> = new Map();
+  /** Warnings about the way in which values were typed. */
+  readonly notices: Notice[] = [];
 
   constructor() {
-    for (const flag of serverFlags) this.#values.set(flag.name, convert(flag, flag.fallback));
+    for (const flag of [...serverFlags, ...fileSettings]) this.#values.set(flag.name, convert(flag, flag.fallback));
+  }
+
+  /**
+   * Sets the value of a given flag from its text.
+   *
+   * @param setting the flag, variable or key, for warnings.
+   * @throws ValueError
+   */
+  read(flag: FlagDefinition, typed: string, setting: string): void {
+    this.give(flag.name, convert(flag, meantText(flag, typed)));
+    this.notices.push(...typingNotices(flag, typed, setting));
   }
 
   /** Sets the value of a given flag. */
@@ -133,7 +152,7 @@ export class FlagValues {
   }
 
   #typed<T extends FlagValue>(name: string, kinds: readonly string[]): T {
-    const kind = findFlag(name)?.kind;
+    const kind = findSetting(name)?.kind;
     invariant(kind !== undefined && kinds.includes(kind), "flag is of another kind", () => ({ name, kind }));
     return this.get(name) as T;
   }

@@ -1,7 +1,7 @@
 /** Checks of certificates. etcd makes them during the start. */
 import { getCiphers } from "node:tls";
 import type { ServerConfig, TlsConfig } from "./config.ts";
-import { isSelfSigned, unenforceable } from "./enforceable.ts";
+import { isSelfSigned, listensWithTls, selfSignedProblem, unenforcedNotices } from "./enforceable.ts";
 import { goQuote } from "./go-values.ts";
 import type { FlagProblem, Notice } from "./outcome.ts";
 import { opensslCipher } from "./tls-names.ts";
@@ -22,12 +22,7 @@ function certificateProblem(side: "client" | "peer", tls: TlsConfig, readable: F
     const message = `KeyFile and CertFile must both be present[key: ${tls.keyFile}, cert: ${tls.certFile}]`;
     return problem(missing, message);
   }
-  if ((tls.clientCertFile === "") !== (tls.clientKeyFile === "")) {
-    const missing = tls.clientCertFile === "" ? `--${prefix}client-cert-file` : `--${prefix}client-key-file`;
-    const files = `key: ${tls.clientKeyFile}, cert: ${tls.clientCertFile}`;
-    return problem(missing, `ClientKeyFile and ClientCertFile must both be present or both absent: ${files}]`);
-  }
-  if (tls.allowedCommonNames.length > 0 && tls.allowedHostnames.length > 0) {
+  if (side === "peer" && tls.allowedCommonNames.length > 0 && tls.allowedHostnames.length > 0) {
     const flags = "--peer-cert-allowed-cn and --peer-cert-allowed-hostname";
     return problem("--peer-cert-allowed-cn", `${flags} are mutually exclusive`);
   }
@@ -60,6 +55,7 @@ function cipherProblem(config: ServerConfig): FlagProblem | undefined {
   const { cipherSuites } = config;
   const unknown = cipherSuites.find((suite) => opensslCipher(suite) === undefined);
   if (unknown !== undefined) return problem("--cipher-suites", `unexpected TLS cipher suite ${goQuote(unknown)}`);
+  if (!listensWithTls(config, "client") && !listensWithTls(config, "peer")) return undefined;
   if (cipherSuites.length === 0 || missingCiphers(config).length < cipherSuites.length) return undefined;
   return problem(
     "--cipher-suites",
@@ -101,19 +97,28 @@ export function verifyTls(config: ServerConfig, readable: FileProblem): FlagProb
   return (
     certificateProblem("peer", peerTls, readable) ??
     certificateProblem("client", clientTls, readable) ??
-    unenforceable(config)
+    selfSignedProblem(config)
   );
 }
 
 /** Returns warnings about unused certificates and ignored options. */
 export function tlsNotices(config: ServerConfig): Notice[] {
-  const notices: Notice[] = [];
+  const notices = unenforcedNotices(config);
   const warn = (message: string, fields: Notice["fields"]): void => {
     notices.push({ level: "warn", message, fields });
   };
   const look = (side: "peer" | "client", tls: TlsConfig, urls: readonly MemberUrl[]): void => {
     const scheme = side === "peer" ? "scheme is HTTP" : "scheme is http or unix";
     const flag = side === "peer" ? "--peer-client-cert-auth" : "--client-cert-auth";
+    if ((tls.clientCertFile === "") !== (tls.clientKeyFile === "")) {
+      const prefix = side === "peer" ? "--peer-client-" : "--client-";
+      const [given, missing] = tls.clientCertFile === "" ? ["key-file", "cert-file"] : ["cert-file", "key-file"];
+      const effect =
+        side === "peer" && tls.certFile !== ""
+          ? `connections to other members use it together with --peer-${missing}`
+          : `it has no effect and enforces nothing; to require certificates, set --${side === "peer" ? "peer-" : ""}trusted-ca-file`;
+      warn(`${prefix}${given} is given without ${prefix}${missing}; ${effect}`, { flag: prefix + given });
+    }
     const fields = (url: MemberUrl): Notice["fields"] => ({ [`${side}-url`]: url.text });
     for (const url of urls) {
       if (url.scheme !== "http" && (side === "peer" || url.scheme !== "unix")) continue;

@@ -20,10 +20,6 @@ describe("checks before anything starts", () => {
     [["--heartbeat-interval", "0"], "--heartbeat-interval must be >0 (set to 0ms)"],
     [["--log-format", "bogus"], "unknown log format: bogus, supported values json, console"],
     [["--log-level", "bogus"], 'unrecognized level: "bogus"'],
-    [
-      ["--listen-client-urls=", "--advertise-client-urls=http://127.0.0.1:1"],
-      "--listen-client-urls is empty, so nobody could connect; set at least one URL, or remove the flag",
-    ],
     [["--logger", "capnslog"], "--logger=capnslog is removed in v3.5"],
     [["--auto-compaction-mode", "bogus"], 'unknown auto-compaction-mode "bogus"'],
     [["--auto-compaction-retention", "xx"], 'error parsing CompactionRetention: time: invalid duration "xx"'],
@@ -87,27 +83,44 @@ describe("checks before anything starts", () => {
   const clientPair = ["--cert-file=c", "--key-file=k"];
   const peerPair = ["--peer-cert-file=c", "--peer-key-file=k"];
   test.each([
-    [["--client-cert-auth"], /^--client-cert-auth cannot be enforced: no client URL uses TLS/],
-    [["--trusted-ca-file=ca", ...clientPair], /^--trusted-ca-file .* no client URL uses TLS/],
-    [["--peer-client-cert-auth", ...peerPair], /^--peer-client-cert-auth .* no peer URL uses TLS/],
-    [["--peer-cert-allowed-cn=a", ...peerPair], /^--peer-cert-allowed-cn .* no peer URL uses TLS/],
+    [["--client-cert-auth"], /^--client-cert-auth is not enforced: no client URL uses TLS, so everyone can connect/],
+    [["--client-cert-auth", "--auto-tls"], /^--client-cert-auth is not enforced: no client URL uses TLS/],
+    [["--trusted-ca-file=ca", ...clientPair], /^--trusted-ca-file is not enforced: no client URL uses TLS/],
+    [["--peer-client-cert-auth", ...peerPair], /^--peer-client-cert-auth is not enforced: no peer URL uses TLS/],
+    [["--peer-cert-allowed-cn=a", ...peerPair], /^--peer-cert-allowed-cn is not enforced: no peer URL uses TLS/],
+    [["--peer-trusted-ca-file=ca"], /^--peer-trusted-ca-file is not enforced: .* only to this member's connections/],
     [
       [...secure("client"), ...clientPair, "--client-crl-file=crl"],
-      /^--client-crl-file .* does not request certificates from clients/,
+      /^--client-crl-file is not enforced: .* does not request certificates from clients/,
     ],
     [
       [...secure("client"), ...clientPair, "--client-cert-allowed-hostname=a"],
-      /hostname .* does not request certificates from /,
+      /hostname is not enforced: .* does not request certificates from /,
     ],
     [[...secure("peer"), ...peerPair, "--peer-cert-allowed-hostname=a"], /hostname .* --peer-trusted-ca-file$/],
+    [["--client-cert-file=c"], /^--client-cert-file is given without --client-key-file; .* enforces nothing/],
+    [["--peer-client-key-file=k"], /^--peer-client-key-file is given without --peer-client-cert-file; .* no effect/],
+    [["--cipher-suites=TLS_RSA_WITH_RC4_128_SHA"], /does not support some of the cipher suites/],
+    [["--listen-client-urls=", "--advertise-client-urls=http://127.0.0.1:1"], /^--listen-client-urls is empty/],
+    [["--v2-deprecation=not-yet"], /^--v2-deprecation is deprecated/],
+  ])("%j starts with a warning, because etcd accepts it too", (args, message) => {
+    const command = load(args, {}, files);
+    expect(command.kind === "serve" && command.notices).toContainEqual(
+      expect.objectContaining({ level: "warn", message: expect.stringMatching(message) as unknown }),
+    );
+  });
+
+  test.each([
     [[...secure("client"), "--auto-tls", "--client-cert-auth"], /--auto-tls accepts every client certificate/],
     [
       [...secure("peer"), "--peer-auto-tls", "--peer-trusted-ca-file=ca"],
       /--peer-auto-tls accepts every client certificate/,
     ],
     [["--auto-tls", "--self-signed-cert-validity=0"], /^selfSignedCertValidity is invalid/],
-    [["--cipher-suites=TLS_RSA_WITH_RC4_128_SHA"], /supports none of these cipher suites/],
-    [["--client-cert-file=c"], /^ClientKeyFile and ClientCertFile must both be present or both absent/],
+    [
+      [...secure("peer"), ...peerPair, "--cipher-suites=TLS_RSA_WITH_RC4_128_SHA"],
+      /supports none of these cipher suites/,
+    ],
   ])("%j is refused, because the flag could not restrict any client or peer", (args, message) => {
     const [text, code] = refusal(args, {}, files);
     expect([text, code]).toEqual([expect.stringMatching(message), 1]);
@@ -115,7 +128,8 @@ describe("checks before anything starts", () => {
 
   test("flags that restrict connections are accepted if they can take effect", () => {
     const names = ["--client-cert-allowed-hostname=a,b", "--client-crl-file=crl", "--trusted-ca-file=ca"];
-    expect(load([...secure("client"), ...clientPair, ...names], {}, files).kind).toBe("serve");
+    const command = load([...secure("client"), ...clientPair, ...names], {}, files);
+    expect([command.kind, JSON.stringify(command).includes("not enforced")]).toEqual(["serve", false]);
     // Valid: this member only connects to others with TLS, while a cluster changes from http to https.
     expect(load(["--peer-trusted-ca-file=ca", "--peer-crl-file=crl"], {}, files).kind).toBe("serve");
     const mixed = "http://127.0.0.1:1,https://127.0.0.1:1";

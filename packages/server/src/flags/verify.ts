@@ -53,10 +53,6 @@ function logging(v: FlagValues, report: Report): void {
 }
 
 function addresses(v: FlagValues, report: Report): void {
-  for (const name of ["listen-peer-urls", "listen-client-urls"]) {
-    if (v.urls(name).length === 0)
-      report(`--${name}`, `--${name} is empty, so nobody could connect; set at least one URL, or remove the flag`);
-  }
   for (const name of ["listen-peer-urls", "listen-client-urls", "listen-client-http-urls", "listen-metrics-urls"]) {
     for (const url of v.urls(name)) {
       const problem = bindProblem(url);
@@ -85,9 +81,6 @@ function bootstrap(v: FlagValues, report: Report): void {
   const endpoints = v.strings("discovery-endpoints");
   if ((v.string("discovery-token") !== "") !== endpoints.length > 0) {
     report("--discovery-token", "both --discovery-token and --discovery-endpoints must be set");
-  }
-  if (endpoints.some((endpoint) => endpoint.trim() === "")) {
-    report("--discovery-endpoints", "--discovery-endpoints must not contain empty endpoints");
   }
 }
 

@@ -3,8 +3,8 @@
  * when needed.
  */
 import { errorText } from "@quorate/base";
-import { LineCounter, parseDocument, type Tags } from "yaml";
-import { type YamlMap, YamlError, type YamlValue } from "./yaml-value.ts";
+import { LineCounter, parseDocument, type Scalar, type Tags, visit } from "yaml";
+import { type YamlMap, YamlError, type YamlValue, YamlWord } from "./yaml-value.ts";
 
 /** Removes sexagesimal numbers such as `12:30`, and dates. Go's YAML library supports neither. */
 const withoutTimes = (tags: Tags): Tags =>
@@ -26,7 +26,16 @@ export function parseYaml(text: string): YamlValue {
   const document = refusable(() => parseDocument(text, options));
   const [error] = document.errors;
   if (error !== undefined) throw new YamlError(`line ${lineCounter.linePos(error.pos[0]).line}: ${error.message}`);
+  refusable(() => visit(document, { Scalar: keepText }));
   return toValue(refusable((): unknown => document.toJS({ mapAsMap: true })));
+}
+
+/** Only the setting knows whether `010` is a number or a name, so such a value keeps its text. */
+function keepText(_position: unknown, node: Scalar): void {
+  const { value, source } = node;
+  if (typeof value === "number" || typeof value === "bigint" || typeof value === "boolean") {
+    node.value = new YamlWord(source ?? String(value), value);
+  }
 }
 
 /** Calls the library. It has no class for its errors about aliases, merge keys and deep nesting. */
@@ -43,9 +52,12 @@ const levelsMax = 100;
 
 function toValue(value: unknown, level = 1): YamlValue {
   if (level > levelsMax) throw new YamlError(`a value contains itself, or has more than ${levelsMax} levels`);
+  if (value instanceof YamlWord) return value;
   if (Array.isArray(value)) return value.map((inner) => toValue(inner, level + 1));
   if (value instanceof Map) {
-    return new Map([...value].map(([key, inner]) => [String(key), toValue(inner, level + 1)])) satisfies YamlMap;
+    return new Map(
+      [...value].map(([key, inner]) => [key instanceof YamlWord ? key.text : String(key), toValue(inner, level + 1)]),
+    ) satisfies YamlMap;
   }
   if (typeof value === "object" && value !== null)
     throw new YamlError("binary values and sets are not supported in a configuration file");

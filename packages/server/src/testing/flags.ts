@@ -11,6 +11,8 @@ export function load(args: readonly string[], variables: Variables = {}, files: 
   return loadServerConfig(args, {
     variables,
     parseYaml,
+    // A member is a "file" with the name of its log directory.
+    findMember: ({ dataDir, walDir }) => files[walDir || `${dataDir}/member/wal`],
     readFile: (path) => {
       const text = files[path];
       if (text === undefined) throw new Error(`open ${path}: no such file or directory`);

@@ -1,8 +1,15 @@
 /** TLS settings of the server's ports, made from the flags. */
 import { join } from "node:path";
-import type { Logger } from "@quorate/base";
+import { errorText, type Logger } from "@quorate/base";
 import { ownCertificate, type TlsFileNames, TlsFiles, type TlsPolicy, type TlsVersions } from "@quorate/platform";
-import { isSelfSigned, type MemberUrl, opensslCipher, type ServerConfig, type TlsConfig } from "../flags/index.ts";
+import {
+  isSelfSigned,
+  listensWithTls,
+  type MemberUrl,
+  opensslCipher,
+  type ServerConfig,
+  type TlsConfig,
+} from "../flags/index.ts";
 
 /** TLS policies by port. Undefined if neither certificates nor authorities are configured. */
 export interface TlsPolicies {
@@ -27,6 +34,16 @@ function versionsOf(config: ServerConfig): TlsVersions {
 }
 
 const isGiven = (tls: TlsConfig): boolean => tls.certFile !== "" || tls.trustedCaFile !== "";
+
+/** Returns the separate pair for outgoing connections. Half a pair is completed with the listener's file. */
+function dialPair(side: Side, names: TlsFileNames): Pick<TlsFileNames, "clientCertFile" | "clientKeyFile"> {
+  const clientCertFile = names.clientCertFile || names.certFile;
+  const clientKeyFile = names.clientKeyFile || names.keyFile;
+  const isGivenSeparately = names.clientCertFile !== "" || names.clientKeyFile !== "";
+  // The client side makes no connections.
+  const isUsed = side === "peer" && isGivenSeparately && clientCertFile !== "" && clientKeyFile !== "";
+  return isUsed ? { clientCertFile, clientKeyFile } : { clientCertFile: "", clientKeyFile: "" };
+}
 
 /** Logs the files in use, in the same format as etcd. */
 function logStart(logger: Logger, side: Side, config: ServerConfig, tls: TlsConfig): void {
@@ -53,7 +70,16 @@ class PolicyMaker {
     if (isSelfSigned(tls)) return await this.#selfSigned(side, tls, urls);
     if (!isGiven(tls)) return undefined;
     const requireClientCertificate = tls.clientCertAuth || tls.trustedCaFile !== "";
-    const files = this.#open(side, tls, requireClientCertificate || side === "peer");
+    let files: TlsFiles;
+    try {
+      files = this.#open(side, tls, requireClientCertificate || side === "peer");
+    } catch (error) {
+      // As in etcd, a certificate for peers must be valid without a listener too, because the member dials with it.
+      if (listensWithTls(this.#config, side) || (side === "peer" && tls.certFile !== "")) throw error;
+      const message = `cannot use the ${side} TLS files; the member starts without them, because no ${side} URL uses TLS`;
+      this.#logger.log("warn", message, { error: errorText(error) });
+      return undefined;
+    }
     logStart(this.#logger, side, this.#config, tls);
     return {
       material: () => files.current(),
@@ -95,7 +121,10 @@ class PolicyMaker {
         logger.log("error", message, { error: error.message });
       },
     };
-    return new TlsFiles(names, { versions: versionsOf(this.#config), verifies, events });
+    return new TlsFiles(
+      { ...names, ...dialPair(side, names) },
+      { versions: versionsOf(this.#config), verifies, events },
+    );
   }
 }
 

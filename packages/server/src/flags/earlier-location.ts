@@ -1,0 +1,61 @@
+/**
+ * Keeps a member with its data. Earlier versions read some settings differently: `data-dir: 010` as `8`, quotation marks
+ * as a part of the path, `Data-Dir:` not at all. A member that has run with such a setting has its data there, and would
+ * start empty in the directory that the setting means today.
+ */
+import { NodeDisk, realPath } from "@quorate/platform";
+import { goQuote } from "./go-values.ts";
+import { FlagFailure, type Notice } from "./outcome.ts";
+import type { FlagValues } from "./values.ts";
+
+/** The directories of a member. An empty `walDir` means the default. */
+export interface Location {
+  readonly dataDir: string;
+  readonly walDir: string;
+}
+
+/** Returns a text that is equal for all paths to the same member. Undefined if no member has its data there. */
+export type FindMember = (location: Location) => string | undefined;
+
+export const findMember: FindMember = ({ dataDir, walDir }) => {
+  try {
+    const paths = [realPath(`${dataDir}/member`), realPath(walDir || `${dataDir}/member/wal`)] as const;
+    return new NodeDisk().list(paths[1]).some((name) => name.endsWith(".wal")) ? paths.join("\0") : undefined;
+  } catch {
+    // No member can have run in a directory that is missing or that this process may not read.
+    return undefined;
+  }
+};
+
+/** Returns the location for each combination of the given readings of the settings. */
+function locationsOf(readings: (name: string) => readonly string[]): Location[] {
+  const dataDirs = readings("data-dir").flatMap((dir) => dir || readings("name").map((name) => `${name}.etcd`));
+  return dataDirs.flatMap((dataDir) => readings("wal-dir").map((walDir) => ({ dataDir, walDir })));
+}
+
+function shown({ dataDir, walDir }: Location): string {
+  return goQuote(dataDir) + (walDir === "" ? "" : ` with the log in ${goQuote(walDir)}`);
+}
+
+/**
+ * Sets `--data-dir` and `--wal-dir` to the directories of an earlier version, if only they contain a member.
+ *
+ * @throws FlagFailure if both locations contain a member.
+ */
+export function keepEarlierLocation(values: FlagValues, find: FindMember): Notice[] {
+  const [meant] = locationsOf((name) => [values.string(name)]) as [Location];
+  const inMeant = find(meant);
+  const earlier = locationsOf((name) => values.earlier.get(name) ?? [name === "name" ? "default" : ""]).find(
+    (location) => ![undefined, inMeant].includes(find(location)),
+  );
+  if (earlier === undefined) return [];
+  const cause = `the settings mean the data directory ${shown(meant)}, but earlier versions read them as ${shown(earlier)}`;
+  if (inMeant !== undefined) {
+    const message = `${cause}, and both contain a member; move away the one that you do not need`;
+    throw new FlagFailure({ stage: "verify", flag: "--data-dir", message });
+  }
+  values.put("data-dir", earlier.dataDir);
+  values.put("wal-dir", earlier.walDir);
+  const message = `${cause}; the member keeps using its data there; to end this warning, stop the member and move the data`;
+  return [{ level: "warn", message, fields: { "data-dir": earlier.dataDir } }];
+}
