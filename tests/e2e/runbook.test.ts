@@ -86,9 +86,10 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("the runbook for backup
     expect((await machines.run(script)).stdout).toMatch(/^Snapshot saved at .*\d-\d\dZ\.db\n/);
     await cluster.stop();
 
-    const [plan = "", restore = "", check = ""] = blocksOf("Restore a cluster");
+    const [plan = "", check = ""] = blocksOf("Restore a cluster");
     const printed = lines((await machines.run(plan)).stdout).filter((line) => line.startsWith("  quorateutl "));
     expect(printed).toHaveLength(3);
+    const restore = printed.map((line, i) => `${line} --data-dir /var/lib/quorate/new-m${i + 1}`).join("\n");
     const restored = lines((await machines.run(restore)).stdout).filter((line) => line.startsWith("Cluster "));
     expect([restored.length, new Set(restored).size]).toEqual([3, 1]);
     for (const member of cluster.members) machines.moveTo(member, `new-${member.name}`);

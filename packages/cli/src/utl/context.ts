@@ -1,7 +1,8 @@
-import type { Disk } from "@quorate/base";
+import { type Disk, strayCharacters } from "@quorate/base";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
 import type { Command } from "../tool.ts";
+import { packedForm } from "./packed-file.ts";
 
 /** The values of `--write-out`. */
 export type Form = "simple" | "json" | "fields" | "table" | "protobuf";
@@ -34,12 +35,22 @@ export function soleArgument(context: UtlContext, message: string): string {
 
 /**
  * @param operation the one that etcdutl names in its message.
- * @throws CommandError if the file does not exist.
+ * @throws CommandError if the file does not exist, or is a packed database.
  */
 export function requireFile(context: UtlContext, path: string, operation: "stat" | "open" = "stat"): void {
   const info = context.disk.info(path);
-  if (info?.kind === "directory") throw new CommandError(Exit.error, `read ${path}: is a directory`);
+  if (info?.kind === "directory") {
+    const database = `${path}/member/snap/db`;
+    const advice = context.disk.info(database) && `This is a data directory. Its database is ${database}.`;
+    throw new CommandError(Exit.error, `read ${path}: is a directory`, advice);
+  }
   if (info === undefined) {
-    throw new CommandError(Exit.error, `${operation} ${path}: no such file or directory`);
+    const stray = strayCharacters(path);
+    const cause = stray && `The name has ${stray}.`;
+    throw new CommandError(Exit.error, `${operation} ${path}: no such file or directory`, cause);
+  }
+  const packed = info.kind === "file" ? packedForm(context.disk, path) : undefined;
+  if (packed !== undefined) {
+    throw new CommandError(Exit.error, `${path} is not a database: it is ${packed.form}`, `${packed.remedy}.`);
   }
 }

@@ -27,6 +27,7 @@ const options: readonly Option[] = [
     kind: "string",
     fallback: "",
     help: 'Token of the new cluster; default: made from the backup with --cluster, otherwise "etcd-cluster"',
+    isExact: true,
   },
   {
     name: "initial-advertise-peer-urls",
@@ -44,7 +45,7 @@ const options: readonly Option[] = [
     name: "bump-revision",
     kind: "uint",
     fallback: "0",
-    help: "Number to add to the revision; default with --cluster: 1000000000",
+    help: "Number to add to the revision; default with --cluster: up to the time in microseconds, or 1000000000 with --name",
   },
   {
     name: "mark-compacted",

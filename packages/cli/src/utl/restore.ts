@@ -1,7 +1,7 @@
 /** The command `snapshot restore`: with etcd's flags for one member, or with `--cluster` for a whole new cluster. */
 import { createHash, randomBytes } from "node:crypto";
 import { normalize } from "node:path";
-import { CorruptError, DiskError, hexId, invariant, silentLogger } from "@quorate/base";
+import { cleanSetting, CorruptError, DiskError, hexId, invariant, settingItems, silentLogger } from "@quorate/base";
 import {
   BootError,
   checkDescription,
@@ -21,18 +21,29 @@ import { Progress } from "../progress.ts";
 import { diskText } from "../system-words.ts";
 import { consoleLogger } from "./console-logger.ts";
 import { requireFile, soleArgument, type UtlContext } from "./context.ts";
+import { clockRevision, isRecent, restoredRevisionMax, revisionGap, revisionWarnings } from "./restore-revision.ts";
 import { clusterLines, contentLines, restoreCommand, type RestoreDescription, shellWord } from "./restore-text.ts";
 
-/** More revisions than a cluster writes between its last backup and its end. */
-const revisionGap = 1_000_000_000;
-/** Revisions stay below 2^53. */
-const revisionGapMax = 2 ** 52;
 const defaultToken = "etcd-cluster";
 
 type Cluster = ReadonlyMap<string, readonly string[]>;
 
+/** Returns a list of members without the spaces and quotation marks around its names and URLs. */
+function cleanClusterText(text: string): string {
+  return settingItems(text)
+    .map((pair) =>
+      pair.replace(
+        /^([^=]*)=(.*)$/s,
+        (_pair, name: string, url: string) => `${cleanSetting(name)}=${cleanSetting(url)}`,
+      ),
+    )
+    .join(",");
+}
+
 function parseCluster(c: UtlContext, text: string): Cluster {
-  const names = text.split(",").map((pair) => pair.slice(0, Math.max(0, pair.indexOf("="))));
+  const names = cleanClusterText(text)
+    .split(",")
+    .map((pair) => pair.slice(0, Math.max(0, pair.indexOf("="))));
   const repeated = names.find((name, at) => name !== "" && names.indexOf(name) < at);
   if (repeated !== undefined) {
     c.io.err(
@@ -42,16 +53,23 @@ function parseCluster(c: UtlContext, text: string): Cluster {
   return new Map([...parseInitialCluster(text)].map(([name, urls]) => [name, urls.map((url) => url.text)]));
 }
 
-/** Returns how much the revision is raised. */
+/** Returns `--bump-revision`, or `fallback`, which implies `--mark-compacted`. @throws CommandError */
 function revisionBump(c: UtlContext, fallback: number): number {
   const { options } = c;
   const bump = options.given("bump-revision") ? options.number("bump-revision") : fallback;
-  if (bump > revisionGapMax) {
-    throw new CommandError(Exit.badArgs, `--bump-revision must be at most ${revisionGapMax}`);
-  }
   const marks = options.given("mark-compacted") ? options.bool("mark-compacted") : fallback > 0 && bump > 0;
   if (bump > 0 !== marks) throw new CommandError(Exit.badArgs, "--mark-compacted required if --revision-bump > 0");
   return bump;
+}
+
+/** @throws CommandError if the restored cluster would run out of revisions. */
+function checkRoom(revision: number, bump: number): void {
+  if (bump === 0 || revision + bump <= restoredRevisionMax) return;
+  const bumpMax = Math.max(0, restoredRevisionMax - revision);
+  throw new CommandError(
+    Exit.badArgs,
+    `--bump-revision must be at most ${bumpMax} for this backup, because it ends at revision ${revision}`,
+  );
 }
 
 /** What all restores of one invocation share. */
@@ -101,10 +119,7 @@ async function restoreLikeEtcd(c: UtlContext, backupPath: string, { clock, ports
   // An empty token is valid: it gives the IDs that etcd gives with it.
   const token = options.given("initial-cluster-token") ? options.string("initial-cluster-token") : defaultToken;
   const cluster = parseCluster(c, options.string("initial-cluster"));
-  const urls = options
-    .string("initial-advertise-peer-urls")
-    .split(",")
-    .map((url) => `${name}=${url}`);
+  const urls = settingItems(options.string("initial-advertise-peer-urls")).map((url) => `${name}=${url}`);
   const advertised = parseInitialCluster(urls.join(",")).get(name) ?? [];
   await checkDescription(
     { initialCluster: cluster, name, advertisePeerUrls: advertised.map((url) => url.text) },
@@ -130,6 +145,7 @@ async function restoreLikeEtcd(c: UtlContext, backupPath: string, { clock, ports
     "snap-dir": `${dataDir}/member/snap`,
   };
   const logger = consoleLogger(c.io);
+  if (bump > 0) checkRoom((await inspectBackup(backupPath, ports)).revision, bump);
   logger.log("info", "restoring snapshot", fields);
   await restore(c, backupPath, { ...target, dataDir }, { ...ports, logger });
   for (const member of target.cluster.members) {
@@ -140,6 +156,7 @@ async function restoreLikeEtcd(c: UtlContext, backupPath: string, { clock, ports
     });
   }
   logger.log("info", "restored snapshot", fields);
+  logger.log("warn", revisionWarnings.typed);
 }
 
 /** Returns a text that differs between two backups. Their first pages and the checksum at their end differ. */
@@ -169,8 +186,11 @@ function derivedToken(c: UtlContext, backupPath: string, clusterText: string): s
   return `restore-${createHash("sha256").update(facts).digest("hex").slice(0, 16)}`;
 }
 
-/** The printed commands contain a token with the fingerprint of the backup. Each machine must restore the same one. */
-const plannedToken = /^restore-([0-9a-f]{16})-[0-9a-f]{8}$/;
+/**
+ * The printed commands contain a token with the fingerprint of the backup and the new revision. Each machine must restore
+ * the same backup to the same revision. Tokens of earlier versions have no revision.
+ */
+const plannedToken = /^restore-([0-9a-f]{16})-[0-9a-f]{8}(?:-(\d{1,16}))?$/;
 
 function checkSameBackup(c: UtlContext, backupPath: string, token: string): void {
   const planned = plannedToken.exec(token)?.[1];
@@ -198,70 +218,112 @@ function parseDescription(c: UtlContext, text: string): Cluster {
 /** Options of etcd that `--cluster` replaces. */
 const replaced = ["initial-cluster", "initial-advertise-peer-urls"];
 
-function describe(c: UtlContext, backupPath: string): RestoreDescription {
+/** How much the revision is raised, and why it may be too low. */
+interface Raise {
+  readonly bump: number;
+  readonly warning: string | undefined;
+}
+
+/** Chooses the revision for all machines. */
+function planRaise(c: UtlContext, revision: number, wallMs: number): Raise {
+  const byClock = clockRevision(revision, wallMs);
+  const bump = revisionBump(c, byClock === undefined ? revisionGap : byClock - revision);
+  if (c.options.given("bump-revision")) return { bump, warning: revisionWarnings.typed };
+  return { bump, warning: byClock === undefined ? revisionWarnings.clock : undefined };
+}
+
+/** Finds the revision on one machine. It must not depend on the time, because the others restore earlier or later. */
+function memberRaise(c: UtlContext, revision: number, wallMs: number): Raise {
+  const planned = plannedToken.exec(c.options.string("initial-cluster-token"))?.[2];
+  if (planned === undefined) return { bump: revisionBump(c, revisionGap), warning: revisionWarnings.typed };
+  const plannedBump = Number(planned) - revision;
+  const bump = revisionBump(c, Math.max(0, plannedBump));
+  if (bump !== plannedBump) {
+    throw new CommandError(
+      Exit.badArgs,
+      `this command was printed with --bump-revision ${plannedBump}`,
+      "All members need the same revision. To change it, print new commands.",
+    );
+  }
+  return { bump, warning: isRecent(revision + bump, wallMs) ? undefined : revisionWarnings.old };
+}
+
+/** Returns the token of the new cluster, which continues at `revision`. */
+function tokenOf(c: UtlContext, backupPath: string, clusterText: string, revision: number): string {
+  const given = c.options.string("initial-cluster-token");
+  if (given !== "") return given;
+  if (c.options.given("name")) return derivedToken(c, backupPath, clusterText);
+  return `restore-${fingerprint(c, backupPath)}-${randomBytes(4).toString("hex")}-${revision}`;
+}
+
+/** Checks the options of a restore with `--cluster` that do not depend on the content of the backup. */
+async function checkedCluster(c: UtlContext, clusterText: string, clock: NodeClock): Promise<Cluster> {
   const { options } = c;
   const conflict = replaced.find((name) => options.given(name));
   if (conflict !== undefined) {
     throw new CommandError(Exit.badArgs, `--cluster already describes all members; remove --${conflict}`);
   }
-  const clusterText = options.string("cluster");
   const cluster = parseDescription(c, clusterText);
-  const isPlan = !options.given("name");
-  const token =
-    options.string("initial-cluster-token") ||
-    (isPlan
-      ? `restore-${fingerprint(c, backupPath)}-${randomBytes(4).toString("hex")}`
-      : derivedToken(c, backupPath, clusterText));
-  if (!isPlan) checkSameBackup(c, backupPath, token);
-  const forAll = options.bool("skip-hash-check") ? ["--skip-hash-check"] : [];
-  return {
-    backupPath,
-    cluster: newCluster(cluster, token),
-    names: [...cluster.keys()],
-    clusterText,
-    token,
-    bump: revisionBump(c, revisionGap),
-    options: forAll,
-  };
-}
-
-const lines = (...texts: readonly string[]): string => texts.map((text) => `${text}\n`).join("");
-
-/** Restores a whole cluster: one member with `--name`, or prints the commands for all members. */
-async function restoreCluster(c: UtlContext, backupPath: string, { clock, ports }: Tools): Promise<void> {
-  const description = describe(c, backupPath);
-  const { cluster, bump } = description;
-  const name = c.options.given("name") ? c.options.string("name") : (cluster.members[0]?.name ?? "");
-  const own = cluster.members.find((member) => member.name === name);
+  const [first = ""] = cluster.keys();
+  const name = options.given("name") ? options.string("name") : first;
+  const own = cluster.get(name);
   if (own === undefined) throw new CommandError(Exit.badArgs, `--cluster has no member named ${JSON.stringify(name)}`);
   await checkDescription(
-    {
-      initialCluster: new Map(cluster.members.map((member) => [member.name, member.peerUrls])),
-      name,
-      advertisePeerUrls: own.peerUrls,
-    },
+    { initialCluster: cluster, name, advertisePeerUrls: own },
     { sameUrls: (a, b) => sameUrls(a, b, { clock, timeoutMs: 5_000 }) },
   );
-  const isPlan = !c.options.given("name");
-  const unused = isPlan ? ["data-dir", "wal-dir"].find((option) => c.options.given(option)) : undefined;
+  const unused = options.given("name") ? undefined : ["data-dir", "wal-dir"].find((option) => options.given(option));
   if (unused !== undefined) {
     throw new CommandError(
       Exit.badArgs,
       `--${unused} has no effect without --name; add --name to restore a member, or remove --${unused}`,
     );
   }
+  return cluster;
+}
+
+const lines = (...texts: readonly string[]): string => texts.map((text) => `${text}\n`).join("");
+
+/** Restores a whole cluster: one member with `--name`, or prints the commands for all members. */
+async function restoreCluster(c: UtlContext, backupPath: string, { clock, ports }: Tools): Promise<void> {
+  const { options } = c;
+  const clusterText = cleanClusterText(options.string("cluster"));
+  const members = await checkedCluster(c, clusterText, clock);
+  const isPlan = !options.given("name");
+  const skipsChecksum = options.bool("skip-hash-check");
+  checkSameBackup(c, backupPath, options.string("initial-cluster-token"));
   // A restore verifies the backup itself.
-  if (isPlan && !c.options.bool("skip-hash-check")) verifyBackup(backupPath, ports);
+  if (isPlan && !skipsChecksum) verifyBackup(backupPath, ports);
   const content = await inspectBackup(backupPath, ports);
+  // With the token of printed commands, a plan prints these commands again.
+  const isNewPlan = isPlan && !plannedToken.test(options.string("initial-cluster-token"));
+  const { bump, warning } = (isNewPlan ? planRaise : memberRaise)(c, content.revision, clock.wallMs());
+  checkRoom(content.revision, bump);
+  if (warning !== undefined) c.io.err(`Warning: ${warning}\n`);
+  const token = tokenOf(c, backupPath, clusterText, content.revision + bump);
+  const cluster = newCluster(members, token);
+  const description: RestoreDescription = {
+    backupPath,
+    cluster,
+    names: [...members.keys()],
+    clusterText,
+    token,
+    bump,
+    options: skipsChecksum ? ["--skip-hash-check"] : [],
+  };
   const facts = [...clusterLines(description), ...contentLines(content, bump)];
   if (isPlan) {
     c.io.out(lines(`${backupPath} is complete. It can start this new cluster:`, "", ...facts, ""));
     c.io.out(lines("Copy the backup to each machine, and run there:", ""));
     for (const each of description.names) c.io.out(lines(`  ${restoreCommand(description, each)}`));
     c.io.out(lines("", "Nothing was written yet. Each of these commands prints how to start its member."));
+    c.io.out(
+      lines("Use them for one restore only. For the next one, print new commands: they have a higher revision."),
+    );
     return;
   }
-  const dataDir = c.options.string("data-dir") || `${name}.etcd`;
+  const name = options.string("name");
+  const dataDir = options.string("data-dir") || `${name}.etcd`;
   await restore(c, backupPath, { cluster, name, dataDir, bump, dropsSpaceAlarms: true }, ports);
   const start = `--name ${shellWord(name)} --data-dir ${shellWord(dataDir)}`;
   c.io.out(lines(`Restored member ${name} to ${dataDir}.`, "", ...facts, ""));
@@ -271,6 +333,11 @@ async function restoreCluster(c: UtlContext, backupPath: string, { clock, ports 
 function toRestoreError(error: unknown): unknown {
   if (error instanceof RestoreError && error.message.startsWith("expected sha256")) {
     return new CommandError(Exit.error, error.message, "The backup is incomplete or damaged. Nothing was written.");
+  }
+  if (error instanceof RestoreError && error.message.startsWith("snapshot missing hash")) {
+    const causes =
+      "The backup is incomplete, was changed by a transfer as text, or is a copy of a member's database file.";
+    return new CommandError(Exit.error, error.message, `${causes} Only for such a copy, add --skip-hash-check.`);
   }
   const expected = [RestoreError, BootError, CorruptError, ValueError].some((kind) => error instanceof kind);
   if (expected) return new CommandError(Exit.error, (error as Error).message);
