@@ -41,6 +41,7 @@ const doubts: readonly (readonly [RegExp, string])[] = [
   [/^~[/\\]/, 'a "~" that no shell has replaced by the home directory'],
   [/\$[{(]?[A-Z_]{2}/, "a variable that was not replaced by its value"],
   [/^["“][^"”]*$|^[^"“]*["”]$/, "a single quotation mark"],
+  [/\r(?!\n)/, "a carriage return (CR) in its middle"],
   [/\ufffd/, "bytes that are not UTF-8"],
 ];
 

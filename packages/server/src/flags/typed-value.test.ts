@@ -72,6 +72,7 @@ describe("flags and variables", () => {
     [{ ETCD_DATA_DIR: "~/d" }, 'ETCD_DATA_DIR has a "~"'],
     [{ ETCD_NAME: "$(POD_NAME)" }, "ETCD_NAME has a variable that was not replaced"],
     [{ ETCD_NAME: '"n' }, "ETCD_NAME has a single quotation mark"],
+    [{ ETCD_NAME: "n\rETCD_DATA_DIR=d" }, "ETCD_NAME has a carriage return (CR) in its middle"],
     [{ ETCD_MAX_WALS: "010" }, "ETCD_MAX_WALS begins with 0, so it is an octal number"],
     [{ etcd_name: "n" }, "unrecognized environment variable"],
   ])("the variables %j get a warning", (variables, message) => {
@@ -88,6 +89,14 @@ describe("the configuration file", () => {
       expect(config(fromFile, {}, { f })).toMatchObject(expected);
     },
   );
+
+  test.each([
+    ["name: a\rdata-dir: d\r", "carriage return (CR) alone"],
+    ["name:\u00a0a\ndata-dir: d\n", "no-break spaces"],
+    ["```yaml\nname: a\n```\n", "code fence of Markdown"],
+  ])("the error for the configuration file %j names the cause", (f, cause) => {
+    expect(refusal(fromFile, {}, { f })[0]).toContain(cause);
+  });
 
   test("numbers in a configuration file can have an exponent", () => {
     const f = `quota-backend-bytes: 8e9\ncorrupt-check-time: 5e9\nauto-compaction-mode: revision\nauto-compaction-retention: 1e3`;

@@ -10,6 +10,13 @@ import { type YamlMap, YamlError, type YamlValue, YamlWord } from "./yaml-value.
 const withoutTimes = (tags: Tags): Tags =>
   tags.filter((tag) => typeof tag === "string" || (tag.format !== "TIME" && !tag.tag.endsWith(":timestamp")));
 
+/** Results of copying and saving that the library's messages do not name. */
+const hiddenCauses: readonly (readonly [RegExp, string])[] = [
+  [/\r(?!\n)/, "; lines of the file end with a carriage return (CR) alone; save it with LF or CRLF"],
+  [/\u00a0/, "; the file has no-break spaces (U+00A0); replace them with spaces"],
+  [/^```/m, "; the file has a code fence of Markdown; remove it"],
+];
+
 /** @throws YamlError with the line number. */
 export function parseYaml(text: string): YamlValue {
   const lineCounter = new LineCounter();
@@ -25,7 +32,10 @@ export function parseYaml(text: string): YamlValue {
   } as const;
   const document = refusable(() => parseDocument(text, options));
   const [error] = document.errors;
-  if (error !== undefined) throw new YamlError(`line ${lineCounter.linePos(error.pos[0]).line}: ${error.message}`);
+  if (error !== undefined) {
+    const cause = hiddenCauses.find(([pattern]) => pattern.test(text))?.[1] ?? "";
+    throw new YamlError(`line ${lineCounter.linePos(error.pos[0]).line}: ${error.message}${cause}`);
+  }
   refusable(() => visit(document, { Scalar: keepText }));
   return toValue(refusable((): unknown => document.toJS({ mapAsMap: true })));
 }
