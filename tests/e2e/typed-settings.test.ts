@@ -71,6 +71,7 @@ test("a member with http URLs starts with TLS flags, and warns that nothing is e
     ...["--client-cert-auth", `--cert-file=${file("one.pem")}`, `--key-file=${file("two.key")}`],
     ...[`--client-cert-file=${file("one.pem")}`, `--peer-client-cert-file=${file("one.pem")}`],
     ...["--peer-client-cert-auth", `--peer-cert-file=${file("one.pem")}`, `--peer-key-file=${file("one.key")}`],
+    "--cipher-suites=TLS_RSA_WITH_RC4_128_SHA",
   );
   expect(await ask(member, url, "put", "k", "v")).toBe("OK\n");
   expect(member.output).toContain("--client-cert-auth is not enforced: no client URL uses TLS");

@@ -1,5 +1,6 @@
 /** TLS settings of the server's ports, made from the flags. */
 import { join } from "node:path";
+import { getCiphers } from "node:tls";
 import { errorText, type Logger } from "@quorate/base";
 import { ownCertificate, type TlsFileNames, TlsFiles, type TlsPolicy, type TlsVersions } from "@quorate/platform";
 import {
@@ -25,7 +26,10 @@ const nodeVersion = (version: "TLS1.2" | "TLS1.3"): TlsVersions["minVersion"] =>
   version === "TLS1.2" ? "TLSv1.2" : "TLSv1.3";
 
 function versionsOf(config: ServerConfig): TlsVersions {
-  const ciphers = config.cipherSuites.flatMap((name) => opensslCipher(name) ?? []);
+  // Without a TLS listener, the list may contain no suite that Node has. OpenSSL would refuse such a list.
+  const ciphers = config.cipherSuites
+    .flatMap((name) => opensslCipher(name) ?? [])
+    .filter((name) => getCiphers().includes(name.toLowerCase()));
   return {
     minVersion: nodeVersion(config.tlsMinVersion),
     maxVersion: config.tlsMaxVersion === undefined ? undefined : nodeVersion(config.tlsMaxVersion),
