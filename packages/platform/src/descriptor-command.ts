@@ -5,6 +5,8 @@ import { spawn } from "node:child_process";
 export interface CommandResult {
   readonly code: number;
   readonly errorText: string;
+  /** The system does not have the command, or does not allow this process to start it. */
+  readonly isMissing: boolean;
 }
 
 /** The number of the file descriptor in the command's process. */
@@ -22,7 +24,9 @@ export function runOnDescriptor(command: string, args: readonly string[], descri
     child.stderr?.on("data", (text: string) => {
       if (errorText.length < 1000) errorText += text;
     });
-    child.on("error", (error) => resolve({ code: -1, errorText: error.message }));
-    child.on("close", (code) => resolve({ code: code ?? -1, errorText }));
+    child.on("error", (error: NodeJS.ErrnoException) => {
+      resolve({ code: -1, errorText: error.message, isMissing: error.code === "ENOENT" || error.code === "EACCES" });
+    });
+    child.on("close", (code) => resolve({ code: code ?? -1, errorText, isMissing: false }));
   });
 }

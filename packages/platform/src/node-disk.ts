@@ -6,6 +6,10 @@ import * as fs from "node:fs";
 import { dirname } from "node:path";
 import { type Disk, DiskError, type DiskFile, type FileInfo, type FileLock, type OpenMode } from "@quorate/base";
 import { inheritedDescriptor, runOnDescriptor } from "./descriptor-command.ts";
+import { lockPath } from "./locks/lock.ts";
+import { isLockSocket, onRenamed } from "./locks/sockets.ts";
+import { residentBytes } from "./process-facts.ts";
+import { cannotSyncDirectory, finishReplacing, isReplacedName, renameOnWindows } from "./windows-files.ts";
 
 /** Linux accepts at most this many buffers in one `writev`. */
 const partsPerWriteMax = 1024;
@@ -25,7 +29,10 @@ const openFlags: Readonly<Record<OpenMode, number>> = {
   createNew: O_RDWR | O_CREAT | O_EXCL,
 };
 
+const isWindows = (): boolean => process.platform === "win32";
+
 function diskError(operation: string, path: string, cause: unknown): DiskError {
+  if (cause instanceof DiskError) return cause;
   const code = (cause as NodeJS.ErrnoException | undefined)?.code;
   return new DiskError(operation, path, typeof code === "string" ? code : "EIO", { cause });
 }
@@ -40,7 +47,15 @@ function run<T>(operation: string, path: string, body: () => T): T {
 }
 
 export class NodeDisk implements Disk {
+  #onNoFlock: (() => void) | undefined;
+
+  /** @param onNoFlock called once if this system has no `flock`, so that locks keep out Quorate but not etcd. */
+  constructor(onNoFlock?: () => void) {
+    this.#onNoFlock = onNoFlock;
+  }
+
   open(path: string, how: OpenMode, mode = 0o600): DiskFile {
+    if (isWindows()) run("open", path, () => finishReplacing(path));
     return new NodeFile(
       path,
       run("open", path, () => fs.openSync(path, openFlags[how], mode)),
@@ -50,6 +65,7 @@ export class NodeDisk implements Disk {
   info(path: string): FileInfo | undefined {
     let found: fs.Stats | undefined;
     try {
+      if (isWindows()) finishReplacing(path);
       found = fs.statSync(path, { throwIfNoEntry: false });
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === "ENOTDIR") return undefined;
@@ -66,7 +82,8 @@ export class NodeDisk implements Disk {
   }
 
   list(path: string): string[] {
-    return run("list", path, () => fs.readdirSync(path)).sort();
+    const names = run("list", path, () => fs.readdirSync(path));
+    return names.filter((name) => !isLockSocket(name) && !(isWindows() && isReplacedName(name))).sort();
   }
 
   makeDirectory(path: string, mode = 0o700): void {
@@ -74,7 +91,8 @@ export class NodeDisk implements Disk {
   }
 
   rename(from: string, to: string): void {
-    run("rename", from, () => fs.renameSync(from, to));
+    run("rename", from, () => (isWindows() ? renameOnWindows(from, to) : fs.renameSync(from, to)));
+    onRenamed(from, to);
   }
 
   remove(path: string): void {
@@ -100,62 +118,52 @@ export class NodeDisk implements Disk {
 
   syncDirectory(path: string): Promise<void> {
     return new Promise((resolve, reject) => {
+      const fail = (error: unknown): void => {
+        if (isWindows() && cannotSyncDirectory(error)) resolve();
+        else reject(diskError("syncDirectory", path, error));
+      };
       let descriptor: number;
       try {
-        descriptor = fs.openSync(path, O_RDONLY);
+        descriptor = fs.openSync(path, isWindows() ? O_RDWR : O_RDONLY);
       } catch (error) {
-        reject(diskError("syncDirectory", path, error));
+        fail(error);
         return;
       }
       fs.fsync(descriptor, (error) => {
         fs.closeSync(descriptor);
         if (error === null) resolve();
-        else reject(diskError("syncDirectory", path, error));
+        else fail(error);
       });
     });
   }
 
   lock(file: DiskFile): Promise<FileLock | undefined> {
     if (!(file instanceof NodeFile)) return Promise.reject(new DiskError("lock", file.path, "EINVAL"));
-    return file.lock();
+    return file.lock((descriptor) => this.#lock(file.path, descriptor));
   }
 
   async lockDirectory(path: string): Promise<FileLock | undefined> {
     const descriptor = run("lock", path, () => fs.openSync(path, O_RDONLY));
-    if (!(await lockDescriptor(path, descriptor))) return undefined;
-    let held = true;
-    return {
-      release: () => {
-        if (held) fs.closeSync(descriptor);
-        held = false;
-      },
-    };
+    return await this.#lock(path, descriptor);
   }
-}
 
-/**
- * Locks an open file with the `flock` command. The command shares the open file with this process, so the lock remains
- * after the command has ended. It ends when the file is closed.
- *
- * @returns false if another process has the lock. Then the file is closed already.
- */
-async function lockDescriptor(path: string, descriptor: number): Promise<boolean> {
-  // BusyBox, for example in Alpine Linux, has only these options.
-  const result = await runOnDescriptor("flock", ["-x", "-n", String(inheritedDescriptor)], descriptor);
-  if (result.code === 0) return true;
-  fs.closeSync(descriptor);
-  // Failures have the same exit code, but print why.
-  if (result.code === 1 && result.errorText === "") return false;
-  const cause = new Error(`the flock command failed (${result.code}): ${result.errorText.trim()}`);
-  throw new DiskError("lock", path, "ENOLCK", { cause });
+  async #lock(path: string, descriptor: number): Promise<FileLock | undefined> {
+    try {
+      return await lockPath(path, descriptor, () => {
+        this.#onNoFlock?.();
+        this.#onNoFlock = undefined;
+      });
+    } catch (error) {
+      throw diskError("lock", path, error);
+    }
+  }
 }
 
 class NodeFile implements DiskFile {
   readonly path: string;
   /** -1 after `close`. */
   #descriptor: number;
-  /** The second descriptor, which holds the lock. -1 without a lock. */
-  #lockDescriptor = -1;
+  #lock: FileLock | undefined;
 
   constructor(path: string, descriptor: number) {
     this.path = path;
@@ -248,7 +256,9 @@ class NodeFile implements DiskFile {
   async allocate(size: number): Promise<void> {
     const descriptor = this.#use("allocate");
     if (size === 0) return;
-    if (process.memoryUsage.rss() > forkedBytesMax) return this.#writeZeros(size);
+    // The command needs Linux with /proc, and only then the resident memory is known.
+    const isSmall = (residentBytes() ?? Number.POSITIVE_INFINITY) <= forkedBytesMax;
+    if (process.platform !== "linux" || !isSmall) return this.#writeZeros(size);
     const args = ["-l", String(size), `/proc/self/fd/${inheritedDescriptor}`];
     const result = await runOnDescriptor("fallocate", args, descriptor);
     if (result.code === 0) return;
@@ -277,34 +287,40 @@ class NodeFile implements DiskFile {
     });
   }
 
-  /** Uses a separate descriptor, because only closing a descriptor releases its lock. */
-  async lock(): Promise<FileLock | undefined> {
-    if (this.#lockDescriptor >= 0) return undefined;
-    const descriptor = this.#openAgain();
-    if (!(await lockDescriptor(this.path, descriptor))) return undefined;
-    if (this.#descriptor < 0 || this.#lockDescriptor >= 0) {
-      fs.closeSync(descriptor);
+  /** @param take gets a separate descriptor, because only closing a descriptor releases its lock. */
+  async lock(take: (descriptor: number) => Promise<FileLock | undefined>): Promise<FileLock | undefined> {
+    if (this.#lock !== undefined) return undefined;
+    const descriptor = run("lock", this.path, () => this.#openAgain());
+    const lock = descriptor === undefined ? undefined : await take(descriptor);
+    if (lock === undefined || this.#descriptor < 0) {
+      lock?.release();
       return undefined;
     }
-    this.#lockDescriptor = descriptor;
+    this.#lock = lock;
     return { release: () => this.#unlock() };
   }
 
-  /** Opens the same file again, also if it was renamed or removed. */
-  #openAgain(): number {
-    const path = `/proc/self/fd/${this.#use("lock")}`;
+  /** Opens the same file again. Returns undefined if another process has replaced it, and so probably uses it. */
+  #openAgain(): number | undefined {
+    const own = this.#use("lock");
+    // This path also leads to a file that was renamed or removed.
+    const inProc = `/proc/self/fd/${own}`;
+    const path = fs.existsSync(inProc) ? inProc : this.path;
+    let descriptor: number;
     try {
-      return fs.openSync(path, O_RDWR);
+      descriptor = fs.openSync(path, O_RDWR);
     } catch {
-      // The file is read-only.
-      return run("lock", this.path, () => fs.openSync(path, O_RDONLY));
+      descriptor = fs.openSync(path, O_RDONLY); // The file is read-only.
     }
+    const inodeOf = (open: number): bigint => fs.fstatSync(open, { bigint: true }).ino;
+    if (inodeOf(descriptor) === inodeOf(own)) return descriptor;
+    fs.closeSync(descriptor);
+    return undefined;
   }
 
   #unlock(): void {
-    if (this.#lockDescriptor < 0) return;
-    fs.closeSync(this.#lockDescriptor);
-    this.#lockDescriptor = -1;
+    this.#lock?.release();
+    this.#lock = undefined;
   }
 
   /** Closes the file in one of Node's threads. Closing a large removed file frees its blocks, which takes a while. */
@@ -314,7 +330,11 @@ class NodeFile implements DiskFile {
     this.#descriptor = -1;
     this.#unlock();
     // All data that must survive was synced before, so an error here loses nothing.
-    fs.close(descriptor, () => undefined);
+    if (!isWindows()) return fs.close(descriptor, () => undefined);
+    try {
+      // Until the file is closed, Windows can neither rename its directory nor use its name again.
+      fs.closeSync(descriptor);
+    } catch {}
   }
 }
 

@@ -239,7 +239,8 @@ describe("the disk", () => {
     expect(processFacts().openDescriptors).toBeLessThanOrEqual(before ?? 0);
   });
 
-  test("without the flock command, locking a file fails", async () => {
+  test("if the flock command fails, locking a file fails", async () => {
+    writeFileSync(join(directory, "flock"), "#!/bin/sh\necho 'No locks available' >&2\nexit 1\n", { mode: 0o755 });
     vi.stubEnv("PATH", directory);
     const disk = new NodeDisk();
     const file = disk.open(path, "create");

@@ -58,6 +58,9 @@ function addressSpace(stat: string): number {
   return Number(stat.slice(stat.lastIndexOf(")") + 2).split(" ")[20]);
 }
 
+/** Returns the resident memory of this process in bytes. Undefined on Linux without `/proc`. */
+export const residentBytes = (): number | undefined => attempt(() => process.memoryUsage.rss());
+
 /** Reads all statistics. Never throws. */
 export function processFacts(): ProcessFacts {
   const limits = attempt(() => read("/proc/self/limits"));

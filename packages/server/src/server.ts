@@ -32,8 +32,12 @@ import { checkInitialData, defragmentAtStart, startUpkeep } from "./upkeep/upkee
 /** Time for the clients of a removed member to receive their last responses. */
 const removedGraceMs = 500;
 
+const noFlockAdvice =
+  "the lock keeps out a second Quorate, but not etcd; do not start etcd with this --data-dir meanwhile";
+
 /** Logs a warning if other users can open the data directory. */
 function warnOfMode(dataDir: string, disk: Disk, logger: ZapLogger): void {
+  if (process.platform === "win32") return; // Windows has access lists instead, and Node reports the same mode for all.
   const info = disk.info(dataDir);
   if (info?.kind !== "directory" || (info.mode & 0o077) === 0) return;
   const mode = info.mode.toString(8).padStart(4, "0");
@@ -159,7 +163,9 @@ export class QuorateServer {
     const ports: MemberPorts = {
       clock,
       random: new NodeRandom(),
-      disk: new NodeDisk(),
+      disk: new NodeDisk(() =>
+        logger.log("warn", "locked the data directory without flock", { advice: noFlockAdvice }),
+      ),
       logger: logger.for("etcdserver/server.go:1", "raft"),
       directory: createDirectory(clock, logger, dial) satisfies ClusterDirectory,
       observer: metrics.store.observer,

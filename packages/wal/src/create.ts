@@ -1,6 +1,6 @@
 /** Creates the directory of a new log atomically. */
 import type { Disk, DiskFile, FileLock } from "@quorate/base";
-import { toError, WalError } from "./errors.ts";
+import { WalError } from "./errors.ts";
 import { prepareSegment } from "./next-segment.ts";
 import { hasWal } from "./segment-name.ts";
 import { markInUse } from "./usage-marker.ts";
@@ -22,34 +22,32 @@ export async function createDirectory(
   checkReplaceable(disk, directory);
   const temporary = `${directory}.tmp`;
   const parents = missingParents(disk, directory);
-  // Remove the rest of an earlier attempt.
-  disk.removeTree(temporary);
   disk.makeDirectory(temporary, 0o700);
-  const [lock, file] = await lockWhile(disk, temporary, prepareSegment(disk, `${temporary}/${name}`, segmentBytes));
+  // Two processes may start at the same moment. Only the one with the lock may change anything.
+  const lock = await lockLog(disk, temporary);
   try {
-    file.writeAt(content, 0);
-    await file.sync();
+    checkReplaceable(disk, directory);
+    // Remove the rest of an earlier attempt.
+    for (const rest of disk.list(temporary)) disk.removeTree(`${temporary}/${rest}`);
+    const first = await prepareSegment(disk, `${temporary}/${name}`, segmentBytes);
+    try {
+      first.writeAt(content, 0);
+      await first.sync();
+    } finally {
+      // Windows cannot rename a directory that contains an open file.
+      first.close();
+    }
     await disk.syncDirectory(temporary);
     disk.removeTree(directory);
     disk.rename(temporary, directory);
     await disk.syncDirectory(parentOf(directory));
     for (const parent of parents) await disk.syncDirectory(parentOf(parent));
     markInUse(disk, directory);
+    return { file: disk.open(`${directory}/${name}`, "write"), lock };
   } catch (error) {
-    file.close();
     lock.release();
     throw error;
   }
-  return { file, lock };
-}
-
-/** Locks a directory while its file is being created. */
-async function lockWhile(disk: Disk, directory: string, creating: Promise<DiskFile>): Promise<[FileLock, DiskFile]> {
-  const [locked, created] = await Promise.allSettled([lockLog(disk, directory), creating]);
-  if (locked.status === "fulfilled" && created.status === "fulfilled") return [locked.value, created.value];
-  if (locked.status === "fulfilled") locked.value.release();
-  if (created.status === "fulfilled") created.value.close();
-  throw locked.status === "rejected" ? toError(locked.reason) : toError((created as PromiseRejectedResult).reason);
 }
 
 /** Locks the directory of a log against other Quorate processes. */

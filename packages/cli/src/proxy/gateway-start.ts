@@ -76,7 +76,7 @@ export async function runStart(c: GatewayContext): Promise<number> {
   logger.log("info", "Running: ", { args: ["quorate", ...c.args] });
   try {
     await startGateway(settings, { logger, clock: new NodeClock(), random: new NodeRandom(), localAddresses });
-    notifyReady(c.io.variables, logger);
+    await notifyReady(c.io.variables, logger);
   } catch (error) {
     if (!(error instanceof GatewayError)) throw error;
     // etcd writes errors about addresses to standard output, and all others to standard error.

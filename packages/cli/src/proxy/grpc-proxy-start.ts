@@ -209,7 +209,7 @@ export async function runStart(c: ProxyCommandContext): Promise<number> {
   try {
     const revokeLeases = await startGrpcProxy(await toSettings(c, logger), { logger, clock: new NodeClock() });
     endAfter(c.io, revokeLeases);
-    notifyReady(c.io.variables, logger);
+    await notifyReady(c.io.variables, logger);
   } catch (error) {
     if (!(error instanceof GatewayError)) throw error;
     c.io.err(`${error.message}\n`);

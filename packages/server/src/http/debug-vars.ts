@@ -1,6 +1,7 @@
+import { getHeapStatistics } from "node:v8";
 import { hexId } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import { processFacts } from "@quorate/platform";
+import { processFacts, residentBytes } from "@quorate/platform";
 
 type RaftStatus = ReturnType<Member["raftStatus"]>;
 
@@ -18,9 +19,9 @@ const progressNames: Readonly<Record<RaftStatus["progress"][number]["state"], st
 
 /** Returns the memory statistics that Node has too, with Go's names. */
 function memoryStatistics(): Record<string, number> {
-  const { rss, heapTotal, heapUsed } = process.memoryUsage();
+  const { total_heap_size: heapTotal, used_heap_size: heapUsed } = getHeapStatistics();
   return {
-    ...{ Alloc: heapUsed, Sys: rss, HeapAlloc: heapUsed, HeapSys: heapTotal },
+    ...{ Alloc: heapUsed, Sys: residentBytes() ?? heapTotal, HeapAlloc: heapUsed, HeapSys: heapTotal },
     ...{ HeapIdle: heapTotal - heapUsed, HeapInuse: heapUsed },
   };
 }

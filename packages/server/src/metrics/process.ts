@@ -1,4 +1,4 @@
-import { processFacts } from "@quorate/platform";
+import { processFacts, residentBytes } from "@quorate/platform";
 import type { MetricsWriter } from "./exposition.ts";
 
 /** Metrics of the process, as far as the operating system provides them. */
@@ -6,11 +6,11 @@ export function processMetrics(w: MetricsWriter): void {
   const cpu = process.cpuUsage();
   const cpuSeconds = (cpu.user + cpu.system) / 1e6;
   w.counter("process_cpu_seconds_total", "Total user and system CPU time spent in seconds.", cpuSeconds);
-  w.gauge("process_resident_memory_bytes", "Resident memory size in bytes.", process.memoryUsage.rss());
   const startedSeconds = Date.now() / 1000 - process.uptime();
   w.gauge("process_start_time_seconds", "Start time of the process since unix epoch in seconds.", startedSeconds);
   const facts = processFacts();
   const known = [
+    ["process_resident_memory_bytes", "gauge", "Resident memory size in bytes.", residentBytes()],
     ["process_open_fds", "gauge", "Number of open file descriptors.", facts.openDescriptors],
     ["process_max_fds", "gauge", "Maximum number of open file descriptors.", facts.descriptorsMax],
     ["os_fd_used", "gauge", "The number of used file descriptors.", facts.openDescriptors],
