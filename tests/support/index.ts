@@ -25,3 +25,4 @@ export { cleanEnvironment, type Exit, type Outcome, Program, type ProgramOptions
 export { Scope } from "./scope.ts";
 export { type MemberStatus, statuses } from "./status.ts";
 export { pause, type WaitOptions, waitFor } from "./wait.ts";
+export { planDevCluster } from "./dev-cluster.ts";

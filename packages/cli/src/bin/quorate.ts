@@ -1,3 +1,4 @@
+import { stopWithDev } from "../dev/parent.ts";
 import { obeySignalsAsFirstProcess } from "../first-process.ts";
 import { serverVersionText } from "../version.ts";
 
@@ -16,5 +17,6 @@ async function main(args: readonly string[]): Promise<number> {
 
 // A stop on request is no failure.
 obeySignalsAsFirstProcess(0);
+stopWithDev();
 const code = await main(process.argv.slice(2));
 process.stdout.write("", () => process.stderr.write("", () => process.exit(code)));

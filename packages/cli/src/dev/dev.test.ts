@@ -83,14 +83,21 @@ test("the table of quorate dev shows the leader, starting members and dead membe
 
 test("quorate dev mentions keys to press only on a terminal", async () => {
   const plan = await makePlan("t", everythingFree);
-  expect(adviceText(plan, "/d", true)).toContain("Press 1, 2, 3");
-  expect(adviceText(plan, "/d", false)).not.toContain("Press");
+  const shell = { isPowerShell: false, launcher: [] };
+  expect(adviceText(plan, "/d", true, shell)).toContain("Press 1, 2, 3");
+  expect(adviceText(plan, "/d", false, shell)).not.toContain("Press");
   expect(stoppedText("m2", "SIGKILL", "quorate --name=m2", "", true)).toContain(
     "press 2, or run\n  quorate --name=m2\n",
   );
   expect(stoppedText("m2", "exit status 1", "quorate --name=m2", "a\nb", false)).toContain(
     "log ends with:\n    a\n    b\n",
   );
+});
+
+test("the commands that quorate dev suggests fit PowerShell, and a start through npm", async () => {
+  const text = adviceText(await makePlan("t", everythingFree), "/d", false, { isPowerShell: true, launcher: ["npx"] });
+  expect(text).toContain('  $env:ETCDCTL_ENDPOINTS="127.0.0.1:2379,');
+  expect(text).toContain("  npx quoratectl put greeting hello\n");
 });
 
 test("on a terminal, the status table is redrawn in place, and messages stay above it", () => {

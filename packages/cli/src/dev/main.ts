@@ -7,7 +7,7 @@ import { Client, grpcConnect } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";
 import { systemText } from "../node-io.ts";
 import { type Option, Options, parseOptions, UsageError } from "../pflag.ts";
-import { DevMembers } from "./members.ts";
+import { DevMembers, launcher } from "./members.ts";
 import { type DevMember, type DevPlan, makePlan, parsePlan } from "./plan.ts";
 import { Screen } from "./screen.ts";
 import { adviceText, stoppedText, type MemberState, statusLine, statusTable } from "./view.ts";
@@ -107,6 +107,8 @@ class DevCluster {
       };
     });
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => this.#stop());
+    // The reader of the output has gone, as in `quorate dev | head`.
+    process.stdout.on("error", () => this.#stop());
     this.#listenToKeys();
     this.#screen.say(`${isNew ? "Starting a new cluster" : "Continuing the cluster"} in ${this.#folder}\n\n`);
     for (const member of this.#plan.members) this.#members.start(member);
@@ -179,7 +181,12 @@ class DevCluster {
     if (!this.#wasReady && this.#states.every((state) => state.status?.hasLeader === true)) {
       this.#wasReady = true;
       const table = process.stdout.isTTY === true ? "" : `${statusTable(this.#plan, this.#states)}\n`;
-      this.#screen.say(`The cluster is ready.\n\n${table}${adviceText(this.#plan, this.#folder, this.#canPress)}\n`);
+      const shell = { isPowerShell: process.platform === "win32", launcher: launcher() };
+      this.#screen.say(
+        `The cluster is ready.\n\n${table}${adviceText(this.#plan, this.#folder, this.#canPress, shell)}\n`,
+      );
+      // Only a write finds a closed pipe. The line about the state follows with the next poll, when `head` has ended.
+      if (process.stdout.isTTY !== true) return;
     }
     this.#screen.show(statusTable(this.#plan, this.#states), statusLine(this.#states));
   }

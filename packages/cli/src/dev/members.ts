@@ -1,6 +1,7 @@
 /** The processes of a development cluster. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
+import { devMemberVariable } from "./parent.ts";
 import { type DevMember, type DevPlan, memberArgs } from "./plan.ts";
 
 /** Time that members have to stop after SIGTERM. */
@@ -19,8 +20,12 @@ function memberEnvironment(): NodeJS.ProcessEnv {
 }
 
 function quoteWord(word: string): string {
+  if (process.platform === "win32") return /^[\w=:./\\-]+$/.test(word) ? word : `'${word.replaceAll("'", "''")}'`;
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
+
+/** Returns the words before a command in another terminal. npm and npx set the PATH only for their own children. */
+export const launcher = (): readonly string[] => (process.env["npm_command"] === undefined ? [] : ["npx"]);
 
 /** Starts, monitors and stops one process per member. */
 export class DevMembers {
@@ -44,7 +49,7 @@ export class DevMembers {
 
   /** Returns the shell command that starts a member. */
   command(member: DevMember): string {
-    const words = ["quorate", ...memberArgs(this.#plan, member, this.#folder)];
+    const words = [...launcher(), "quorate", ...memberArgs(this.#plan, member, this.#folder)];
     return words.map(quoteWord).join(" ");
   }
 
@@ -54,7 +59,10 @@ export class DevMembers {
     mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
     const log = openSync(this.logPath(member), "a", 0o600);
     const args = [...ownProgram(), ...memberArgs(this.#plan, member, this.#folder)];
-    const child = spawn(process.execPath, args, { stdio: ["ignore", log, log], env: memberEnvironment() });
+    const child = spawn(process.execPath, args, {
+      stdio: ["ignore", log, log, "ipc"],
+      env: { ...memberEnvironment(), [devMemberVariable]: "1" },
+    });
     closeSync(log);
     this.#children.set(member.name, child);
     this.#ends.delete(member.name);

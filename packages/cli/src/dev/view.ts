@@ -53,18 +53,27 @@ export function statusLine(states: readonly MemberState[]): string {
   return states.map((state) => `${state.name}: ${stateWord(state)}`).join(", ");
 }
 
+/** How the user types commands. */
+export interface Shell {
+  readonly isPowerShell: boolean;
+  /** The words before the name of a command, such as `npx`. */
+  readonly launcher: readonly string[];
+}
+
 /** Returns commands to try. */
-export function adviceText(plan: DevPlan, folder: string, canPress: boolean): string {
+export function adviceText(plan: DevPlan, folder: string, canPress: boolean, shell: Shell): string {
+  const ctl = [...shell.launcher, "quoratectl"].join(" ");
+  const endpoints = endpointsOf(plan);
   const keys = plan.members.map((_, at) => at + 1).join(", ");
   const press = `Press ${keys} to kill that member (kill -9), and again to restart it.\n`;
   return [
     "Try in another terminal (etcdctl works too):",
-    `  export ETCDCTL_ENDPOINTS=${endpointsOf(plan)}`,
-    "  quoratectl put greeting hello",
-    "  quoratectl get greeting",
-    "  quoratectl watch --prefix gre   prints events, also while you kill members",
-    "  quoratectl endpoint status -w table",
-    "  kill -9 <PID of the leader>     another member becomes leader, and no write is lost",
+    shell.isPowerShell ? `  $env:ETCDCTL_ENDPOINTS="${endpoints}"` : `  export ETCDCTL_ENDPOINTS=${endpoints}`,
+    `  ${ctl} put greeting hello`,
+    `  ${ctl} get greeting`,
+    `  ${ctl} watch --prefix gre   prints events, also while you kill members`,
+    `  ${ctl} endpoint status -w table`,
+    `  ${shell.isPowerShell ? "kill" : "kill -9"} <PID of the leader>     another member becomes leader, and no write is lost`,
     "",
     `Data and logs are in ${folder}. The next start continues with them.`,
     `${canPress ? press : ""}Ctrl-C stops all members.`,

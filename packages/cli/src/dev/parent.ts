@@ -1,0 +1,12 @@
+/** Ties the members of `quorate dev` to it, so that none keeps running if it crashes or is killed. */
+
+/** `quorate dev` sets this variable for its members, and gives them a message channel. */
+export const devMemberVariable = "QUORATE_DEV_MEMBER";
+
+/** In a member of `quorate dev`, stops the process when the channel closes. Otherwise does nothing. */
+export function stopWithDev(): void {
+  if (process.env[devMemberVariable] === undefined || process.send === undefined) return;
+  const stop = (): void => void process.kill(process.pid, "SIGTERM");
+  if (process.connected) process.once("disconnect", stop);
+  else stop();
+}
