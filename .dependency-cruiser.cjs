@@ -121,7 +121,7 @@ module.exports = {
     parser: "tsc",
     enhancedResolveOptions: {
       exportsFields: ["exports"],
-      conditionNames: ["import", "node", "default", "types"],
+      conditionNames: ["quorate-source", "import", "node", "default", "types"],
       extensions: [".ts", ".mjs", ".js", ".json"],
     },
   },

@@ -19,6 +19,8 @@ const withLongTests = process.env["QUORATE_LONG_TESTS"] !== undefined;
 
 export default defineConfig({
   plugins: mutant === undefined ? [] : [plantedMutant(mutant)],
+  // Tests use the source of the client, and users get its build.
+  ssr: { resolve: { conditions: ["quorate-source", "node", "import", "default"] } },
   test: {
     include: ["packages/*/src/**/*.test.ts", "tests/**/*.test.ts"],
     setupFiles: ["tests/setup.ts"],

@@ -10,12 +10,13 @@ import { root, since } from "./lib/run.mjs";
 export const commands = ["quorate", "quoratectl", "quorateutl"];
 
 /**
- * Builds every command whose source exists.
+ * Builds every command whose source exists, and the client.
  *
- * @param {{ quiet: boolean }} options quiet: print only changed commands.
+ * @param {{ quiet: boolean, forPacking?: boolean }} options quiet: print only changed commands. forPacking: leave no
+ * files of earlier builds.
  * @returns {Promise<boolean>} false if a command cannot be bundled. The error was printed.
  */
-export async function buildAll({ quiet }) {
+export async function buildAll({ quiet, forPacking = false }) {
   const sourceOf = (name) => join(root, `packages/cli/src/bin/${name}.ts`);
   const missing = commands.filter((name) => !existsSync(sourceOf(name)));
   if (!quiet) for (const name of missing) console.log(`${name.padEnd(12)} has no source (${sourceOf(name)})`);
@@ -25,7 +26,13 @@ export async function buildAll({ quiet }) {
   if (Object.keys(entries).length === 0) return true;
   const started = performance.now();
   try {
-    for (const { name, bytes, changed } of await bundleCommands(entries, join(root, "packages/cli/dist"))) {
+    const keepOldMs = forPacking ? 0 : undefined;
+    const client = { index: "packages/client/src/index.ts", testing: "packages/client/src/testing/index.ts" };
+    const [built] = await Promise.all([
+      bundleCommands(entries, join(root, "packages/cli/dist"), [], keepOldMs),
+      bundleCommands(client, join(root, "packages/client/dist"), [], keepOldMs),
+    ]);
+    for (const { name, bytes, changed } of built) {
       const state = changed ? "built" : "is current";
       if (changed || !quiet)
         console.log(`${name.padEnd(12)} ${state}, loads ${(bytes / 1000).toFixed(0)} kB at its start`);

@@ -74,7 +74,9 @@ function checkDeclared(modules) {
     }
   }
   for (const [from, names] of used) {
-    const { dependencies = {} } = JSON.parse(readFileSync(join(root, `packages/${from}/package.json`), "utf8"));
+    const manifest = JSON.parse(readFileSync(join(root, `packages/${from}/package.json`), "utf8"));
+    // The packed client contains the packages that it imports.
+    const dependencies = (manifest.private ? manifest.dependencies : manifest.devDependencies) ?? {};
     for (const to of names) {
       if (dependencies[`@quorate/${to}`] !== undefined) continue;
       problems.push(`packages/${from}/package.json has no dependency on @quorate/${to}, but its sources import it`);

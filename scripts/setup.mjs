@@ -22,6 +22,15 @@ function staleReason() {
   return undefined;
 }
 
+/** Runs npm without the options of the npm that runs this script, such as `--dry-run` or `--workspace` of `npm pack`. */
+function npm(args) {
+  const inherited = /^npm_config_(dry_run|global|location|json|workspaces?|include_workspace_root)$/i;
+  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !inherited.test(name)));
+  // On Windows, npm is a batch file, which only the shell can start.
+  if (process.platform !== "win32") return run("npm", args, { env, capture: true });
+  return run(env["ComSpec"] ?? "cmd.exe", ["/d", "/c", "npm", ...args], { env, capture: true });
+}
+
 /**
  * Installs the packages of the lock file.
  *
@@ -32,10 +41,10 @@ function staleReason() {
  * @returns {Promise<boolean>} false after a failure. npm's output was printed.
  */
 async function install() {
-  const flags = ["--no-audit", "--no-fund", "--loglevel=error"];
-  let result = await run("npm", ["ci", ...flags], { capture: true });
+  const flags = ["--no-audit", "--no-fund", "--loglevel=error", "--include=dev", "--ignore-scripts"];
+  let result = await npm(["ci", ...flags]);
   if (result.code !== 0 && result.output.includes("Missing: ")) {
-    result = await run("npm", ["install", "--no-save", ...flags], { capture: true });
+    result = await npm(["install", "--no-save", ...flags]);
   }
   if (result.code === 0) return true;
   process.stderr.write(
@@ -46,6 +55,8 @@ async function install() {
 
 /** Links the commands of packages/cli. npm does this only if it installs something after a command was added. */
 function linkCommands() {
+  // There, npm has written batch files instead, and only administrators may create links.
+  if (process.platform === "win32") return;
   const { bin } = JSON.parse(readFileSync(join(root, "packages/cli/package.json"), "utf8"));
   mkdirSync(localBin, { recursive: true });
   for (const [name, file] of Object.entries(bin)) {
@@ -63,9 +74,10 @@ function linkCommands() {
 /**
  * Installs, builds and links what is missing.
  *
+ * @param {{ forPacking?: boolean }} [options] see `buildAll`.
  * @returns {Promise<boolean>} false after a failure. The reason was printed.
  */
-export async function setup() {
+export async function setup(options = {}) {
   const reason = staleReason();
   if (reason !== undefined) {
     console.log(`installing packages (${reason})`);
@@ -73,7 +85,7 @@ export async function setup() {
   }
   linkCommands();
   const { buildAll } = await import("./build.mjs"); // Imported late, because it needs esbuild, which may have been installed just now.
-  return buildAll({ quiet: true });
+  return buildAll({ ...options, quiet: true });
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? "").href) {

@@ -19,6 +19,7 @@ const common = {
   write: false,
   format: "esm",
   platform: "node",
+  conditions: ["quorate-source", "module"],
   target: "node20",
   minifySyntax: true,
   legalComments: "none",
@@ -38,8 +39,8 @@ const common = {
  * @returns {Promise<void>} rejects with esbuild's error if the sources are invalid.
  */
 export async function bundle(entry, outfile, plugins = []) {
-  // This CommonJS library does not work in an ES module, and only programs of the tests use it.
-  const external = ["@grpc/grpc-js"];
+  // These CommonJS libraries do not work in an ES module, and only tests and scripts use them.
+  const external = ["@grpc/grpc-js", "typescript"];
   const { outputFiles } = await esbuild({ ...common, entryPoints: [entry], outfile, external, plugins: [...plugins] });
   outputFiles.forEach(replace);
 }
@@ -51,10 +52,11 @@ export async function bundle(entry, outfile, plugins = []) {
  * @param {Readonly<Record<string, string>>} entries source by name
  * @param {string} outdir
  * @param {readonly import("esbuild").Plugin[]} [plugins]
+ * @param {number} [keepOldMs] how long the chunks of earlier builds stay.
  * @returns {Promise<{ name: string, bytes: number, changed: boolean }[]>} for each command the bytes that it loads at
  * its start. Rejects with esbuild's error if the sources are invalid.
  */
-export async function bundleCommands(entries, outdir, plugins = []) {
+export async function bundleCommands(entries, outdir, plugins = [], keepOldMs = oldChunkMs) {
   const { outputFiles, metafile } = await esbuild({
     ...common,
     entryPoints: entries,
@@ -69,7 +71,7 @@ export async function bundleCommands(entries, outdir, plugins = []) {
   const isEntry = (file) => dirname(file.path) === outdir;
   const ordered = [...outputFiles].sort((a, b) => Number(isEntry(a)) - Number(isEntry(b)));
   const changed = new Set(ordered.filter(replace).map((file) => file.path));
-  dropOldChunks(join(outdir, "chunks"), new Set(outputFiles.map((file) => file.path)));
+  dropOldChunks(join(outdir, "chunks"), new Set(outputFiles.map((file) => file.path)), keepOldMs);
   const contents = Buffer.from(licensesOf(Object.keys(metafile.inputs)));
   replace({ path: join(outdir, "THIRD-PARTY-LICENSES.txt"), contents });
   return Object.keys(entries).map((name) => {
@@ -120,8 +122,8 @@ function isSame(path, contents) {
   }
 }
 
-/** @param {string} dir @param {ReadonlySet<string>} current */
-function dropOldChunks(dir, current) {
+/** @param {string} dir @param {ReadonlySet<string>} current @param {number} keepMs */
+function dropOldChunks(dir, current, keepMs) {
   let names = [];
   try {
     names = readdirSync(dir);
@@ -130,7 +132,7 @@ function dropOldChunks(dir, current) {
   }
   for (const path of names.map((name) => join(dir, name)).filter((name) => !current.has(name))) {
     try {
-      if (Date.now() - statSync(path).mtimeMs > oldChunkMs) unlinkSync(path);
+      if (keepMs === 0 || Date.now() - statSync(path).mtimeMs > keepMs) unlinkSync(path);
     } catch {
       // Another build has deleted it already.
     }

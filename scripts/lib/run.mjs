@@ -22,11 +22,13 @@ export const localBin = join(root, "node_modules/.bin");
  */
 export function run(command, args, options = {}) {
   const { cwd = root, env = process.env, capture = false, input, timeoutMs = 600_000 } = options;
+  // In its own process group, a timeout also kills its children. On Windows, it would open a window instead.
+  const hasGroup = capture && process.platform !== "win32";
   return new Promise((resolve) => {
     const child = spawn(command, args, {
       cwd,
       env,
-      detached: capture, // its own process group, so that a timeout also kills its children
+      detached: hasGroup,
       stdio: [input === undefined ? "ignore" : "pipe", capture ? "pipe" : "inherit", capture ? "pipe" : "inherit"],
     });
     let output = "";
@@ -35,7 +37,7 @@ export function run(command, args, options = {}) {
     const timer = setTimeout(() => {
       late = true;
       try {
-        process.kill(capture ? -(child.pid ?? 0) : (child.pid ?? 0), "SIGKILL");
+        process.kill(hasGroup ? -(child.pid ?? 0) : (child.pid ?? 0), "SIGKILL");
       } catch {
         // It has ended in the meantime.
       }

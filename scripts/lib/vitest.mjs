@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import { localBin, root, run } from "./run.mjs";
+import { root, run } from "./run.mjs";
 
 /** @typedef {{ passed: number, failed: number, skipped: number }} Counts */
 
@@ -49,11 +49,15 @@ export async function runVitest(args, { long, capture = false, timeoutMs = 3_600
   const report = join(dir, "report.json");
   const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${report}`];
   const env = { ...process.env, ...(long ? { QUORATE_LONG_TESTS: "true" } : {}) };
-  const { code, output } = await run(join(localBin, "vitest"), ["run", ...reporters, ...args], {
-    env,
-    capture,
-    timeoutMs,
-  });
+  const { code, output } = await run(
+    process.execPath,
+    [join(root, "node_modules/vitest/vitest.mjs"), "run", ...reporters, ...args],
+    {
+      env,
+      capture,
+      timeoutMs,
+    },
+  );
   let counts = { passed: 0, failed: 0, skipped: 0 };
   try {
     counts = countResults(report);

@@ -119,7 +119,7 @@ export interface Disk {
   /** Makes creations, renames and removals in a directory durable. */
   syncDirectory(path: string): Promise<void>;
   /**
-   * Takes an exclusive advisory lock (`flock`) on an existing file. It also excludes a real etcd.
+   * Takes an exclusive advisory lock on an existing file. Where the system has `flock`, it also excludes a real etcd.
    *
    * @returns undefined if the file is already locked.
    */
@@ -170,4 +170,14 @@ export interface DatabaseSink {
   commit(): Promise<void>;
   /** Removes the received part. Never throws. */
   abort(): void;
+}
+
+/** Limits the memory of large messages while they are received. `GrpcServer.answers` implements it. */
+export interface ResponseMemory {
+  /**
+   * Reserves memory for one message. Always call `close` at the end.
+   *
+   * @param resume called once, in a later turn, if the message must wait. Then its memory is reserved.
+   */
+  reserve(bytes: number, resume: () => void): { readonly waits: boolean; close(): void };
 }

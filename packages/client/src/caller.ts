@@ -1,6 +1,6 @@
 /** Sends calls to one endpoint after the other until one answers. */
 import { KvError, ProtoError, Status } from "@quorate/api";
-import type { ResponseMemory } from "@quorate/grpc";
+import type { ResponseMemory } from "@quorate/base";
 import { type Connection, Connections } from "./connections.ts";
 import { connectWith, UnaryTransport } from "./custom-connect.ts";
 import { parseEndpoint } from "./endpoint.ts";

@@ -10,7 +10,7 @@ import {
   Metadata,
 } from "@quorate/grpc";
 import { isIP } from "node:net";
-import { checkServerIdentity, type ConnectionOptions } from "node:tls";
+import { checkServerIdentity, type PeerCertificate } from "node:tls";
 import type { Endpoint } from "./endpoint.ts";
 import { explanationIn } from "./errors.ts";
 import type {
@@ -51,15 +51,29 @@ export const limitsDefault: ConnectionLimits = {
   keepaliveTimeoutMs: 6000,
 };
 
+/** Options of `tls.connect`. They are spelled out, so that users of the client do not need the types of Node. */
+export interface NodeTlsOptions {
+  ca?: string;
+  cert?: string;
+  key?: string;
+  servername?: string;
+  checkServerIdentity?: (host: string, certificate: object) => Error | undefined;
+  rejectUnauthorized: boolean;
+  allowPartialTrustChain: boolean;
+}
+
 /** TLS does not allow an IP address as the server name (RFC 6066 §3). So it is only compared with the certificate. */
-function nameOptions(serverName: string): ConnectionOptions {
+function nameOptions(serverName: string): Pick<NodeTlsOptions, "servername" | "checkServerIdentity"> {
   const address = serverName.replace(/^\[(.*)\]$/, "$1");
   if (isIP(address) === 0) return { servername: serverName };
-  return { servername: "", checkServerIdentity: (_host, certificate) => checkServerIdentity(address, certificate) };
+  return {
+    servername: "",
+    checkServerIdentity: (_host, certificate) => checkServerIdentity(address, certificate as PeerCertificate),
+  };
 }
 
 /** Returns the options of `tls.connect` for one connection. */
-export function toNodeTls(tls: TlsOptions): ConnectionOptions {
+export function toNodeTls(tls: TlsOptions): NodeTlsOptions {
   const { ca, cert, key } = tls.renewed?.() ?? tls;
   return {
     ...(ca === undefined ? {} : { ca }),

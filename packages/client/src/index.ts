@@ -70,12 +70,12 @@ export {
   type LeaseId,
   type MemberId,
   parseHexId,
+  type ResponseMemory,
   toLeaseId,
   toMemberId,
   utf8Decode,
   utf8Encode,
 } from "@quorate/base";
-export type { ResponseMemory } from "@quorate/grpc";
 export {
   Caller,
   type CallerOptions,
@@ -89,7 +89,7 @@ export {
 export { Client, prefixEnd } from "./client.ts";
 export { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
 export { ClientError, codeOfMessage, explanationIn, failureOf } from "./errors.ts";
-export { grpcConnect, toNodeTls } from "./grpc-transport.ts";
+export { grpcConnect, type NodeTlsOptions, toNodeTls } from "./grpc-transport.ts";
 export type { KeepAliveOptions } from "./keep-alive.ts";
 export type { Repeat } from "./repeating.ts";
 export type {

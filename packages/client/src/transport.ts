@@ -2,7 +2,7 @@
  * The interface between the client and gRPC: calls and streams at one endpoint. `@quorate/grpc` implements it, and
  * tests have a fake.
  */
-import type { ResponseMemory } from "@quorate/grpc";
+import type { ResponseMemory } from "@quorate/base";
 import type { Endpoint } from "./endpoint.ts";
 
 /** A call or a stream that ended with a status other than OK. */

@@ -18,7 +18,6 @@ export type {
   ClientKeepaliveOptions,
   ClientState,
   GrpcClientOptions,
-  ResponseMemory,
   Target,
 } from "./client/options.ts";
 export { type CallStatus, GrpcStatusError } from "./client/status.ts";

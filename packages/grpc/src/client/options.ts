@@ -1,5 +1,5 @@
 /** Options of the gRPC client. */
-import type { Clock, Random } from "@quorate/base";
+import type { Clock, Random, ResponseMemory } from "@quorate/base";
 import type { Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import type { Metadata } from "../metadata.ts";
@@ -29,16 +29,6 @@ export interface ClientKeepaliveOptions {
   readonly timeoutMs: number;
   /** Also sends pings while no call is open. */
   readonly withoutCalls: boolean;
-}
-
-/** Limits the memory of large messages while they are received. `GrpcServer.answers` implements it. */
-export interface ResponseMemory {
-  /**
-   * Reserves memory for one message. Always call `close` at the end.
-   *
-   * @param resume called once, in a later turn, if the message must wait. Then its memory is reserved.
-   */
-  reserve(bytes: number, resume: () => void): { readonly waits: boolean; close(): void };
 }
 
 export interface GrpcClientOptions {

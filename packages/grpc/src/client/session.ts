@@ -1,5 +1,5 @@
 /** The client's side of one HTTP/2 connection. */
-import type { Timer } from "@quorate/base";
+import type { Timer, ResponseMemory } from "@quorate/base";
 import type { Socket } from "node:net";
 import { clientPreface, ErrorCode, Setting, streamIdMax } from "../h2/frames.ts";
 import type { FieldPairs } from "../h2/hpack-encoder.ts";
@@ -7,7 +7,7 @@ import type { HeaderList } from "../h2/hpack-decoder.ts";
 import type { SessionOptions } from "../h2/connection.ts";
 import { Session } from "../h2/session.ts";
 import type { Http2Stream } from "../h2/stream.ts";
-import type { ClientKeepaliveOptions, ResponseMemory } from "./options.ts";
+import type { ClientKeepaliveOptions } from "./options.ts";
 import { type AttemptSink, ClientStream } from "./stream.ts";
 
 /** Receives the events of a session. Implemented by the client. */

@@ -1,5 +1,5 @@
 /** The HTTP/2 stream of one attempt of a call. */
-import type { Clock } from "@quorate/base";
+import type { Clock, ResponseMemory } from "@quorate/base";
 import { ErrorCode } from "../h2/frames.ts";
 import { FieldKind } from "../h2/header-field.ts";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
@@ -8,7 +8,6 @@ import { Http2Stream, type StreamSession } from "../h2/stream.ts";
 import { canDecode, type MessageFault, MessageReader, type MessageSink } from "../message-reader.ts";
 import { Metadata } from "../metadata.ts";
 import { codeOfHttpStatus, codeOfReset, GrpcCode } from "../status.ts";
-import type { ResponseMemory } from "./options.ts";
 import { type CallStatus, localStatus, readStatus } from "./status.ts";
 
 /** Younger streams are reset a little later if they are cancelled. */

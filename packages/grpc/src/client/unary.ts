@@ -1,8 +1,9 @@
 /** Unary calls of the client: one request, one response. */
+import type { ResponseMemory } from "@quorate/base";
 import { Metadata } from "../metadata.ts";
 import { GrpcCode } from "../status.ts";
 import { Call, type CallOwner } from "./call.ts";
-import type { CallOptions, ResponseMemory } from "./options.ts";
+import type { CallOptions } from "./options.ts";
 import { type CallStatus, GrpcStatusError, localStatus } from "./status.ts";
 
 export interface UnaryReply {
