@@ -4,4 +4,4 @@ import { root } from "./lib/run.mjs";
 import { setup } from "./setup.mjs";
 
 if (!(await setup({ forPacking: true }))) process.exit(1);
-if (process.argv[2] === "client") await becomeProgram("scripts/packing/main.ts", [root]);
+await becomeProgram("scripts/packing/main.ts", [root, ...process.argv.slice(2)]);

@@ -1,11 +1,17 @@
-/** Adds to the build what only the packed client needs. Runs from `scripts/prepare.mjs`, with the root as its argument. */
+/** The steps of packing after the build. Arguments: the root of the repository, and `client` for that package. */
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { writeDeclarations } from "./declarations.ts";
+import { removeGlobalLink } from "./global-link.ts";
 
-const root = process.argv[2] ?? ".";
-const client = join(root, "packages/client");
-const entries = [join(client, "src/index.ts"), join(client, "src/testing/index.ts")];
-writeDeclarations(entries, join(root, "packages"), join(client, "dist/types"));
-for (const name of ["LICENSE", "NOTICE"]) copyFileSync(join(root, name), join(client, name));
-copyFileSync(join(root, "docs/client.md"), join(client, "README.md"));
+function completeClient(root: string): void {
+  const client = join(root, "packages/client");
+  const entries = [join(client, "src/index.ts"), join(client, "src/testing/index.ts")];
+  writeDeclarations(entries, join(root, "packages"), join(client, "dist/types"));
+  for (const name of ["LICENSE", "NOTICE"]) copyFileSync(join(root, name), join(client, name));
+  copyFileSync(join(root, "docs/client.md"), join(client, "README.md"));
+}
+
+const [root = ".", which] = process.argv.slice(2);
+if (which === "client") completeClient(root);
+else removeGlobalLink(root, process.env);

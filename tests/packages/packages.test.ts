@@ -129,3 +129,18 @@ test("an installation from git has the same files as the packed package", { time
     await run(other, join(other, "node_modules/.bin/quoratectl"), `--endpoints=${endpoint}`, "put", "a", "b"),
   ).toBe("OK\n");
 });
+
+test("a global installation from git has working commands", { timeout: timeoutMs }, async () => {
+  const prefix = scope.dir("global");
+  await run(
+    prefix,
+    "npm",
+    "install",
+    "--global",
+    "--prefix",
+    prefix,
+    "--prefer-offline",
+    `git+${pathToFileURL(clone).href}`,
+  );
+  expect(await run(prefix, join(prefix, "bin/quorate"), "--version")).toContain("Quorate Version");
+});

@@ -72,7 +72,7 @@ function bootstrap(v: FlagValues, report: Report): void {
   const viaCluster = v.isGiven("initial-cluster") && v.string("initial-cluster") !== "";
   const ways = [viaCluster, v.string("discovery-srv") !== "", v.strings("discovery-endpoints").length > 0];
   if (v.string("discovery") !== "") {
-    report("--discovery", "--discovery (v2 discovery) is removed; use --discovery-endpoints or --initial-cluster");
+    report("--discovery", "--discovery (v2 discovery) is removed; list the members in --initial-cluster");
   }
   if (ways.filter(Boolean).length > 1) {
     const choice = '"initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"';
