@@ -20,7 +20,7 @@ const withLongTests = process.env["QUORATE_LONG_TESTS"] !== undefined;
 export default defineConfig({
   plugins: mutant === undefined ? [] : [plantedMutant(mutant)],
   // Tests use the source of the client, and users get its build.
-  ssr: { resolve: { conditions: ["quorate-source", "node", "import", "default"] } },
+  ssr: { resolve: { conditions: ["quorate-source", "node"] } },
   test: {
     include: ["packages/*/src/**/*.test.ts", "tests/**/*.test.ts"],
     setupFiles: ["tests/setup.ts"],
