@@ -122,12 +122,16 @@ describe.skipIf(!haveCtl || etcds.length < 4)("a downgrade", () => {
     // The log still has the entry that names version 3.6.
     const cluster = await ServerCluster.start(scope, { program: "quorate" });
     await putMany(cluster.members[0] as ServerMember, "k/", 300);
+    const versionAt = async (member: ServerMember): Promise<string> =>
+      await (await fetch(`${member.peerUrl}/version`)).text();
+    // As in etcd, a cluster has the version 3.0 for some seconds if a member started after the first election.
+    await waitFor("the cluster version 3.6", async () =>
+      (await versionAt(cluster.members[0] as ServerMember)).includes('"etcdcluster":"3.6.0"'),
+    );
     const tool = { program: "etcdctl-3.6", endpoints: cluster.endpoints };
     expect((await ctl(["downgrade", "enable", "3.5"], tool)).stdout).toBe(
       "Downgrade enable success, cluster version 3.6\n",
     );
-    const versionAt = async (member: ServerMember): Promise<string> =>
-      await (await fetch(`${member.peerUrl}/version`)).text();
     for (const member of cluster.members) {
       await waitFor(`${member.name} to be ready for etcd 3.5`, async () => {
         return (await versionAt(member)).includes('"etcdcluster":"3.5.0","storage":"3.5.0"');
