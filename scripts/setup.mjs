@@ -46,7 +46,8 @@ async function install() {
   if (result.code !== 0 && result.output.includes("Missing: ")) {
     result = await npm(["install", "--no-save", ...flags]);
   }
-  if (result.code === 0) return true;
+  // After a failed download, npm can end with 0.
+  if (result.code === 0 && existsSync(join(root, "node_modules/.package-lock.json"))) return true;
   process.stderr.write(
     `${result.output}\nnpm could not install the packages; check the connection to the package registry\n`,
   );
