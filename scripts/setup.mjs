@@ -56,7 +56,7 @@ async function install() {
 
 /** Links the commands of packages/cli. npm does this only if it installs something after a command was added. */
 function linkCommands() {
-  // There, npm has written batch files instead, and only administrators may create links.
+  // On Windows, npm writes batch files instead, and only administrators may create links.
   if (process.platform === "win32") return;
   const { bin } = JSON.parse(readFileSync(join(root, "packages/cli/package.json"), "utf8"));
   mkdirSync(localBin, { recursive: true });

@@ -1,5 +1,5 @@
-// npm run test:long: runs the slow tests, two files at a time, in the order of tests/long.json. The tests of consensus
-// and storage come first.
+// npm run test:long: runs the slow tests, two files at a time, in the order of tests/long.json. The tests of the
+// packages, of consensus and of storage come first.
 //
 //   npm run test:long
 //   npm run test:long -- --minutes 10    starts no new file after ten minutes, and lists the remaining ones

@@ -334,7 +334,9 @@ class NodeFile implements DiskFile {
     try {
       // Until the file is closed, Windows can neither rename its directory nor use its name again.
       fs.closeSync(descriptor);
-    } catch {}
+    } catch {
+      // As above, the error loses nothing.
+    }
   }
 }
 
