@@ -12,10 +12,10 @@ import {
 import { type ConfChangeV2, decodeConfChangeV2, EntryType, type Entry } from "@quorate/raft";
 import { type LongChange, type Outcome, parseRaftRequest, type RaftRequest, type StateMachine } from "@quorate/state";
 import { ApplyTimes } from "./apply-times.ts";
-import type { MembershipChanges } from "./changes.ts";
+import type { MembershipChanges } from "./membership/changes.ts";
 import type { MemberContext } from "./context.ts";
 import type { Effect } from "./effects.ts";
-import { parseConfChange, toMembershipChange } from "./membership-entries.ts";
+import { parseConfChange, toMembershipChange } from "./membership/membership-entries.ts";
 import type { Waiter } from "./pending-proposals.ts";
 import type { Requests } from "./requests.ts";
 

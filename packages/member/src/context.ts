@@ -2,7 +2,7 @@ import { type Clock, type ClusterId, type Logger, type MemberId, noMember } from
 import type { RawNode } from "@quorate/raft";
 import type { Membership } from "@quorate/state";
 import type { Storage } from "./data-dir/index.ts";
-import type { RequestIds } from "./identity.ts";
+import type { RequestIds } from "./ids.ts";
 import type { ClusterDirectory, MemberObserver, MemberOptions, MemberPorts, PeerLink } from "./options.ts";
 
 /** What all parts of one member share. */

@@ -23,8 +23,8 @@ import {
   RequestKind,
   understands,
 } from "@quorate/state";
-import { areAttributesTooLong } from "./member-data.ts";
-import { memberBytesMax, membershipFault, unsupportedText } from "./membership-entries.ts";
+import { areAttributesTooLong } from "./membership/member-data.ts";
+import { memberBytesMax, membershipFault, unsupportedText } from "./membership/membership-entries.ts";
 
 /** Maximum number of fields of a request in an entry. Members write up to 17. */
 const requestFieldsMax = 100;

@@ -19,10 +19,10 @@ export {
   Storage,
   toBootError,
 } from "./data-dir/index.ts";
-export { ownFeatures } from "./features.ts";
-export { clusterIdFor, memberIdFor } from "./identity.ts";
+export { ownFeatures } from "./membership/features.ts";
+export { clusterIdFor, memberIdFor } from "./ids.ts";
 export { leasePaths } from "./lease-paths.ts";
-export { checkedPeerUrls } from "./member-data.ts";
+export { checkedPeerUrls } from "./membership/member-data.ts";
 export { Member, type StopReason } from "./member.ts";
 export type {
   ClusterDirectory,

@@ -13,11 +13,11 @@ import {
 import type { Message, MessageChannel, Status } from "@quorate/raft";
 import { memberJson, type Outcome, reportedVersion, type StateMachine } from "@quorate/state";
 import { WatchHub } from "@quorate/watch";
-import type { AttributePublisher } from "./attribute-publisher.ts";
-import type { MembershipChanges } from "./changes.ts";
+import type { AttributePublisher } from "./membership/attribute-publisher.ts";
+import type { MembershipChanges } from "./membership/changes.ts";
 import type { Storage } from "./data-dir/index.ts";
 import type { EarlyElection } from "./early-election.ts";
-import type { FeatureCheck } from "./feature-check.ts";
+import type { FeatureCheck } from "./membership/feature-check.ts";
 import type { Leadership } from "./leadership.ts";
 import { IncomingMessages, type Refusal } from "./incoming-messages.ts";
 import type { LeaseRequests } from "./lease-requests.ts";

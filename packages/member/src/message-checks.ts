@@ -2,7 +2,7 @@ import { emptyBytes, type LogIndex, runAtOnce, type Steps } from "@quorate/base"
 import { type ConfState, type Message, type MessageChannel, MessageType, type Snapshot } from "@quorate/raft";
 import { decodeV2StoreInParts, txnBytesAtOnce, type V2Limits } from "@quorate/state";
 import { entriesFault, type EntryContext } from "./entry-checks.ts";
-import { clusterFault, snapshotMembersMax } from "./membership-entries.ts";
+import { clusterFault, snapshotMembersMax } from "./membership/membership-entries.ts";
 
 /** Limits for the v2 store of a snapshot. Each member has a name in it, also if it was removed. */
 const v2Limits: V2Limits = { membersMax: snapshotMembersMax + 1, namesMax: 50_000, nodeBytesMax: 128 * 1024 };

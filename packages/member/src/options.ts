@@ -59,6 +59,20 @@ export interface MemberOptions {
   readonly serverVersion: string;
   /** Removes all other members before the start, because they are lost. */
   readonly forceNewCluster?: boolean;
+  /** With `forceNewCluster`: goes on although the port of another member accepts connections. */
+  readonly ignoreOpenPorts?: boolean;
+  /** The failure domain of this member. Undefined or empty: it is a zone of its own. */
+  readonly zone?: string;
+  /** Replaces this member by a new one if the cluster knows another disk for it. */
+  readonly rejoin?: boolean;
+  /** The data directory is an older copy. */
+  readonly restored?: boolean;
+  /** The data directory is a copy that lacks no acknowledged write, so the member does not wait for the others. */
+  readonly trustCopy?: boolean;
+  /** The members are now at the addresses in `initialCluster`. */
+  readonly addressesChanged?: boolean;
+  /** How etcd's `MemberAdd` adds a voter. Default: `learner-first`. */
+  readonly memberAddPolicy?: "learner-first" | "immediate";
   readonly unsafeNoFsync: boolean;
 }
 

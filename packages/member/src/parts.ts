@@ -1,14 +1,14 @@
 import { RawNode } from "@quorate/raft";
 import { Applier } from "./applier.ts";
-import { AttributePublisher } from "./attribute-publisher.ts";
-import { MembershipChanges } from "./changes.ts";
-import { ClusterVersionMonitor } from "./cluster-version-monitor.ts";
-import { DowngradeMonitor } from "./downgrade-monitor.ts";
+import { AttributePublisher } from "./membership/attribute-publisher.ts";
+import { MembershipChanges } from "./membership/changes.ts";
+import { ClusterVersionMonitor } from "./membership/cluster-version-monitor.ts";
+import { DowngradeMonitor } from "./membership/downgrade-monitor.ts";
 import { RunningContext } from "./context.ts";
 import type { Storage } from "./data-dir/index.ts";
 import { EarlyElection } from "./early-election.ts";
 import { FirstElection } from "./first-election.ts";
-import { RequestIds } from "./identity.ts";
+import { RequestIds } from "./ids.ts";
 import { LeaderMonitor } from "./leader-monitor.ts";
 import { Leadership } from "./leadership.ts";
 import { LeaseRequests } from "./lease-requests.ts";
@@ -16,11 +16,11 @@ import { Lessor } from "./lessor.ts";
 import { LogWriter } from "./log-writer.ts";
 import { Loop, type LoopParts } from "./loop.ts";
 import type { MemberOptions, MemberPorts, PeerLink } from "./options.ts";
-import { PeerUpdater } from "./peer-updater.ts";
+import { PeerUpdater } from "./membership/peer-updater.ts";
 import { ProposalErrors } from "./proposal-errors.ts";
 import { raftConfig } from "./raft-config.ts";
 import { Requests } from "./requests.ts";
-import { SelfRemoval, type SelfRemovalListener } from "./self-removal.ts";
+import { SelfRemoval, type SelfRemovalListener } from "./membership/self-removal.ts";
 import { Snapshots } from "./snapshots.ts";
 
 /** Callbacks of the parts to their member. */

@@ -3,7 +3,7 @@ import { KvError } from "@quorate/api";
 import type { Clock, MemberId } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
-import { RequestIds } from "./identity.ts";
+import { RequestIds } from "./ids.ts";
 import { TestCluster } from "./testing/cluster.ts";
 import { type Waiter, PendingProposals } from "./pending-proposals.ts";
 import { anonymous } from "./requests.ts";

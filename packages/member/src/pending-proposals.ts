@@ -1,6 +1,6 @@
 import { KvError } from "@quorate/api";
 import { actInSharedTurns, type Clock, IntegerMap, invariant, type Term } from "@quorate/base";
-import type { RequestIds } from "./identity.ts";
+import type { RequestIds } from "./ids.ts";
 
 /** Time limit for refusing proposals in one turn. Very many may wait when the leader is lost. */
 const failBudgetMs = 2;

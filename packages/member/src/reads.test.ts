@@ -1,7 +1,7 @@
 import { KvError } from "@quorate/api";
 import type { Clock, MemberId } from "@quorate/base";
 import { expect, test } from "vitest";
-import type { RequestIds } from "./identity.ts";
+import type { RequestIds } from "./ids.ts";
 import { Reads, type ReadWaiter } from "./reads.ts";
 
 const leader = 1n as MemberId;

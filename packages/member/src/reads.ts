@@ -1,6 +1,6 @@
 import { KvError, type KvErrorCode } from "@quorate/api";
 import { actInSharedTurns, type Clock, type LogIndex, noMember, type MemberId, TurnBudget } from "@quorate/base";
-import type { RequestIds } from "./identity.ts";
+import type { RequestIds } from "./ids.ts";
 
 /** A read that waits until this member has applied all entries that were committed at the start of the read. */
 export interface ReadWaiter {

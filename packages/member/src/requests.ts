@@ -3,8 +3,8 @@ import { copyBytes, type LogIndex, type Term, toRequestId } from "@quorate/base"
 import { encodeRaftRequest, type Outcome } from "@quorate/state";
 import { recordBytesMax } from "@quorate/wal";
 import type { MemberContext } from "./context.ts";
-import { FeatureCheck } from "./feature-check.ts";
-import { neededFeature } from "./features.ts";
+import { FeatureCheck } from "./membership/feature-check.ts";
+import { neededFeature } from "./membership/features.ts";
 import { PendingProposals, type Waiter } from "./pending-proposals.ts";
 import type { ProposalErrors } from "./proposal-errors.ts";
 import { Reads, type ReadWaiter } from "./reads.ts";

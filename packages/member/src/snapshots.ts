@@ -13,7 +13,7 @@ import type { ConfState, Message, Snapshot } from "@quorate/raft";
 import { clusterVersionText, compareMinor, encodeV2Store, newestClusterVersion, parseVersion } from "@quorate/state";
 import type { Applier } from "./applier.ts";
 import type { MemberContext } from "./context.ts";
-import { firstWithoutV2Requests, isProvisional } from "./member-versions.ts";
+import { firstWithoutV2Requests, isProvisional } from "./membership/member-versions.ts";
 import type { Requests } from "./requests.ts";
 import { SentSnapshots } from "./sent-snapshots.ts";
 

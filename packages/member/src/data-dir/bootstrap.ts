@@ -10,8 +10,8 @@ import {
 } from "@quorate/base";
 import { ConfChangeType, EntryType, type Entry, encodeConfChange, type HardState, newEntry } from "@quorate/raft";
 import { changeContext, compareMinor, type MemberRecord, parseVersion, understands } from "@quorate/state";
-import { clusterIdFor, memberIdFor } from "../identity.ts";
-import { areAttributesTooLong, arePeerUrlsTooLong } from "../member-data.ts";
+import { clusterIdFor, memberIdFor } from "../ids.ts";
+import { areAttributesTooLong, arePeerUrlsTooLong } from "../membership/member-data.ts";
 import type { ClusterDirectory, MemberOptions, MemberPorts, RemoteCluster, RemoteMember } from "../options.ts";
 
 /** The member cannot start with these flags or files. `message` is one line that names the flag, file or member. */

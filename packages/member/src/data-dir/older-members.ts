@@ -11,7 +11,7 @@ import {
   type Table,
   type Tables,
 } from "@quorate/state";
-import { parseMembershipChange } from "../membership-entries.ts";
+import { parseMembershipChange } from "../membership/membership-entries.ts";
 
 /** A table without storage. `Membership` also keeps its members in memory, which is enough here. */
 const noTable: Table = { get: () => undefined, put: () => undefined, delete: () => undefined, range: () => undefined };

@@ -3,7 +3,7 @@ import { invariant, type Logger, type MemberId, SeededRandom, silentLogger, utf8
 import { MemoryDisk, type Unsynced, VirtualClock } from "@quorate/base/testing";
 import { decodeMessage, encodeMessage, type Message } from "@quorate/raft";
 import { type Outcome, RequestKind } from "@quorate/state";
-import { ownFeatures } from "../features.ts";
+import { ownFeatures } from "../membership/features.ts";
 import { Member, type StopReason } from "../member.ts";
 import type { ClusterDirectory, MemberOptions, OutgoingDatabase, PeerLink, RemoteCluster } from "../options.ts";
 import { Storage } from "../data-dir/storage.ts";

@@ -1,5 +1,5 @@
 import { hexId, type MemberId, type Timer } from "@quorate/base";
-import type { MemberContext } from "./context.ts";
+import type { MemberContext } from "../context.ts";
 
 /** A removed member always runs for this time, so that the others can learn the new commit index from it. */
 const graceMs = 1000;

@@ -1,8 +1,8 @@
 import { EntryType, newEntry } from "@quorate/raft";
 import { logStart, Wal } from "@quorate/wal";
 import { expect, test } from "vitest";
-import { Node, TestCluster } from "./testing/cluster.ts";
-import { valueAt } from "./testing/lagging.ts";
+import { Node, TestCluster } from "../testing/cluster.ts";
+import { valueAt } from "../testing/lagging.ts";
 
 test("a forced new cluster accepts another member if a torn write had lost the term of the last entry (D03)", async () => {
   const old = await TestCluster.start(3);

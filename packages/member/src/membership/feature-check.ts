@@ -1,9 +1,9 @@
 import { KvError } from "@quorate/api";
 import { emptyBytes, hexId, LogLimit, type MemberId } from "@quorate/base";
 import { type MemberRecord, parseVersion } from "@quorate/state";
-import type { MemberContext } from "./context.ts";
+import type { MemberContext } from "../context.ts";
 import { type Feature, features } from "./features.ts";
-import { lacksLeases, leasePaths } from "./lease-paths.ts";
+import { lacksLeases, leasePaths } from "../lease-paths.ts";
 
 /** Why a member keeps the cluster from using a feature. */
 interface Obstacle {

@@ -3,8 +3,8 @@ import { ConfChangeType, encodeConfChange, EntryType, MessageType, newEntry, new
 import { changeContext } from "@quorate/state";
 import { expect, test } from "vitest";
 import { checkedPeerUrls } from "./member-data.ts";
-import { TestCluster } from "./testing/cluster.ts";
-import { startBeforeLag, valueAt } from "./testing/lagging.ts";
+import { TestCluster } from "../testing/cluster.ts";
+import { startBeforeLag, valueAt } from "../testing/lagging.ts";
 
 test("peer URLs consist of a scheme, a host and a port only", () => {
   expect(checkedPeerUrls(["http://b:2", "http://a:1"])).toEqual(["http://a:1", "http://b:2"]);

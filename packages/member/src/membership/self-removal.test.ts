@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from "vitest";
-import type { Member } from "./member.ts";
-import { TestCluster } from "./testing/cluster.ts";
+import type { Member } from "../member.ts";
+import { TestCluster } from "../testing/cluster.ts";
 
 interface TwoMembers {
   readonly cluster: TestCluster;

@@ -2,8 +2,8 @@ import { KvError } from "@quorate/api";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test, vi } from "vitest";
 import { AttributePublisher } from "./attribute-publisher.ts";
-import type { MemberContext } from "./context.ts";
-import { partialContext } from "./testing/context.ts";
+import type { MemberContext } from "../context.ts";
+import { partialContext } from "../testing/context.ts";
 
 test("a member whose attributes are refused at once publishes them again after a pause", async () => {
   const clock = new VirtualClock();

@@ -1,7 +1,7 @@
 import { LogLimit } from "@quorate/base";
 import { type ConfChange, ConfChangeType, type Entry, EntryType } from "@quorate/raft";
 import { type MembershipChanges, viewOf } from "./changes.ts";
-import type { MemberContext } from "./context.ts";
+import type { MemberContext } from "../context.ts";
 import { parseConfChange, toMembershipChange } from "./membership-entries.ts";
 import { checkAdd, checkPromote, checkRemove, type Refusal } from "./reconfiguration.ts";
 

@@ -1,7 +1,7 @@
 import { hexId, SeededRandom, utf8Encode } from "@quorate/base";
 import { expect, test } from "vitest";
-import type { Member } from "./member.ts";
-import { Node, TestCluster } from "./testing/cluster.ts";
+import type { Member } from "../member.ts";
+import { Node, TestCluster } from "../testing/cluster.ts";
 
 /** Adds and removes members at random, with power cuts, disconnections and strict checks. */
 async function run(seed: number): Promise<void> {

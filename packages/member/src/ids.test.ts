@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { hexId, toMemberId } from "@quorate/base";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { clusterIdFor, memberIdFor, RequestIds } from "./identity.ts";
+import { clusterIdFor, memberIdFor, RequestIds } from "./ids.ts";
 import { sha1 } from "./sha1.ts";
 
 test("SHA-1 returns the same digests as Node", () => {

@@ -3,9 +3,9 @@ import { noMember } from "@quorate/base";
 import { ConfChangeType, encodeConfChange, EntryType, MessageType, newEntry, newMessage } from "@quorate/raft";
 import { changeContext } from "@quorate/state";
 import { expect, test } from "vitest";
-import type { Member } from "./member.ts";
-import { Node, TestCluster } from "./testing/cluster.ts";
-import { startBeforeLag } from "./testing/lagging.ts";
+import type { Member } from "../member.ts";
+import { Node, TestCluster } from "../testing/cluster.ts";
+import { startBeforeLag } from "../testing/lagging.ts";
 
 async function codeOf(cluster: TestCluster, promise: Promise<unknown>): Promise<string> {
   try {

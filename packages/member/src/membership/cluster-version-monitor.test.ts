@@ -3,7 +3,7 @@ import type { MemberId } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import { ClusterVersionMonitor } from "./cluster-version-monitor.ts";
-import { partialContext } from "./testing/context.ts";
+import { partialContext } from "../testing/context.ts";
 
 test("a leader that fails to set the cluster version tries again until it succeeds", async () => {
   const clock = new VirtualClock();

@@ -4,7 +4,7 @@ import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { ClusterVersionMonitor } from "./cluster-version-monitor.ts";
 import { DowngradeMonitor } from "./downgrade-monitor.ts";
-import { partialContext } from "./testing/context.ts";
+import { partialContext } from "../testing/context.ts";
 
 const [self, other] = [1n, 2n] as [MemberId, MemberId];
 const member = (id: MemberId): object => ({ id, name: `m${id}`, peerUrls: [`http://m${id}`], clientUrls: [] });

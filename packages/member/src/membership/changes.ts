@@ -2,8 +2,8 @@ import { KvError, type KvErrorCode } from "@quorate/api";
 import { emptyBytes, hexId, type MemberId, noMember, type Signal, AbortError } from "@quorate/base";
 import { type ConfChange, ConfChangeType, encodeConfChange } from "@quorate/raft";
 import { changeContext, type MemberRecord, parseVersion } from "@quorate/state";
-import type { MemberContext } from "./context.ts";
-import { memberIdFor } from "./identity.ts";
+import type { MemberContext } from "../context.ts";
+import { memberIdFor } from "../ids.ts";
 import { checkedPeerUrls, isPeerUrlOfEtcd34 } from "./member-data.ts";
 import { membershipFault, removedMembersMax } from "./membership-entries.ts";
 import {

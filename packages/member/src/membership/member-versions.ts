@@ -1,5 +1,5 @@
 import { compareMinor, parseVersion, reportedVersion, type Version } from "@quorate/state";
-import type { MemberContext } from "./context.ts";
+import type { MemberContext } from "../context.ts";
 
 /** The first version that understands v3 requests for member attributes and the cluster version. */
 const firstWithV3Requests: Version = { major: 3, minor: 5, patch: 0 };

@@ -1,11 +1,11 @@
 import { KvError, membershippb } from "@quorate/api";
 import { errorText, hexId } from "@quorate/base";
 import { goString, type Outcome, RequestKind } from "@quorate/state";
-import type { MemberContext } from "./context.ts";
-import type { Leadership } from "./leadership.ts";
+import type { MemberContext } from "../context.ts";
+import type { Leadership } from "../leadership.ts";
 import { excludesV2Requests, memberVersions, needsV2Requests } from "./member-versions.ts";
-import type { Waiter } from "./pending-proposals.ts";
-import { anonymous, type Requests } from "./requests.ts";
+import type { Waiter } from "../pending-proposals.ts";
+import { anonymous, type Requests } from "../requests.ts";
 
 const joinPollMs = 20;
 /** Pause between attempts. A proposal can fail at once, for example while a new member still applies old entries. */
