@@ -2,6 +2,7 @@
  * The table of expected errors: code, gRPC status, and etcd's exact text. Clients compare these texts, so never change
  * them. Explanations belong into `KvError.explanation`.
  */
+import { specificReasons, toUpperSnake, type UpperSnake } from "./reasons.ts";
 
 /** gRPC status codes. */
 export const Status = {
@@ -108,19 +109,51 @@ const explanations: Readonly<Partial<Record<KvErrorCode, string>>> = {
     "the keys and values in the response of a transaction or deletion are too large. If the request also has writes, they were applied. Use smaller ranges or a limit.",
 };
 
-/** An expected refusal of a request. `message` is etcd's exact text. */
+/** The stable name of the cause of a refusal. */
+export type RefusalReason = UpperSnake<KvErrorCode> | (typeof specificReasons)[number];
+
+/** The numbers, names and IDs of a refusal. Keys are in lower camel case, IDs in hexadecimal, and lists have commas. */
+export type RefusalDetails = Readonly<Record<string, string>>;
+
+/** What a refusal says in addition to etcd's code and message. */
+export interface Explained {
+  /** What happened, why, and what to do next. */
+  readonly explanation?: string | undefined;
+  /** The default is the code in upper snake case. */
+  readonly reason?: RefusalReason | undefined;
+  readonly details?: RefusalDetails | undefined;
+}
+
+const reasonOfCode = Object.fromEntries(
+  (Object.keys(errorTable) as KvErrorCode[]).map((code) => [code, toUpperSnake(code)]),
+) as Readonly<Record<KvErrorCode, RefusalReason>>;
+
+/** All reasons. */
+export const refusalReasons: readonly RefusalReason[] = [...Object.values(reasonOfCode), ...specificReasons];
+
+const noDetails: RefusalDetails = Object.freeze({});
+
+/**
+ * An expected refusal of a request. `message` is etcd's exact text. `explanation`, `reason` and `details` are sent in
+ * the status details.
+ */
 export class KvError extends Error {
   override readonly name = "KvError";
   readonly code: KvErrorCode;
   readonly status: number;
-  /** Why the request was refused, and what to do next. It is sent in the status details, separately from `message`. */
+  /** Why the request was refused, and what to do next. */
   readonly explanation: string | undefined;
+  /** The cause, for scripts. A newer server may send a reason that this version does not list. */
+  readonly reason: RefusalReason;
+  readonly details: RefusalDetails;
 
-  constructor(code: KvErrorCode, options: { readonly explanation?: string; readonly cause?: unknown } = {}) {
+  constructor(code: KvErrorCode, options: Explained & { readonly cause?: unknown } = {}) {
     const [status, text] = errorTable[code];
     super(text, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
     this.status = status;
     this.explanation = options.explanation ?? explanations[code];
+    this.reason = options.reason ?? reasonOfCode[code];
+    this.details = options.details ?? noDetails;
   }
 }

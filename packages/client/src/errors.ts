@@ -1,4 +1,13 @@
-import { errorTable, KvError, type KvErrorCode, ProtoError, startReader, Status } from "@quorate/api";
+import {
+  decodeStatusDetails,
+  errorTable,
+  type Explained,
+  KvError,
+  type KvErrorCode,
+  type RefusalDetails,
+  type RefusalReason,
+  Status,
+} from "@quorate/api";
 import type { Failure } from "./transport.ts";
 
 /** A call failed with an error that is not in etcd's table: a connection, a deadline, or an unknown server error. */
@@ -9,12 +18,17 @@ export class ClientError extends Error {
   /** The endpoint that received the last attempt. */
   readonly endpoint: string;
   readonly explanation: string | undefined;
+  /** The cause, if a server has named one. For example, a deadline passes with the reason `NO_QUORUM`. */
+  readonly reason: RefusalReason | undefined;
+  readonly details: RefusalDetails;
 
-  constructor(status: number, message: string, endpoint: string, explanation?: string) {
+  constructor(status: number, message: string, endpoint: string, explanation?: string, cause: Explained = {}) {
     super(message);
     this.status = status;
     this.endpoint = endpoint;
     this.explanation = explanation;
+    this.reason = cause.reason;
+    this.details = cause.details ?? {};
   }
 }
 
@@ -52,11 +66,10 @@ export function toError(failure: Failure, endpoint: string): KvError | ClientErr
 }
 
 function convert(failure: Failure, endpoint: string): KvError | ClientError {
-  const { explanation } = failure;
   const code = codeOfMessage(failure.message);
-  if (code !== undefined) return new KvError(code, explanation === undefined ? {} : { explanation });
+  if (code !== undefined) return new KvError(code, failure);
   const message = failure.status === Status.deadlineExceeded ? "context deadline exceeded" : failure.message;
-  return new ClientError(failure.status, message, endpoint, explanation);
+  return new ClientError(failure.status, message, endpoint, failure.explanation, failure);
 }
 
 const temporary: ReadonlySet<number> = new Set([
@@ -73,46 +86,11 @@ export function isTemporary(error: unknown): boolean {
   return (error instanceof KvError || error instanceof ClientError) && temporary.has(error.status);
 }
 
-const tagDetails = 26;
-const tagTypeUrl = 10;
-const tagValue = 18;
-const tagLocalizedMessage = 18;
-
 /**
  * Finds the explanation in an encoded `google.rpc.Status`: the message of its first `google.rpc.LocalizedMessage`.
  *
  * @returns undefined if there is none. Malformed bytes are ignored, because the explanation is optional.
  */
 export function explanationIn(status: Uint8Array): string | undefined {
-  try {
-    for (const detail of fieldsOf(status, tagDetails)) {
-      const [typeUrl] = fieldsOf(detail, tagTypeUrl).map(text);
-      const [value] = fieldsOf(detail, tagValue);
-      if (value === undefined || !typeUrl?.endsWith("/google.rpc.LocalizedMessage")) continue;
-      const [message] = fieldsOf(value, tagLocalizedMessage).map(text);
-      if (message !== undefined) return message;
-    }
-  } catch (error) {
-    if (!(error instanceof ProtoError)) throw error;
-  }
-  return undefined;
-}
-
-function text(bytes: Uint8Array): string {
-  return new TextDecoder().decode(bytes);
-}
-
-function fieldsOf(message: Uint8Array, wanted: number): Uint8Array[] {
-  const found: Uint8Array[] = [];
-  const reader = startReader(message);
-  try {
-    while (reader.at < message.length) {
-      const tag = reader.tag(message.length);
-      if (tag === wanted) found.push(reader.bytes());
-      else reader.skip(tag);
-    }
-    return found;
-  } finally {
-    reader.release();
-  }
+  return decodeStatusDetails(status).explanation;
 }

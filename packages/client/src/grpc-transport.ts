@@ -1,5 +1,5 @@
 /** The transport over Quorate's own gRPC client. */
-import { Status } from "@quorate/api";
+import { decodeStatusDetails, Status } from "@quorate/api";
 import {
   type CallStatus,
   type ClientCall,
@@ -12,7 +12,6 @@ import {
 import { isIP } from "node:net";
 import { checkServerIdentity, type PeerCertificate } from "node:tls";
 import type { Endpoint } from "./endpoint.ts";
-import { explanationIn } from "./errors.ts";
 import type {
   CallOptions,
   ConnectionLimits,
@@ -86,17 +85,14 @@ export function toNodeTls(tls: TlsOptions): NodeTlsOptions {
   };
 }
 
-function explanationOf(error: GrpcStatusError): string | undefined {
-  const details = error.statusDetails;
-  return details === undefined ? undefined : explanationIn(details);
-}
-
 function failure(error: GrpcStatusError): Failure {
+  const { statusDetails } = error;
   return {
     ok: false,
     status: error.code,
     message: error.details,
-    explanation: explanationOf(error),
+    explanation: undefined,
+    ...(statusDetails === undefined ? {} : decodeStatusDetails(statusDetails)),
     unsent: error.code === Status.unavailable && error.details.startsWith(neverSent),
   };
 }

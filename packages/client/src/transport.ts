@@ -2,11 +2,12 @@
  * The interface between the client and gRPC: calls and streams at one endpoint. `@quorate/grpc` implements it, and
  * tests have a fake.
  */
+import type { Explained } from "@quorate/api";
 import type { ResponseMemory } from "@quorate/base";
 import type { Endpoint } from "./endpoint.ts";
 
 /** A call or a stream that ended with a status other than OK. */
-export interface Failure {
+export interface Failure extends Explained {
   readonly ok: false;
   /** gRPC status code. */
   readonly status: number;

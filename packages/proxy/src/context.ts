@@ -69,9 +69,10 @@ export function takeMessages<Request>(
 export function failCall(context: ProxyContext, call: CallBase, error: unknown): void {
   if (error instanceof KvError || error instanceof ClientError) {
     // The status can differ from the one of the same error in etcd's table.
-    const { status, message, explanation } = failureOf(error) ?? error;
-    const details: FailDetails =
-      explanation === undefined ? {} : { statusDetails: encodeStatusDetails(status, message, explanation) };
+    const failure = failureOf(error) ?? error;
+    const { status, message } = failure;
+    const isExplained = failure.explanation !== undefined || failure.reason !== undefined;
+    const details: FailDetails = isExplained ? { statusDetails: encodeStatusDetails(status, message, failure) } : {};
     call.fail(status, message, details);
   } else if (error instanceof AbortError) call.fail(Status.canceled, "context canceled");
   else if (error instanceof ProtoError) {

@@ -104,9 +104,8 @@ export function failCall(context: CallContext, call: CallBase, error: unknown): 
 }
 
 /** Returns the status details of an error that explains itself. */
-export function explain(error: KvError): FailDetails | undefined {
-  if (error.explanation === undefined) return undefined;
-  return { statusDetails: encodeStatusDetails(error.status, error.message, error.explanation) };
+export function explain(error: KvError): FailDetails {
+  return { statusDetails: encodeStatusDetails(error.status, error.message, error) };
 }
 
 /** Proposes a request. @returns the result of applying it. Rejects with KvError if it was refused. */

@@ -1,0 +1,24 @@
+/**
+ * The reasons of refusals: stable names for scripts, sent in `google.rpc.ErrorInfo`. Never rename one.
+ *
+ * Each error code is a reason in upper snake case: `noSpace` is `NO_SPACE`. Where one code has causes with different
+ * remedies, these have reasons of their own.
+ */
+
+/** The reasons that are not the name of a code. */
+export const specificReasons = [
+  // Requests.
+  "NO_QUORUM",
+  "OUTCOME_UNKNOWN",
+  // Changes of members.
+] as const;
+
+/** `noSpace` as `NO_SPACE`. */
+export type UpperSnake<Name extends string> = Name extends `${infer First}${infer Rest}`
+  ? `${First extends Lowercase<First> ? "" : "_"}${Uppercase<First>}${UpperSnake<Rest>}`
+  : "";
+
+/** Converts `noSpace` to `NO_SPACE`. */
+export function toUpperSnake<Name extends string>(name: Name): UpperSnake<Name> {
+  return name.replace(/[A-Z]/g, "_$&").toUpperCase() as UpperSnake<Name>;
+}
