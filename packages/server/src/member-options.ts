@@ -83,6 +83,13 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     downgradeCheckMs: config.downgradeCheckTimeMs,
     serverVersion: etcdVersion,
     forceNewCluster: config.forceNewCluster,
+    ignoreOpenPorts: config.ignoreOpenPorts,
+    zone: config.zone,
+    rejoin: config.rejoin,
+    restored: config.restored,
+    trustCopy: config.trustCopy,
+    addressesChanged: config.addressesChanged,
+    memberAddPolicy: config.memberAddPolicy,
     unsafeNoFsync: config.unsafeNoFsync,
   };
 }

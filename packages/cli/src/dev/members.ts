@@ -14,9 +14,9 @@ function ownProgram(): readonly string[] {
   return [...process.execArgv, process.argv[1] as string];
 }
 
-/** Returns the environment for members, without `ETCD_*` variables, because they would conflict with flags. */
+/** Returns the environment for members, without the variables that set flags, because they would conflict. */
 function memberEnvironment(): NodeJS.ProcessEnv {
-  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD_")));
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(ETCD|QUORATE)_/.test(name)));
 }
 
 function quoteWord(word: string): string {

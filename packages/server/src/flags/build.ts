@@ -212,6 +212,13 @@ export function buildConfig(v: FlagValues): ServerConfig {
     bootstrapDefragThresholdMegabytes: v.number("bootstrap-defrag-threshold-megabytes"),
     featureGates: gates(v),
     forceNewCluster: v.bool("force-new-cluster"),
+    ignoreOpenPorts: v.bool("ignore-open-ports"),
+    zone: v.string("zone"),
+    rejoin: v.bool("rejoin"),
+    restored: v.bool("restored"),
+    trustCopy: v.bool("trust-copy"),
+    addressesChanged: v.bool("addresses-changed"),
+    memberAddPolicy: v.string("member-add-policy") as ServerConfig["memberAddPolicy"],
     unsafeNoFsync: v.bool("unsafe-no-fsync"),
   });
 }

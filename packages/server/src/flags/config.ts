@@ -151,4 +151,12 @@ export interface ServerConfig {
   readonly featureGates: Readonly<Record<FeatureGate, boolean>>;
   readonly unsafeNoFsync: boolean;
   readonly forceNewCluster: boolean;
+  readonly ignoreOpenPorts: boolean;
+  /** Empty means that the member is a zone of its own. */
+  readonly zone: string;
+  readonly rejoin: boolean;
+  readonly restored: boolean;
+  readonly trustCopy: boolean;
+  readonly addressesChanged: boolean;
+  readonly memberAddPolicy: "learner-first" | "immediate";
 }

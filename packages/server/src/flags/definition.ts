@@ -23,6 +23,7 @@ export type FlagKind =
 export type FlagGroup =
   | "Member"
   | "Clustering"
+  | "Safe membership"
   | "Security"
   | "Auth"
   | "Profiling and Monitoring"

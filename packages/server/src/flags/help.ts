@@ -15,7 +15,8 @@ export const usageText = `Usage:
     Explain all flags.
 
   quorate --config-file FILE
-    Read the configuration from a YAML file. All other flags and environment variables are then ignored.
+    Read the configuration from a YAML file. All other flags and environment variables are then ignored,
+    except those for safe membership, such as --restored.
     Durations in the file are whole nanoseconds.
 
   quorate dev
@@ -25,6 +26,7 @@ export const usageText = `Usage:
 const groups: readonly FlagGroup[] = [
   "Member",
   "Clustering",
+  "Safe membership",
   "Security",
   "Auth",
   "Profiling and Monitoring",
@@ -48,5 +50,5 @@ export function helpText(): string {
     const flags = serverFlags.filter((flag) => flag.group === group);
     return `${group}:\n${flags.map(entry).join("\n")}\n`;
   });
-  return `${parts.join("\n")}\nEach flag can also be set with an environment variable, for example --data-dir with ETCD_DATA_DIR.\n`;
+  return `${parts.join("\n")}\nEach flag can also be set with an environment variable, for example --data-dir with ETCD_DATA_DIR.\nThe variables for safe membership begin with QUORATE_, for example QUORATE_ZONE.\n`;
 }

@@ -6,8 +6,9 @@ import { type FindMember, keepEarlierLocation } from "./earlier-location.ts";
 import { goQuote } from "./go-values.ts";
 import { helpText, usageText } from "./help.ts";
 import { FlagFailure, type FlagProblem, type Notice, type ServerCommand } from "./outcome.ts";
-import { configFilePath, HelpAsked, parseFlags, parseVariables } from "./parse.ts";
+import { configFilePath, HelpAsked, parseFlags, parseOwnVariables, parseVariables } from "./parse.ts";
 import { serverFlags, variableOf } from "./table.ts";
+import { ownFlags } from "./table-own.ts";
 import { unsupportedNotices, verifySupported } from "./unsupported.ts";
 import { FlagValues } from "./values.ts";
 import { advertiseMissing, verify, verifyOlderNames } from "./verify.ts";
@@ -108,6 +109,9 @@ function load(args: readonly string[], env: FlagEnvironment, notices: Notice[]):
   else {
     used = new FlagValues();
     notices.push(...readConfigFile(path, used, env));
+    // An operator adds `--restored` to the usual command for one start. Ignoring it could lose writes.
+    notices.push(...parseOwnVariables(env.variables, values));
+    for (const { name } of ownFlags) if (values.isGiven(name)) used.give(name, values.get(name));
     if (!values.isGiven("config-file") && env.variables["ETCD_CONFIG_FILE"] === undefined) {
       // The name of the variable has stray characters, so earlier versions used the flags and the other variables.
       used.earlier.clear();

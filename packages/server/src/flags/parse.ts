@@ -3,7 +3,9 @@ import { cleanSetting, typedVariableName } from "@quorate/base";
 import type { FlagDefinition } from "./definition.ts";
 import { goQuote, ValueError } from "./go-values.ts";
 import { FlagFailure, type Notice } from "./outcome.ts";
+import { variableAdvice } from "./own-variables.ts";
 import { findFlag, serverFlags, variableOf } from "./table.ts";
+import { ownFlags } from "./table-own.ts";
 import { meantText } from "./typed-value.ts";
 import type { FlagValues } from "./values.ts";
 
@@ -88,7 +90,7 @@ const shadowed =
   "conflicting environment variable is shadowed by corresponding command-line flag (either unset environment variable or disable flag)";
 
 /**
- * Reads the values of `ETCD_*` variables.
+ * Reads the values of `ETCD_*` and `QUORATE_*` variables.
  *
  * @throws FlagFailure for a malformed value, or if a flag and its variable are both set.
  */
@@ -99,12 +101,25 @@ export function parseVariables(env: Environment, values: FlagValues): Notice[] {
     const fields = { key: "ETCD_VERSION", value: special };
     notices.push({ level: "warn", message: "cannot set special environment variable", fields });
   }
+  notices.push(...takeVariables(env, values, serverFlags));
+  return [...notices, ...unknownVariables(env, true)];
+}
+
+/**
+ * Reads the variables of the flags that etcd does not have. They count next to a configuration file too.
+ *
+ * @throws FlagFailure like `parseVariables`.
+ */
+export function parseOwnVariables(env: Environment, values: FlagValues): Notice[] {
+  return [...takeVariables(env, values, ownFlags), ...unknownVariables(env, false)];
+}
+
+function takeVariables(env: Environment, values: FlagValues, flags: readonly FlagDefinition[]): Notice[] {
+  const notices: Notice[] = [];
   const onCommandLine = new Set(values.given);
-  const names = new Set(knownVariables);
-  for (const flag of serverFlags) {
+  for (const flag of flags) {
     const variable = variableOf(flag.name);
     const typedName = typedVariableName(env, variable);
-    names.add(typedName);
     const text = env[typedName] ?? "";
     if (text === "" || knownVariables.has(variable)) continue;
     if (typedName === variable) values.earlier.set(flag.name, [text]);
@@ -117,10 +132,24 @@ export function parseVariables(env: Environment, values: FlagValues): Notice[] {
     const fields = { "variable-name": variable, "variable-value": text };
     notices.push({ level: "info", message: "recognized and used environment variable", fields });
   }
+  return notices;
+}
+
+/** @param readsEtcd false if a configuration file replaces etcd's variables. */
+function unknownVariables(env: Environment, readsEtcd: boolean): Notice[] {
+  const notices: Notice[] = [];
+  const names = new Set([
+    ...knownVariables,
+    ...serverFlags.map(({ name }) => typedVariableName(env, variableOf(name))),
+  ]);
   for (const [name, text] of Object.entries(env)) {
-    const isMeant = name.trim().startsWith("ETCD_") || names.has(name.toUpperCase());
-    if (!isMeant || names.has(name)) continue;
-    const fields = { "environment-variable": `${name}=${text ?? ""}` };
+    if (names.has(name)) continue;
+    const advice = variableAdvice(name);
+    const isOfEtcd = readsEtcd && (name.trim().startsWith("ETCD_") || names.has(name.toUpperCase()));
+    if (!isOfEtcd && advice === undefined) continue;
+    // Other programs use the prefix too, and their values can be secrets.
+    const shown = isOfEtcd ? `${name}=${text ?? ""}` : name;
+    const fields = { "environment-variable": shown, ...(advice === undefined ? {} : { advice }) };
     notices.push({ level: "warn", message: "unrecognized environment variable", fields });
   }
   return notices;

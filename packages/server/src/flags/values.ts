@@ -62,7 +62,8 @@ export function parseGates(text: string): Gates {
 
 function word(flag: FlagDefinition, text: string): string {
   if (flag.choices === undefined || flag.choices.includes(text)) return text;
-  throw new ValueError("invalid value");
+  // etcd does not name the choices of its flags.
+  throw new ValueError(flag.group === "Safe membership" ? `write ${flag.choices.join(" or ")}` : "invalid value");
 }
 
 /** Parses a list of words. The error names the first word that is not allowed. */

@@ -4,6 +4,7 @@ import type { FlagProblem } from "./outcome.ts";
 import { serverFlags } from "./table.ts";
 import { bindProblem, type MemberUrl } from "./urls.ts";
 import type { FlagValues } from "./values.ts";
+import { verifyOwn } from "./verify-own.ts";
 
 type Report = (flag: string, message: string) => void;
 
@@ -178,6 +179,7 @@ export function verify(v: FlagValues, source: "flags" | "file"): FlagProblem[] {
   features(v, report);
   tlsVersions(v, report);
   bounds(v, report);
+  verifyOwn(v, report);
   return problems;
 }
 

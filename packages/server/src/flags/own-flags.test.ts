@@ -1,0 +1,68 @@
+import { NodeDisk } from "@quorate/platform";
+import { describe, expect, test } from "vitest";
+import { memberOptions } from "../member-options.ts";
+import { config, load, refusal } from "../testing/flags.ts";
+
+const cluster = "default=http://localhost:2380,b=http://b:2380";
+
+describe("flags for safe membership", () => {
+  test.each([
+    ["zone", "eu west/1", { zone: "eu west/1" }],
+    ["rejoin", "true", { rejoin: true }],
+    ["restored", "true", { restored: true }],
+    ["trust-copy", "true", { trustCopy: true }],
+    ["addresses-changed", "true", { addressesChanged: true }],
+    ["member-add-policy", "immediate", { memberAddPolicy: "immediate" }],
+    ["ignore-open-ports", "true", { ignoreOpenPorts: true }],
+  ])("--%s reaches the member from a flag, a variable and a file, also next to a file", (name, value, expected) => {
+    const args = ["--force-new-cluster", `--initial-cluster=${cluster}`];
+    const file = `force-new-cluster: true\ninitial-cluster: ${cluster}\n`;
+    const variables = { [`QUORATE_${name.toUpperCase().replaceAll("-", "_")}`]: value };
+    expect(memberOptions(config(args), new NodeDisk())).not.toMatchObject(expected);
+    for (const given of [
+      config([...args, `--${name}=${value}`]),
+      config(args, variables),
+      config(["--config-file=f"], {}, { f: `${file}${name}: ${value}\n` }),
+      config(["--config-file=f", `--${name}=${value}`], {}, { f: file }),
+      config(["--config-file=f"], variables, { f: file }),
+    ]) {
+      expect(memberOptions(given, new NodeDisk())).toMatchObject(expected);
+    }
+  });
+
+  test.each([
+    [["--zone= "], "--zone is blank"],
+    [[`--zone=${"z".repeat(64)}`], "at most 63"],
+    [["--zone=a\u001bb"], "control character"],
+    [["--zone=a,b"], "a member has one zone"],
+    [["--zone=a@b"], "a member has one zone"],
+    [["--zone", "--rejoin"], "looks like a flag"],
+    [["--member-add-policy=later"], "write learner-first or immediate"],
+    [["--ignore-open-ports"], "no effect without --force-new-cluster"],
+    [["--restored", "--trust-copy"], "give only --restored"],
+    [["--addresses-changed"], "it is not set"],
+    [["--addresses-changed", "--initial-cluster=default=h:1"], "it is invalid"],
+    [["--addresses-changed", "--name=c", `--initial-cluster=${cluster}`], "does not name this member"],
+    [["--addresses-changed", `--initial-cluster=${cluster},c=http://b:2380`], "http://b:2380 twice"],
+  ])("the server refuses %j", (args, text) => {
+    expect(refusal(args)[0]).toContain(text);
+  });
+
+  test.each([
+    ["ETCD_ZONE", "write QUORATE_ZONE"],
+    ["QUORATE_TRUSTCOPY", "write QUORATE_TRUST_COPY"],
+    ["quorate_zone", "write QUORATE_ZONE"],
+    ["QUORATE_DATA_DIR", "write ETCD_DATA_DIR"],
+    ["QUORATE_ZOEN", "the server reads QUORATE_ZONE, QUORATE_REJOIN"],
+  ])("the variable %s gets a warning with advice", (name, advice) => {
+    for (const command of [load([], { [name]: "a" }), load(["--config-file=f"], { [name]: "a" }, { f: "" })]) {
+      if (command.kind !== "serve") throw new Error(command.kind);
+      expect(command.notices.map((notice) => notice.fields["advice"])).toContainEqual(expect.stringContaining(advice));
+    }
+  });
+
+  test("the variables that Kubernetes sets for a service named quorate get no warning", () => {
+    const command = load([], { QUORATE_SERVICE_HOST: "a", QUORATE_PORT: "b", QUORATE_PEERS_PORT_2380_TCP_ADDR: "c" });
+    expect(command).toEqual(load([]));
+  });
+});

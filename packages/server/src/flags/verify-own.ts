@@ -1,0 +1,53 @@
+/** Checks of the flags that etcd does not have. */
+import { goQuote, ValueError } from "./go-values.ts";
+import { parseInitialCluster } from "./urls.ts";
+import type { FlagValues } from "./values.ts";
+
+/** Kubernetes has the same limit for the label that names a zone. */
+const zoneLengthMax = 63;
+
+function zoneProblem(zone: string): string | undefined {
+  if (zone === "") return "--zone is blank; name the failure domain of this member, or leave the flag out";
+  if (zone.length > zoneLengthMax) {
+    return `--zone has ${zone.length} characters; choose a name with at most ${zoneLengthMax}`;
+  }
+  const given = `--zone ${goQuote(zone)}`;
+  if (/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u.test(zone)) return `${given} has a control character; remove it`;
+  if (/[@,]/.test(zone)) return `${given} has "@" or ","; a member has one zone, so choose a name without them`;
+  if (zone.startsWith("-")) return `${given} looks like a flag; write the name of the zone after --zone`;
+  return undefined;
+}
+
+/** Returns why `--initial-cluster` does not tell where the members are now. */
+function addressesProblem(v: FlagValues): string | undefined {
+  const text = v.string("initial-cluster");
+  if (!v.isGiven("initial-cluster") || text === "") return "it is not set";
+  try {
+    const cluster = parseInitialCluster(text);
+    const name = v.string("name");
+    if (!cluster.has(name)) return `it does not name this member (--name ${goQuote(name)})`;
+    const urls = [...cluster.values()].flat().map((url) => url.text);
+    const twice = urls.find((url, at) => urls.indexOf(url) !== at);
+    return twice === undefined ? undefined : `it has ${twice} twice`;
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
+    return `it is invalid (${error.message})`;
+  }
+}
+
+export function verifyOwn(v: FlagValues, report: (flag: string, message: string) => void): void {
+  const zone = v.isGiven("zone") ? zoneProblem(v.string("zone")) : undefined;
+  if (zone !== undefined) report("--zone", zone);
+  if (v.bool("ignore-open-ports") && !v.bool("force-new-cluster")) {
+    report("--ignore-open-ports", "--ignore-open-ports has no effect without --force-new-cluster; leave it out");
+  }
+  if (v.bool("restored") && v.bool("trust-copy")) {
+    const why = "--restored says that the data directory may lack writes, and --trust-copy says that it lacks none";
+    report("--trust-copy", `${why}; if you are not sure, give only --restored`);
+  }
+  const addresses = v.bool("addresses-changed") ? addressesProblem(v) : undefined;
+  if (addresses !== undefined) {
+    const need = "--addresses-changed takes the new addresses from --initial-cluster";
+    report("--addresses-changed", `${need}, but ${addresses}; list every member there as name=peerURL`);
+  }
+}
