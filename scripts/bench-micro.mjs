@@ -1,7 +1,7 @@
 // npm run bench:micro: runs every packages/*/src/**/*.bench.ts, and prints the cost of each layer next to its budget.
 // With BENCH_JSON=1, a benchmark prints lines such as
 //   {"layer":"wal","what":"append, 300 bytes","unit":"µs","value":0.8,"budget":2}
-// Other lines are printed unchanged. See CONTRIBUTING.md.
+// `layer` is the package. `budget` is the highest allowed cost, and is optional. Other lines are printed unchanged.
 //
 //   npm run bench:micro -- backend codec     runs only files whose path contains one of these words
 import { existsSync, readdirSync, rmSync } from "node:fs";

@@ -1,8 +1,57 @@
 // npm run bench: compares Quorate with real etcd under the same load. Bundles and starts tests/bench.
-//
-//   npm run bench -- --quick --only put --rounds 3 --json out.json --servers etcd-3.7,quorate --clients 1,1000
 import { becomeProgram } from "./lib/program.mjs";
 import { setup } from "./setup.mjs";
 
+const usage = `usage: npm run bench -- [--quick] [options]
+       npm run bench -- --turns | --costs | --growth | --sizes | --proxy | --backup [options]
+
+docs/benchmarks.md describes the method, and what each of these measures.
+
+  --rounds N                  repeats everything N times
+  --only put,txn              only these workloads
+  --servers etcd-3.7,quorate  only these servers. A path such as ../old/node_modules/.bin/quorate is another build
+  --clients 1,1000            numbers of clients
+  --keys N, --overwrites N, --kills N, --points 10000,100000
+                              smaller or larger measurements
+  --flags --pre-vote=true     flags for all servers
+  --node-options=--max-semi-space-size=8
+                              options of Node for Quorate's members
+  --json FILE                 also writes the numbers to a file
+  --profile DIR               writes a CPU profile of each Quorate member, and prints where the leader spent its time
+
+Requests of 1, 100 and 1,000 clients to three members, sent by etcd's load generator:
+
+  put               writes one of 100,000 keys
+  get-linearizable, get-serializable
+                    read one key
+  txn               compares, puts and gets one key. This generator is ours (tests/interop/peers/etcd-tools)
+  txn-put           transactions of four puts
+  txn-mixed         half puts, and half ranges of ten keys
+
+Requests to one member:
+
+  put-one-member    as put, with 500 clients
+  range-limit       100 clients read the first thousand of a million keys
+  range-count       1,000 clients count a million keys
+
+Watches and leases, compared with etcd 3.7. The results also show the longest turn of Quorate's event loop, in
+milliseconds of CPU time:
+
+  watch-fan-out     1,000 watches on 20 connections follow the key of one writer
+  watch-keys        100,000 watches of one key each on 100 streams, with 1,000 puts per second
+  watch-idle        memory for 150,000 more idle watches
+  watch-catch-up    10,000 watches start 100,000 revisions in the past while other clients write
+  lease-grant       500 clients grant leases
+  lease-renewal     10,000 leases of 10 s are renewed on 100 streams
+  lease-expiry      50,000 leases with one key each end within a second while other clients write
+  lease-leader      a new leader with 100,000 leases and a million attached keys answers its first renewal
+  lease-revocation  a lease with 100,000 keys is revoked
+`;
+
+const argv = process.argv.slice(2);
+if (argv.includes("--help")) {
+  process.stdout.write(usage);
+  process.exit(0);
+}
 if (!(await setup())) process.exit(1);
-await becomeProgram("tests/bench/main.ts", process.argv.slice(2));
+await becomeProgram("tests/bench/main.ts", argv);

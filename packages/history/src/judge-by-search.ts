@@ -77,7 +77,10 @@ function ranksOf(history: Prepared, places: readonly number[], made: ReadonlyMap
 }
 
 /**
- * The second judge. It searches for an order that agrees with the times, and asks a model which operations fit.
+ * The second judge. It searches for an order that agrees with the times, and asks a model which operations fit
+ * (the algorithm of Wing, Gong and Lowe). It handles each key separately, or each group of keys that operations connect.
+ * Revisions and compactions are checked on their own. If several unknown writes can have created a revision, the search
+ * covers the whole store at once.
  *
  * @param stepsMax limit for the steps of all searches. Beyond it the verdict is unknown.
  */

@@ -250,7 +250,9 @@ class RevisionOrder {
 }
 
 /**
- * Checks a prepared history by its revisions.
+ * Checks a prepared history by its revisions. It replays the writes in their order, compares each response with the
+ * state at its revision, and checks that this order does not contradict the clock. If several unknown writes can have
+ * created a revision, it tries them all.
  *
  * @param stepsMax maximum number of replayed operations. Beyond it the verdict is unknown.
  */

@@ -10,10 +10,12 @@ import (
 
 // The intended differences between Quorate's Raft core and the library. In each of these cases, the program makes the
 // library behave like Quorate, and then compares everything. No field is excluded. The rules are counted, so that a run
-// shows whether it reached them. README.md explains the reasons.
+// shows whether it reached them.
 const (
 	// After a restart, Quorate raises the term to that of the last entry. It raises the commit index to the applied
-	// index and to the last but one conf change. The library takes both from the hard state.
+	// index and to the last but one conf change: a torn write can lose the hard state, and a conf change proves that
+	// the one before it was committed. The library takes both from the hard state, and panics if the applied index is
+	// higher.
 	ruleRecover = iota
 	// In Quorate, all reads before the next batch share one round of heartbeats. The library sends one round for each
 	// read.
