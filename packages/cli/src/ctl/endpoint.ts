@@ -7,7 +7,7 @@ import { durationText, type Option } from "../pflag.ts";
 import type { EndpointHash, EndpointStatus, Health } from "../print/printer.ts";
 import type { CtlCommand } from "./command.ts";
 import { callText, type Context } from "./context.ts";
-import { parseHexMember } from "./member.ts";
+import { findMemberId } from "./member-name.ts";
 
 export const clusterOption: Option = {
   name: "cluster",
@@ -140,13 +140,13 @@ const hashkv: CtlCommand = {
 
 const moveLeader: CtlCommand = {
   path: ["move-leader"],
-  usage: "<transferee-member-id>",
+  usage: "<name or ID>",
   help: "Transfers leadership to another member",
   options: [],
   async run(c) {
     const printer = c.printer();
     if (c.args.length !== 1) throw new CommandError(Exit.badArgs, "move-leader command needs 1 argument");
-    const target = parseHexMember(c.args[0] as string);
+    const target = await findMemberId(c, c.args[0] as string);
     for (const endpoint of c.endpoints) {
       const client = await c.client([endpoint]);
       const { header, leader } = await c.ask(client.status());

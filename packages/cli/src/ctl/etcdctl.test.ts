@@ -5,6 +5,7 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { ClusterMethods, encodeMemberListResponse } from "@quorate/api";
 import { type Connect, grpcConnect } from "@quorate/client";
 import { failed, fakeConnect } from "@quorate/client/testing";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -25,6 +26,30 @@ import { runCtl } from "./main.ts";
 const fixture = fileURLToPath(new URL("../../fixtures/etcdctl-3.6.json", import.meta.url));
 const real = fileURLToPath(new URL("../../../../.peers/bin/etcdctl-3.6", import.meta.url));
 
+/** quoratectl reads the member list first if the argument can be a name. etcdctl takes only IDs. */
+function canNameMember({ args }: Case): boolean {
+  const word = /^(?:member (?:remove|update|promote)|move-leader) (\S+)/.exec(args.join(" "))?.[1];
+  return word !== undefined && word.length !== 16;
+}
+
+function ourReplier(one: Case): ReturnType<typeof replier> {
+  const list = { [ClusterMethods.memberList]: [{ message: encodeMemberListResponse({}) }] };
+  return replier(canNameMember(one) ? { ...one, replies: { ...one.replies, ...list } } : one);
+}
+
+/** Returns the recording together with what names add: one request before, and an explanation after the error. */
+function expected(at: number, one: Case): Recording | undefined {
+  const recording = recorded[at];
+  if (recording === undefined || !canNameMember(one)) return recording;
+  const word = /parsing ("\w+")/.exec(recording.stderr)?.[1];
+  const explanation = `No member has the name ${word}. Give the name or the ID of one of these:\n`;
+  return {
+    ...recording,
+    requests: [`${ClusterMethods.memberList} `, ...recording.requests],
+    stderr: recording.stderr + (word === undefined ? "" : explanation),
+  };
+}
+
 /** Runs quoratectl in this process with `connect`. */
 async function runWith(connect: Connect, endpoint: string, one: Case): Promise<Omit<Recording, "requests">> {
   const io = new FakeIo({ connect, ...(one.stdin === undefined ? {} : { stdin: one.stdin }) });
@@ -36,7 +61,7 @@ async function runWith(connect: Connect, endpoint: string, one: Case): Promise<O
 /** Runs quoratectl without a network. */
 async function runOurs(one: Case): Promise<Recording> {
   const requests: string[] = [];
-  const answer = replier(one);
+  const answer = ourReplier(one);
   const connect = fakeConnect({
     unary({ path, message }) {
       requests.push(`${path} ${Buffer.from(message).toString("hex")}`);
@@ -59,7 +84,7 @@ describe("quoratectl and etcdctl 3.6", () => {
   test.each(cases.map((one, at) => [at, one.args.join(" "), one] as const))(
     "quoratectl sends and prints the same bytes as etcdctl 3.6, case %i: %s",
     async (at, _title, one) => {
-      expect(await runOurs(one)).toEqual(recorded[at]);
+      expect(await runOurs(one)).toEqual(expected(at, one));
     },
   );
 });
@@ -75,9 +100,9 @@ describe("quoratectl over sockets", () => {
   test("quoratectl sends and prints the same bytes over real sockets", async () => {
     for (const [at, one] of cases.entries()) {
       server.requests.length = 0;
-      server.answer = replier(one);
+      server.answer = ourReplier(one);
       const run = await runWith(grpcConnect, `127.0.0.1:${port}`, one);
-      expect({ ...run, requests: [...server.requests] }).toEqual(recorded[at]);
+      expect({ ...run, requests: [...server.requests] }).toEqual(expected(at, one));
     }
   });
 });

@@ -14,27 +14,15 @@ import { goQuote } from "../print/go-text.ts";
 import type { CtlCommand } from "./command.ts";
 import type { Context } from "./context.ts";
 import { isSerializable } from "./kv-requests.ts";
+import { findMemberId } from "./member-name.ts";
 
 function badArgs(message: string): CommandError {
   return new CommandError(Exit.badArgs, message);
 }
 
-/** Parses an unsigned 64-bit number in hexadecimal. The error has Go's text. */
-export function parseHexMember(text: string): MemberId {
-  const why = /^[0-9a-fA-F]+$/.test(text) ? "value out of range" : "invalid syntax";
-  const digits = /^0*([0-9a-fA-F]{1,16})$/.exec(text);
-  if (digits === null) throw badArgs(`strconv.ParseUint: parsing ${goQuote(text)}: ${why}`);
-  return toMemberId(BigInt(`0x${digits[1]}`));
-}
-
-function memberArgument(c: Context): MemberId {
+function memberArgument(c: Context): Promise<MemberId> {
   if (c.args.length !== 1) throw badArgs("member ID is not provided");
-  try {
-    return parseHexMember(c.args[0] as string);
-  } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
-    throw badArgs(`bad member ID arg (${error.message}), expecting ID in Hex`);
-  }
+  return findMemberId(c, c.args[0] as string, (why) => `bad member ID arg (${why}), expecting ID in Hex`);
 }
 
 const peerUrls: Option = { name: "peer-urls", kind: "string", fallback: "", help: "Peer URLs, separated by commas" };
@@ -94,12 +82,12 @@ const add: CtlCommand = {
 
 const remove: CtlCommand = {
   path: ["member", "remove"],
-  usage: "<memberID>",
+  usage: "<name or ID>",
   help: "Removes a member from the cluster",
   options: [],
   async run(c) {
     const printer = c.printer();
-    const id = memberArgument(c);
+    const id = await memberArgument(c);
     const response = await c.ask((await c.client()).memberRemove(id));
     printer.memberChange({ kind: "remove", id, response, encoded: encodeMemberRemoveResponse(response) });
     return Exit.success;
@@ -108,12 +96,12 @@ const remove: CtlCommand = {
 
 const update: CtlCommand = {
   path: ["member", "update"],
-  usage: "<memberID> [options]",
+  usage: "<name or ID> [options]",
   help: "Updates the peer URLs of a member",
   options: [peerUrls],
   async run(c) {
     const printer = c.printer();
-    const id = memberArgument(c);
+    const id = await memberArgument(c);
     const response = await c.ask((await c.client()).memberUpdate(id, peerUrlsOf(c)));
     printer.memberChange({ kind: "update", id, response, encoded: encodeMemberUpdateResponse(response) });
     return Exit.success;
@@ -122,12 +110,12 @@ const update: CtlCommand = {
 
 const promote: CtlCommand = {
   path: ["member", "promote"],
-  usage: "<memberID>",
+  usage: "<name or ID>",
   help: "Promotes a learner to a voting member",
   options: [],
   async run(c) {
     const printer = c.printer();
-    const id = memberArgument(c);
+    const id = await memberArgument(c);
     const response = await c.ask((await c.client()).memberPromote(id));
     printer.memberChange({ kind: "promote", id, response, encoded: encodeMemberPromoteResponse(response) });
     return Exit.success;
