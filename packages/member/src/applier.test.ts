@@ -2,16 +2,20 @@ import { KvError } from "@quorate/api";
 import { type Clock, emptyBytes } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { type Entry, EntryType, newEntry } from "@quorate/raft";
-import { encodeRaftRequest, type Outcome, RequestKind, type StateMachine } from "@quorate/state";
+import { encodeRaftRequest, type Outcome, RequestKind, type StateMachine, OwnState } from "@quorate/state";
 import { describe, expect, test } from "vitest";
 import { Applier } from "./applier.ts";
 import type { Waiter } from "./pending-proposals.ts";
 import { partialContext } from "./testing/context.ts";
 
+/** Adds the parts that each applied entry needs. */
+const withLineage = (machine: StateMachine): StateMachine =>
+  Object.assign(machine, { own: new OwnState(() => false), store: { revision: 1 } });
+
 /** Returns an applier for `machine`. All requests have the same waiter. */
 function applierOf(clock: Clock, machine: StateMachine, waiter?: Waiter<Outcome>): Applier {
   const storage = {
-    machine,
+    machine: withLineage(machine),
     initial: { applied: 0 },
     appliedTerm: 1,
     backend: { isOverfull: false },
@@ -90,7 +94,7 @@ test("a change that takes several turns is dropped when an installed snapshot co
   expect([applier.run(), applier.isInEntry, applier.applied]).toEqual([true, true, 0]);
   const stepsBefore = steps;
   applier.pause();
-  applier.replaceState(after, 2, 1);
+  applier.replaceState(withLineage(after), 2, 1);
   applier.resume();
   expect([applier.isInEntry, outcomes]).toEqual([false, ["etcdserver: request timed out"]]);
   applier.run();

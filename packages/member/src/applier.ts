@@ -263,6 +263,8 @@ export class Applier {
     }));
     this.#applied = entry.index;
     this.#appliedTerm = entry.term;
+    // The first entry of a term changes no key.
+    this.#machine.own.lineage.add(entry, this.#machine.store.revision);
   }
 
   #applyNormal(entry: Entry): void {

@@ -203,6 +203,7 @@ export class Member {
       loop.tick();
       requests.expire();
       changes.proposeNext();
+      if (this.publisher.isPublished) this.#parts.ownState.onTick();
       lessor.tick();
       snapshots.onTick();
       leadership.onTick(writer.syncingForMs);

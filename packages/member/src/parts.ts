@@ -16,6 +16,7 @@ import { Lessor } from "./lessor.ts";
 import { LogWriter } from "./log-writer.ts";
 import { Loop, type LoopParts } from "./loop.ts";
 import type { MemberOptions, MemberPorts, PeerLink } from "./options.ts";
+import { OwnStateKeeper } from "./membership/own-state-keeper.ts";
 import { PeerUpdater } from "./membership/peer-updater.ts";
 import { ProposalErrors } from "./proposal-errors.ts";
 import { raftConfig } from "./raft-config.ts";
@@ -42,6 +43,7 @@ export class MemberParts implements LoopParts {
   readonly lessor: Lessor;
   readonly leases: LeaseRequests;
   readonly peers: PeerUpdater;
+  readonly ownState: OwnStateKeeper;
   readonly publisher: AttributePublisher;
   readonly clusterVersion: ClusterVersionMonitor;
   readonly downgrade: DowngradeMonitor;
@@ -79,7 +81,8 @@ export class MemberParts implements LoopParts {
     this.lessor = new Lessor(context, this.requests);
     this.leases = new LeaseRequests(context, this.lessor, this.requests);
     this.peers = new PeerUpdater(context);
-    this.publisher = new AttributePublisher(context, this.requests, this.leadership);
+    this.ownState = new OwnStateKeeper(context, this.requests);
+    this.publisher = new AttributePublisher(context, this.requests, this.leadership, () => this.ownState.ownChange());
     this.clusterVersion = new ClusterVersionMonitor(context, this.requests);
     this.downgrade = new DowngradeMonitor(context, this.requests);
     this.selfRemoval = new SelfRemoval(context, listener);

@@ -1,6 +1,14 @@
 import { encodeRequest, KvError, type KvErrorCode, newRequest } from "@quorate/api";
-import { copyBytes, type LogIndex, type Term, toRequestId } from "@quorate/base";
-import { encodeRaftRequest, type Outcome } from "@quorate/state";
+import { copyBytes, emptyBytes, type LogIndex, type Term, toRequestId } from "@quorate/base";
+import {
+  encodeOwnChange,
+  encodeRaftRequest,
+  type Outcome,
+  type OwnChange,
+  type OwnRow,
+  RequestKind,
+  withOwnChange,
+} from "@quorate/state";
 import { recordBytesMax } from "@quorate/wal";
 import type { MemberContext } from "./context.ts";
 import { FeatureCheck } from "./membership/feature-check.ts";
@@ -82,6 +90,24 @@ export class Requests {
     }
     proposals.queue(serial, data, waiter, onlyTerm);
     this.#context.schedule();
+  }
+
+  /** Proposes a request of this member, with a change of the state that etcd does not have in the same entry. */
+  proposeWithOwn(kind: number, body: Uint8Array, change: OwnChange, waiter: Waiter<Outcome>): void {
+    if (!this.isServing) return waiter.fail(new KvError("stopped"));
+    const { ids } = this.#context;
+    const serial = ids.nextSerial();
+    const data = encodeRaftRequest(kind, body, { origin: ids.origin, serial, ...anonymous });
+    this.proposals.queue(serial, withOwnChange(data, encodeOwnChange(change)), waiter);
+    this.#context.schedule();
+  }
+
+  /** Resolves when the rows are applied here. @param copyFor see `OwnChange`. */
+  proposeOwn(rows: readonly OwnRow[], copyFor?: string): Promise<void> {
+    const change = copyFor === undefined ? { rows } : { rows, copyFor };
+    return new Promise((resolve, reject) => {
+      this.proposeWithOwn(RequestKind.range, emptyBytes, change, { settle: () => resolve(), fail: reject });
+    });
   }
 
   /** Proposes a change in the format of etcd 3.4: a value at a path of the v2 store. */

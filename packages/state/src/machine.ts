@@ -12,7 +12,7 @@ import {
   readTxnRequest,
   type TxnRequest,
 } from "@quorate/api";
-import { type LogIndex, type Steps, type Term, utf8Encode } from "@quorate/base";
+import { type LogIndex, parseHexId, type Steps, type Term, toMemberId, utf8Encode } from "@quorate/base";
 import type { MvccStore } from "@quorate/mvcc";
 import type { ConfState } from "@quorate/raft";
 import { announcementOf } from "./announcement.ts";
@@ -25,6 +25,7 @@ import { inSteps, type LongChange } from "./long-change.ts";
 import { Leases } from "./leases.ts";
 import { type MembershipChange, type MembershipEffect, Membership } from "./membership.ts";
 import type { Outcome } from "./outcome.ts";
+import { memberKey, type OwnStamp, OwnState, profileKind } from "./own-state.ts";
 import type { Tables } from "./ports.ts";
 import { AppliedState } from "./applied-state.ts";
 import { type RaftRequest, RequestKind } from "./request.ts";
@@ -75,6 +76,7 @@ export class StateMachine {
   readonly alarms: Alarms;
   readonly leases: Leases;
   readonly appliedState: AppliedState;
+  readonly own: OwnState;
   readonly kv: KvMachine;
   readonly #options: MachineOptions;
 
@@ -95,6 +97,7 @@ export class StateMachine {
     this.alarms = new Alarms(tables.alarm);
     this.leases = new Leases(tables.lease, store.index, options.leaseTtlSecondsMin);
     this.appliedState = new AppliedState(tables.meta);
+    this.own = new OwnState((hex) => this.membership.isRemoved(toMemberId(parseHexId(hex) ?? 0n)));
     this.kv = new KvMachine(store, this.leases, options.keysAtOnce ?? keysAtOnceDefault);
     this.#options = options;
   }
@@ -108,6 +111,10 @@ export class StateMachine {
 
   get store(): MvccStore {
     return this.kv.store;
+  }
+
+  get stamp(): OwnStamp {
+    return { index: this.appliedState.index, term: this.appliedState.term, revision: this.store.revision };
   }
 
   /** Applies an entry without effect. */
@@ -131,7 +138,8 @@ export class StateMachine {
 
   /** Like `apply`, but a request that deletes very many keys is only started. Complete it before the next entry. */
   begin(index: LogIndex, term: Term, request: RaftRequest, needsResponse: boolean): Outcome | LongChange {
-    const result = this.#dispatch(request, needsResponse);
+    if (request.own !== undefined) this.own.apply(request.own, index);
+    const result = this.#dispatch(index, request, needsResponse);
     if ("kind" in result) {
       this.appliedState.advance(index, term);
       return result;
@@ -145,7 +153,7 @@ export class StateMachine {
     };
   }
 
-  #dispatch(request: RaftRequest, needsResponse: boolean): Outcome | LongChange {
+  #dispatch(index: LogIndex, request: RaftRequest, needsResponse: boolean): Outcome | LongChange {
     switch (request.kind) {
       case RequestKind.put:
         return this.#put(request);
@@ -155,7 +163,7 @@ export class StateMachine {
         if (this.alarms.corrupt) return this.#refused("corrupt");
         return this.kv.deleteRange(decodeCommitted(readDeleteRangeRequest, request.body), needsResponse);
       case RequestKind.range:
-        if (!needsResponse) return { kind: "done", revision: 0 };
+        if (!needsResponse || request.own !== undefined) return { kind: "done", revision: 0 };
         return this.kv.range(decodeCommitted(readRangeRequest, request.body));
       case RequestKind.compaction:
         if (this.alarms.corrupt) return this.#refused("corrupt");
@@ -173,7 +181,7 @@ export class StateMachine {
       case RequestKind.clusterVersionSet:
       case RequestKind.clusterMemberAttrSet:
       case RequestKind.downgradeInfoSet:
-        return this.#announce(request);
+        return this.#announce(index, request);
       case RequestKind.downgradeVersionTest:
       // Requests that read users and roles change nothing. Only the receiving member answers them.
       case RequestKind.authStatus:
@@ -286,11 +294,13 @@ export class StateMachine {
     return { kind: "alarm", revision: this.kv.revision, response: { alarms } };
   }
 
-  #announce(request: RaftRequest): Outcome {
+  #announce(index: LogIndex, request: RaftRequest): Outcome {
     const announcement = announcementOf(request);
-    if (announcement?.kind === "attributes")
+    if (announcement?.kind === "attributes") {
       this.membership.setAttributes(announcement.id, announcement.name, announcement.clientUrls);
-    else if (announcement?.kind === "clusterVersion") this.#setClusterVersion(announcement.text);
+      // The member runs as etcd or as an earlier release now.
+      if (request.own === undefined) this.own.put(memberKey(profileKind, announcement.id), "", index);
+    } else if (announcement?.kind === "clusterVersion") this.#setClusterVersion(announcement.text);
     else if (announcement?.kind === "downgrade") this.downgrade.set(announcement.targetVersion);
     return this.#done();
   }
@@ -314,6 +324,7 @@ export class StateMachine {
     confState: ConfState,
   ): MembershipEffect | undefined {
     const effect = change === undefined ? undefined : this.membership.apply(change);
+    if (effect?.kind === "removed") this.own.onRemoved(effect.id);
     this.appliedState.setConfState(confState);
     this.appliedState.advance(index, term);
     return effect;

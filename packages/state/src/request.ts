@@ -1,5 +1,5 @@
 import { ProtoError, startReader, startWriter } from "@quorate/api";
-import { emptyBytes, utf8Decode } from "@quorate/base";
+import { concatBytes, emptyBytes, utf8Decode } from "@quorate/base";
 import { entryData } from "@quorate/raft";
 
 /**
@@ -33,6 +33,12 @@ export const RequestKind = {
   downgradeVersionTest: 9900,
 } as const;
 
+/**
+ * The field of `InternalRaftRequest` with an `OwnChange`. etcd and earlier releases skip it if it follows a request that
+ * they know. Alone, it would stop them. So a change without another request follows an empty range, which they skip too.
+ */
+const ownField = 20_000;
+
 /** The decoded data of a log entry. Its byte fields are parts of the entry's memory. */
 export interface RaftRequest {
   /** Upper 16 bits of the request ID. They identify the member that proposed it. */
@@ -45,6 +51,8 @@ export interface RaftRequest {
   readonly body: Uint8Array;
   readonly username: string;
   readonly authRevision: number;
+  /** An encoded `OwnChange`. */
+  readonly own?: Uint8Array;
 }
 
 const emptyRequest: RaftRequest = {
@@ -77,6 +85,7 @@ export function parseRaftRequest(data: Uint8Array, fieldsMax: number = Number.PO
   let serial = 0;
   let origin = 0;
   let header: Uint8Array | undefined;
+  let own: Uint8Array | undefined;
   try {
     for (let fields = 1; r.at < data.length; fields++) {
       if (fields > fieldsMax) throw new ProtoError("request has too many fields");
@@ -89,6 +98,8 @@ export function parseRaftRequest(data: Uint8Array, fieldsMax: number = Number.PO
         r.skip(tag);
       } else if (field === RequestKind.header) {
         header = r.bytes();
+      } else if (field === ownField && kind !== RequestKind.none) {
+        own = r.bytes();
       } else {
         const value = r.bytes();
         if (field === RequestKind.v2 && isV2Method(value)) {
@@ -106,7 +117,8 @@ export function parseRaftRequest(data: Uint8Array, fieldsMax: number = Number.PO
     r.release();
   }
   if (header === undefined) return { origin, serial, kind, body, username: "", authRevision: 0 };
-  return withHeader(header, { origin, serial, kind, body }, fieldsMax);
+  const request = withHeader(header, { origin, serial, kind, body }, fieldsMax);
+  return own === undefined ? request : { ...request, own };
 }
 
 function withHeader(
@@ -260,4 +272,12 @@ export function encodeRaftRequest(kind: number, body: Uint8Array, from: RequestO
   data.set(body, tagAndLength.length);
   data.set(header, tagAndLength.length + body.length);
   return data;
+}
+
+/** Adds an encoded `OwnChange` to the result of `encodeRaftRequest`. */
+export function withOwnChange(data: Uint8Array, change: Uint8Array): Uint8Array {
+  const w = startWriter();
+  w.bytes(change);
+  w.uvarint((ownField << 3) | 2);
+  return concatBytes([data, w.finish()]);
 }

@@ -18,6 +18,7 @@ import type { MemberOptions, MemberPorts, RemoteMember } from "../options.ts";
 import { openState, restore, type State, type StorageEvents } from "./database.ts";
 import { type DatabaseFiles, openReceivedDatabase } from "./received-database.ts";
 import { forceNewCluster, forgetForcedCluster } from "./forced-cluster.ts";
+import { openOwnState } from "./own-bucket.ts";
 import { unfinishedRestore } from "./restore.ts";
 import { createLog, makeDurableDirectory, type OpenedLog, reopenLog } from "./log-opening.ts";
 
@@ -93,6 +94,7 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     await restore(state, ports);
     await snapshotter.removeNewer(opened.snapshot?.metadata.index ?? 0);
     const { initial, appliedTerm } = initialState(opened, machine);
+    openOwnState(state, opened.clusterId, initial);
     const storage: T = make({
       ...opened,
       initial,

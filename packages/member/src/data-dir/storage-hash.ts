@@ -2,6 +2,7 @@ import { KvError } from "@quorate/api";
 import type { Backend, Bucket } from "@quorate/backend";
 import { type Clock, crc32cUpdate, runInSharedTurns, type Steps, utf8Decode } from "@quorate/base";
 import type { HashJob, KvHash, MvccStore } from "@quorate/mvcc";
+import { ownBucketName } from "@quorate/state";
 import { SharedRuns } from "./shared-runs.ts";
 
 /** Time for one hash in one turn. */
@@ -29,6 +30,8 @@ function* hashDatabase(backend: Backend): Steps<number> {
     let rows = 0;
     let bytes = 0;
     for (const bucket of buckets) {
+      // Members of etcd lack it.
+      if (utf8Decode(bucket.name) === ownBucketName) continue;
       hash = crc32cUpdate(hash, bucket.name);
       const isMeta = utf8Decode(bucket.name) === "meta";
       const cursor = view.cursor(bucket);

@@ -16,6 +16,7 @@ import type { MemberOptions, MemberPorts, RemoteMember } from "../options.ts";
 import { checkAttributes } from "./bootstrap.ts";
 import { restoreOrClose, type State, type StorageEvents } from "./database.ts";
 import { Defragmentation } from "./defragmentation.ts";
+import { openOwnState } from "./own-bucket.ts";
 import { ReplacedDatabases } from "./replaced-databases.ts";
 import { checkReceivedDatabase, type DatabaseFiles, openReceivedDatabase } from "./received-database.ts";
 import { SharedRuns } from "./shared-runs.ts";
@@ -105,6 +106,7 @@ export class Storage {
     state.backend.onBeforeCommit = () => {
       this.events.onBeforeCommit?.();
       state.machine.appliedState.write();
+      state.machine.own.write(state.machine.stamp);
     };
     state.backend.onCommitted = (ms) => {
       this.#ports.observer?.onBackendCommit?.(ms);
@@ -190,6 +192,7 @@ export class Storage {
     // Another snapshot may wait for its installation.
     for (const index of this.#received.keys())
       if (index <= next.machine.appliedState.index) this.#received.delete(index);
+    openOwnState(next, this.clusterId);
     this.#connect(next);
     next.compaction.start();
     old.compaction.stop();

@@ -15,7 +15,12 @@ test("a member whose attributes are refused at once publishes them again after a
     membership: { clusterVersion: "3.6.0", get: () => self, list: () => [self] },
   });
   const requests = {
-    propose: (_kind: number, _body: Uint8Array, waiter: { fail(error: Error): void; settle(outcome: never): void }) => {
+    proposeWithOwn: (
+      _kind: number,
+      _body: Uint8Array,
+      _own: unknown,
+      waiter: { fail(error: Error): void; settle(outcome: never): void },
+    ) => {
       proposals += 1;
       // Without a pause, the test would never reach the last refusal.
       if (proposals < 1_000) waiter.fail(new KvError("tooManyRequests"));
@@ -23,7 +28,9 @@ test("a member whose attributes are refused at once publishes them again after a
     },
     proposeV2: () => undefined,
   };
-  const publisher = new AttributePublisher(context, requests, { whenLeaderKnown: () => Promise.resolve() });
+  const publisher = new AttributePublisher(context, requests, { whenLeaderKnown: () => Promise.resolve() }, () => ({
+    rows: [],
+  }));
   publisher.start();
   await clock.advance(0);
   expect(proposals).toBe(1);
@@ -52,12 +59,14 @@ test.each([
       membership: { clusterVersion, get: () => members[0], list: () => members },
       directory: { versions: async () => undefined } as unknown as MemberContext["directory"],
     });
-    const requests = { propose: vi.fn(), proposeV2: vi.fn() };
-    const publisher = new AttributePublisher(context, requests, { whenLeaderKnown: () => Promise.resolve() });
+    const requests = { proposeWithOwn: vi.fn(), proposeV2: vi.fn() };
+    const publisher = new AttributePublisher(context, requests, { whenLeaderKnown: () => Promise.resolve() }, () => ({
+      rows: [],
+    }));
     publisher.start();
     await clock.advance(100);
     publisher.stop();
-    expect([requests.proposeV2.mock.calls.length, requests.propose.mock.calls.length]).toEqual(
+    expect([requests.proposeV2.mock.calls.length, requests.proposeWithOwn.mock.calls.length]).toEqual(
       form === "v2" ? [1, 0] : [0, 1],
     );
   },

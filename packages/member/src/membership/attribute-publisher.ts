@@ -1,34 +1,37 @@
 import { KvError, membershippb } from "@quorate/api";
 import { errorText, hexId } from "@quorate/base";
-import { goString, type Outcome, RequestKind } from "@quorate/state";
+import { goString, type Outcome, type OwnChange, RequestKind } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../leadership.ts";
 import { excludesV2Requests, memberVersions, needsV2Requests } from "./member-versions.ts";
 import type { Waiter } from "../pending-proposals.ts";
-import { anonymous, type Requests } from "../requests.ts";
+import type { Requests } from "../requests.ts";
 
 const joinPollMs = 20;
 /** Pause between attempts. A proposal can fail at once, for example while a new member still applies old entries. */
 const retryMs = 100;
 const versionsTimeoutMs = 1000;
 
-/** Publishes this member's name and client URLs to the cluster after each start. */
+/** Publishes this member's name, client URLs and own rows to the cluster after each start. */
 export class AttributePublisher {
   readonly #context: MemberContext;
-  readonly #requests: Pick<Requests, "propose" | "proposeV2">;
+  readonly #requests: Pick<Requests, "proposeWithOwn" | "proposeV2">;
   readonly #leadership: Pick<Leadership, "whenLeaderKnown">;
+  readonly #ownChange: () => OwnChange;
   #isPublished = false;
   #stopped = false;
   #onPublished: (() => void)[] = [];
 
   constructor(
     context: MemberContext,
-    requests: Pick<Requests, "propose" | "proposeV2">,
+    requests: Pick<Requests, "proposeWithOwn" | "proposeV2">,
     leadership: Pick<Leadership, "whenLeaderKnown">,
+    ownChange: () => OwnChange,
   ) {
     this.#context = context;
     this.#requests = requests;
     this.#leadership = leadership;
+    this.#ownChange = ownChange;
   }
 
   start(): void {
@@ -96,7 +99,7 @@ export class AttributePublisher {
         memberId: localId,
         memberAttributes: { name: options.name, clientUrls: [...options.advertiseClientUrls] },
       });
-      this.#requests.propose(RequestKind.clusterMemberAttrSet, body, waiter, anonymous);
+      this.#requests.proposeWithOwn(RequestKind.clusterMemberAttrSet, body, this.#ownChange(), waiter);
     });
   }
 

@@ -1,0 +1,59 @@
+/** Connects the state that etcd does not have to its bucket. */
+import type { Backend } from "@quorate/backend";
+import { type ClusterId, crc32cUpdate, emptyBytes, utf8Encode } from "@quorate/base";
+import type { InitialState } from "@quorate/raft";
+import { ownBucketName, type Table } from "@quorate/state";
+import type { State } from "./database.ts";
+
+/** The end of the log's entries that a database may contain. */
+type KnownLog = Pick<InitialState, "snapshotIndex" | "snapshotTerm" | "entries">;
+
+/** Two backups with the same revision have different histories if these newest rows differ. */
+const comparedRows = 100;
+
+/** The first write creates the bucket. */
+function ownTableOf({ batch }: Backend): Table {
+  const name = utf8Encode(ownBucketName);
+  return {
+    get: (key) => {
+      const bucket = batch.bucket(name);
+      return bucket === undefined ? undefined : batch.get(bucket, key);
+    },
+    put: (key, value) => batch.put(batch.createBucket(name), key, value),
+    delete: () => undefined,
+    range: () => undefined,
+  };
+}
+
+/**
+ * Returns a checksum of a restored backup, and 0 if it has no content. It is computed from the database, because etcd's
+ * tools restore backups too.
+ */
+function originOf({ backend, machine }: State): number {
+  const { revision, compactRevision } = machine.store;
+  let sum = revision > 1 ? crc32cUpdate(0, utf8Encode(`${revision} ${compactRevision}`)) : 0;
+  const cursor = backend.batch.cursor(utf8Encode("key"));
+  for (let rows = 0, found = cursor.last(); found && rows < comparedRows; rows++, found = cursor.prev()) {
+    sum = crc32cUpdate(sum, cursor.value);
+  }
+  backend.batch.range(backend.bucket(utf8Encode("lease")), emptyBytes, undefined, (key) => {
+    sum = crc32cUpdate(sum, key);
+  });
+  return sum;
+}
+
+/**
+ * Reads the bucket. If it is missing or stale, the lineage is rebuilt from the log, as far as the log reaches back.
+ *
+ * @param log undefined for a database that was received with a snapshot.
+ */
+export function openOwnState(state: State, clusterId: ClusterId, log?: KnownLog): void {
+  const { machine, backend } = state;
+  const { own, appliedState } = machine;
+  if (own.open(ownTableOf(backend), clusterId, machine.stamp)) return;
+  const { snapshotIndex = appliedState.index, snapshotTerm = appliedState.term, entries = [] } = log ?? {};
+  const applied = entries.filter(({ index }) => index <= appliedState.index);
+  if (snapshotTerm === 1 && applied.length === 0) own.lineage.beginRestored(snapshotIndex, originOf(state));
+  else own.lineage.skipTo(snapshotIndex, snapshotTerm);
+  for (const entry of applied) own.lineage.add(entry, 0);
+}

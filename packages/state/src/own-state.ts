@@ -1,0 +1,181 @@
+/**
+ * Replicated state that etcd does not have, in the flat bucket `quorate`:
+ *
+ * ```
+ * stamp     "<cluster ID> <applied index> <term> <revision>"   written with each commit
+ * rows      {"wantsCopy":false,"rows":[[key, value, rank], …]}
+ * lineage   [[term, from, to, …], …]
+ * ```
+ *
+ * etcd and earlier releases keep the bucket, but do not update it. They send it in snapshots, and restore it into other
+ * clusters. So it counts only if its stamp matches the rest of the database. For the same reason, these rows never
+ * decide the outcome of an entry that etcd applies too.
+ */
+import { type ClusterId, hexId, type LogIndex, type MemberId, type Term, utf8Decode, utf8Encode } from "@quorate/base";
+import { Lineage, spansFromJson, spansToJson } from "./lineage.ts";
+import type { Table } from "./ports.ts";
+
+export const ownBucketName = "quorate";
+
+/** A row. An empty value deletes it. */
+export interface OwnRow {
+  readonly key: string;
+  readonly value: string;
+  /** A row replaces only one with a lower rank, so the order of copies does not matter. Default: the entry's index. */
+  readonly rank?: number;
+}
+
+/** The part of an entry that only Quorate applies. */
+export interface OwnChange {
+  readonly rows: readonly OwnRow[];
+  /** This member lacks rows, and asks the others for theirs. Hexadecimal. */
+  readonly copyFor?: string;
+}
+
+/** How far the database is. */
+export interface OwnStamp {
+  readonly index: LogIndex;
+  readonly term: Term;
+  readonly revision: number;
+}
+
+const keys = { stamp: utf8Encode("stamp"), rows: utf8Encode("rows"), lineage: utf8Encode("lineage") } as const;
+
+const rowsToJson = (rows: readonly OwnRow[]): unknown[] =>
+  rows.map(({ key, value, rank }) => (rank === undefined ? [key, value] : [key, value, rank]));
+
+function rowsFromJson(json: unknown): OwnRow[] {
+  return (json as readonly (readonly unknown[])[]).map(([key, value, rank]) => {
+    if (typeof key !== "string" || typeof value !== "string") throw new TypeError("a row is malformed");
+    return typeof rank === "number" ? { key, value, rank } : { key, value };
+  });
+}
+
+export const encodeOwnChange = ({ rows, copyFor }: OwnChange): Uint8Array =>
+  utf8Encode(JSON.stringify({ rows: rowsToJson(rows), copyFor }));
+
+/** A change that this version cannot read has no effect, as on members of etcd. */
+function decodeOwnChange(bytes: Uint8Array): OwnChange {
+  try {
+    const { rows, copyFor } = JSON.parse(utf8Decode(bytes)) as Record<string, unknown>;
+    return { rows: rowsFromJson(rows), ...(typeof copyFor === "string" && { copyFor }) };
+  } catch {
+    return { rows: [] };
+  }
+}
+
+/** The rows of this kind have what members publish together with their attributes. */
+export const profileKind = "profile";
+
+/** Returns the key of a row that ends with its member. */
+export const memberKey = (kind: string, id: MemberId): string => `${kind}/${hexId(id)}`;
+
+/** Rows of text and the lineage of the log. Without `open`, they are only in memory. */
+export class OwnState {
+  lineage: Lineage = new Lineage();
+  /** The members that have asked for a copy of the rows, hexadecimal. The member that sends one clears this. */
+  readonly askers: Set<string> = new Set();
+  readonly #rows: Map<string, Required<OwnRow>> = new Map();
+  readonly #isRemoved: (hex: string) => boolean;
+  #place: { readonly table: Table; readonly cluster: string } | undefined;
+  #wantsCopy = false;
+  #areRowsChanged = false;
+  #stamp = "";
+
+  /** @param isRemoved gets the part of a key after the slash. */
+  constructor(isRemoved: (hex: string) => boolean) {
+    this.#isRemoved = isRemoved;
+  }
+
+  /** Reads the bucket. @returns false if it is missing or stale. The state is empty then. */
+  open(table: Table, clusterId: ClusterId, stamp: OwnStamp): boolean {
+    this.#place = { table, cluster: hexId(clusterId) };
+    const text = (key: Uint8Array): string => utf8Decode(table.get(key) ?? new Uint8Array(0));
+    this.#stamp = text(keys.stamp);
+    if (this.#stamp === this.#stampText(stamp) && this.#load(text(keys.rows), text(keys.lineage), stamp.index)) {
+      return true;
+    }
+    // Only leaders, from term 2 on, replicate rows.
+    this.#wantsCopy = stamp.index > 0 && stamp.term !== 1;
+    this.#areRowsChanged = true;
+    this.lineage.isChanged = true;
+    return false;
+  }
+
+  #load(rowsText: string, lineageText: string, index: LogIndex): boolean {
+    try {
+      const stored = JSON.parse(rowsText) as Record<string, unknown>;
+      const rows = rowsFromJson(stored["rows"]);
+      this.lineage = new Lineage(spansFromJson(JSON.parse(lineageText)));
+      const last = this.lineage.spans.at(-1);
+      if (last !== undefined) last.to = index;
+      for (const { key, value, rank = 0 } of rows) this.#rows.set(key, { key, value, rank });
+      this.#wantsCopy = stored["wantsCopy"] === true;
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  #stampText({ index, term, revision }: OwnStamp): string {
+    return `${this.#place?.cluster} ${index} ${term} ${revision}`;
+  }
+
+  /** Whether rows were lost with a stale bucket, and this member has not asked for them yet. */
+  get wantsCopy(): boolean {
+    return this.#wantsCopy;
+  }
+
+  /** Called when this member's request for a copy is applied. */
+  onAsked(): void {
+    this.#areRowsChanged ||= this.#wantsCopy;
+    this.#wantsCopy = false;
+  }
+
+  get(key: string): string | undefined {
+    const value = this.#rows.get(key)?.value;
+    return value === "" ? undefined : value;
+  }
+
+  /** Returns all rows, also the deleted ones. */
+  rows(): Required<OwnRow>[] {
+    return [...this.#rows.values()];
+  }
+
+  /** Sets a row, unless it has this rank or a higher one. Call this only while an entry is applied. */
+  put(key: string, value: string, rank: number): void {
+    const slash = key.indexOf("/");
+    if (rank <= (this.#rows.get(key)?.rank ?? -1) || (slash >= 0 && this.#isRemoved(key.slice(slash + 1)))) return;
+    this.#rows.set(key, { key, value, rank });
+    this.#areRowsChanged = true;
+  }
+
+  /** Applies an encoded `OwnChange` of the entry at `index`. */
+  apply(change: Uint8Array, index: LogIndex): void {
+    const { rows, copyFor } = decodeOwnChange(change);
+    for (const { key, value, rank = index } of rows) this.put(key, value, rank);
+    if (copyFor !== undefined) this.askers.add(copyFor);
+  }
+
+  /** Deletes the rows of a removed member. */
+  onRemoved(id: MemberId): void {
+    const suffix = memberKey("", id);
+    for (const key of this.#rows.keys()) if (key.endsWith(suffix)) this.#rows.delete(key);
+    this.#areRowsChanged = true;
+  }
+
+  /** Writes all changes to the current batch. The backend calls this directly before it commits. */
+  write(stamp: OwnStamp): void {
+    if (this.#place === undefined) return;
+    const { table } = this.#place;
+    if (this.#areRowsChanged) {
+      table.put(keys.rows, utf8Encode(JSON.stringify({ wantsCopy: this.#wantsCopy, rows: rowsToJson(this.rows()) })));
+    }
+    if (this.lineage.isChanged) table.put(keys.lineage, utf8Encode(JSON.stringify(spansToJson(this.lineage.spans))));
+    this.#areRowsChanged = false;
+    this.lineage.isChanged = false;
+    const text = this.#stampText(stamp);
+    if (text !== this.#stamp) table.put(keys.stamp, utf8Encode(text));
+    this.#stamp = text;
+  }
+}
