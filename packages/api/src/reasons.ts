@@ -11,6 +11,14 @@ export const specificReasons = [
   "NO_QUORUM",
   "OUTCOME_UNKNOWN",
   // Changes of members.
+  "ADDITION_TAKES_QUORUM",
+  "CHANGE_IMPOSSIBLE",
+  "LAST_VOTER",
+  "LEARNER_NOT_RUNNING",
+  "MEMBERS_JUST_CONNECTED",
+  "PENDING_VOTERS_UNSUPPORTED",
+  "TOO_MANY_CHANGES",
+  "TOO_MANY_REMOVED_MEMBERS",
 ] as const;
 
 /** `noSpace` as `NO_SPACE`. */

@@ -12,7 +12,7 @@ import {
 import { type ConfChangeV2, decodeConfChangeV2, EntryType, type Entry } from "@quorate/raft";
 import { type LongChange, type Outcome, parseRaftRequest, type RaftRequest, type StateMachine } from "@quorate/state";
 import { ApplyTimes } from "./apply-times.ts";
-import type { MembershipChanges } from "./membership/changes.ts";
+import type { ChangeQueue } from "./membership/change-queue.ts";
 import type { MemberContext } from "./context.ts";
 import type { Effect } from "./effects.ts";
 import { parseConfChange, toMembershipChange } from "./membership/membership-entries.ts";
@@ -25,7 +25,7 @@ export interface OutcomeWaiters {
     readonly proposals: Pick<Requests["proposals"], "take">;
     readonly errors: Pick<Requests["errors"], "unknownAfterSnapshot">;
   };
-  readonly changes: Pick<MembershipChanges, "take">;
+  readonly changes: Pick<ChangeQueue, "take">;
 }
 
 /** An entry whose change takes several turns. */

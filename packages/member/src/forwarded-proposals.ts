@@ -1,4 +1,4 @@
-import { type Clock, Fifo } from "@quorate/base";
+import { type Clock, Fifo, type MemberId } from "@quorate/base";
 import { type Entry, entryMemory, type Message, MessageType, type RawNode } from "@quorate/raft";
 
 /** More proposals than this are not kept. Their senders get an error after a timeout. */
@@ -27,7 +27,7 @@ interface HeldProposal {
  */
 export class ForwardedProposals {
   readonly #node: ProposalNode;
-  readonly #isAllowed: (entry: Entry) => boolean;
+  readonly #isAllowed: (entry: Entry, sender: MemberId) => boolean;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   readonly #held: Fifo<HeldProposal> = new Fifo();
@@ -38,7 +38,12 @@ export class ForwardedProposals {
    *   an error.
    * @param isAllowed tells whether a leader may append an entry.
    */
-  constructor(node: ProposalNode, clock: Clock, timeoutMs: number, isAllowed: (entry: Entry) => boolean) {
+  constructor(
+    node: ProposalNode,
+    clock: Clock,
+    timeoutMs: number,
+    isAllowed: (entry: Entry, sender: MemberId) => boolean,
+  ) {
     this.#timeoutMs = timeoutMs;
     this.#node = node;
     this.#clock = clock;
@@ -51,7 +56,9 @@ export class ForwardedProposals {
     const { isTransferring, role, lastIndex, applied } = this.#node;
     if (!isTransferring) {
       if (role !== "leader") return false;
-      return lastIndex - applied > unappliedMax || !message.entries.every(this.#isAllowed);
+      return (
+        lastIndex - applied > unappliedMax || !message.entries.every((entry) => this.#isAllowed(entry, message.from))
+      );
     }
     const bytes = messageBytes + entryMemory(message.entries);
     if (this.#bytes + bytes > heldBytesMax) return true;

@@ -23,6 +23,7 @@ export { ownFeatures } from "./membership/features.ts";
 export { clusterIdFor, memberIdFor } from "./ids.ts";
 export { leasePaths } from "./lease-paths.ts";
 export { checkedPeerUrls } from "./membership/member-data.ts";
+export { asRequested, isPendingVoter } from "./membership/pending-voters.ts";
 export { Member, type StopReason } from "./member.ts";
 export type {
   ClusterDirectory,

@@ -2,7 +2,7 @@ import { KvError } from "@quorate/api";
 import { type LogIndex, noMember } from "@quorate/base";
 import { type Entry, EntryType, type Message, MessageType, type Ready, type Snapshot } from "@quorate/raft";
 import type { Applier } from "./applier.ts";
-import type { MembershipChanges } from "./membership/changes.ts";
+import type { ChangeQueue } from "./membership/change-queue.ts";
 import type { ClusterVersionMonitor } from "./membership/cluster-version-monitor.ts";
 import type { RunningContext } from "./context.ts";
 import type { EarlyElection } from "./early-election.ts";
@@ -27,7 +27,7 @@ export interface LoopParts {
   readonly writer: LogWriter;
   readonly applier: Applier;
   readonly snapshots: Snapshots;
-  readonly changes: MembershipChanges;
+  readonly changes: ChangeQueue;
   readonly clusterVersion: ClusterVersionMonitor;
   readonly earlyElection: EarlyElection;
   readonly firstElection: FirstElection;
@@ -82,9 +82,11 @@ export class Loop {
 
   constructor(parts: LoopParts) {
     this.#parts = parts;
-    const changes = new ForwardedChanges(parts.context, parts.changes);
+    const changes = new ForwardedChanges(parts.context, parts.changes, parts.requests);
     const { node, clock, requestTimeoutMs } = parts.context;
-    this.#forwarded = new ForwardedProposals(node, clock, requestTimeoutMs, (entry) => changes.allows(entry));
+    this.#forwarded = new ForwardedProposals(node, clock, requestTimeoutMs, (entry, from) =>
+      changes.allows(entry, from),
+    );
     parts.context.schedule = () => this.schedule();
   }
 

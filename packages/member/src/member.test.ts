@@ -140,6 +140,7 @@ test("a fourth member joins, receives the log, publishes its name and becomes a 
   expect(valueAt(fourth, "a")).toBe("1");
   for (const member of cluster.up()) {
     await cluster.clock.until(() => member.machine.membership.get(fourth.id)?.name === "m4");
+    await cluster.clock.until(() => member.machine.membership.get(fourth.id)?.isLearner === false);
     expect(member.raftStatus().config.voters).toHaveLength(4);
   }
 });

@@ -15,6 +15,8 @@ import { memberJson, type Outcome, reportedVersion, type StateMachine } from "@q
 import { WatchHub } from "@quorate/watch";
 import type { AttributePublisher } from "./membership/attribute-publisher.ts";
 import type { MembershipChanges } from "./membership/changes.ts";
+import { isPendingVoter } from "./membership/pending-voters.ts";
+import type { Readiness } from "./membership/readiness.ts";
 import type { Storage } from "./data-dir/index.ts";
 import type { EarlyElection } from "./early-election.ts";
 import type { FeatureCheck } from "./membership/feature-check.ts";
@@ -39,6 +41,8 @@ export class Member {
   readonly clusterId: ClusterId;
   readonly options: MemberOptions;
   readonly changes: MembershipChanges;
+  /** Tells the leader whether a member is ready for a vote. */
+  readonly readiness: Pick<Readiness, "whyNotReady">;
   /** Publishes this member's name and client URLs. */
   readonly publisher: AttributePublisher;
   /** Finds out whether all members support a kind of entry. */
@@ -87,7 +91,8 @@ export class Member {
     this.#parts = parts;
     this.#incoming = new IncomingMessages(parts, storage, options);
     this.requestTimeoutMs = parts.context.requestTimeoutMs;
-    this.changes = parts.changes;
+    this.changes = parts.changeRequests;
+    this.readiness = parts.promoter.readiness;
     this.publisher = parts.publisher;
     this.features = parts.requests.features;
     this.leadership = parts.leadership;
@@ -153,6 +158,16 @@ export class Member {
     return this.machine.membership.get(this.id)?.isLearner === true;
   }
 
+  get isPendingVoter(): boolean {
+    return isPendingVoter(this.machine, this.id);
+  }
+
+  /** Resolves when this member has published its attributes, and has its vote if it was added as a voter. */
+  async whenReady(): Promise<void> {
+    await this.publisher.whenPublished();
+    await this.#parts.promoter.whenNotPending();
+  }
+
   get applied(): LogIndex {
     return this.#parts.applier.applied;
   }
@@ -203,6 +218,7 @@ export class Member {
       loop.tick();
       requests.expire();
       changes.proposeNext();
+      this.#parts.promoter.onTick();
       if (this.publisher.isPublished) this.#parts.ownState.onTick();
       lessor.tick();
       snapshots.onTick();
@@ -318,7 +334,8 @@ export class Member {
     this.#parts.downgrade.stop();
     this.lessor.demote();
     this.#parts.requests.stop(stopped);
-    this.changes.stop(stopped);
+    this.#parts.changes.stop(stopped);
+    this.#parts.promoter.stop();
     this.leadership.stop(stopped);
   }
 

@@ -1,6 +1,7 @@
 import { RawNode } from "@quorate/raft";
 import { Applier } from "./applier.ts";
 import { AttributePublisher } from "./membership/attribute-publisher.ts";
+import { ChangeQueue } from "./membership/change-queue.ts";
 import { MembershipChanges } from "./membership/changes.ts";
 import { ClusterVersionMonitor } from "./membership/cluster-version-monitor.ts";
 import { DowngradeMonitor } from "./membership/downgrade-monitor.ts";
@@ -22,6 +23,7 @@ import { ProposalErrors } from "./proposal-errors.ts";
 import { raftConfig } from "./raft-config.ts";
 import { Requests } from "./requests.ts";
 import { SelfRemoval, type SelfRemovalListener } from "./membership/self-removal.ts";
+import { VoterPromoter } from "./membership/voter-promoter.ts";
 import { Snapshots } from "./snapshots.ts";
 
 /** Callbacks of the parts to their member. */
@@ -33,7 +35,9 @@ export interface PartsListener extends SelfRemovalListener {
 export class MemberParts implements LoopParts {
   readonly context: RunningContext;
   readonly requests: Requests;
-  readonly changes: MembershipChanges;
+  readonly changes: ChangeQueue;
+  readonly changeRequests: MembershipChanges;
+  readonly promoter: VoterPromoter;
   readonly applier: Applier;
   readonly snapshots: Snapshots;
   readonly leaders: LeaderMonitor;
@@ -68,7 +72,9 @@ export class MemberParts implements LoopParts {
     this.context = context;
     this.leaders = new LeaderMonitor(context);
     this.requests = new Requests(context, new ProposalErrors(context, this.leaders), () => this.applier.applied);
-    this.changes = new MembershipChanges(context);
+    this.changes = new ChangeQueue(context);
+    this.changeRequests = new MembershipChanges(context, this.changes, this.requests);
+    this.promoter = new VoterPromoter(context, this.changeRequests);
     this.applier = new Applier(context, this);
     this.snapshots = new Snapshots(context, this.applier, this.requests.proposals);
     this.leadership = new Leadership(context);

@@ -219,9 +219,9 @@ export class QuorateServer {
     for (const address of listening.addresses) logger.log("info", "serving peer traffic", { address });
   }
 
-  /** Opens the client listeners after the member has published its attributes. */
+  /** Opens the client listeners after the member has published its attributes. A pending voter waits for its vote. */
   async serveClients(): Promise<void> {
-    await this.member.publisher.whenPublished();
+    await this.member.whenReady();
     if (this.#closing === undefined) await this.#listeners.open();
   }
 

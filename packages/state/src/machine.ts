@@ -25,7 +25,7 @@ import { inSteps, type LongChange } from "./long-change.ts";
 import { Leases } from "./leases.ts";
 import { type MembershipChange, type MembershipEffect, Membership } from "./membership.ts";
 import type { Outcome } from "./outcome.ts";
-import { memberKey, type OwnStamp, OwnState, profileKind } from "./own-state.ts";
+import { memberKey, type OwnStamp, OwnState, pendingKind, profileKind } from "./own-state.ts";
 import type { Tables } from "./ports.ts";
 import { AppliedState } from "./applied-state.ts";
 import { type RaftRequest, RequestKind } from "./request.ts";
@@ -325,6 +325,10 @@ export class StateMachine {
   ): MembershipEffect | undefined {
     const effect = change === undefined ? undefined : this.membership.apply(change);
     if (effect?.kind === "removed") this.own.onRemoved(effect.id);
+    else if (effect?.kind === "promoted") this.own.put(memberKey(pendingKind, effect.member.id), "", index);
+    else if (effect?.kind === "added" && change?.member?.marks?.isPending === true) {
+      this.own.put(memberKey(pendingKind, effect.member.id), "voter", index);
+    }
     this.appliedState.setConfState(confState);
     this.appliedState.advance(index, term);
     return effect;

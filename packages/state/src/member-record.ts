@@ -37,6 +37,15 @@ export function goString(text: string): string {
 export interface ParsedMember {
   readonly record: MemberRecord;
   readonly isPromote: boolean;
+  readonly marks?: ChangeMarks;
+}
+
+/** What Quorate adds to the JSON of an entry that changes members. etcd and earlier releases ignore it. */
+export interface ChangeMarks {
+  /** The added learner is a pending voter. */
+  readonly isPending?: boolean;
+  /** A checksum of the members for which an update was judged. */
+  readonly judgedFor?: number;
 }
 
 /**
@@ -52,6 +61,7 @@ export function parseMemberJson(bytes: Uint8Array): ParsedMember {
     throw new SyntaxError("a member must be a JSON object");
   }
   const fields = value as Record<string, unknown>;
+  const marks = fields["quorate"];
   return {
     record: {
       id: toMemberId(id === null ? 0n : BigInt(id[1] as string)),
@@ -61,6 +71,7 @@ export function parseMemberJson(bytes: Uint8Array): ParsedMember {
       clientUrls: strings(fields["clientURLs"]),
     },
     isPromote: fields["isPromote"] === true,
+    ...(typeof marks === "object" && marks !== null && { marks }),
   };
 }
 
@@ -72,4 +83,9 @@ function strings(value: unknown): string[] {
 export function changeContext(member: MemberRecord, promote = false): Uint8Array {
   if (promote) return utf8Encode(`{"id":${member.id},"peerURLs":null,"isPromote":true}`);
   return utf8Encode(memberJson(member));
+}
+
+/** Encodes the JSON of a log entry that adds or updates `member`, with marks. */
+export function markedContext(member: MemberRecord, marks: ChangeMarks): Uint8Array {
+  return utf8Encode(`${memberJson(member).slice(0, -1)},"quorate":${JSON.stringify(marks)}}`);
 }

@@ -66,6 +66,8 @@ function decodeOwnChange(bytes: Uint8Array): OwnChange {
 
 /** The rows of this kind have what members publish together with their attributes. */
 export const profileKind = "profile";
+/** A learner with a row of this kind is a pending voter. */
+export const pendingKind = "pending";
 
 /** Returns the key of a row that ends with its member. */
 export const memberKey = (kind: string, id: MemberId): string => `${kind}/${hexId(id)}`;

@@ -1,7 +1,7 @@
 import { KvError } from "@quorate/api";
-import { noMember } from "@quorate/base";
+import { hexId, noMember } from "@quorate/base";
 import { ConfChangeType, encodeConfChange, EntryType, MessageType, newEntry, newMessage } from "@quorate/raft";
-import { changeContext } from "@quorate/state";
+import { changeContext, memberKey, profileKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import type { Member } from "../member.ts";
 import { Node, TestCluster } from "../testing/cluster.ts";
@@ -41,21 +41,27 @@ test("of two removals through different members that would leave no member, only
   await cluster.settle(cluster.put(left[0] as Member, "a", "1"));
 });
 
-test("two additions through different members do not take away the quorum", async () => {
-  for (let delay = 0; delay < 5; delay++) {
-    const cluster = await TestCluster.start(2);
-    await cluster.clock.advance(6000);
-    const leader = cluster.leader() as Member;
-    const other = cluster.up().find((member) => member !== leader) as Member;
-    const first = codeOf(cluster, leader.changes.add(["http://m3:2380"], false));
-    // The other member learns about the first addition after some milliseconds.
-    await cluster.clock.advance(delay);
-    const second = codeOf(cluster, other.changes.add(["http://m4:2380"], false));
-    expect(await first).toBe("accepted");
-    expect(["notEnoughStarted", "timeout"]).toContain(await second);
-    await cluster.settle(cluster.put(leader, "a", "1"));
-  }
-});
+test.each([
+  ["immediate", ["notEnoughStarted", "timeout"]],
+  ["learner-first", ["accepted"]],
+] as const)(
+  "two additions through different members do not take away the quorum (%s)",
+  async (memberAddPolicy, outcomes) => {
+    for (let delay = 0; delay < 5; delay++) {
+      const cluster = await TestCluster.start(2, { overrides: { memberAddPolicy } });
+      await cluster.clock.advance(6000);
+      const leader = cluster.leader() as Member;
+      const other = cluster.up().find((member) => member !== leader) as Member;
+      const first = codeOf(cluster, leader.changes.add(["http://m3:2380"], false));
+      // The other member learns about the first addition after some milliseconds.
+      await cluster.clock.advance(delay);
+      const second = codeOf(cluster, other.changes.add(["http://m4:2380"], false));
+      expect(await first).toBe("accepted");
+      expect(outcomes).toContain(await second);
+      await cluster.settle(cluster.put(leader, "a", "1"));
+    }
+  },
+);
 
 test("two removals through different members do not take away the quorum", async () => {
   for (let delay = 0; delay < 5; delay++) {
@@ -89,13 +95,32 @@ test("a proposal that is repeated after a newer change of the same URLs has no e
   expect(leader.machine.membership.get(other.id)?.peerUrls).toEqual(["http://new:1"]);
 });
 
-test("a change that only the leader refuses ends with a reason, and does not delay the next one for ever", async () => {
+test("a change that only the leader refuses ends at once with the leader's explanation, also the second time", async () => {
+  const cluster = await TestCluster.start(3);
+  await cluster.clock.advance(6000);
+  const leader = cluster.leader() as Member;
+  const [asked, hidden] = cluster.up().filter((member) => member !== leader) as [Member, Member];
+  cluster.cut(cluster.nameOf(leader), cluster.nameOf(hidden));
+  for (let round = 0; round < 2; round++) {
+    await expect(cluster.settle(asked.changes.add(["http://m4:2380"], false), 300)).rejects.toMatchObject({
+      code: "unhealthy",
+      explanation: expect.stringMatching(/^The leader refused this change.*member remove/),
+      details: { missing: hexId(hidden.id) },
+    });
+  }
+  cluster.heal();
+  expect(await codeOf(cluster, asked.changes.add(["http://m4:2380"], false))).toBe("accepted");
+});
+
+test("a change that the leader refuses without a report ends with a reason, and does not delay the next one for ever", async () => {
   const cluster = await TestCluster.start(3);
   await cluster.clock.advance(6000);
   const leader = cluster.leader() as Member;
   const [asked, stopped] = cluster.up().filter((member) => member !== leader) as [Member, Member];
   cluster.kill(cluster.nameOf(stopped));
   Object.assign(asked.options, { strictReconfigCheck: false });
+  // Like a leader of etcd, this one sends no report.
+  leader.machine.own.put(memberKey(profileKind, asked.id), "", Number.MAX_SAFE_INTEGER);
   const refused = codeOf(cluster, asked.changes.add(["http://m4:2380"], false));
   const next = codeOf(cluster, asked.changes.update(asked.id, ["http://new:1"]));
   expect(await refused).toBe("timeout");

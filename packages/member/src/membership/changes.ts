@@ -1,86 +1,169 @@
-import { KvError, type KvErrorCode } from "@quorate/api";
-import { emptyBytes, hexId, type MemberId, noMember, type Signal, AbortError } from "@quorate/base";
-import { type ConfChange, ConfChangeType, encodeConfChange } from "@quorate/raft";
-import { changeContext, type MemberRecord, parseVersion } from "@quorate/state";
+import { KvError } from "@quorate/api";
+import { hexId, LogLimit, type MemberId, type Signal } from "@quorate/base";
+import { ConfChangeType } from "@quorate/raft";
+import { changeContext, markedContext, type MemberRecord, parseVersion } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { memberIdFor } from "../ids.ts";
+import type { Requests } from "../requests.ts";
+import { checkKeepsQuorum, checkPending, checkRemovedCount, marginAfterAddition } from "./additions.ts";
+import type { Refusal } from "./advice.ts";
+import { type ChangeQueue, changesMax } from "./change-queue.ts";
+import {
+  appliedRefusal,
+  badUrls,
+  learnerBehind,
+  refuse,
+  toError,
+  tooManyChanges,
+  urlHolder,
+} from "./change-refusals.ts";
 import { checkedPeerUrls, isPeerUrlOfEtcd34 } from "./member-data.ts";
-import { membershipFault, removedMembersMax } from "./membership-entries.ts";
+import { isPendingVoter } from "./pending-voters.ts";
 import {
   checkAdd,
   checkLastVoter,
   checkPromote,
   checkRemove,
+  isReachable,
   learnerReadyShare,
-  type ReconfigurationView,
-  type Refusal,
+  viewOf,
 } from "./reconfiguration.ts";
 
-/** The outcome of a change of members. `refused` is the reason if the members refused it when they applied it. */
-export type ChangeOutcome = { readonly refused: KvErrorCode } | { readonly refused: undefined };
+/** Time for which a request waits for the promotion of a running pending voter. Tools give up after 5 s. */
+const promotionWaitMs = 3000;
 
-/** Maximum of waiting changes, and of promotions that wait for the leader. Above it, requests are refused. */
-const changesMax = 64;
+type Role = "voter" | "pending-voter" | "learner";
 
-interface PendingChange {
-  readonly change: ConfChange;
-  readonly settle: (outcome: ChangeOutcome) => void;
-  readonly fail: (error: Error) => void;
-  /** Checks the change against the current members. Returns the reason if it must not be made now. */
-  readonly check: () => Refusal | undefined;
-  /** Tells whether the change has taken effect. */
-  readonly isInForce: () => boolean;
-  proposedMs: number;
-  /** Raft accepted the proposal, so its entry may be in the log. */
-  mayBeInLog: boolean;
-  /** When, and in which term, this member first sent the change to another leader. */
-  forwarded: { readonly term: number; readonly sinceMs: number } | undefined;
-}
-
-/** A change that was probably lost is proposed again after this time. Members refuse a change that is already made. */
-const reproposeMs = 2000;
-
-const replacedRetryMs = 300;
-
-/** A leader with a quorum applies a change within this time. Otherwise it has refused the change, which it does not report. */
-const leaderAnswerMs = 10_000;
-
-/** Number of applied changes whose IDs are kept. */
-const appliedMax = 1000;
-
-/** Handles changes of members that clients request: checks them, proposes one at a time, and waits until they apply. */
+/**
+ * Handles changes of members that clients request. All methods reject with a `KvError` that explains itself, or with an
+ * `AbortError` if the signal fired.
+ */
 export class MembershipChanges {
+  readonly #queue: ChangeQueue;
   readonly #context: MemberContext;
-  /** The first change is proposed, the others wait. Raft allows only one unapplied change. */
-  readonly #queue: PendingChange[] = [];
-  /** The IDs of the last applied changes, oldest first. */
-  readonly #applied: bigint[] = [];
-  /** Number of promotions that wait for the leader. */
-  #forwarding = 0;
-  #stopped: Error | undefined;
+  readonly #requests: Pick<Requests, "linearizable">;
+  readonly #log: LogLimit;
+  /** Number of requests that wait for other members outside the queue. */
+  #waiting = 0;
 
-  constructor(context: MemberContext) {
+  constructor(context: MemberContext, queue: ChangeQueue, requests: Pick<Requests, "linearizable">) {
     this.#context = context;
+    this.#requests = requests;
+    this.#log = new LogLimit(context.logger, context.clock);
+    this.#queue = queue;
   }
 
-  /** Returns the new member. Rejects with a `KvError`, or with an `AbortError` if the signal fired. */
+  /** etcd's `MemberAdd`. Returns the new member as the caller asked for it, also if it is a pending voter. */
   async add(urls: readonly string[], isLearner: boolean, signal?: Signal): Promise<MemberRecord> {
     const peerUrls = this.#checkUrls(urls);
-    const check = (): Refusal | undefined =>
-      this.#context.options.strictReconfigCheck ? checkAdd(viewOf(this.#context), isLearner) : undefined;
-    refuse(checkRemovedCount(this.#context.membership.removedCount) ?? check());
+    refuse(checkRemovedCount(this.#context.membership.removedCount));
+    if (isLearner) return await this.#addLearner(peerUrls, signal);
+    if (this.#context.options.memberAddPolicy === "immediate") {
+      return await this.#add(peerUrls, "voter", () => this.#checkAdd(false), signal);
+    }
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#addVoter(peerUrls, signal);
+      } catch (error) {
+        // Another addition has taken the place meanwhile.
+        if (!(error instanceof KvError && error.code === "tooManyLearners") || attempt === 2) throw error;
+      }
+    }
+  }
+
+  /** Adds a pending voter, whatever the policy. Refuses if `whyNoPending` has a reason. */
+  async addPending(urls: readonly string[], signal?: Signal): Promise<MemberRecord> {
+    const peerUrls = this.#checkUrls(urls);
+    refuse(checkRemovedCount(this.#context.membership.removedCount) ?? this.whyNoPending());
+    return await this.#add(peerUrls, "pending-voter", () => this.#checkAdd(true, Number.POSITIVE_INFINITY), signal);
+  }
+
+  /** Returns why no pending voter can be added. @param leaving a member that the caller will remove before. */
+  whyNoPending(leaving?: MemberId): Refusal | undefined {
+    return checkPending(this.#context, leaving);
+  }
+
+  #checkAdd(isLearner: boolean, nowMs?: number): Refusal | undefined {
+    return this.#context.options.strictReconfigCheck ? checkAdd(viewOf(this.#context, nowMs), isLearner) : undefined;
+  }
+
+  async #addLearner(peerUrls: readonly string[], signal: Signal | undefined): Promise<MemberRecord> {
+    const check = (): Refusal | undefined => this.#checkAdd(true);
+    refuse(check());
+    if (this.#isPromotionNear() && this.whyNoPending()?.code === "tooManyLearners") await this.#catchUp(signal);
+    return await this.#add(peerUrls, "learner", check, signal);
+  }
+
+  async #addVoter(peerUrls: readonly string[], signal: Signal | undefined): Promise<MemberRecord> {
+    // A pending voter does not change the quorum, so the age of the connections does not matter.
+    const checkConnected = (): Refusal | undefined => this.#checkAdd(false, Number.POSITIVE_INFINITY);
+    const isTaken = (): boolean => urlHolder(this.#context.membership.list(), peerUrls) !== undefined;
+    refuse(checkConnected());
+    if (!isTaken() && this.whyNoPending() !== undefined) await this.#catchUp(signal);
+    // The members refuse a URL that is taken when they apply the entry, and with etcd's error.
+    if (isTaken()) refuse(this.#checkAdd(false));
+    const obstacle = this.whyNoPending();
+    if (obstacle === undefined || isTaken()) return await this.#add(peerUrls, "pending-voter", checkConnected, signal);
+    const check = (): Refusal | undefined => this.#checkAdd(false) ?? checkKeepsQuorum(viewOf(this.#context), obstacle);
+    return await this.#add(peerUrls, "voter", check, signal, obstacle.explanation);
+  }
+
+  async #add(
+    peerUrls: readonly string[],
+    role: Role,
+    check: () => Refusal | undefined,
+    signal: Signal | undefined,
+    whyImmediate = "--member-add-policy is immediate",
+  ): Promise<MemberRecord> {
+    refuse(check());
     const id = this.#newId(peerUrls);
-    const member: MemberRecord = { id, peerUrls, isLearner, name: "", clientUrls: [] };
-    const type = isLearner ? ConfChangeType.addLearnerNode : ConfChangeType.addNode;
+    const member: MemberRecord = { id, peerUrls, isLearner: role !== "voter", name: "", clientUrls: [] };
+    const type = member.isLearner ? ConfChangeType.addLearnerNode : ConfChangeType.addNode;
+    const context = role === "pending-voter" ? markedContext(member, { isPending: true }) : changeContext(member);
     const isInForce = (): boolean => this.#context.membership.get(id) !== undefined;
-    await this.#propose({ type, nodeId: id, context: changeContext(member) }, check, isInForce, signal);
-    return member;
+    const margin = marginAfterAddition(viewOf(this.#context));
+    await this.#queue.propose({ type, nodeId: id, context, peerUrls, check, isInForce }, signal);
+    if (role === "voter") {
+      const until = margin < 0 ? "has no quorum" : `can lose ${margin} more ${margin === 1 ? "member" : "members"}`;
+      this.#log.log("warn", "added a voter that does not run yet", {
+        "added-peer-id": hexId(id),
+        effect: `until it runs, the cluster ${until}`,
+        reason: whyImmediate,
+      });
+    }
+    return { ...member, isLearner: role === "learner" };
+  }
+
+  /** Tells whether a pending voter runs. Tools make their next change as soon as it answers. */
+  #isPromotionNear(): boolean {
+    const view = viewOf(this.#context);
+    return view.pending?.some((id) => isReachable(view, id)) === true;
+  }
+
+  /** Waits until the last changes of the cluster are applied here, and for a promotion that is near. */
+  async #catchUp(signal: Signal | undefined): Promise<void> {
+    const { clock } = this.#context;
+    const deadlineMs = clock.nowMs() + promotionWaitMs;
+    await this.#counted(async () => {
+      await new Promise<void>((ready, fail) => this.#requests.linearizable({ ready, fail }));
+      while (this.#isPromotionNear() && clock.nowMs() < deadlineMs) await this.#pause(20, signal);
+    });
+  }
+
+  async #counted<T>(wait: () => Promise<T>): Promise<T> {
+    if (this.#waiting >= changesMax) throw toError(tooManyChanges(viewOf(this.#context), changesMax));
+    this.#waiting += 1;
+    try {
+      return await wait();
+    } finally {
+      this.#waiting -= 1;
+    }
   }
 
   /** Returns the sorted URLs. @throws KvError if a member could not use them. */
   #checkUrls(urls: readonly string[]): string[] {
     const peerUrls = checkedPeerUrls(urls);
-    if (peerUrls === undefined) throw badUrlsError(urls);
+    if (peerUrls === undefined) throw toError(badUrls(urls));
     if (parseVersion(this.#context.membership.clusterVersion)?.minor === 4 && !peerUrls.every(isPeerUrlOfEtcd34)) {
       const explanation = "members of etcd 3.4 cannot parse these URLs; use the form unix://NAME:PORT.";
       throw new KvError("memberBadUrls", { explanation });
@@ -101,10 +184,10 @@ export class MembershipChanges {
       const view = viewOf(this.#context);
       return this.#context.options.strictReconfigCheck ? checkRemove(view, id) : checkLastVoter(view, id);
     };
+    if (check()?.reason === "LAST_VOTER" && this.#isPromotionNear()) await this.#catchUp(signal);
     refuse(check());
     const isInForce = (): boolean => this.#context.membership.isRemoved(id);
-    const { removeNode } = ConfChangeType;
-    await this.#propose({ type: removeNode, nodeId: id, context: emptyBytes }, check, isInForce, signal);
+    await this.#queue.propose({ type: ConfChangeType.removeNode, nodeId: id, check, isInForce }, signal);
   }
 
   async update(id: MemberId, urls: readonly string[], signal?: Signal): Promise<void> {
@@ -112,25 +195,19 @@ export class MembershipChanges {
     const member: MemberRecord = { id, peerUrls, isLearner: false, name: "", clientUrls: [] };
     const check = (): undefined => undefined;
     const isInForce = (): boolean => this.#context.membership.get(id)?.peerUrls.join() === peerUrls.join();
-    const { updateNode } = ConfChangeType;
-    await this.#propose({ type: updateNode, nodeId: id, context: changeContext(member) }, check, isInForce, signal);
+    const type = ConfChangeType.updateNode;
+    await this.#queue.propose({ type, nodeId: id, context: changeContext(member), peerUrls, check, isInForce }, signal);
   }
 
-  /** Promotes a learner. A follower forwards the request to the leader. */
+  /** Promotes a learner, or a pending voter before its time. A follower forwards the request to the leader. */
   async promote(id: MemberId, signal?: Signal): Promise<void> {
-    if (this.#forwarding >= changesMax) throw new KvError("tooManyRequests");
-    this.#forwarding += 1;
-    try {
-      await this.#promote(id, signal);
-    } finally {
-      this.#forwarding -= 1;
-    }
+    await this.#counted(() => this.#promote(id, signal));
   }
 
   async #promote(id: MemberId, signal: Signal | undefined): Promise<void> {
     const deadlineMs = this.#context.clock.nowMs() + this.#context.requestTimeoutMs;
     for (;;) {
-      if (this.#stopped !== undefined) throw this.#stopped;
+      this.#queue.checkWanted(signal);
       const lead = this.#context.lead;
       if (lead === this.#context.localId) return await this.promoteAsLeader(id, signal);
       const leader = this.#context.membership.get(lead);
@@ -143,219 +220,83 @@ export class MembershipChanges {
     }
   }
 
+  /** Promotes by etcd's rule. */
   async promoteAsLeader(id: MemberId, signal?: Signal): Promise<void> {
     if (this.#context.membership.get(id) === undefined) await this.#whenApplied(signal);
     const status = this.#context.node.status();
     if (status.role !== "leader") throw new KvError("notLeader");
     const learner = status.progress.find((progress) => progress.id === id);
-    if (learner === undefined) throw new KvError("memberNotFound");
-    const match = status.progress.find((progress) => progress.id === this.#context.localId)?.match ?? 0;
-    if (learner.match < match * learnerReadyShare) {
-      throw new KvError("learnerNotReady", {
-        explanation: `member ${hexId(id)} has only ${learner.match} of ${match} entries; wait until it has ${learnerReadyShare * 100} %.`,
-      });
+    if (learner === undefined) throw toError(appliedRefusal(this.#context, "memberNotFound", id));
+    const leaderMatch = status.progress.find((progress) => progress.id === this.#context.localId)?.match ?? 0;
+    if (learner.match < leaderMatch * learnerReadyShare) {
+      const refusal = learnerBehind(viewOf(this.#context), id, { match: learner.match, leaderMatch });
+      // etcd gives this error also for a voter that lags behind.
+      const { explanation } = learner.isLearner ? refusal : appliedRefusal(this.#context, "memberNotLearner", id);
+      throw toError({ ...refusal, explanation });
     }
-    const check = (): Refusal | undefined =>
-      this.#context.options.strictReconfigCheck ? checkPromote(viewOf(this.#context), id) : undefined;
+    const isStrict = this.#context.options.strictReconfigCheck || isPendingVoter(this.#context.storage.machine, id);
+    await this.#proposePromotion(id, () => (isStrict ? checkPromote(viewOf(this.#context), id) : undefined), signal);
+  }
+
+  /** Promotes a learner unless `obstacle` returns a reason at the time of the proposal. */
+  async promoteIf(id: MemberId, obstacle: () => string | undefined): Promise<void> {
+    const check = (): Refusal | undefined => {
+      const why = obstacle();
+      return why === undefined ? undefined : { code: "learnerNotReady", explanation: `Member ${hexId(id)} ${why}.` };
+    };
+    await this.#proposePromotion(id, check, undefined);
+  }
+
+  async #proposePromotion(id: MemberId, check: () => Refusal | undefined, signal: Signal | undefined): Promise<void> {
     refuse(check());
-    const known = this.#context.membership.get(id);
-    const member: MemberRecord = known ?? { id, peerUrls: [], isLearner: true, name: "", clientUrls: [] };
+    const wasPending = isPendingVoter(this.#context.storage.machine, id);
+    const context = changeContext({ id, peerUrls: [], isLearner: true, name: "", clientUrls: [] }, true);
     const isInForce = (): boolean => this.#context.membership.get(id)?.isLearner === false;
-    const { addNode } = ConfChangeType;
-    await this.#propose({ type: addNode, nodeId: id, context: changeContext(member, true) }, check, isInForce, signal);
+    try {
+      await this.#queue.propose({ type: ConfChangeType.addNode, nodeId: id, context, check, isInForce }, signal);
+    } catch (error) {
+      // The automatic promotion and a requested one can overtake each other.
+      if (!wasPending || !isInForce()) throw error;
+    }
   }
 
   /** The learner may have been added at another member, which can apply a committed entry earlier than the leader. */
   async #whenApplied(signal: Signal | undefined): Promise<void> {
     const { node } = this.#context;
     const { commit } = node;
-    while (node.applied < commit && this.#stopped === undefined) await this.#pause(10, signal);
+    while (node.applied < commit) await this.#pause(10, signal);
   }
 
   async #forwardPromotion(leader: MemberRecord, id: MemberId, deadlineMs: number): Promise<"promoted" | "retry"> {
-    const leftMs = Math.max(1, deadlineMs - this.#context.clock.nowMs());
+    const context = this.#context;
+    const leftMs = Math.max(1, deadlineMs - context.clock.nowMs());
+    const wasPending = isPendingVoter(context.storage.machine, id);
     let answer: { readonly status: number; readonly body: string };
     try {
-      answer = await this.#context.directory.promote(leader.peerUrls, id, leftMs);
+      answer = await context.directory.promote(leader.peerUrls, id, leftMs);
     } catch (error) {
-      this.#context.logger.log("warn", "failed to forward a promotion to the leader", { error: String(error) });
+      this.#log.log("warn", "failed to forward a promotion to the leader", { error: String(error) });
       return "retry";
     }
+    // The answer has only etcd's text, so this member explains it with its own knowledge.
     if (answer.status === 200) return "promoted";
-    if (answer.status === 404) throw new KvError("memberNotFound");
+    if (answer.status === 404) throw toError(appliedRefusal(context, "memberNotFound", id));
     if (answer.status === 412) {
-      throw new KvError(answer.body.includes("in sync with leader") ? "learnerNotReady" : "memberNotLearner");
+      const isBehind = answer.body.includes("in sync with leader");
+      if (!isBehind && wasPending) return "promoted";
+      const isVoter = !isBehind || context.membership.get(id)?.isLearner === false;
+      const refusal = isVoter ? appliedRefusal(context, "memberNotLearner", id) : learnerBehind(viewOf(context), id);
+      throw toError({ ...refusal, code: isBehind ? "learnerNotReady" : "memberNotLearner" });
     }
-    if (answer.body.includes("not enough started members")) throw new KvError("notEnoughStarted");
+    if (!answer.body.includes("not enough started members")) return "retry";
+    const refusal = checkPromote(viewOf(context), id);
+    // Otherwise this member knows of a start that the leader did not know yet.
+    if (refusal?.code === "notEnoughStarted") throw toError(refusal);
     return "retry";
   }
 
-  #pause(ms: number, signal: Signal | undefined): Promise<void> {
-    return new Promise((resolve, reject) => {
-      if (signal?.aborted === true) {
-        reject(new AbortError());
-        return;
-      }
-      this.#context.clock.startTimer(ms, resolve);
-    });
+  async #pause(ms: number, signal: Signal | undefined): Promise<void> {
+    this.#queue.checkWanted(signal);
+    await new Promise<void>((resolve) => this.#context.clock.startTimer(ms, resolve));
   }
-
-  async #propose(
-    wanted: Omit<ConfChange, "id">,
-    check: () => Refusal | undefined,
-    isInForce: () => boolean,
-    signal: Signal | undefined,
-  ): Promise<void> {
-    if (this.#stopped !== undefined) throw this.#stopped;
-    if (signal?.aborted === true)
-      throw new AbortError("the request was cancelled; the change of members was not proposed");
-    if (this.#queue.length >= changesMax) throw new KvError("tooManyRequests");
-    const { ids } = this.#context;
-    const change: ConfChange = { id: ids.whole(ids.nextSerial()), ...wanted };
-    // The leader would drop such a proposal of another member without an answer.
-    const fault = membershipFault(encodeConfChange(change));
-    if (fault !== undefined) {
-      throw new KvError(change.nodeId === noMember ? "memberNotFound" : "memberBadUrls", { explanation: `${fault}.` });
-    }
-    const outcome = await new Promise<ChangeOutcome>((resolve, reject) => {
-      const pending: PendingChange = {
-        change,
-        settle: resolve,
-        fail: reject,
-        check,
-        isInForce,
-        proposedMs: Number.NEGATIVE_INFINITY,
-        mayBeInLog: false,
-        forwarded: undefined,
-      };
-      this.#queue.push(pending);
-      signal?.addEventListener("abort", () => this.#abort(pending), { once: true });
-      this.proposeNext();
-    });
-    if (outcome.refused !== undefined) throw new KvError(outcome.refused satisfies KvErrorCode);
-  }
-
-  #abort(pending: PendingChange): void {
-    const at = this.#queue.indexOf(pending);
-    if (at < 0) return;
-    this.#queue.splice(at, 1);
-    pending.fail(new AbortError("the request was cancelled; the change of members may still take effect"));
-    this.proposeNext();
-  }
-
-  /** Proposes the first change, and repeats the proposal if it is probably lost. Called at each tick. */
-  proposeNext(): void {
-    const first = this.#queue[0];
-    if (first === undefined) return;
-    const now = this.#context.clock.nowMs();
-    if (now - first.proposedMs < reproposeMs) return;
-    // The members may have changed since the first check.
-    const refusal = first.check();
-    if (refusal !== undefined) {
-      // An earlier proposal may still be applied, so the outcome is a timeout and not a refusal.
-      this.#failFirst(first, first.mayBeInLog ? { code: "timeout", explanation: refusal.explanation } : refusal);
-      return;
-    }
-    if (this.#isRefusedByLeader(first)) {
-      const explanation =
-        "the leader did not apply this change in time, perhaps because it refused it; check the log of the leader, and the member list before you retry.";
-      this.#failFirst(first, { code: "timeout", explanation });
-      return;
-    }
-    const result = this.#context.node.proposeConfChange(first.change);
-    if (result.kind !== "accepted") return;
-    if (result.replaced === "impossible" && !first.mayBeInLog) {
-      this.#failFirst(first, {
-        code: "unhealthy",
-        explanation: "this change is not possible with the current members; check the member list.",
-      });
-      return;
-    }
-    // Raft replaced the entry because another change is not applied yet. So try again soon.
-    first.proposedMs = result.replaced === undefined ? now : now - reproposeMs + replacedRetryMs;
-    if (result.replaced === undefined) first.mayBeInLog = true;
-    this.#context.schedule();
-  }
-
-  /** Tells whether the same leader has received the change several times, but has not applied it. */
-  #isRefusedByLeader(first: PendingChange): boolean {
-    const { node, localId, clock, options } = this.#context;
-    if (node.lead === noMember || node.lead === localId) first.forwarded = undefined;
-    else if (first.forwarded?.term !== node.term) first.forwarded = { term: node.term, sinceMs: clock.nowMs() };
-    // Without a quorum, a leader steps down after an election timeout. Then the change waits for the next leader.
-    const limitMs = leaderAnswerMs + 2 * options.electionMs;
-    return first.forwarded !== undefined && clock.nowMs() - first.forwarded.sinceMs > limitMs;
-  }
-
-  /** Removes the first change from the queue, and refuses it. */
-  #failFirst(first: PendingChange, { code, explanation }: Refusal): void {
-    this.#queue.shift();
-    first.fail(new KvError(code, { explanation }));
-    this.proposeNext();
-  }
-
-  /** Tells whether the change with this ID was applied recently. */
-  hasApplied(id: bigint): boolean {
-    return this.#applied.includes(id);
-  }
-
-  /** Called when the entry of a change is applied. Returns its waiter if the change was proposed here. */
-  take(id: bigint): { settle(outcome: ChangeOutcome): void } | undefined {
-    if (this.#applied.push(id) > appliedMax) this.#applied.shift();
-    const at = this.#queue.findIndex((pending) => pending.change.id === id);
-    if (at < 0) return undefined;
-    const [pending] = this.#queue.splice(at, 1);
-    this.#context.clock.nextTurn(() => this.proposeNext());
-    return pending;
-  }
-
-  /**
-   * Called after a snapshot replaced the state, because the snapshot may contain entries of pending changes. A proposed
-   * change that is now in force succeeds. The others are proposed again.
-   */
-  onStateReplaced(): void {
-    for (const pending of this.#queue.filter(({ mayBeInLog }) => mayBeInLog)) {
-      if (pending.isInForce()) this.take(pending.change.id)?.settle({ refused: undefined });
-      else pending.proposedMs = Number.NEGATIVE_INFINITY;
-    }
-    this.proposeNext();
-  }
-
-  /** Fails all pending and all later changes. */
-  stop(error: Error): void {
-    this.#stopped = error;
-    for (const pending of this.#queue.splice(0)) pending.fail(error);
-  }
-}
-
-/** Returns what this member knows about the cluster now. */
-export function viewOf({ localId, clock, link, membership }: MemberContext): ReconfigurationView {
-  return {
-    local: localId,
-    members: membership.list(),
-    nowMs: clock.nowMs(),
-    activeSince: (id) => link.activeSince(id),
-  };
-}
-
-function refuse(refusal: Refusal | undefined): void {
-  if (refusal !== undefined) throw new KvError(refusal.code, { explanation: refusal.explanation });
-}
-
-/** Each added member may be removed later, and the cluster keeps its ID for ever. */
-function checkRemovedCount(count: number): Refusal | undefined {
-  if (count < removedMembersMax) return undefined;
-  return {
-    code: "tooManyRequests",
-    explanation: `this cluster has removed ${count} members, and its snapshots have no room for more; restore a backup into a new cluster.`,
-  };
-}
-
-/** Clients accept only short errors. */
-const shownUrlsMax = 200;
-
-function badUrlsError(urls: readonly string[]): KvError {
-  return new KvError("memberBadUrls", {
-    explanation: `[${urls.join(", ").slice(0, shownUrlsMax)}]: use http or https URLs with host and port but no path, or unix or unixs URLs; at most 100 URLs with 16 KiB together.`,
-  });
 }

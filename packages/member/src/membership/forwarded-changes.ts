@@ -1,19 +1,31 @@
-import { LogLimit } from "@quorate/base";
+import { LogLimit, type MemberId } from "@quorate/base";
 import { type ConfChange, ConfChangeType, type Entry, EntryType } from "@quorate/raft";
-import { type MembershipChanges, viewOf } from "./changes.ts";
 import type { MemberContext } from "../context.ts";
+import type { Requests } from "../requests.ts";
+import type { Refusal } from "./advice.ts";
+import type { ChangeQueue } from "./change-queue.ts";
+import { leaderRefusalRow } from "./leader-refusals.ts";
 import { parseConfChange, toMembershipChange } from "./membership-entries.ts";
-import { checkAdd, checkPromote, checkRemove, type Refusal } from "./reconfiguration.ts";
+import { profileOf } from "./profiles.ts";
+import { checkAdd, checkPromote, checkRemove, viewOf } from "./reconfiguration.ts";
 
 /** Checks the changes of members that other members have proposed to this leader. */
 export class ForwardedChanges {
   readonly #context: MemberContext;
-  readonly #changes: Pick<MembershipChanges, "hasApplied">;
+  readonly #changes: Pick<ChangeQueue, "hasApplied">;
+  readonly #requests: Pick<Requests, "proposeOwn">;
   readonly #log: LogLimit;
+  /** For each sender, its last refused change. */
+  readonly #refused: Map<MemberId, { readonly id: bigint; isReporting: boolean }> = new Map();
 
-  constructor(context: MemberContext, changes: Pick<MembershipChanges, "hasApplied">) {
+  constructor(
+    context: MemberContext,
+    changes: Pick<ChangeQueue, "hasApplied">,
+    requests: Pick<Requests, "proposeOwn">,
+  ) {
     this.#context = context;
     this.#changes = changes;
+    this.#requests = requests;
     this.#log = new LogLimit(context.logger, context.clock);
   }
 
@@ -21,31 +33,49 @@ export class ForwardedChanges {
    * Tells whether the leader may append a proposal.
    *
    * Its sender has checked the change, but may not know the last one yet. Two changes that are safe on their own can
-   * together take away the quorum. The sender soon checks and proposes the change again.
+   * together take away the quorum.
    *
    * A sender also repeats a proposal if it does not learn its outcome in time. If both arrive, the late one could undo a
    * newer change of URLs.
    */
-  allows({ type, data }: Entry): boolean {
+  allows({ type, data }: Entry, sender: MemberId): boolean {
     if (type !== EntryType.confChange) return true;
     const change = parseConfChange(data);
     if (this.#changes.hasApplied(change.id)) return false;
+    // The sender may have told its client already.
+    if (this.#refused.get(sender)?.id === change.id) return false;
     const refusal = this.#context.options.strictReconfigCheck ? this.#check(change) : undefined;
     if (refusal === undefined) return true;
     this.#log.log("warn", "ignored a change of members that another member has proposed", {
       reason: refusal.explanation,
     });
+    this.#report(sender, change.id, refusal);
     return false;
   }
 
   #check(change: ConfChange): Refusal | undefined {
     const { type, nodeId, member } = toMembershipChange(0, change);
     // The sender has checked for how long the members are connected.
-    const view = { ...viewOf(this.#context), nowMs: Number.POSITIVE_INFINITY };
+    const view = viewOf(this.#context, Number.POSITIVE_INFINITY);
     if (type === ConfChangeType.removeNode) return checkRemove(view, nodeId);
     if (type === ConfChangeType.updateNode) return undefined;
     return member?.isPromote === true
       ? checkPromote(view, nodeId)
       : checkAdd(view, type === ConfChangeType.addLearnerNode);
+  }
+
+  /** etcd and earlier releases cannot read the report. They propose their change again. */
+  #report(sender: MemberId, id: bigint, refusal: Refusal): void {
+    const { membership, storage } = this.#context;
+    for (const other of this.#refused.keys()) if (membership.get(other) === undefined) this.#refused.delete(other);
+    if (profileOf(storage.machine, sender) === undefined || this.#refused.get(sender)?.isReporting === true) return;
+    const refused = { id, isReporting: true };
+    this.#refused.set(sender, refused);
+    this.#requests.proposeOwn([leaderRefusalRow(sender, id, refusal)]).then(
+      () => {
+        refused.isReporting = false;
+      },
+      () => this.#refused.delete(sender),
+    );
   }
 }

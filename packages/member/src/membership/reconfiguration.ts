@@ -1,6 +1,8 @@
-import type { KvErrorCode } from "@quorate/api";
-import type { MemberId } from "@quorate/base";
+import { hexId, type MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
+import type { MemberContext } from "../context.ts";
+import { type Contact, command, idsOf, label, labels, type Refusal, removals, urlsText } from "./advice.ts";
+import { isPendingVoter } from "./pending-voters.ts";
 
 /**
  * The strict checks before a change of members is proposed. They use etcd's formulas and the view of the contacted
@@ -11,23 +13,38 @@ import type { MemberRecord } from "@quorate/state";
 export const healthyAfterMs = 5000;
 
 /** What the contacted member knows about the cluster. */
-export interface ReconfigurationView {
+export interface ReconfigurationView extends Contact {
   readonly local: MemberId;
   readonly members: readonly MemberRecord[];
+  /** The learners that are pending voters. */
+  readonly pending?: readonly MemberId[];
+  /** With infinity, a connection of any age is healthy. */
   readonly nowMs: number;
   /** Returns the time since which a peer is reachable, or 0 if it is not. */
   activeSince(id: MemberId): number;
 }
 
-/** Why a change is refused: etcd's error, and an explanation with the missing members and the next step. */
-export interface Refusal {
-  readonly code: KvErrorCode;
-  readonly explanation: string;
+/** Returns what this member knows about the cluster now. */
+export function viewOf(context: MemberContext, nowMs: number = context.clock.nowMs()): ReconfigurationView {
+  const { localId, link, membership, options, storage } = context;
+  const members = membership.list();
+  return {
+    local: localId,
+    members,
+    pending: members.map(({ id }) => id).filter((id) => isPendingVoter(storage.machine, id)),
+    endpoint: options.advertiseClientUrls[0],
+    nowMs,
+    activeSince: (id) => link.activeSince(id),
+  };
 }
 
-const quorumOf = (count: number): number => Math.floor(count / 2) + 1;
-const voters = (members: readonly MemberRecord[]): MemberRecord[] => members.filter((member) => !member.isLearner);
+export const quorumOf = (count: number): number => Math.floor(count / 2) + 1;
+export const voters = (members: readonly MemberRecord[]): MemberRecord[] =>
+  members.filter((member) => !member.isLearner);
 const started = (members: readonly MemberRecord[]): MemberRecord[] => members.filter((member) => member.name !== "");
+
+export const isReachable = (view: ReconfigurationView, id: MemberId): boolean =>
+  id === view.local || view.activeSince(id) > 0;
 
 function isConnected(view: ReconfigurationView, id: MemberId): boolean {
   if (id === view.local) return true;
@@ -35,55 +52,83 @@ function isConnected(view: ReconfigurationView, id: MemberId): boolean {
   return since > 0 && view.nowMs - since >= healthyAfterMs;
 }
 
-const label = (member: MemberRecord): string =>
-  `${member.id.toString(16)}${member.name === "" ? "" : ` (${member.name})`}`;
-const list = (members: readonly MemberRecord[]): string => members.map(label).join(", ");
+/** Returns what to do about voters that do not run. Without a quorum, they cannot be removed. */
+export function adviceForMissing(view: ReconfigurationView, missing: readonly MemberRecord[]): string {
+  const all = voters(view.members);
+  const [them, are] = missing.length === 1 ? ["it", "it is"] : ["them", "they are"];
+  if (all.filter(({ id }) => isReachable(view, id)).length < quorumOf(all.length)) {
+    return `Start ${them}: without a quorum, the members cannot change. ${command(view, "status")} shows who is missing.`;
+  }
+  return `Start ${them}, or if ${are} gone for good, run ${removals(view, missing)}. Then try again.`;
+}
 
-function notEnoughStarted(action: string, have: number, need: number, missing: readonly MemberRecord[]): Refusal {
-  const names = missing.length === 0 ? "" : ` Not started: ${list(missing)}. Start or remove these members first.`;
+function notEnoughStarted(
+  view: ReconfigurationView,
+  action: string,
+  have: number,
+  need: number,
+  checked: readonly MemberRecord[],
+): Refusal {
+  const missing = checked.filter((member) => member.name === "");
   return {
     code: "notEnoughStarted",
-    explanation: `after ${action}, the cluster would need ${need} started voters but have only ${have}.${names}`,
+    explanation:
+      `After ${action}, the cluster would need ${need} started voters but have only ${have}. ` +
+      `Not started: ${labels(missing)}. ${adviceForMissing(view, missing)}`,
+    details: { needed: `${need}`, available: `${have}`, missing: idsOf(missing) },
   };
 }
 
 function unhealthy(view: ReconfigurationView, action: string, checked: readonly MemberRecord[], need: number): Refusal {
   const missing = checked.filter((member) => !isConnected(view, member.id));
+  const down = missing.filter(({ id }) => !isReachable(view, id));
+  const have = checked.length - missing.length;
+  const details = { needed: `${need}`, available: `${have}`, missing: idsOf(missing) };
+  const facts = `${action} needs ${need} voters that have been connected to this member for ${healthyAfterMs / 1000} s, but only ${have} have.`;
+  if (checked.length - down.length < need) {
+    const explanation = `${facts} Not reachable: ${labels(down)}. ${adviceForMissing(view, down)}`;
+    return { code: "unhealthy", explanation, details };
+  }
+  const young = missing.filter(({ id }) => isReachable(view, id));
+  const newestMs = Math.max(...young.map(({ id }) => view.activeSince(id)));
+  const seconds = Math.ceil((newestMs + healthyAfterMs - view.nowMs) / 1000);
   return {
     code: "unhealthy",
-    explanation:
-      `${action} needs ${need} voters that have been connected to this member for ${healthyAfterMs / 1000} s, but only ` +
-      `${checked.length - missing.length} have. Missing: ${list(missing)}. Repair these members, or wait if they have just started.`,
+    reason: "MEMBERS_JUST_CONNECTED",
+    explanation: `${facts} Just connected: ${labels(young)}. Try again in ${seconds} s. If this repeats, ${command(view, "status")} shows who keeps restarting.`,
+    details: { ...details, retryAfterSeconds: `${seconds}` },
   };
 }
 
 /** Checks the addition of a voter or learner. The new member counts as a voter that is not started. */
 export function checkAdd(view: ReconfigurationView, learner: boolean): Refusal | undefined {
   const now = voters(view.members);
-  const startedNow = started(now);
-  const sizeAfter = now.length + 1;
-  if (!learner) {
-    const need = quorumOf(sizeAfter);
-    const firstGrowth = startedNow.length === 1 && sizeAfter === 2;
-    if (!firstGrowth && startedNow.length < need) {
-      return notEnoughStarted(
-        "adding a voter",
-        startedNow.length,
-        need,
-        now.filter((member) => member.name === ""),
-      );
-    }
-  }
   if (now.length === 1) return undefined;
+  const need = quorumOf(now.length + 1);
+  const have = started(now).length;
+  if (!learner && have < need) return notEnoughStarted(view, "adding a voter", have, need, now);
   const connected = now.filter((member) => isConnected(view, member.id));
-  const need = quorumOf(sizeAfter);
-  return connected.length >= need ? undefined : unhealthy(view, "adding a member", now, need);
+  return connected.length >= need ? undefined : unhealthy(view, "Adding a member", now, need);
 }
 
 /** The only check without `strictReconfigCheck`: without a voter, the cluster could never change again. */
 export function checkLastVoter(view: ReconfigurationView, id: MemberId): Refusal | undefined {
-  const now = voters(view.members);
-  return now.length === 1 && now[0]?.id === id ? notEnoughStarted("this removal", 0, 1, []) : undefined;
+  const [only, second] = voters(view.members);
+  if (only?.id !== id || second !== undefined) return undefined;
+  const learners = view.members.filter(({ isLearner }) => isLearner);
+  const heir = learners.find((learner) => isReachable(view, learner.id)) ?? learners[0];
+  const advice =
+    heir === undefined
+      ? "To move the cluster, add and start another member first. To end it, stop this process."
+      : isReachable(view, heir.id)
+        ? `Give member ${label(heir)} a vote first: ${command(view, "promote", heir)}.`
+        : notRunning(view, heir).explanation;
+  return {
+    code: "notEnoughStarted",
+    reason: "LAST_VOTER",
+    explanation: `Member ${label(only)} is the only voter, so the cluster would end with its removal. ${advice}`,
+    details: { member: hexId(id) },
+  };
 }
 
 /** Checks a removal: a quorum of the remaining voters must be healthy. Learners can always be removed. */
@@ -91,16 +136,14 @@ export function checkRemove(view: ReconfigurationView, id: MemberId): Refusal | 
   const target = view.members.find((member) => member.id === id);
   if (target?.isLearner === true) return undefined;
   const remaining = voters(view.members).filter((member) => member.id !== id);
-  const startedRemaining = started(remaining);
+  if (remaining.length === 0) return checkLastVoter(view, id);
+  const have = started(remaining).length;
   const need = quorumOf(remaining.length);
-  if (startedRemaining.length < need) {
-    const missing = remaining.filter((member) => member.name === "");
-    return notEnoughStarted("this removal", startedRemaining.length, need, missing);
-  }
+  if (have < need) return notEnoughStarted(view, "this removal", have, need, remaining);
   // An unreachable member adds nothing to the quorum, so its removal cannot make the cluster worse.
   if (id !== view.local && view.activeSince(id) === 0) return undefined;
   const connected = remaining.filter((member) => isConnected(view, member.id));
-  return connected.length >= need ? undefined : unhealthy(view, "this removal", remaining, need);
+  return connected.length >= need ? undefined : unhealthy(view, "This removal", remaining, need);
 }
 
 /**
@@ -111,18 +154,32 @@ export function checkPromote(view: ReconfigurationView, id: MemberId): Refusal |
   const now = voters(view.members);
   const startedAfter = started(now).length + 1;
   const need = quorumOf(now.length + 1);
-  if (startedAfter < need) {
-    return notEnoughStarted(
-      "this promotion",
-      startedAfter,
-      need,
-      now.filter((member) => member.name === ""),
-    );
-  }
-  const isLearner = view.members.some((member) => member.id === id && member.isLearner);
-  if (!isLearner || view.activeSince(id) > 0) return undefined;
-  return { code: "learnerNotReady", explanation: `member ${id.toString(16)} is not connected; start it first.` };
+  if (startedAfter < need) return notEnoughStarted(view, "this promotion", startedAfter, need, now);
+  const learner = view.members.find((member) => member.id === id && member.isLearner);
+  if (learner === undefined || view.activeSince(id) > 0) return undefined;
+  return notRunning(view, learner);
 }
 
-/** A learner can be promoted if it has this share of the leader's log. */
+/** Returns the last step of the advice for a learner that is not ready. */
+export const thenPromote = (view: ReconfigurationView, learner: MemberRecord): string =>
+  view.pending?.includes(learner.id) === true
+    ? "It gets its vote by itself when it has caught up."
+    : `Then run ${command(view, "promote", learner)}.`;
+
+/** The refusal to promote a learner that is not connected. */
+export function notRunning(view: ReconfigurationView, learner: MemberRecord): Refusal {
+  const at = urlsText(learner.peerUrls);
+  const start =
+    learner.name === ""
+      ? `has not started. Start it at ${at} with --initial-cluster-state=existing.`
+      : `is not connected. Start it at ${at}.`;
+  return {
+    code: "learnerNotReady",
+    reason: "LEARNER_NOT_RUNNING",
+    explanation: `Member ${label(learner)} ${start} ${thenPromote(view, learner)}`,
+    details: { member: hexId(learner.id) },
+  };
+}
+
+/** A learner can be promoted on request if it has this share of the leader's log. */
 export const learnerReadyShare = 0.9;

@@ -45,6 +45,7 @@ async function unhealthyReason(member: Member, query: URLSearchParams): Promise<
     const name = alarmName(alarm);
     if (!excluded.has(name)) return `ALARM ${name}`;
   }
+  if (member.isPendingVoter) return "PENDING VOTER";
   const serializable = query.get("serializable") === "true";
   if (!serializable && member.lead === noMember && !member.earlyElection.isRunning) return "RAFT NO LEADER";
   try {

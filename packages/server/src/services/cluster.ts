@@ -13,7 +13,7 @@ import {
   KvError,
   type Member as ApiMember,
 } from "@quorate/api";
-import type { Member } from "@quorate/member";
+import { asRequested, type Member } from "@quorate/member";
 import type { MemberRecord } from "@quorate/state";
 import { type CallContext, type Methods, unaryAsync } from "./calls.ts";
 import type { Headers } from "./header.ts";
@@ -28,8 +28,9 @@ export const toApiMember = (member: MemberRecord): ApiMember => ({
   isLearner: member.isLearner,
 });
 
-/** Returns all members that this member knows, sorted by id. */
-export const apiMembers = (member: Member): ApiMember[] => member.machine.membership.list().map(toApiMember);
+/** Returns all members that this member knows, sorted by id. Pending voters appear as voters. */
+export const apiMembers = (member: Member): ApiMember[] =>
+  member.machine.membership.list().map((record) => toApiMember(asRequested(member.machine, record)));
 
 /** Resolves when this member has applied everything that was committed at the time of the call. */
 export function whenLinearizable(member: Member): Promise<void> {

@@ -79,7 +79,7 @@ export function registerMaintenance(
       raftAppliedIndex: member.applied,
       errors: statusErrors(member),
       dbSizeInUse: backend.sizeInUse(),
-      isLearner: member.isLearner,
+      isLearner: member.isLearner && !member.isPendingVoter,
       storageVersion: member.machine.appliedState.knownStorageVersion,
       dbSizeQuota: quota,
       downgradeInfo: { enabled: downgrade.isEnabled, targetVersion: downgrade.targetVersion },

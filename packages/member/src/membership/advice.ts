@@ -1,0 +1,55 @@
+/** Parts of the texts that explain a refused change of members. */
+import type { Explained, KvErrorCode } from "@quorate/api";
+import { hexId } from "@quorate/base";
+import type { MemberRecord } from "@quorate/state";
+
+/** Why a change is refused: etcd's error, and an explanation with the members concerned and the next command. */
+export interface Refusal extends Explained {
+  readonly code: KvErrorCode;
+  readonly explanation: string;
+}
+
+/** Where the operator can reach the cluster. */
+export interface Contact {
+  /** A client URL of this member. */
+  readonly endpoint?: string | undefined;
+}
+
+/** Clients accept only short errors. */
+const shownMembersMax = 7;
+const shownNameMax = 64;
+const shownUrlsMax = 200;
+
+export const label = ({ id, name }: Pick<MemberRecord, "id" | "name">): string =>
+  name === "" ? hexId(id) : `${hexId(id)} (${name.slice(0, shownNameMax)})`;
+
+export function labels(members: readonly MemberRecord[]): string {
+  const more = members.length - shownMembersMax;
+  return members.slice(0, shownMembersMax).map(label).join(", ") + (more > 0 ? ` and ${more} more` : "");
+}
+
+/** For the details of a refusal. */
+export const idsOf = (members: readonly MemberRecord[]): string =>
+  members
+    .slice(0, shownMembersMax)
+    .map(({ id }) => hexId(id))
+    .join(",");
+
+export const urlsText = (urls: readonly string[]): string => urls.join(",").slice(0, shownUrlsMax);
+
+/**
+ * Returns a command of `quoratectl member` in backticks. It names the member by its ID, because a replacement can have
+ * the same name when somebody runs the command from an old log.
+ */
+export function command({ endpoint }: Contact, verb: string, member?: Pick<MemberRecord, "id">, flag?: string): string {
+  const words = [...(member === undefined ? [] : [hexId(member.id)]), ...(flag === undefined ? [] : [flag])];
+  const all = ["quoratectl", ...(endpoint === undefined ? [] : ["--endpoints", endpoint]), "member", verb, ...words];
+  return `\`${all.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(" ")}\``;
+}
+
+/** Returns the commands that remove `members`. */
+export const removals = (contact: Contact, members: readonly MemberRecord[]): string =>
+  members
+    .slice(0, shownMembersMax)
+    .map((member) => command(contact, "remove", member))
+    .join(", ");

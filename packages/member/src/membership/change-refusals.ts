@@ -1,0 +1,121 @@
+/** Explanations for changes that do not fit the present members. */
+import { KvError, type KvErrorCode } from "@quorate/api";
+import { hexId, type MemberId } from "@quorate/base";
+import type { MemberRecord } from "@quorate/state";
+import type { MemberContext } from "../context.ts";
+import { command, idsOf, label, labels, type Refusal, urlsText } from "./advice.ts";
+import { isReachable, notRunning, type ReconfigurationView, thenPromote, viewOf } from "./reconfiguration.ts";
+
+export const toError = ({ code, ...explained }: Refusal): KvError => new KvError(code, explained);
+
+export function refuse(refusal: Refusal | undefined): void {
+  if (refusal !== undefined) throw toError(refusal);
+}
+
+/** Explains why the members refused a change of the member `id` when they applied it. */
+export function appliedRefusal(
+  context: MemberContext,
+  code: KvErrorCode,
+  id: MemberId,
+  peerUrls: readonly string[] = [],
+): Refusal {
+  const view = viewOf(context);
+  const member = context.membership.get(id);
+  const details = { member: hexId(id) };
+  if (code === "memberNotFound") {
+    const what = context.membership.isRemoved(id) ? "was removed already" : "is not in this cluster";
+    const explanation = `Member ${hexId(id)} ${what}. The members are ${labels(view.members)}. ${command(view, "list")} shows their URLs.`;
+    return { code, explanation, details };
+  }
+  if (code === "memberNotLearner") {
+    const explanation = `Member ${label(member ?? { id, name: "" })} is a voter already, so nothing is left to do. ${command(view, "status")} shows the roles.`;
+    return { code, explanation, details };
+  }
+  if (code === "tooManyLearners") return noLearnerPlace(view, context.options.learnersMax);
+  const holder = code === "memberExist" ? member : urlHolder(view.members, peerUrls, id);
+  if (holder !== undefined && (code === "memberExist" || code === "peerUrlExist")) return urlTaken(view, code, holder);
+  const explanation = `This change does not fit the present members. Check them with ${command(view, "list")}, and try again.`;
+  return { code, reason: "CHANGE_IMPOSSIBLE", explanation, details };
+}
+
+/** Returns the member, other than `except`, that has one of `urls`. */
+export const urlHolder = (
+  members: readonly MemberRecord[],
+  urls: readonly string[],
+  except?: MemberId,
+): MemberRecord | undefined =>
+  members.find(({ id, peerUrls }) => id !== except && peerUrls.some((url) => urls.includes(url)));
+
+function urlTaken(view: ReconfigurationView, code: KvErrorCode, holder: MemberRecord): Refusal {
+  const remove = command(view, "remove", holder);
+  const advice = isReachable(view, holder.id)
+    ? `It is running. Choose another URL; ${command(view, "list")} shows those in use.`
+    : holder.name === ""
+      ? `It was added, but has not started. Start it with --initial-cluster-state=existing, or undo its addition with ${remove} and try again.`
+      : `It is not reachable. Start it, or if its data is lost, run ${remove} and try again.`;
+  return {
+    code,
+    explanation: `Member ${label(holder)} is at ${urlsText(holder.peerUrls)} already. ${advice}`,
+    details: { member: hexId(holder.id) },
+  };
+}
+
+/** Says who holds the places for learners, and how to free one. */
+export function noLearnerPlace(view: ReconfigurationView, learnersMax: number): Refusal {
+  const holders = view.members.filter(({ isLearner }) => isLearner);
+  const details = { holders: idsOf(holders), learnersMax: `${learnersMax}` };
+  const holder = holders.find(({ id }) => !isReachable(view, id)) ?? holders[0];
+  const limit = `No place for a learner is free (--max-learners=${learnersMax})`;
+  if (holder === undefined) {
+    const explanation = `${limit}. Start all members with a higher --max-learners, and try again.`;
+    return { code: "tooManyLearners", explanation, details };
+  }
+  const remove = command(view, "remove", holder);
+  const isPending = view.pending?.includes(holder.id) === true;
+  const advice = !isReachable(view, holder.id)
+    ? `It does not run at ${urlsText(holder.peerUrls)}. Start it${isPending ? "" : " and promote it"}, or run ${remove}.`
+    : isPending
+      ? `It frees the place when it has caught up; ${command(view, "status")} shows its lag.`
+      : `Run ${command(view, "promote", holder)}, or remove it.`;
+  const explanation = `${limit}: member ${label(holder)} holds one. ${advice} Then try again.`;
+  return { code: "tooManyLearners", explanation, details };
+}
+
+/** The refusal to promote a learner that lacks entries. @param progress known only at the leader. */
+export function learnerBehind(
+  view: ReconfigurationView,
+  id: MemberId,
+  progress?: { readonly match: number; readonly leaderMatch: number },
+): Refusal {
+  const learner = view.members.find((member) => member.id === id);
+  if (learner !== undefined && !isReachable(view, id)) return notRunning(view, learner);
+  const has =
+    progress === undefined
+      ? "lacks entries of the leader, or has no connection to it"
+      : `has only ${progress.match} of ${progress.leaderMatch} entries`;
+  const next = learner === undefined ? "Then try again." : thenPromote(view, learner);
+  return {
+    code: "learnerNotReady",
+    explanation: `Member ${label(learner ?? { id, name: "" })} ${has}. Wait until ${command(view, "status")} shows no lag for it. ${next}`,
+    details: {
+      member: hexId(id),
+      ...(progress && { match: `${progress.match}`, leaderMatch: `${progress.leaderMatch}` }),
+    },
+  };
+}
+
+export function tooManyChanges(view: ReconfigurationView, limit: number): Refusal {
+  return {
+    code: "tooManyRequests",
+    reason: "TOO_MANY_CHANGES",
+    explanation: `${limit} changes of members wait at this member already. ${command(view, "status")} shows whether the cluster has a quorum for them. Try again later.`,
+    details: { limit: `${limit}` },
+  };
+}
+
+export function badUrls(urls: readonly string[]): Refusal {
+  return {
+    code: "memberBadUrls",
+    explanation: `[${urlsText(urls)}]: use http or https URLs with host and port but no path, as in --peer-urls=http://10.0.0.4:2380, or unix or unixs URLs; at most 100 URLs with 16 KiB together.`,
+  };
+}

@@ -1,0 +1,30 @@
+/**
+ * Raft has no answer to a proposal. So a leader reports a refused change of members in a row of the own state, one row for
+ * each sender. The row follows all copies of the change that this leader has appended.
+ */
+import { errorTable } from "@quorate/api";
+import type { MemberId } from "@quorate/base";
+import { memberKey, type OwnRow } from "@quorate/state";
+import type { MemberContext } from "../context.ts";
+import type { Refusal } from "./advice.ts";
+
+const kind = "refused-change";
+
+export const leaderRefusalRow = (sender: MemberId, changeId: bigint, refusal: Refusal): OwnRow => ({
+  key: memberKey(kind, sender),
+  value: `${changeId} ${JSON.stringify(refusal)}`,
+});
+
+/** Returns the leader's refusal of a change that this member has proposed, if it has arrived. */
+export function leaderRefusalOf({ localId, storage }: MemberContext, changeId: bigint): Refusal | undefined {
+  const prefix = `${changeId} `;
+  const value = storage.machine.own.get(memberKey(kind, localId));
+  if (value?.startsWith(prefix) !== true) return undefined;
+  try {
+    const refusal = JSON.parse(value.slice(prefix.length)) as Refusal;
+    if (!Object.hasOwn(errorTable, refusal.code)) return undefined;
+    return { ...refusal, explanation: `The leader refused this change. ${refusal.explanation}` };
+  } catch {
+    return undefined;
+  }
+}

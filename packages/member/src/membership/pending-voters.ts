@@ -1,0 +1,24 @@
+/**
+ * Pending voters: members that etcd's `MemberAdd` has added as voters, but that are learners in Raft until they are ready.
+ *
+ * ```
+ * MemberAdd ──► pending voter ──(ready: the leader promotes it)──► voter
+ *                     └────────(MemberRemove)──► removed
+ * ```
+ *
+ * The entry of the addition carries the mark, so a member is never added without it. To etcd and to earlier releases, a
+ * pending voter is an ordinary learner.
+ */
+import type { MemberId } from "@quorate/base";
+import { type MemberRecord, memberKey, pendingKind, type StateMachine } from "@quorate/state";
+
+type Machine = Pick<StateMachine, "membership" | "own">;
+
+export function isPendingVoter({ membership, own }: Machine, id: MemberId): boolean {
+  return membership.get(id)?.isLearner === true && own.get(memberKey(pendingKind, id)) !== undefined;
+}
+
+/** Returns a member as etcd's API shows it: a pending voter is the voter that the caller asked for. */
+export function asRequested(machine: Machine, member: MemberRecord): MemberRecord {
+  return isPendingVoter(machine, member.id) ? { ...member, isLearner: false } : member;
+}

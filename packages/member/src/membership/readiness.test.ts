@@ -1,0 +1,28 @@
+import { expect, test } from "vitest";
+import { type ReadyEvidence, whyNotReady } from "./readiness.ts";
+
+const ready: ReadyEvidence = {
+  isStarted: true,
+  connectedMs: 200,
+  reconnections: 0,
+  standing: "trusted",
+  lagEntries: 5000,
+  lagMs: 1000,
+};
+
+test.each<[string, Partial<ReadyEvidence>, string | undefined]>([
+  ["is at each limit", {}, undefined],
+  ["runs etcd", { standing: "foreign" }, undefined],
+  ["never connected", { isStarted: false, connectedMs: undefined }, "has not started"],
+  ["has stopped", { connectedMs: undefined }, "is not connected"],
+  ["has not published", { isStarted: false }, "is still starting"],
+  ["has just connected", { connectedMs: 199 }, "has no stable connection yet"],
+  ["crashes every three seconds", { connectedMs: 3000, reconnections: 2 }, "has no stable connection yet"],
+  ["has lasted five seconds after many crashes", { connectedMs: 5000, reconnections: 1000 }, undefined],
+  ["lacks many entries", { lagEntries: 5001 }, "is catching up"],
+  ["lacks one old entry", { lagEntries: 1, lagMs: 1001 }, "is catching up"],
+  ["has an unknown disk", { standing: "unknown" }, "has not shown the identity of its disk"],
+  ["has another disk", { standing: "fenced" }, "is fenced"],
+])("the readiness of a member that %s", (_title, evidence, reason) => {
+  expect(whyNotReady({ ...ready, ...evidence }, { heartbeatMs: 100, electionMs: 1000 })).toBe(reason);
+});

@@ -1,0 +1,96 @@
+/** When a member is *ready*: a vote for it would not weaken the cluster. */
+import type { LogIndex, MemberId } from "@quorate/base";
+import type { MemberContext } from "../context.ts";
+import type { MemberOptions } from "../options.ts";
+import { healthyAfterMs } from "./reconfiguration.ts";
+
+/** What the leader knows about a member. */
+export interface ReadyEvidence {
+  /** It has published its name. */
+  readonly isStarted: boolean;
+  /** Age of the connection. Undefined if there is none. */
+  readonly connectedMs: number | undefined;
+  /** How often it has connected again. */
+  readonly reconnections: number;
+  /** `foreign`: etcd or an earlier release, whose disk has no identity. */
+  readonly standing: "unknown" | "foreign" | "trusted" | "fenced";
+  /** Committed entries that it has not stored, or not applied. */
+  readonly lagEntries: number;
+  /** Time since the first of these entries was committed. */
+  readonly lagMs: number;
+}
+
+type Timing = Pick<MemberOptions, "heartbeatMs" | "electionMs">;
+
+/** With a larger gap, a member refuses the writes of its clients. */
+const lagEntriesMax = 5000;
+const lagMsMax = ({ electionMs }: Timing): number => Math.max(1000, electionMs);
+
+/** A first connection counts soon, so that a join is fast. A member that keeps crashing must last longer each time. */
+export const stableMs = (reconnections: number, { heartbeatMs }: Timing): number =>
+  Math.min(healthyAfterMs, 2 * heartbeatMs * 4 ** reconnections);
+
+/** Returns why a member is not ready, as the end of a sentence about it. Undefined if it is ready. */
+export function whyNotReady(evidence: ReadyEvidence, timing: Timing): string | undefined {
+  const { isStarted, connectedMs, reconnections, standing, lagEntries, lagMs } = evidence;
+  if (standing === "fenced") return "is fenced";
+  if (connectedMs === undefined) return isStarted ? "is not connected" : "has not started";
+  if (lagEntries > lagEntriesMax || lagMs > lagMsMax(timing)) return "is catching up";
+  if (!isStarted) return "is still starting";
+  if (connectedMs < stableMs(reconnections, timing)) return "has no stable connection yet";
+  return standing === "unknown" ? "has not shown the identity of its disk" : undefined;
+}
+
+/** Collects the evidence while this member is the leader. */
+export class Readiness {
+  readonly #context: MemberContext;
+  /** The commit index at the last ticks, oldest first. */
+  #commits: { readonly atMs: number; readonly index: LogIndex }[] = [];
+  /** For each learner, the start of its last connection, and the number of earlier ones. */
+  readonly #connections: Map<MemberId, { readonly sinceMs: number; readonly earlier: number }> = new Map();
+
+  constructor(context: MemberContext) {
+    this.#context = context;
+  }
+
+  onTick(): void {
+    const { clock, link, membership, node, options } = this.#context;
+    for (const id of this.#connections.keys()) if (membership.get(id)?.isLearner !== true) this.#connections.delete(id);
+    for (const { id, isLearner } of membership.list()) {
+      const sinceMs = isLearner ? link.activeSince(id) : 0;
+      const last = this.#connections.get(id);
+      if (sinceMs === 0 || sinceMs === last?.sinceMs) continue;
+      this.#connections.set(id, { sinceMs, earlier: (last?.earlier ?? -1) + 1 });
+    }
+    const atMs = clock.nowMs();
+    this.#commits = this.#commits.filter((commit) => atMs - commit.atMs <= lagMsMax(options));
+    this.#commits.push({ atMs, index: node.commit });
+  }
+
+  /**
+   * Returns why a member is not ready. Only the leader knows the progress of other members.
+   *
+   * @param applied its applied index, if it has just reported that.
+   */
+  whyNotReady(id: MemberId, applied: LogIndex = Number.POSITIVE_INFINITY): string | undefined {
+    const { clock, link, localId, membership, node, options } = this.#context;
+    const reached = Math.min(applied, node.status().progress.find((progress) => progress.id === id)?.match ?? 0);
+    const sinceMs = id === localId ? Number.NEGATIVE_INFINITY : link.activeSince(id);
+    const evidence: ReadyEvidence = {
+      isStarted: (membership.get(id)?.name ?? "") !== "",
+      connectedMs: sinceMs === 0 ? undefined : clock.nowMs() - sinceMs,
+      reconnections: this.#connections.get(id)?.earlier ?? 0,
+      standing: "foreign",
+      lagEntries: Math.max(0, node.commit - reached),
+      lagMs: this.#lagMs(reached),
+    };
+    return whyNotReady(evidence, options);
+  }
+
+  #lagMs(reached: LogIndex): number {
+    const at = this.#commits.findIndex(({ index }) => index > reached);
+    const commit = this.#commits[at];
+    if (commit === undefined) return 0;
+    return at === 0 ? Number.POSITIVE_INFINITY : this.#context.clock.nowMs() - commit.atMs;
+  }
+}
