@@ -14,7 +14,19 @@ const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const protoDir = join(root, "packages/api/proto");
 const outDir = join(root, "packages/api/src/gen");
 
-const files = ["kv", "auth", "membership", "rpc", "raft_internal", "legacy", "lease", "health", "lock", "election"];
+const files = [
+  "kv",
+  "auth",
+  "membership",
+  "rpc",
+  "raft_internal",
+  "legacy",
+  "lease",
+  "health",
+  "lock",
+  "election",
+  "quorate",
+];
 
 /** Fields that contain IDs, by field name or by Message.name. */
 const identities = {
@@ -28,6 +40,7 @@ const identities = {
   NodeID: "MemberId",
   ClusterID: "ClusterId",
   "Member.ID": "MemberId",
+  "MemberHealth.ID": "MemberId",
   "MemberRemoveRequest.ID": "MemberId",
   "MemberUpdateRequest.ID": "MemberId",
   "MemberPromoteRequest.ID": "MemberId",

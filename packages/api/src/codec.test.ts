@@ -13,6 +13,7 @@ import * as lease from "./gen/lease.gen.ts";
 import * as legacy from "./gen/legacy.gen.ts";
 import * as lock from "./gen/lock.gen.ts";
 import * as membership from "./gen/membership.gen.ts";
+import * as quorate from "./gen/quorate.gen.ts";
 import * as internal from "./gen/raft_internal.gen.ts";
 import * as rpc from "./gen/rpc.gen.ts";
 import { decodeCommitted, ProtoError } from "./wire.ts";
@@ -36,6 +37,7 @@ const modules: Record<string, Codec> = {
   "legacy.proto": legacy,
   "lock.proto": lock,
   "membership.proto": membership,
+  "quorate.proto": quorate,
   "raft_internal.proto": internal,
   "rpc.proto": rpc,
 };

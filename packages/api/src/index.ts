@@ -1,3 +1,4 @@
+export * from "./cluster-status.ts";
 export * from "./errors.ts";
 export * from "./gen/election.gen.ts";
 export * from "./gen/health.gen.ts";
@@ -7,9 +8,11 @@ export * as leasepb from "./gen/lease.gen.ts";
 export * as membershippb from "./gen/membership.gen.ts";
 export * as authpb from "./gen/auth.gen.ts";
 export * from "./gen/lock.gen.ts";
+export * from "./gen/quorate.gen.ts";
 export * from "./gen/raft_internal.gen.ts";
 export * from "./gen/rpc.gen.ts";
 export * as protocol from "./protocol.ts";
 export * from "./status-details.ts";
+export * from "./tolerance.ts";
 export * from "./txn-size.ts";
 export * from "./wire.ts";

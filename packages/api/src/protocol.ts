@@ -4,4 +4,5 @@ export * from "./gen/election.gen.ts";
 export * from "./gen/health.gen.ts";
 export * from "./gen/kv.gen.ts";
 export * from "./gen/lock.gen.ts";
+export * from "./gen/quorate.gen.ts";
 export * from "./gen/rpc.gen.ts";

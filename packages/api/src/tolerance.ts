@@ -1,0 +1,66 @@
+/** What a cluster can lose while a quorum remains. Pure arithmetic for servers, clients and tools. */
+
+export interface Voter {
+  /** Empty if the voter is a zone of its own. */
+  readonly zone: string;
+  readonly isHealthy: boolean;
+}
+
+/** The voters of a configuration: one list, or both halves of a joint configuration. Empty lists are ignored. */
+export type VoterSets = readonly (readonly Voter[])[];
+
+/** The number of further members, or whole zones, that may fail in the worst case. */
+export interface Tolerance {
+  readonly members: number;
+  readonly zones: number;
+}
+
+export const quorumOf = (voters: number): number => Math.floor(voters / 2) + 1;
+
+/** Returns each zone with its number of voters, the largest first. */
+export function zoneSizes(voters: readonly Pick<Voter, "zone">[]): { zone: string; voters: number }[] {
+  const named = new Map<string, number>();
+  for (const { zone } of voters) if (zone !== "") named.set(zone, (named.get(zone) ?? 0) + 1);
+  const own = voters.filter(({ zone }) => zone === "").map(() => ({ zone: "", voters: 1 }));
+  return [...[...named].map(([zone, count]) => ({ zone, voters: count })), ...own].sort((a, b) => b.voters - a.voters);
+}
+
+/** Returns the healthy voters beyond the quorum. Negative without a quorum. */
+const spareOf = (voters: readonly Voter[]): number =>
+  voters.filter(({ isHealthy }) => isHealthy).length - quorumOf(voters.length);
+
+/** In the worst case, the zones with the most healthy voters fail first. */
+function spareZonesOf(voters: readonly Voter[]): number {
+  let spare = spareOf(voters);
+  let zones = 0;
+  for (const size of zoneSizes(voters.filter(({ isHealthy }) => isHealthy))) {
+    spare -= size.voters;
+    if (spare < 0) break;
+    zones += 1;
+  }
+  return zones;
+}
+
+/** Tells whether the healthy voters are a majority of each set. False if there is no voter. */
+export function hasQuorum(sets: VoterSets): boolean {
+  const used = sets.filter((voters) => voters.length > 0);
+  return used.length > 0 && used.every((voters) => spareOf(voters) >= 0);
+}
+
+/**
+ * Returns what may fail, in any combination, while each set keeps its majority. Both numbers are 0 without a quorum.
+ *
+ * Source: Raft dissertation §4.3 for the two halves.
+ */
+export function toleranceOf(sets: VoterSets): Tolerance {
+  if (!hasQuorum(sets)) return { members: 0, zones: 0 };
+  const used = sets.filter((voters) => voters.length > 0);
+  return { members: Math.min(...used.map(spareOf)), zones: Math.min(...used.map(spareZonesOf)) };
+}
+
+/** Tells whether one zone has several voters that the quorum cannot spare, or two voters more than another zone. */
+export function isLopsided(voters: readonly Pick<Voter, "zone">[]): boolean {
+  const sizes = zoneSizes(voters).map((size) => size.voters);
+  const [largest = 0] = sizes;
+  return largest > 1 && (voters.length - largest < quorumOf(voters.length) || largest - Math.min(...sizes) > 1);
+}
