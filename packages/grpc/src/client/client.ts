@@ -223,6 +223,7 @@ export class GrpcClient implements SessionOwner {
         headerBytesMax: this.#options.headerBytesMax ?? 64 * 1024,
         flood: defaultFloodLimits,
         unsentBytesMax: 4 * 1024 * 1024,
+        isMarked: this.#options.isMarked === true,
       },
       this.#options.receiveMessageBytesMax ?? 4 * 1024 * 1024,
       responseMemory,

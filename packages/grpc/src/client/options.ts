@@ -60,6 +60,8 @@ export interface GrpcClientOptions {
    * Maximum number of calls that wait for a connection or a free stream. Further calls fail with RESOURCE_EXHAUSTED.
    */
   readonly waitingCallsMax?: number;
+  /** Marks the connection, so that a server with `acceptsOnlyMarked` accepts it. */
+  readonly isMarked?: boolean;
   /** Called after each change of the state. `reason` explains a failure. */
   readonly onState?: (state: ClientState, reason: string) => void;
 }

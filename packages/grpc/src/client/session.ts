@@ -6,6 +6,7 @@ import type { FieldPairs } from "../h2/hpack-encoder.ts";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
 import type { SessionOptions } from "../h2/connection.ts";
 import { Session } from "../h2/session.ts";
+import { markSetting } from "../h2/marked.ts";
 import type { Http2Stream } from "../h2/stream.ts";
 import type { ClientKeepaliveOptions } from "./options.ts";
 import { type AttemptSink, ClientStream } from "./stream.ts";
@@ -47,7 +48,7 @@ export class ClientSession extends Session {
 
   constructor(
     socket: Socket,
-    options: SessionOptions,
+    options: SessionOptions & { readonly isMarked?: boolean },
     messageBytesMax: number,
     responseMemory: ResponseMemory | undefined,
     keepalive: ClientKeepaliveOptions,
@@ -62,6 +63,7 @@ export class ClientSession extends Session {
     this.announce([
       [Setting.enablePush, 0],
       [Setting.maxHeaderListSize, options.headerBytesMax],
+      ...(options.isMarked === true ? [[markSetting, 1] as const] : []),
     ]);
     // Sent immediately instead of at the end of the turn, because calls wait for the handshake.
     this.sender.output.flush();

@@ -9,6 +9,7 @@ import net, { type ListenOptions, type Server as NetServer, type Socket } from "
 import tls, { type Server as TlsServer, TLSSocket, type TlsOptions } from "node:tls";
 import { DeadlineWheel } from "../deadline.ts";
 import { ErrorCode, putFrameHeader, putUint32, FrameType } from "../h2/frames.ts";
+import { isMarked } from "../h2/marked.ts";
 import { SocketReadQueue } from "../h2/socket-read-queue.ts";
 import type { Http2Stream } from "../h2/stream.ts";
 import { TurnFlusher } from "../h2/turn.ts";
@@ -69,6 +70,11 @@ export class GrpcServer implements PrefaceOutcome {
     bytesReceived: 0,
     bytesSent: 0,
   };
+  /**
+   * Closes new HTTP/2 connections before the handshake, unless they are marked. Their clients have sent no call yet, so
+   * they turn to another server.
+   */
+  acceptsOnlyMarked = false;
   readonly #http1: Http1Handler;
   readonly #slowReaders: SlowReaders;
   readonly #sessions = new Set<ServerSession>();
@@ -139,6 +145,11 @@ export class GrpcServer implements PrefaceOutcome {
   onHttp2(socket: Socket, rest: Buffer): void {
     const options = this.#newSockets.get(socket);
     this.#newSockets.delete(socket);
+    if (this.acceptsOnlyMarked && !isMarked(rest)) {
+      socket.on("error", () => {});
+      socket.destroy();
+      return;
+    }
     const session = new ServerSession(this, socket, options?.enforcePingInterval ?? true);
     this.#sessions.add(session);
     this.stats.connections += 1;
