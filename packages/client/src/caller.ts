@@ -3,7 +3,7 @@ import { KvError, ProtoError, Status } from "@quorate/api";
 import type { ResponseMemory } from "@quorate/base";
 import { type Connection, Connections } from "./connections.ts";
 import { connectWith, UnaryTransport } from "./custom-connect.ts";
-import { parseEndpoint } from "./endpoint.ts";
+import { type Endpoint, parseEndpoint } from "./endpoint.ts";
 import { ClientError, closedError, codeOfMessage, toError } from "./errors.ts";
 import { grpcConnect, limitsDefault } from "./grpc-transport.ts";
 import { isStaleToken, Login, type User } from "./login.ts";
@@ -14,6 +14,7 @@ import { SilenceMonitor } from "./silence-monitor.ts";
 import type {
   CallOptions,
   Connect,
+  ConnectionLimits,
   Failure,
   Fields,
   Outcome,
@@ -216,8 +217,22 @@ export class Caller {
     if (this.isClosed) throw closedError();
   }
 
-  #connect(connection: Connection): StreamTransport {
-    const { endpoint } = connection;
+  /** The timeout of a call that sets none. */
+  get timeoutMs(): number {
+    return this.#options.timeoutMs ?? timeoutMsDefault;
+  }
+
+  /** The addresses from the caller, and those of other members that have answered. */
+  get addresses(): readonly Endpoint[] {
+    return this.#connections.all.filter(({ isDown }) => !isDown).map(({ endpoint }) => endpoint);
+  }
+
+  /** Opens a separate connection, which a member accepts also before it is ready. The caller closes it. */
+  connectForStatus(endpoint: Endpoint): StreamTransport {
+    return this.#transportTo(endpoint, { isForStatus: true }, () => undefined);
+  }
+
+  #transportTo(endpoint: Endpoint, more: Partial<ConnectionLimits>, onLost: () => void): StreamTransport {
     const tls = endpoint.tls ? (this.#options.tls ?? {}) : undefined;
     const {
       dialTimeoutMs = limitsDefault.dialTimeoutMs,
@@ -227,8 +242,12 @@ export class Caller {
       responseMemory,
     } = this.#options;
     const keepalive = { keepaliveTimeMs, keepaliveTimeoutMs };
-    const limits = { dialTimeoutMs, ...keepalive, responseBytesMax, responseMemory };
-    const transport = this.#connectWith(endpoint, tls, limits, () => {
+    const limits = { dialTimeoutMs, ...keepalive, responseBytesMax, responseMemory, ...more };
+    return this.#connectWith(endpoint, tls, limits, onLost);
+  }
+
+  #connect(connection: Connection): StreamTransport {
+    const transport = this.#transportTo(connection.endpoint, {}, () => {
       this.#connections.leave(connection);
       this.#members?.onLost();
     });
@@ -283,6 +302,11 @@ export class Caller {
   /** Gets a new token, if the client has a user. */
   async logIn(): Promise<void> {
     await this.#login?.renew();
+  }
+
+  /** Returns the metadata of the client, including its token, followed by `more`. */
+  metadataWith(more: Fields): Fields {
+    return this.#metadata(more);
   }
 
   #metadata(more: Fields): Fields {

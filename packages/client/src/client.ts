@@ -2,6 +2,7 @@ import {
   type AlarmRequest,
   type AlarmResponse,
   ClusterMethods,
+  type ClusterStatusResponse,
   type CompactionRequest,
   type CompactionResponse,
   type DefragmentResponse,
@@ -80,6 +81,7 @@ import {
 } from "@quorate/api";
 import { copyBytes, type LeaseId, type MemberId } from "@quorate/base";
 import { Caller, type CallerOptions, type RequestOptions } from "./caller.ts";
+import { readClusterStatus } from "./cluster-status.ts";
 import { type KeepAliveOptions, keepAlive, renew } from "./keep-alive.ts";
 import { expectManyListeners, throwIfAborted } from "./signals.ts";
 import { receiveSnapshot } from "./snapshot.ts";
@@ -238,6 +240,14 @@ export class Client {
   async memberList(linearizable = true, options?: RequestOptions): Promise<MemberListResponse> {
     const message = encodeMemberListRequest({ linearizable });
     return decodeMemberListResponse(await this.#caller.call(ClusterMethods.memberList, message, "read", options));
+  }
+
+  /**
+   * Returns the health of each member, and what the cluster can lose now. It needs no quorum: it asks all endpoints at
+   * once, and prefers an answer with one. For etcd, it asks each member at its client URL and fills `missingGuarantees`.
+   */
+  clusterStatus(options?: RequestOptions): Promise<ClusterStatusResponse> {
+    return readClusterStatus(this.#caller, options);
   }
 
   async memberAdd(

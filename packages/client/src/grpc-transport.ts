@@ -144,6 +144,7 @@ class GrpcTransport implements StreamTransport {
       target: endpoint.unix ? { path: host } : { host, port },
       connectTimeoutMs: limits.dialTimeoutMs,
       backoff,
+      isMarked: limits.isForStatus === true,
       keepalive: {
         // The gRPC client sends a ping after one to two of these periods without traffic.
         timeMs: Math.max(limits.keepaliveTimeMs, keepaliveTimeMsMin) / 2,

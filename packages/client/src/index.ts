@@ -5,6 +5,8 @@ export {
   type AlarmRequest,
   type AlarmResponse,
   AlarmType,
+  type CanLose,
+  type ClusterStatusResponse,
   type CompactionRequest,
   type CompactionResponse,
   type Compare,
@@ -33,6 +35,7 @@ export {
   type LeaseTimeToLiveResponse,
   type Member,
   type MemberAddResponse,
+  type MemberHealth,
   type MemberListResponse,
   type MemberPromoteResponse,
   type MemberRemoveResponse,
@@ -59,8 +62,12 @@ export {
   SortTarget,
   Status,
   type StatusResponse,
+  type Tolerance,
+  toleranceOf,
   type TxnRequest,
   type TxnResponse,
+  type Voter,
+  type VoterSets,
   type WatchCreateRequest,
 } from "@quorate/api";
 export {
@@ -87,6 +94,7 @@ export {
   requireLeader,
 } from "./caller.ts";
 export { Client, prefixEnd } from "./client.ts";
+export { readClusterStatus } from "./cluster-status.ts";
 export { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
 export { ClientError, codeOfMessage, explanationIn, failureOf } from "./errors.ts";
 export { grpcConnect, type NodeTlsOptions, toNodeTls } from "./grpc-transport.ts";

@@ -109,6 +109,8 @@ export interface ConnectionLimits {
   readonly responseBytesMax?: number | undefined;
   /** Limits the memory of large responses while they are received. By default, there is no limit. */
   readonly responseMemory?: ResponseMemory | undefined;
+  /** The connection is for the status of the cluster. A member that is not ready accepts only such connections. */
+  readonly isForStatus?: boolean | undefined;
 }
 
 /**

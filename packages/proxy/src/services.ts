@@ -1,8 +1,16 @@
-import { AuthMethods, ClusterMethods, HealthMethods, LeaseMethods, MaintenanceMethods } from "@quorate/api";
-import type { Repeat } from "@quorate/client";
+import {
+  AuthMethods,
+  ClusterMethods,
+  encodeClusterStatusResponse,
+  HealthMethods,
+  LeaseMethods,
+  MaintenanceMethods,
+  MembershipMethods,
+} from "@quorate/api";
+import { readClusterStatus, type Repeat } from "@quorate/client";
 import type { GrpcServer } from "@quorate/grpc";
-import type { ProxyContext } from "./context.ts";
-import { type ConvertAnswer, forward, forwardStream, signalOf, unary } from "./forward.ts";
+import { failCall, type ProxyContext } from "./context.ts";
+import { type ConvertAnswer, forward, forwardStream, requestOptions, signalOf, unary } from "./forward.ts";
 import { convertMessage } from "./message-parts.ts";
 
 /** Frequent calls. The cluster answers them within seconds, also if their clients have given up. */
@@ -38,6 +46,12 @@ export function registerForwarded(server: GrpcServer, context: ProxyContext): vo
   for (const path of [MaintenanceMethods.snapshot, HealthMethods.watch]) {
     server.stream(path, (stream) => forwardStream(context, stream));
   }
+  // The proxy computes the answer for etcd, because its clients get another member list and may not reach the members.
+  unary(server, context, MembershipMethods.status, (call) => {
+    readClusterStatus(context.caller, requestOptions(context, call, signalOf(call)))
+      .then((status) => call.respond(encodeClusterStatusResponse(status)))
+      .catch((error: unknown) => failCall(context, call, error));
+  });
   const { namespace } = context;
   const convert: ConvertAnswer = (answer) =>
     namespace.isEmpty ? answer : convertMessage(context.clock, answer, namespace.encodedLeaseResponse);

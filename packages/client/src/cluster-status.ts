@@ -1,0 +1,80 @@
+/** Reads the health of all members from whichever endpoint knows it best. */
+import {
+  type ClusterStatusResponse,
+  decodeClusterStatusResponse,
+  encodeClusterStatusRequest,
+  MembershipMethods,
+  Status,
+} from "@quorate/api";
+import type { Caller, CallerRequest } from "./caller.ts";
+import type { Endpoint } from "./endpoint.ts";
+import { ClientError, isTemporary, toError } from "./errors.ts";
+import { statusFromEtcd, withLagFromEtcd } from "./etcd-status.ts";
+import { throwIfAborted } from "./signals.ts";
+import { StatusCalls } from "./status-calls.ts";
+
+/** After an answer without a quorum, the other endpoints have this time to show one. */
+const graceMs = 500;
+/** Pause before all endpoints are asked again. A member that has just started opens its port a little later. */
+const retryMs = 200;
+
+async function askEndpoint(calls: StatusCalls, endpoint: Endpoint): Promise<ClusterStatusResponse> {
+  const outcome = await calls.send(endpoint, MembershipMethods.status, encodeClusterStatusRequest({}));
+  if (outcome.ok) return withLagFromEtcd(calls, endpoint, decodeClusterStatusResponse(outcome.message));
+  if (outcome.status === Status.unimplemented) return statusFromEtcd(calls, endpoint);
+  throw toError(outcome, endpoint.text);
+}
+
+/** Asks all endpoints at once, so that a dead one costs no time. Returns the errors if none answers. */
+async function askAll(caller: Caller, calls: StatusCalls): Promise<ClusterStatusResponse | unknown[]> {
+  const errors: unknown[] = [];
+  const answers: (ClusterStatusResponse | undefined)[] = [];
+  await new Promise<unknown>((resolve) => {
+    const asked = calls.endpoints.map(async (endpoint, at) => {
+      try {
+        const answer = await askEndpoint(calls, endpoint);
+        answers[at] = answer;
+        if (answer.hasQuorum) resolve(undefined);
+        else caller.pause(graceMs, calls.signal).then(resolve, resolve);
+      } catch (error) {
+        errors.push(error);
+      }
+    });
+    Promise.all(asked).then(resolve, resolve);
+  });
+  return answers.find((answer) => answer?.hasQuorum) ?? answers.find((answer) => answer !== undefined) ?? errors;
+}
+
+/**
+ * See `Client.clusterStatus`. The call has connections of its own, because a member that is not ready accepts no
+ * ordinary ones.
+ */
+export async function readClusterStatus(caller: Caller, request: CallerRequest = {}): Promise<ClusterStatusResponse> {
+  const timeoutMs = request.timeoutMs ?? caller.timeoutMs;
+  const deadlineMs = caller.nowMs() + timeoutMs;
+  for (;;) {
+    caller.throwIfClosed();
+    throwIfAborted(request.signal);
+    const calls = new StatusCalls(caller, request, deadlineMs);
+    const result = await askAll(caller, calls).finally(() => calls.close());
+    if (!Array.isArray(result)) return result;
+    throwIfAborted(request.signal);
+    const [first = new ClientError(Status.unavailable, "no endpoints", "")] = result;
+    const lasting = result.filter((error) => !isTemporary(error));
+    if (lasting.length === result.length || timeoutMs === Number.POSITIVE_INFINITY) throw first;
+    if (caller.nowMs() + retryMs >= deadlineMs) throw lasting.length > 0 ? lasting[0] : noAnswer(result);
+    await caller.pause(retryMs, request.signal);
+  }
+}
+
+function noAnswer(errors: readonly unknown[]): ClientError {
+  const failures = errors.filter((error) => error instanceof ClientError);
+  const causes = failures.map(({ endpoint, message }) => `\n  ${endpoint}: ${message}`).join("");
+  const explanation = `No endpoint answers. Start a member, or give the client URL of one that runs.${causes}`;
+  return new ClientError(
+    Status.deadlineExceeded,
+    "context deadline exceeded",
+    failures[0]?.endpoint ?? "",
+    explanation,
+  );
+}

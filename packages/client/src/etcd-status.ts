@@ -1,0 +1,213 @@
+/** Computes the status of a cluster from etcd's own calls: the member list, and the status of each member. */
+import {
+  ClusterMethods,
+  type ClusterStatusResponse,
+  countVoters,
+  decodeClusterStatusResponse,
+  decodeMemberListResponse,
+  decodeStatusResponse,
+  decodeTxnResponse,
+  encodeClusterStatusRequest,
+  encodeMemberListRequest,
+  encodeRangeRequest,
+  encodeStatusRequest,
+  encodeTxnRequest,
+  KVMethods,
+  MaintenanceMethods,
+  type Member,
+  type MemberHealth,
+  type MemberState,
+  MembershipMethods,
+  newMemberHealth,
+  ProtoError,
+  quorumOf,
+  type StatusResponse,
+} from "@quorate/api";
+import { type ClusterId, type MemberId, noMember, utf8Encode } from "@quorate/base";
+import { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
+import { codeOfMessage, toError } from "./errors.ts";
+import type { StatusCalls } from "./status-calls.ts";
+import type { Outcome } from "./transport.ts";
+
+/** A member that needs longer for its own status counts as unreachable. */
+const probe = { timeoutMs: 1000 } as const;
+const anonymousProbe = { ...probe, isAnonymous: true } as const;
+/** Members answer at different moments, so a busy cluster always shows some lag. */
+const lagEntriesMax = 1000;
+
+const missingGuarantees: readonly string[] = [
+  "The members run etcd or an earlier release of Quorate, so this status comes from one call to each client URL. A member that only this machine cannot reach counts as unreachable.",
+  "Zones, reconnections and crash loops are unknown. Each member counts as a zone of its own.",
+  "A member with a wiped disk or an older copy is not fenced, and a voter counts for the quorum as soon as it is added.",
+];
+
+/** Returns `from`, which may lead through a port mapping, and the client URLs of these members. */
+function addressesOf(from: Endpoint, members: readonly Pick<Member, "clientUrls">[]): Endpoint[] {
+  const listed = members
+    .flatMap(({ clientUrls }) => clientUrls)
+    .flatMap((url) => {
+      try {
+        const endpoint = parseEndpoint(url);
+        // A client that was told to use TLS must not send its requests in the clear.
+        return endpoint.unix || (from.tls && !endpoint.tls) ? [] : [endpoint];
+      } catch (error) {
+        if (!(error instanceof EndpointError)) throw error;
+        return [];
+      }
+    });
+  return [...new Map([from, ...listed].map((endpoint) => [endpoint.text, endpoint])).values()];
+}
+
+function decoded<Answer>(outcome: Outcome, decode: (message: Uint8Array) => Answer): Answer | undefined {
+  try {
+    return outcome.ok ? decode(outcome.message) : undefined;
+  } catch (error) {
+    // Another program has taken over the address.
+    if (!(error instanceof ProtoError)) throw error;
+    return undefined;
+  }
+}
+
+async function statusAt(calls: StatusCalls, to: Endpoint, clusterId: ClusterId): Promise<StatusResponse | undefined> {
+  const request = encodeStatusRequest({});
+  let outcome = await calls.send(to, MaintenanceMethods.status, request, anonymousProbe);
+  if (!outcome.ok && codeOfMessage(outcome.message) === "userEmpty") {
+    // The address gets no credentials before it is known to be a member. An empty transaction needs no user.
+    const empty = await calls.send(to, KVMethods.txn, encodeTxnRequest({}), anonymousProbe);
+    if (decoded(empty, decodeTxnResponse)?.header?.clusterId !== clusterId) return undefined;
+    outcome = await calls.send(to, MaintenanceMethods.status, request, probe);
+    // Without the right to ask, every member would look unreachable.
+    const code = outcome.ok ? undefined : codeOfMessage(outcome.message);
+    if (!outcome.ok && (code === "userEmpty" || code === "permissionDenied")) throw toError(outcome, to.text);
+  }
+  const status = decoded(outcome, decodeStatusResponse);
+  return status?.header?.clusterId === clusterId ? status : undefined;
+}
+
+async function statusesAt(
+  calls: StatusCalls,
+  addresses: readonly Endpoint[],
+  clusterId: ClusterId,
+): Promise<Map<MemberId, StatusResponse>> {
+  const all = await Promise.all(addresses.map((to) => statusAt(calls, to, clusterId)));
+  return new Map(all.flatMap((status) => (status?.header === undefined ? [] : [[status.header.memberId, status]])));
+}
+
+/** In a mixed cluster, a member of Quorate knows more than etcd's calls show. */
+async function quorateStatusAt(
+  calls: StatusCalls,
+  to: Endpoint,
+  clusterId: ClusterId,
+): Promise<ClusterStatusResponse | undefined> {
+  // The member itself waits up to a second for a silent one.
+  const options = { timeoutMs: 2 * probe.timeoutMs, isAnonymous: true };
+  const outcome = await calls.send(to, MembershipMethods.status, encodeClusterStatusRequest({}), options);
+  const status = decoded(outcome, decodeClusterStatusResponse);
+  return status?.header?.clusterId === clusterId ? status : undefined;
+}
+
+/** A linearizable read proves a quorum, also if this machine reaches only one member. */
+async function canRead(calls: StatusCalls, from: Endpoint): Promise<boolean> {
+  const request = encodeRangeRequest({ key: utf8Encode("health"), countOnly: true });
+  const outcome = await calls.send(from, KVMethods.range, request, probe);
+  return outcome.ok || codeOfMessage(outcome.message) === "permissionDenied";
+}
+
+function judge(
+  member: Member,
+  status: StatusResponse | undefined,
+  lag: number,
+  hasLeader: boolean,
+): [MemberState, string] {
+  if (status === undefined) {
+    if (member.clientUrls.length === 0) return ["unstarted", ""];
+    return ["unreachable", `it does not answer at ${member.clientUrls.join(",")}`];
+  }
+  if (hasLeader && status.leader === noMember) return ["unreachable", "it runs, but it has no contact with the leader"];
+  return [lag > lagEntriesMax ? "catching-up" : "healthy", ""];
+}
+
+const highestCommit = (statuses: ReadonlyMap<MemberId, StatusResponse>): number =>
+  Math.max(0, ...[...statuses.values()].map(({ raftIndex }) => raftIndex));
+
+function withLag(
+  status: ClusterStatusResponse,
+  statuses: ReadonlyMap<MemberId, StatusResponse>,
+): ClusterStatusResponse {
+  const commit = highestCommit(statuses);
+  const members = status.members.map((member): MemberHealth => {
+    const own = statuses.get(member.id);
+    if (own === undefined || !member.isLagUnknown) return member;
+    const lagEntries = Math.max(commit, status.commitIndex) - own.raftIndex;
+    const state = member.state === "healthy" && lagEntries > lagEntriesMax ? "catching-up" : member.state;
+    return { ...member, lagEntries, isLagUnknown: false, state };
+  });
+  const isSame = members.every(({ state }, at) => state === status.members[at]?.state);
+  return { ...status, members, ...(isSame ? {} : countVoters(members, status.hasQuorum)) };
+}
+
+/** Adds the lag of etcd's followers. A member of Quorate knows it only while it leads. */
+export async function withLagFromEtcd(
+  calls: StatusCalls,
+  from: Endpoint,
+  status: ClusterStatusResponse,
+): Promise<ClusterStatusResponse> {
+  const unknown = status.members.filter((member) => member.isLagUnknown && member.state === "healthy");
+  if (unknown.length === 0 || status.header === undefined) return status;
+  return withLag(status, await statusesAt(calls, addressesOf(from, unknown), status.header.clusterId));
+}
+
+/** Returns the status of the cluster of `from`, which does not have Quorate's call. */
+export async function statusFromEtcd(calls: StatusCalls, from: Endpoint): Promise<ClusterStatusResponse> {
+  await calls.logIn();
+  const listed = await calls.send(from, ClusterMethods.memberList, encodeMemberListRequest({}));
+  if (!listed.ok && codeOfMessage(listed.message) === "notSupportedForLearner") {
+    const explanation = `${from.text} is a learner of etcd, which does not list the members. Ask a voter instead.`;
+    throw toError({ ...listed, explanation }, from.text);
+  }
+  if (!listed.ok) throw toError(listed, from.text);
+  const list = decodeMemberListResponse(listed.message);
+  const clusterId = list.header?.clusterId ?? (0n as ClusterId);
+  const addresses = addressesOf(from, list.members);
+  const [statuses, isReadable, better] = await Promise.all([
+    statusesAt(calls, addresses, clusterId),
+    canRead(calls, from),
+    Promise.all(addresses.map((to) => quorateStatusAt(calls, to, clusterId))),
+  ]);
+  const best = better.find((status) => status?.hasQuorum) ?? (isReadable ? undefined : better.find(Boolean));
+  if (best !== undefined) return withLag(best, statuses);
+
+  const voters = list.members.filter(({ isLearner }) => !isLearner);
+  const newest = [...statuses.values()]
+    .filter(({ leader }) => leader !== noMember)
+    .sort((a, b) => b.raftTerm - a.raftTerm);
+  const leader = newest[0]?.leader ?? noMember;
+  const followers = voters.filter(({ id }) => leader !== noMember && statuses.get(id)?.leader === leader);
+  const hasQuorum = isReadable || followers.length >= quorumOf(voters.length);
+  const commitIndex = highestCommit(statuses);
+  const members = list.members.map((member): MemberHealth => {
+    const status = statuses.get(member.id);
+    const lagEntries = commitIndex - (status?.raftIndex ?? 0);
+    const [state, reason] = judge(member, status, lagEntries, hasQuorum);
+    const { isLearner, ...identity } = member;
+    return {
+      ...newMemberHealth(),
+      ...identity,
+      role: isLearner ? "learner" : "voter",
+      state,
+      reason,
+      lagEntries,
+      isLagUnknown: status === undefined,
+      lastContactMs: status === undefined ? -1 : 0,
+      isForeign: true,
+    };
+  });
+  return {
+    header: list.header,
+    leader: hasQuorum ? leader : noMember,
+    ...countVoters(members, hasQuorum),
+    members,
+    commitIndex,
+    missingGuarantees: [...missingGuarantees],
+  };
+}

@@ -1,0 +1,62 @@
+/** The connections and calls of one attempt to read the status of a cluster. */
+import type { Caller, CallerRequest } from "./caller.ts";
+import type { Endpoint } from "./endpoint.ts";
+import { expectManyListeners, firstOf, throwIfAborted } from "./signals.ts";
+import type { Outcome, Transport } from "./transport.ts";
+
+export interface SendOptions {
+  /** Ends the call before the deadline of the attempt. */
+  readonly timeoutMs?: number;
+  /** Sends no credentials, because the address is not known to be a member. */
+  readonly isAnonymous?: boolean;
+}
+
+/** Sends each call once, to one address. */
+export class StatusCalls {
+  /** The addresses that the client uses for its other calls. */
+  readonly endpoints: readonly Endpoint[];
+  readonly #caller: Caller;
+  readonly #request: CallerRequest;
+  readonly #deadlineMs: number;
+  readonly #transports = new Map<string, Transport>();
+  readonly #closing = new AbortController();
+  readonly #end: ReturnType<typeof firstOf>;
+
+  constructor(caller: Caller, request: CallerRequest, deadlineMs: number) {
+    this.endpoints = caller.addresses;
+    this.#caller = caller;
+    this.#request = request;
+    this.#deadlineMs = deadlineMs;
+    this.#end = firstOf(this.#closing.signal, caller.closing, request.signal);
+    expectManyListeners(this.signal);
+  }
+
+  /** Fires when the attempt ends. */
+  get signal(): AbortSignal {
+    return this.#end.signal;
+  }
+
+  /** Gets a token, if the client has a user. */
+  logIn(): Promise<void> {
+    return this.#caller.logIn();
+  }
+
+  send(to: Endpoint, path: string, message: Uint8Array, options: SendOptions = {}): Promise<Outcome> {
+    throwIfAborted(this.signal);
+    const transport = this.#transports.get(to.text) ?? this.#caller.connectForStatus(to);
+    this.#transports.set(to.text, transport);
+    const leftMs = Math.max(1, this.#deadlineMs - this.#caller.nowMs());
+    const timeoutMs = Math.min(leftMs, options.timeoutMs ?? leftMs);
+    const metadata = options.isAnonymous === true ? [] : this.#caller.metadataWith(this.#request.metadata ?? []);
+    return new Promise((resolve) =>
+      transport.unary(path, message, { metadata, timeoutMs, signal: this.signal }, resolve),
+    );
+  }
+
+  /** Cancels the running calls. It does not wait for the connections, because a paused member never closes its side. */
+  close(): void {
+    this.#closing.abort();
+    this.#end.release();
+    for (const transport of this.#transports.values()) transport.close().catch(() => undefined);
+  }
+}
