@@ -291,7 +291,7 @@ describe("the start of a server", () => {
     }
   });
 
-  test("while a member waits for the others, it serves only its metrics URL, and SIGTERM ends it", async () => {
+  test("while a member waits for the others, it serves only metrics and health, and SIGTERM ends it", async () => {
     for (const program of ["quorate", "etcd-3.6"].filter((name) => serverCommand(name) !== undefined)) {
       const [client = 0, metrics = 0] = await freePorts(2);
       const flags = [
@@ -304,7 +304,9 @@ describe("the start of a server", () => {
       await alone.process.waitForOutput(/serving peer traffic/);
       await alone.process.waitForOutput(/serving metrics/);
       for (const url of [alone.clientUrl, `http://127.0.0.1:${client}`]) {
-        await expect(fetch(`${url}/health`, { signal: AbortSignal.timeout(300) })).rejects.toThrow();
+        const health = (): Promise<Response> => fetch(`${url}/health`, { signal: AbortSignal.timeout(300) });
+        if (program === "quorate") expect((await waitFor("the client port to open", health)).status).toBe(503);
+        else await expect(health()).rejects.toThrow();
       }
       const answer = async (path: string): Promise<[number, string]> => {
         const response = await fetch(`http://127.0.0.1:${metrics}${path}`);

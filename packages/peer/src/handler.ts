@@ -34,7 +34,7 @@ import {
   serverVersion,
   toFieldMismatch,
 } from "./headers.ts";
-import type { PeerAnswer, PeerHost } from "./host.ts";
+import { type PeerAnswer, type PeerHost, statusPath } from "./host.ts";
 import { refusalToStep } from "./inbox.ts";
 import type { PeerLimits } from "./limits.ts";
 import type { Peer } from "./peer.ts";
@@ -125,6 +125,7 @@ export class PeerHandler {
       ["/members/hashkv", ["GET", (request, response) => this.#onHashKv(request, response)]],
       ["/version", ["GET", (_request, response) => this.#onVersion(response)]],
       ["/downgrade/enabled", ["GET", (_request, response) => this.#onDowngradeEnabled(response)]],
+      [statusPath, ["POST", (_request, response) => this.#onStatus(response)]],
       ["/leases", ["POST", (request, response, path) => this.#onLeases(request, response, path)]],
       ["/leases/internal", ["POST", (request, response, path) => this.#onLeases(request, response, path)]],
     ]);
@@ -352,6 +353,12 @@ export class PeerHandler {
     const { host } = this.#context;
     const headers = host.features === undefined ? {} : { [featuresHeader]: host.features.join(",") };
     answer(response, { status: 200, body: host.versionJson(), contentType: json }, headers);
+  }
+
+  #onStatus(response: ServerResponse): void {
+    const view = this.#context.host.statusView?.();
+    if (view === undefined) answer(response, { status: 404, body: "404 page not found" });
+    else response.writeHead(200, { "Content-Type": protobuf }).end(view);
   }
 
   #onMembers(response: ServerResponse): void {

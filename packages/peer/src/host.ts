@@ -16,6 +16,9 @@ export interface PeerBinaryAnswer {
   readonly body: Uint8Array | string;
 }
 
+/** The path at which a member tells how it sees the cluster. etcd does not have it. */
+export const statusPath = "/quorate/status";
+
 /** What the transport needs from its member. */
 export interface PeerHost {
   readonly memberId: MemberId;
@@ -55,6 +58,8 @@ export interface PeerHost {
   hashKv(revision: number): Promise<PeerAnswer>;
   /** Stores the database of a received snapshot as `<index>.snap.db`. */
   receiveSnapshotDb(index: number): DatabaseSink;
+  /** Answers `statusPath` in protobuf. Without this method, it has the status 404. */
+  statusView?(): Uint8Array;
   /** Answers `/leases` and `/leases/internal`. Without this method, they have the status 404. */
   leases?(path: string, body: Uint8Array): Promise<PeerBinaryAnswer>;
 }

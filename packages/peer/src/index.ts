@@ -1,6 +1,6 @@
 export type { PeerTraffic } from "./context.ts";
 export type { DialSettings } from "./dialer.ts";
-export type { PeerAnswer, PeerBinaryAnswer, PeerHost } from "./host.ts";
+export { type PeerAnswer, type PeerBinaryAnswer, type PeerHost, statusPath } from "./host.ts";
 export { defaultLimits, type PeerLimits } from "./limits.ts";
 export { LeaseQueries } from "./lease-queries.ts";
 export type { Listening } from "./listener.ts";

@@ -31,6 +31,8 @@ export class ClientListeners {
   readonly #metrics: ExtraListener;
   readonly #httpAlone: ExtraListener;
   readonly #budget: ConnectionBudget;
+  #opened: Promise<void> | undefined;
+  #isServing = false;
   /** Called after clients were told that the server closes. It ends calls that would never end by themselves. */
   onClosing: (() => void) | undefined = undefined;
 
@@ -107,8 +109,33 @@ export class ClientListeners {
     }
   }
 
-  /** Opens the listeners for clients. The member must be ready. @throws the listener's error. */
+  /** True after `open`. */
+  get isServing(): boolean {
+    return this.#isServing;
+  }
+
+  /**
+   * Opens the client ports of a member that is not ready, for its status and its health only. Other gRPC clients cannot
+   * complete a connection, so they use the other members. @throws the listener's error.
+   */
+  openForStatus(): Promise<void> {
+    this.grpc.acceptsOnlyMarked = !this.#isServing;
+    this.#opened ??= this.#openPorts();
+    return this.#opened;
+  }
+
+  /** Serves clients. The member must be ready. @throws the listener's error. */
   async open(): Promise<void> {
+    this.#isServing = true;
+    await this.openForStatus();
+    for (const urls of groupByAddress(this.#config.listenClientUrls)) {
+      this.#logger.log("info", "ready to serve client requests");
+      for (const url of urls) this.#logServing(url, this.#isGrpcAlone ? "grpc" : "grpc+http");
+    }
+    for (const url of this.#config.listenClientHttpUrls) this.#logServing(url, "http");
+  }
+
+  async #openPorts(): Promise<void> {
     for (const urls of groupByAddress(this.#config.listenClientUrls)) {
       const port = new Port({
         budget: this.#budget,
@@ -117,13 +144,8 @@ export class ClientListeners {
       });
       this.#ports.push(port);
       await port.open(listenOptions(urls[0] as MemberUrl));
-      this.#logger.log("info", "ready to serve client requests");
-      for (const url of urls) this.#logServing(url, this.#isGrpcAlone ? "grpc" : "grpc+http");
     }
-    for (const url of this.#config.listenClientHttpUrls) {
-      await this.#httpAlone.open(url);
-      this.#logServing(url, "http");
-    }
+    for (const url of this.#config.listenClientHttpUrls) await this.#httpAlone.open(url);
   }
 
   #gate(): TlsGate {

@@ -14,6 +14,7 @@ export class MemberPeerHost implements PeerHost {
   readonly memberId: MemberId;
   readonly clusterId: ClusterId;
   readonly features: readonly string[] = ownFeatures;
+  readonly statusView: () => Uint8Array;
   readonly #peerUrls: readonly string[];
   readonly #member: () => Member;
   readonly #metrics: ServerMetrics;
@@ -26,6 +27,7 @@ export class MemberPeerHost implements PeerHost {
     readonly member: () => Member;
     readonly metrics: ServerMetrics;
     readonly versionJson: () => string;
+    readonly statusView: () => Uint8Array;
   }) {
     this.memberId = parts.memberId;
     this.clusterId = parts.clusterId;
@@ -33,6 +35,7 @@ export class MemberPeerHost implements PeerHost {
     this.#member = parts.member;
     this.#metrics = parts.metrics;
     this.#versionJson = parts.versionJson;
+    this.statusView = parts.statusView;
   }
 
   get serverVersion(): string {

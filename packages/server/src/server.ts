@@ -24,6 +24,8 @@ import { checkRunsOnce } from "./runs-once.ts";
 import type { CallContext } from "./services/calls.ts";
 import type { OpenStreams } from "./services/open-streams.ts";
 import { registerServices } from "./services/register.ts";
+import { StatusMonitor } from "./status/monitor.ts";
+import { whyNotReady } from "./status/readiness.ts";
 import { CertificateWatch } from "./tls/certificate-watch.ts";
 import { openTlsPolicies, type TlsPolicies } from "./tls/policies.ts";
 import type { Repeated } from "./upkeep/repeat.ts";
@@ -65,7 +67,9 @@ export class QuorateServer {
   readonly #streams: OpenStreams;
   readonly #metrics: ServerMetrics;
   readonly #certificates: CertificateWatch;
+  readonly #status: StatusMonitor;
   #upkeep: Repeated | undefined;
+  #isRetired = false;
   #closing: Promise<void> | undefined;
 
   private constructor(
@@ -85,6 +89,7 @@ export class QuorateServer {
       member: () => this.member,
       metrics,
       versionJson,
+      statusView: () => this.#status.ownView(),
     });
     this.#transport = new PeerTransport(host, {
       clock: ports.clock,
@@ -95,6 +100,11 @@ export class QuorateServer {
       ...dial,
     });
     this.member = new Member(options, ports, storage, metrics.snapshots.watching(this.#transport), onStop);
+    this.#status = new StatusMonitor(this.member, {
+      logger: ports.logger,
+      post: (...request) => ports.directory.lease(...request),
+      activeSince: (id) => this.#transport.activeSince(id),
+    });
     const router = new Router({
       member: this.member,
       logger: new LogLimit(logger, ports.clock),
@@ -104,6 +114,7 @@ export class QuorateServer {
       hosts: config.hostWhitelist,
       versionJson,
       metricsText: () => this.#metricsText(),
+      notReady: () => (this.#listeners.isServing ? undefined : whyNotReady(this.#status.latest)),
     });
     const { clock } = ports;
     this.#listeners = new ClientListeners(config, { router, logger, clock, tls, observer: metrics.calls });
@@ -111,6 +122,8 @@ export class QuorateServer {
     this.#certificates.start();
     // A removed member keeps running until the other members know of the removal. Its clients are disconnected at once.
     this.member.onRetired = () => {
+      this.#isRetired = true;
+      this.#status.stop();
       this.#listeners.close(removedGraceMs).catch((error: unknown) => onStop({ kind: "fatal", error }));
     };
     this.#streams = this.#register(ports, onStop);
@@ -134,7 +147,7 @@ export class QuorateServer {
         advice: "read each response, or request smaller ranges with --limit",
       });
     };
-    const parts = { config: this.config, random, answers: grpc.answers };
+    const parts = { config: this.config, random, answers: grpc.answers, status: this.#status };
     const streams = registerServices(grpc, context, parts);
     this.#listeners.onClosing = () => streams.close();
     return streams;
@@ -192,6 +205,7 @@ export class QuorateServer {
       await storage.close();
       throw error;
     }
+    server.#status.start();
     server.member.start();
     server.#upkeep = startUpkeep(server.member, config, { clock, logger, dial });
     return server;
@@ -219,10 +233,26 @@ export class QuorateServer {
     for (const address of listening.addresses) logger.log("info", "serving peer traffic", { address });
   }
 
-  /** Opens the client listeners after the member has published its attributes. A pending voter waits for its vote. */
+  /**
+   * Serves clients after the member has published its attributes, and a pending voter has its vote. If that takes longer
+   * than an election timeout, the client ports open before, so that an operator can ask why.
+   */
   async serveClients(): Promise<void> {
-    await this.member.whenReady();
-    if (this.#closing === undefined) await this.#listeners.open();
+    const isOver = (): boolean => this.#closing !== undefined || this.#isRetired;
+    await new Promise<void>((resolve, reject) => {
+      const timer = this.member.clock.startTimer(this.config.electionTimeoutMs, () => {
+        if (isOver()) return;
+        this.#status.refresh();
+        this.#listeners.openForStatus().catch(reject);
+      });
+      this.member
+        .whenReady()
+        .finally(() => timer.cancel())
+        .then(resolve, reject);
+    });
+    if (isOver()) return;
+    this.#status.refresh();
+    await this.#listeners.open();
   }
 
   #metricsText(): string {
@@ -232,6 +262,7 @@ export class QuorateServer {
       transport: this.#transport,
       config: this.config,
       certificates: this.#certificates,
+      status: this.#status,
     });
   }
 
@@ -255,6 +286,7 @@ export class QuorateServer {
     const facts = { name: this.config.name, "data-dir": this.config.dataDir };
     this.#logger.log("info", "closing etcd server", facts);
     this.#upkeep?.stop();
+    this.#status.stop();
     // As in etcd, running calls get the time after which they would fail anyway.
     const clients = this.#listeners.close(this.member.requestTimeoutMs);
     // Waiting lock calls delete their keys first, because a leader that transfers its leadership refuses these writes.

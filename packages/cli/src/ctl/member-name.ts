@@ -18,7 +18,11 @@ function describe({ id, name, peerUrls }: Member): string {
  * @param toMessage turns Go's error for a malformed number into the message of etcdctl.
  * @throws CommandError if `word` means several members, or is neither a name nor a valid ID.
  */
-export async function findMemberId(c: Context, word: string, toMessage = (why: string) => why): Promise<MemberId> {
+export async function findMemberId(
+  c: Context,
+  word: string,
+  toMessage = (why: string): string => why,
+): Promise<MemberId> {
   const number = parseHexId(word.replace(/^0+(?=.)/, ""));
   const id = number === undefined ? undefined : toMemberId(number);
   if (id !== undefined && word.length >= idDigitsMin) return id;

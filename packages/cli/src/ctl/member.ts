@@ -15,6 +15,7 @@ import type { CtlCommand } from "./command.ts";
 import type { Context } from "./context.ts";
 import { isSerializable } from "./kv-requests.ts";
 import { findMemberId } from "./member-name.ts";
+import { memberStatus } from "./member-status.ts";
 
 function badArgs(message: string): CommandError {
   return new CommandError(Exit.badArgs, message);
@@ -143,4 +144,4 @@ const list: CtlCommand = {
   },
 };
 
-export const memberCommands: readonly CtlCommand[] = [add, remove, update, promote, list];
+export const memberCommands: readonly CtlCommand[] = [add, remove, update, promote, list, memberStatus];

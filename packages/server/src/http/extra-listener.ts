@@ -15,7 +15,8 @@ import { NodeHttpCall } from "./http-call.ts";
 import { requestUrl } from "./request-url.ts";
 import { sendError } from "./responses.ts";
 
-const metricsPath = /^\/(?:metrics|health|(?:livez|readyz)(?:\/[^/]*)?)$/;
+/** The paths of metrics and health checks. */
+export const metricsPath: RegExp = /^\/(?:metrics|health|(?:livez|readyz)(?:\/[^/]*)?)$/;
 
 /** Restricts `handle` to metrics and health, because users of a metrics listener may not be allowed to read keys. */
 export function metricsOnly(handle: RequestListener): RequestListener {

@@ -18,15 +18,22 @@ async function linearizableRead(member: Member): Promise<void> {
   localRead(member);
 }
 
-/** `GET /health`, in the format of etcd 3.5 and later. */
+/**
+ * `GET /health`, in the format of etcd 3.5 and later.
+ *
+ * @param notReady why the member has not begun to serve clients.
+ */
 export async function handleHealth(
   member: Member,
   counters: HealthCounters,
   call: HttpCall,
   query: URLSearchParams,
+  notReady?: string,
 ): Promise<void> {
   if (!allowMethods(call, "GET")) return;
-  const reason = await unhealthyReason(member, query);
+  const withLeader = member.isPendingVoter ? "PENDING VOTER" : "NOT READY";
+  const waiting = member.lead === noMember ? "RAFT NO LEADER" : withLeader;
+  const reason = notReady === undefined ? await unhealthyReason(member, query) : `${waiting}: ${notReady}`;
   if (reason === "") {
     counters.success += 1;
     sendText(call, 200, '{"health":"true","reason":""}');
@@ -83,6 +90,7 @@ export async function handleProbe(
   check: string | undefined,
   call: HttpCall,
   query: URLSearchParams,
+  notReady?: string,
 ): Promise<void> {
   if (check !== undefined && !checksOf[type].includes(check)) {
     sendError(call, 404, "404 page not found");
@@ -95,6 +103,7 @@ export async function handleProbe(
   let ok = true;
   for (const name of names) {
     try {
+      if (notReady !== undefined && name === "linearizable_read") throw new Error(notReady);
       await checks[name]?.(member);
       counters.count(type, name, true);
       lines.push(`[+]${name} ok\n`);

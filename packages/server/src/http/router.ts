@@ -1,10 +1,11 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { TLSSocket } from "node:tls";
-import type { Logger } from "@quorate/base";
+import { type Logger, noMember } from "@quorate/base";
 import type { HttpExchange } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
 import type { HealthCounters } from "../metrics/health.ts";
 import { debugVars } from "./debug-vars.ts";
+import { metricsPath } from "./extra-listener.ts";
 import { handleHealth, handleProbe } from "./health.ts";
 import { type HttpCall, Http2Call, NodeHttpCall } from "./http-call.ts";
 import { requestUrl } from "./request-url.ts";
@@ -23,6 +24,8 @@ export interface RouterParts {
   readonly hosts: readonly string[];
   versionJson(): string;
   metricsText(): string;
+  /** Returns why the member has not begun to serve clients. Undefined when it has. */
+  notReady?(): string | undefined;
 }
 
 const allowedMethods = "POST, GET, OPTIONS, PUT, DELETE";
@@ -87,7 +90,7 @@ export class Router {
         return;
       }
     }
-    this.#route(call).catch((error: unknown) => {
+    this.#route(call, forPages).catch((error: unknown) => {
       this.#parts.logger.log("warn", "an HTTP request failed with an internal error", {
         path: call.url,
         error: String(error),
@@ -97,18 +100,25 @@ export class Router {
     });
   }
 
-  async #route(call: HttpCall): Promise<void> {
+  async #route(call: HttpCall, isClientPort: boolean): Promise<void> {
     const { member, health } = this.#parts;
+    // Without a leader, the checks on a metrics port have etcd's own texts.
+    const isExplained = isClientPort || member.lead !== noMember;
+    const notReady = isExplained ? this.#parts.notReady?.() : undefined;
     const at = requestUrl(call.url);
     if (at === undefined) {
       sendError(call, 400, "400 Bad Request");
       return;
     }
     const path = at.pathname;
-    if (path === "/version") {
+    if (notReady !== undefined && !metricsPath.test(path)) {
+      sendError(call, 503, `not ready: ${notReady}`);
+    } else if (path === "/version") {
       if (allowMethods(call, "GET")) sendJson(call, 200, this.#parts.versionJson());
     } else if (path === "/health") {
-      await handleHealth(member, health, call, at.searchParams);
+      // Liveness probes ask the metrics port with this parameter. A restart would not help a member that waits.
+      const isLiveness = !isClientPort && at.searchParams.get("serializable") === "true";
+      await handleHealth(member, health, call, at.searchParams, isLiveness ? undefined : notReady);
     } else if (path === "/livez" || path.startsWith("/livez/")) {
       await handleProbe(member, health, "livez", path === "/livez" ? undefined : path.slice(7), call, at.searchParams);
     } else if (path === "/readyz" || path.startsWith("/readyz/")) {
@@ -119,6 +129,7 @@ export class Router {
         path === "/readyz" ? undefined : path.slice(8),
         call,
         at.searchParams,
+        notReady,
       );
     } else if (path === "/metrics") {
       // All methods are allowed, as in Prometheus' own handler.

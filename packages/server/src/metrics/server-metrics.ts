@@ -11,6 +11,7 @@ import type { GrpcServer } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
 import type { PeerTransport } from "@quorate/peer";
 import type { ServerConfig } from "../flags/index.ts";
+import type { StatusMonitor } from "../status/monitor.ts";
 import type { CertificateWatch } from "../tls/certificate-watch.ts";
 import { ApplyMetrics, type SlowListener } from "./applies.ts";
 import { CallMetrics } from "./calls.ts";
@@ -19,6 +20,7 @@ import { HealthCounters } from "./health.ts";
 import { leaseMetrics } from "./leases.ts";
 import { LoopMonitor } from "./loop.ts";
 import { serverMetrics } from "./member.ts";
+import { membershipMetrics } from "./membership.ts";
 import { PeerMetrics } from "./peers.ts";
 import { processMetrics } from "./process.ts";
 import { RequestMetrics } from "./requests.ts";
@@ -44,6 +46,7 @@ export interface MetricsSources {
   readonly transport: PeerTransport;
   readonly config: ServerConfig;
   readonly certificates: CertificateWatch;
+  readonly status: StatusMonitor;
 }
 
 /** All metrics of a server: etcd's, and Quorate's own for the event loop and certificates. */
@@ -67,9 +70,10 @@ export class ServerMetrics {
   }
 
   /** Returns the metrics in Prometheus' text format. */
-  text({ member, grpc, transport, config, certificates }: MetricsSources): string {
+  text({ member, grpc, transport, config, certificates, status }: MetricsSources): string {
     const w = new MetricsWriter();
     serverMetrics(w, member, config);
+    membershipMetrics(w, status.latest);
     this.store.write(w, member);
     watchMetrics(w, member.watches);
     leaseMetrics(w, member);

@@ -1,6 +1,7 @@
 import type { Random } from "@quorate/base";
 import type { AnswerMemory } from "@quorate/grpc";
 import type { ServerConfig } from "../flags/index.ts";
+import type { StatusMonitor } from "../status/monitor.ts";
 import type { CallContext, Methods } from "./calls.ts";
 import { registerCluster } from "./cluster.ts";
 import { Contest } from "./contest.ts";
@@ -13,6 +14,7 @@ import { KvService } from "./kv.ts";
 import { registerLease } from "./lease.ts";
 import { registerLock } from "./lock.ts";
 import { registerMaintenance } from "./maintenance.ts";
+import { registerMembership } from "./membership.ts";
 import { OpenStreams } from "./open-streams.ts";
 import { Serving } from "./serving.ts";
 import { registerSnapshot } from "./snapshot.ts";
@@ -24,6 +26,7 @@ export interface ServiceParts {
   readonly config: ServerConfig;
   readonly random: Random;
   readonly answers: AnswerMemory;
+  readonly status: StatusMonitor;
 }
 
 /**
@@ -34,7 +37,7 @@ export interface ServiceParts {
 export function registerServices(
   methods: Methods,
   context: CallContext,
-  { config, random, answers }: ServiceParts,
+  { config, random, answers, status }: ServiceParts,
 ): OpenStreams {
   const { member, clock } = context;
   const server = afterEarlyElection(methods, context);
@@ -43,6 +46,7 @@ export function registerServices(
   kv.register(server);
   member.storage.events.onQuotaExceeded = () => kv.raiseNoSpace();
   registerCluster(server, context, headers);
+  registerMembership(methods, context, status);
   const serving = new Serving();
   registerMaintenance(server, context, headers, {
     quotaBytes: config.quotaBackendBytes,

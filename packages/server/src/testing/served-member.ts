@@ -16,6 +16,7 @@ import { ServerMetrics } from "../metrics/server-metrics.ts";
 import type { CallContext, Methods } from "../services/calls.ts";
 import type { OpenStreams } from "../services/open-streams.ts";
 import { registerServices } from "../services/register.ts";
+import { StatusMonitor } from "../status/monitor.ts";
 import type { ServerConfig } from "../flags/index.ts";
 import { config as configOf } from "./flags.ts";
 
@@ -187,7 +188,17 @@ export class ServedMember {
       },
     };
     this.answers = new GrpcServer({ clock, answerBytesMax }).answers;
-    this.streams = registerServices(server, context, { config, random: new SeededRandom(2), answers: this.answers });
+    const status = new StatusMonitor(context.member, {
+      logger: context.logger,
+      post: () => Promise.reject(new Error("this member has no peer port")),
+      activeSince: () => 0,
+    });
+    this.streams = registerServices(server, context, {
+      config,
+      status,
+      random: new SeededRandom(2),
+      answers: this.answers,
+    });
   }
 
   /** Starts a member with these command line flags, and waits until it is the leader. */

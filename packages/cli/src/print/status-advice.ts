@@ -1,0 +1,84 @@
+/** What `member status` tells an operator to do next. */
+import { type ClusterStatusResponse, layoutWarnings, type MemberHealth } from "@quorate/api";
+import { hexId } from "@quorate/base";
+
+/** How the tool was called. Advised commands connect in the same way. */
+export interface Invocation {
+  readonly endpoints: readonly string[];
+  readonly options: readonly string[];
+}
+
+/** Escapes control characters, because names and zones come from other machines. */
+export const shown = (text: string): string =>
+  text.replace(/\p{Cc}/gu, (character) => `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`);
+
+export const nameOf = ({ name, id }: MemberHealth): string => shown(name) || hexId(id);
+
+const shellWord = (word: string): string =>
+  /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+
+const isWorkingVoter = ({ role, state }: MemberHealth): boolean => role === "voter" && state === "healthy";
+
+/** Returns the start of a command that reaches a voter. The member that has answered may serve nothing else. */
+function commandStart({ header, members }: ClusterStatusResponse, { endpoints, options }: Invocation): string {
+  const voters = members.filter(isWorkingVoter);
+  const isVoter = voters.some(({ id }) => id === header?.memberId);
+  const urls = isVoter || voters.length === 0 ? endpoints : voters.flatMap(({ clientUrls }) => clientUrls);
+  return shown(["quoratectl", "--endpoints", urls.join(","), ...options].map(shellWord).join(" "));
+}
+
+/** @param start undefined without a quorum, because then no change of members works. */
+function stepsFor(member: MemberHealth, start: string | undefined): string[] {
+  const change = (verb: string, words: string): string[] =>
+    start === undefined ? [] : [`${words}: \`${start} member ${verb} ${hexId(member.id)}\``];
+  const urls = shown(member.peerUrls.join(","));
+  const rejoin = start === undefined || member.isForeign ? [] : ["If its disk is lost, start it with --rejoin."];
+  switch (member.state) {
+    case "unstarted":
+      return [`Start it with the peer URL ${urls}.`, ...change("remove", "If it was added by mistake")];
+    case "unreachable":
+      return [
+        `Start it again, or repair the network to ${urls}.`,
+        ...rejoin,
+        ...change("remove", "If it is gone for good"),
+      ];
+    case "crash-looping":
+      return ["Its log says why it stops.", ...change("remove", "If it cannot be repaired")];
+    case "fenced":
+      return ["Its vote does not count. Keep its data directory. Its log names the way out."];
+    case "catching-up":
+      return ["Wait. If its lag does not shrink, check its disk and its network."];
+    default:
+      if (member.role === "pending-voter") return ["Wait. The leader gives it the vote when it has caught up."];
+      return member.role === "learner" ? change("promote", "To give it a vote") : [];
+  }
+}
+
+function withoutQuorum({ members, quorum }: ClusterStatusResponse): string[] {
+  const lacking = quorum - members.filter(isWorkingVoter).length;
+  if (members.length === 0) return ["This member knows no members yet. Ask another endpoint."];
+  if (lacking <= 0) {
+    return ["Enough voters run, but they elect no leader. Check the network between their peer URLs, and their logs."];
+  }
+  return [
+    `Next: bring back ${lacking} of the missing voters with ${lacking === 1 ? "its" : "their"} data. Do not delete any data directory.`,
+    "Only if they are lost for good: stop all members, copy their directories, and start the member with the least lag",
+    "with --force-new-cluster. This drops the writes that only the other members have.",
+  ];
+}
+
+/** Returns one paragraph, as a list of lines, for each thing that needs attention. */
+export function adviceOn(status: ClusterStatusResponse, invocation: Invocation): string[][] {
+  const start = status.hasQuorum ? commandStart(status, invocation) : undefined;
+  const ofMembers = status.members.flatMap((member) => {
+    const steps = stepsFor(member, start);
+    const what = member.state === "healthy" ? `a ${member.role}` : member.state;
+    const reason = member.reason === "" ? "" : `: ${shown(member.reason).replace(/\.$/, "")}`;
+    return steps.length === 0 ? [] : [[`${nameOf(member)} is ${what}${reason}.`, ...steps.map((step) => `  ${step}`)]];
+  });
+  if (!status.hasQuorum) return [...ofMembers, withoutQuorum(status)];
+  return [
+    ...ofMembers,
+    ...layoutWarnings(status.members).map(({ problem, advice }) => [`Warning: ${problem}.`, `  ${shown(advice)}`]),
+  ];
+}

@@ -1,0 +1,43 @@
+/** The state of one member, judged from evidence. */
+import type { MemberState } from "@quorate/api";
+
+/** A member is in a crash loop after this many restarts within `loopWindowMs`. */
+const loopRestarts = 3;
+const loopWindowMs = 45_000;
+/** The loop has ended when no restart has followed for this time, and for 1.5 times its interval. */
+const stableMsMin = 5000;
+
+export interface Evidence {
+  /** Why its vote does not count. */
+  readonly fence: string | undefined;
+  /** Why it counts as unreachable. Undefined if it answers. */
+  readonly silence: string | undefined;
+  /** It has never told the cluster that it runs. */
+  readonly isNew: boolean;
+  /** It lacks entries that were committed a second ago or earlier. */
+  readonly isBehind: boolean;
+  /** Time since each of its restarts, the oldest first. */
+  readonly restartsAgoMs: readonly number[];
+}
+
+function crashLoop(restartsAgoMs: readonly number[]): string | undefined {
+  const first = restartsAgoMs.at(-loopRestarts);
+  const last = restartsAgoMs.at(-1);
+  if (first === undefined || last === undefined || first - last > loopWindowMs) return undefined;
+  const intervalMs = (first - last) / (loopRestarts - 1);
+  if (last > Math.max(stableMsMin, 1.5 * intervalMs)) return undefined;
+  return `it has come back ${loopRestarts} times in the last ${Math.ceil(first / 1000)} s`;
+}
+
+/** Returns the first state that fits, with its reason. */
+export function judge({ fence, silence, isNew, isBehind, restartsAgoMs }: Evidence): {
+  state: MemberState;
+  reason: string;
+} {
+  if (fence !== undefined) return { state: "fenced", reason: fence };
+  const loop = crashLoop(restartsAgoMs);
+  if (loop !== undefined) return { state: "crash-looping", reason: loop };
+  if (silence !== undefined)
+    return isNew ? { state: "unstarted", reason: "" } : { state: "unreachable", reason: silence };
+  return { state: isNew || isBehind ? "catching-up" : "healthy", reason: "" };
+}

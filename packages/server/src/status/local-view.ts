@@ -1,0 +1,194 @@
+/** The status of the cluster from the evidence of this member. */
+import { type ClusterStatusResponse, countVoters, hasQuorum, type MemberHealth, type MemberRole } from "@quorate/api";
+import { type LogIndex, type MemberId, noMember } from "@quorate/base";
+import { isPendingVoter, type Member, profileOf, type RemoteMember } from "@quorate/member";
+import type { ProgressStatus } from "@quorate/raft";
+import { type Evidence, judge } from "./health.ts";
+import { PeerRecords } from "./peer-records.ts";
+
+/** What a member has answered on its peer port. `foreign` means that it does not have the path. */
+export type PeerAnswer = ClusterStatusResponse | "foreign" | "silent";
+export type PeerAnswers = ReadonlyMap<MemberId, PeerAnswer>;
+
+/** The evidence about one member, with the facts that its row shows. */
+interface Findings extends Pick<Evidence, "fence" | "silence"> {
+  readonly index: LogIndex | undefined;
+  readonly zone: string | undefined;
+  readonly isForeign: boolean;
+}
+
+/** Voters that answer count as a quorum for this many election timeouts without a leader. */
+const electionTimeouts = 4;
+
+const rowIn = (answer: PeerAnswer | undefined, id: MemberId): MemberHealth | undefined =>
+  typeof answer === "object" ? answer.members.find((row) => row.id === id) : undefined;
+
+function missingGuarantees(rows: readonly MemberHealth[]): string[] {
+  const names = rows.filter(({ isForeign }) => isForeign).map(({ name, id }) => name || id.toString(16));
+  if (names.length === 0) return [];
+  return [
+    `These members run etcd or an earlier release of Quorate: ${names.join(", ")}. Each counts as a zone of its own.`,
+    "They are not fenced after a wiped disk or an older copy, and they fence nobody.",
+    "While one of them is a voter, a new voter counts for the quorum as soon as it is added.",
+  ];
+}
+
+export class LocalView {
+  readonly records: PeerRecords = new PeerRecords();
+  readonly #member: Member;
+  readonly #activeSince: (id: MemberId) => number;
+  /** The commit index at the last two rounds. A member that lacks the older one is behind. */
+  #commits: readonly [older: LogIndex, newer: LogIndex] = [0, 0];
+  #leaderSeenMs: number = Number.NEGATIVE_INFINITY;
+
+  /** @param activeSince the start of the connection to a member, or 0. */
+  constructor(member: Member, activeSince: (id: MemberId) => number) {
+    this.#member = member;
+    this.#activeSince = activeSince;
+  }
+
+  /** The members. One that joins knows them from its start before its log contains them. */
+  get members(): readonly RemoteMember[] {
+    const { machine, storage, id, options } = this.#member;
+    const applied = machine.membership.list();
+    if (storage.remotes.length === 0 || machine.membership.get(id) !== undefined) return applied;
+    const self = { id, name: options.name, peerUrls: options.advertisePeerUrls, clientUrls: [], isLearner: true };
+    return [...storage.remotes, self];
+  }
+
+  /** The leader, if it is in contact with this member. A learner keeps its last one for ever. */
+  get leader(): MemberId {
+    const { lead, id } = this.#member;
+    return lead === noMember || lead === id || this.#isHeard(lead) ? lead : noMember;
+  }
+
+  /** Call this about once a second. */
+  onRound(): void {
+    this.#commits = [this.#commits[1], this.#member.committed];
+  }
+
+  #heardMs(id: MemberId): number {
+    return this.#activeSince(id) > 0 ? this.#member.clock.nowMs() : Number.NEGATIVE_INFINITY;
+  }
+
+  /** Meaningful between the leader and the others, which exchange heartbeats. An ended process closes its connections. */
+  #isHeard(id: MemberId): boolean {
+    const { clock, options } = this.#member;
+    const limitMs = this.#activeSince(id) > 0 ? Math.max(1500, 1.5 * options.electionMs) : 2 * options.heartbeatMs;
+    return clock.nowMs() - this.#heardMs(id) <= limitMs;
+  }
+
+  /** @param answers what the other members have just said. The leader needs none. */
+  status(answers: PeerAnswers = new Map()): ClusterStatusResponse {
+    const member = this.#member;
+    const nowMs = member.clock.nowMs();
+    const raft = member.raftStatus();
+    const { leader, members } = this;
+    if (leader !== noMember) this.#leaderSeenMs = nowMs;
+    const findings = members.map(({ id }) =>
+      id === member.id
+        ? this.#ofSelf(raft.lastIndex, answers)
+        : this.#ofPeer(
+            id,
+            raft.progress.find((progress) => progress.id === id),
+            answers,
+          ),
+    );
+    // Without a leader, the longest log shows which member is the best one to keep.
+    const indexes = findings.map(({ fence, index }) => (fence === undefined && leader === noMember ? (index ?? 0) : 0));
+    const commitIndex = Math.max(raft.commit, ...indexes);
+    const rows = members.map((one, at) => this.#row(one, findings[at] as Findings, commitIndex));
+    const counted = (ids: readonly MemberId[]) =>
+      ids.map((id) => {
+        const found = findings[members.findIndex((one) => one.id === id)];
+        return { zone: "", isHealthy: found !== undefined && found.fence === undefined && found.silence === undefined };
+      });
+    const voters = rows.filter(({ role }) => role === "voter").map(({ id }) => id);
+    const isLed = nowMs - this.#leaderSeenMs <= electionTimeouts * member.options.electionMs;
+    const isQuorate = isLed && hasQuorum([counted(voters), counted(raft.config.votersOutgoing)]);
+    return {
+      header: { clusterId: member.clusterId, memberId: member.id, revision: 0, raftTerm: raft.term },
+      leader: isQuorate || leader !== member.id ? leader : noMember,
+      ...countVoters(rows, isQuorate, raft.config.votersOutgoing),
+      members: rows,
+      commitIndex,
+      missingGuarantees: missingGuarantees(rows),
+    };
+  }
+
+  /** Returns why another member has fenced `id`. The word of a member that is fenced here does not count. */
+  #fenceIn(answers: PeerAnswers, id: MemberId): string | undefined {
+    const trusted = [...answers].filter(([from]) => from === id || this.#fenceOf(from) === undefined);
+    return trusted.map(([, answer]) => rowIn(answer, id)).find((row) => row?.state === "fenced")?.reason;
+  }
+
+  #fenceOf(_id: MemberId): string | undefined {
+    return undefined;
+  }
+
+  #ofSelf(index: LogIndex, answers: PeerAnswers): Findings {
+    const { id, options, clock } = this.#member;
+    this.records.of(id).contactMs = clock.nowMs();
+    const fence = this.#fenceIn(answers, id);
+    return { fence, silence: undefined, index, zone: options.zone ?? "", isForeign: false };
+  }
+
+  /** @param progress defined while this member leads. */
+  #ofPeer(id: MemberId, progress: ProgressStatus | undefined, answers: PeerAnswers): Findings {
+    const record = this.records.of(id);
+    const answer = answers.get(id);
+    const own = rowIn(answer, id);
+    const { leader } = this;
+    // Any program can answer 404. Only a member has Raft's connections.
+    const hasAnswered = typeof answer === "object" || (answer === "foreign" && this.#activeSince(id) > 0);
+    record.contactMs = Math.max(record.contactMs, hasAnswered ? this.#member.clock.nowMs() : this.#heardMs(id));
+    let silence: string | undefined;
+    if (progress !== undefined || id === leader)
+      silence = this.#isHeard(id) ? undefined : "it does not answer the leader";
+    else if (!hasAnswered) silence = `it does not answer ${this.#member.options.name}`;
+    else if (leader !== noMember && typeof answer === "object" && answer.leader === noMember) {
+      silence = "it runs, but it has no contact with the leader";
+    }
+    const isForeign = answer === "foreign";
+    let index = isForeign && silence === undefined ? undefined : record.index;
+    // A new leader knows no position until the member has answered.
+    if (progress !== undefined && progress.match > 0) index = progress.match;
+    else if (id === leader) index = this.#member.committed;
+    else if (typeof answer === "object" && own !== undefined) index = answer.commitIndex - own.lagEntries;
+    const fence = this.#fenceOf(id) ?? this.#fenceIn(answers, id);
+    return { fence, silence, index, zone: own?.zone, isForeign };
+  }
+
+  #row(one: RemoteMember, found: Findings, commitIndex: LogIndex): MemberHealth {
+    const member = this.#member;
+    const { id } = one;
+    const nowMs = member.clock.nowMs();
+    const record = this.records.of(id);
+    record.onConnection(this.#activeSince(id));
+    const restartsMs = record.reconnectedMs;
+    const isMet = Number.isFinite(record.contactMs);
+    const asLearner = isPendingVoter(member.machine, id) ? "pending-voter" : "learner";
+    const role: MemberRole = one.isLearner ? asLearner : "voter";
+    const isLed = this.leader !== noMember;
+    return {
+      id,
+      name: one.name || (id === member.id ? member.options.name : ""),
+      role,
+      zone: found.zone ?? profileOf(member.machine, id)?.zone ?? "",
+      ...judge({
+        ...found,
+        // The first members have their names from the flags.
+        isNew: one.name === "" || (one.clientUrls.length === 0 && !isMet),
+        isBehind: isLed && (found.index ?? (member.isLeader ? 0 : commitIndex)) < this.#commits[0],
+        restartsAgoMs: restartsMs.map((ms) => nowMs - ms),
+      }),
+      lagEntries: Math.max(0, commitIndex - (found.index ?? 0)),
+      isLagUnknown: found.index === undefined,
+      lastContactMs: isMet ? Math.max(0, Math.round(nowMs - record.contactMs)) : -1,
+      reconnections: Math.max(record.reconnections, restartsMs.length),
+      peerUrls: [...one.peerUrls],
+      clientUrls: [...one.clientUrls],
+      isForeign: found.isForeign,
+    };
+  }
+}

@@ -1,0 +1,135 @@
+/**
+ * Keeps the status of the cluster current at this member.
+ *
+ * The leader hears every member, so its view counts, and the others fetch it once a second. Without a leader, or under
+ * one of etcd, a member asks all others and judges by their answers.
+ */
+import {
+  type ClusterStatusResponse,
+  countVoters,
+  decodeClusterStatusResponse,
+  encodeClusterStatusResponse,
+} from "@quorate/api";
+import { errorText, type Logger, type MemberId, noMember } from "@quorate/base";
+import type { ClusterDirectory, Member, RemoteMember } from "@quorate/member";
+import { statusPath } from "@quorate/peer";
+import { type Repeated, repeat } from "../upkeep/repeat.ts";
+import { LocalView, type PeerAnswer } from "./local-view.ts";
+import { ToleranceLog } from "./tolerance-log.ts";
+
+const roundMs = 1000;
+/** A member that needs longer does not answer. The status call waits for this at most twice. */
+const askTimeoutMs = 900;
+const noBody = new Uint8Array(0);
+
+export interface MonitorParts {
+  readonly logger: Logger;
+  /** Posts to a peer URL over a connection that stays open. */
+  readonly post: ClusterDirectory["lease"];
+  activeSince(id: MemberId): number;
+}
+
+export class StatusMonitor {
+  readonly #member: Member;
+  readonly #parts: MonitorParts;
+  readonly #view: LocalView;
+  #latest: ClusterStatusResponse | undefined;
+  #running: Promise<ClusterStatusResponse> | undefined;
+  #rounds: Repeated | undefined;
+
+  constructor(member: Member, parts: MonitorParts) {
+    this.#member = member;
+    this.#parts = parts;
+    this.#view = new LocalView(member, (id) => parts.activeSince(id));
+  }
+
+  start(): void {
+    const { clock } = this.#member;
+    const { logger } = this.#parts;
+    const log = new ToleranceLog(logger, clock.nowMs());
+    this.#rounds = repeat({ clock, logger }, roundMs, "reading the status of the cluster", async () => {
+      this.#view.onRound();
+      const status = await this.read();
+      if (this.#rounds !== undefined) log.onStatus(status, clock.nowMs());
+    });
+  }
+
+  stop(): void {
+    this.#rounds?.stop();
+    this.#rounds = undefined;
+  }
+
+  /** The status without a wait. At a follower, it is about a second old. */
+  get latest(): ClusterStatusResponse {
+    return this.#member.isLeader || this.#latest === undefined ? this.#view.status() : this.#latest;
+  }
+
+  /** The answer to another member. It asks nobody. */
+  ownView(): Uint8Array {
+    return encodeClusterStatusResponse(this.#view.status());
+  }
+
+  /** Returns the status from fresh evidence. Concurrent callers share one look. */
+  read(): Promise<ClusterStatusResponse> {
+    this.#running ??= this.#read().finally(() => {
+      this.#running = undefined;
+    });
+    return this.#running;
+  }
+
+  /** Like `read`, in the background. */
+  refresh(): void {
+    this.read().catch((error: unknown) => {
+      this.#parts.logger.log("warn", "reading the status of the cluster failed", { error: errorText(error) });
+    });
+  }
+
+  async #read(): Promise<ClusterStatusResponse> {
+    const status = await this.#gather();
+    this.#view.records.learn(status, this.#member.clock.nowMs());
+    this.#latest = status;
+    return status;
+  }
+
+  async #gather(): Promise<ClusterStatusResponse> {
+    const { leader, members } = this.#view;
+    if (leader === this.#member.id) return this.#view.status();
+    const answers = new Map<MemberId, PeerAnswer>();
+    const others = members.filter(({ id }) => id !== this.#member.id);
+    for (const group of [others.filter(({ id }) => id === leader), others.filter(({ id }) => id !== leader)]) {
+      await Promise.all(group.map(async (one) => answers.set(one.id, await this.#ask(one))));
+      const ofLeader = [...answers.values()].filter(isOfLeader).sort((a, b) => termOf(b) - termOf(a))[0];
+      if (ofLeader !== undefined) return this.#adopt(ofLeader);
+    }
+    const status = this.#view.status(answers);
+    return status.hasQuorum ? status : { ...status, leader: noMember };
+  }
+
+  /** Takes the view of the leader. Only this member may know that it is fenced. */
+  #adopt(ofLeader: ClusterStatusResponse): ClusterStatusResponse {
+    const { header, members } = this.#view.status();
+    const self = members.find(({ id, state }) => id === this.#member.id && state === "fenced");
+    if (self === undefined) return { ...ofLeader, header };
+    const rows = ofLeader.members.map((row) =>
+      row.id === self.id ? { ...row, state: self.state, reason: self.reason } : row,
+    );
+    return { ...ofLeader, header, members: rows, ...countVoters(rows, true) };
+  }
+
+  async #ask({ id, peerUrls }: RemoteMember): Promise<PeerAnswer> {
+    const answers = peerUrls.map(async (url): Promise<PeerAnswer> => {
+      const { status, body } = await this.#parts.post([url], statusPath, noBody, askTimeoutMs);
+      if (status === 404) return "foreign";
+      if (typeof body === "string") throw new Error(`status ${status}`);
+      const view = decodeClusterStatusResponse(body);
+      if (view.header?.clusterId === this.#member.clusterId && view.header.memberId === id) return view;
+      throw new Error("another member has taken over the URL");
+    });
+    return await Promise.any(answers).catch(() => "silent" as const);
+  }
+}
+
+const termOf = ({ header }: ClusterStatusResponse): number => header?.raftTerm ?? 0;
+
+const isOfLeader = (answer: PeerAnswer): answer is ClusterStatusResponse =>
+  typeof answer === "object" && answer.hasQuorum && answer.leader === answer.header?.memberId;

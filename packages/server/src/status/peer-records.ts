@@ -1,0 +1,46 @@
+/** What this member remembers about the others between two looks at the cluster. */
+import type { ClusterStatusResponse } from "@quorate/api";
+import type { LogIndex, MemberId } from "@quorate/base";
+
+/** Only the latest ones show a crash loop. */
+const reconnectionsKept = 8;
+
+export class PeerRecord {
+  /** When any member last had contact with it. */
+  contactMs: number = Number.NEGATIVE_INFINITY;
+  /** The end of its log, as last reported. */
+  index: LogIndex | undefined = undefined;
+  reconnections = 0;
+  readonly reconnectedMs: number[] = [];
+  #activeSinceMs = 0;
+
+  /** @param sinceMs the start of its connection, or 0 without one. */
+  onConnection(sinceMs: number): void {
+    if (sinceMs === 0 || sinceMs === this.#activeSinceMs) return;
+    if (this.#activeSinceMs !== 0) {
+      this.reconnections += 1;
+      if (this.reconnectedMs.push(sinceMs) > reconnectionsKept) this.reconnectedMs.shift();
+    }
+    this.#activeSinceMs = sinceMs;
+  }
+}
+
+export class PeerRecords {
+  readonly #records = new Map<MemberId, PeerRecord>();
+
+  of(id: MemberId): PeerRecord {
+    let record = this.#records.get(id);
+    if (record === undefined) this.#records.set(id, (record = new PeerRecord()));
+    return record;
+  }
+
+  /** Followers hardly talk to each other. So they keep what the leader reports, for the time without it. */
+  learn({ members, commitIndex }: ClusterStatusResponse, nowMs: number): void {
+    for (const id of this.#records.keys()) if (!members.some((member) => member.id === id)) this.#records.delete(id);
+    for (const { id, lastContactMs, lagEntries, isLagUnknown } of members) {
+      const record = this.of(id);
+      if (lastContactMs >= 0) record.contactMs = Math.max(record.contactMs, nowMs - lastContactMs);
+      if (!isLagUnknown) record.index = commitIndex - lagEntries;
+    }
+  }
+}
