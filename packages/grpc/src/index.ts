@@ -23,3 +23,4 @@ export type {
 export { type CallStatus, GrpcStatusError } from "./client/status.ts";
 export type { UnaryCallback, UnaryReply } from "./client/unary.ts";
 export type { HeaderField } from "./h2/header-field.ts";
+export { deadlineNoticeMs } from "./server/grpc-stream.ts";

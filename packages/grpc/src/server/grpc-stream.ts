@@ -27,6 +27,9 @@ import type { RequestMemory } from "./request-memory.ts";
 export const responseFields: FieldPairs = [":status", "200", "content-type", "application/grpc"];
 export const okFields: FieldPairs = ["grpc-status", "0"];
 
+/** `beforeDeadline` is called this long before a deadline, but not before three quarters of the timeout are over. */
+export const deadlineNoticeMs = 250;
+
 /** The part of the server that calls use. */
 export interface CallServer {
   readonly openCalls: OpenCalls;
@@ -34,6 +37,7 @@ export interface CallServer {
   readonly incoming: IncomingMemory;
   readonly requests: RequestMemory;
   readonly stats: { messagesReceived: number; messagesSent: number };
+  readonly beforeDeadline: ((call: CallBase) => FailDetails | undefined) | undefined;
   callEnded(call: GrpcStream, code: number): void;
 }
 
@@ -60,7 +64,10 @@ export interface CallSession extends StreamSession {
 export abstract class GrpcStream extends Http2Stream implements CallBase, Expiring, MessageSink {
   declare readonly session: CallSession;
   readonly head: RequestHead;
+  /** When the wheel calls `onDeadline`: first shortly before `deadlineMs`, then at it. */
   deadlineAtMs = 0;
+  /** Whether `deadlineAtMs` is the earlier time. */
+  #isEarly = true;
   wheelSlot = -1;
   wheelNext: Expiring | undefined = undefined;
   wheelPrevious: Expiring | undefined = undefined;
@@ -87,7 +94,7 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
     this.head = head;
     this.declaredBytes = head.contentLength;
     if (head.timeoutMs !== noTimeout) {
-      this.deadlineAtMs = session.clock.nowMs() + head.timeoutMs;
+      this.deadlineAtMs = session.clock.nowMs() + head.timeoutMs - this.#earlyMs;
       session.deadlines.add(this);
     }
   }
@@ -101,7 +108,11 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
   }
 
   get deadlineMs(): number | undefined {
-    return this.head.timeoutMs === noTimeout ? undefined : this.deadlineAtMs;
+    return this.head.timeoutMs === noTimeout ? undefined : this.deadlineAtMs + this.#earlyMs;
+  }
+
+  get #earlyMs(): number {
+    return this.#isEarly ? Math.min(deadlineNoticeMs, this.head.timeoutMs / 4) : 0;
   }
 
   get peer(): Peer {
@@ -178,9 +189,18 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
 
   onDeadline(): void {
     const waiting = !this.answered;
+    const details = waiting && this.running ? this.session.server.beforeDeadline?.(this) : undefined;
+    if (waiting && details === undefined && this.#isEarly) {
+      this.deadlineAtMs += this.#earlyMs;
+      this.#isEarly = false;
+      if (this.deadlineAtMs > this.session.clock.nowMs()) {
+        this.session.deadlines.add(this);
+        return;
+      }
+    }
     this.#cancel("deadline");
     if (!waiting || this.localClosed) return;
-    this.sendStatus(GrpcCode.deadlineExceeded, "context deadline exceeded", undefined);
+    this.sendStatus(GrpcCode.deadlineExceeded, "context deadline exceeded", details);
   }
 
   #cancel(reason: CancelReason): void {

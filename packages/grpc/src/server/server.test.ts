@@ -178,6 +178,23 @@ describe("unary calls", () => {
     expect(peer.receive()).toEqual([]);
   });
 
+  test("a call ends shortly before its deadline only if beforeDeadline returns details", () => {
+    const setup = new ServerSetup();
+    setup.server.unary("/test.Echo/Wait", (call) => call.onCancel(() => undefined));
+    setup.server.beforeDeadline = (call) =>
+      call.metadata.get("why") ? { statusDetails: Uint8Array.of(1, 2) } : undefined;
+    const peer = setup.open();
+    peer.send(peer.unary(1, "/test.Echo/Wait", hello, ["grpc-timeout", "5S", "why", "1"]));
+    peer.send(peer.unary(3, "/test.Echo/Wait", hello, ["grpc-timeout", "5S"]));
+    setup.clock.advance(4740);
+    expect(peer.receive()).toEqual([]);
+    setup.clock.advance(250);
+    const late = { "grpc-status": "4", "grpc-message": "context deadline exceeded" };
+    expect(peer.receive().map(({ fields }) => fields)).toMatchObject([{ ...late, "grpc-status-details-bin": "AQI" }]);
+    setup.clock.advance(40);
+    expect(peer.receive().map(({ fields }) => fields)).toMatchObject([late]);
+  });
+
   test("a malformed grpc-timeout gets HTTP status 400 and INTERNAL", () => {
     const peer = new ServerSetup().open();
     peer.send(peer.unary(1, "/test.Echo/Say", hello, ["grpc-timeout", "1x"]));

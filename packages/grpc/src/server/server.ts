@@ -23,6 +23,7 @@ import { type PrefaceOutcome, PrefaceReader } from "./preface.ts";
 import { RequestMemory } from "./request-memory.ts";
 import { Routes, type StreamHandler, type UnaryHandler } from "./routes.ts";
 import { ServerSession } from "./session.ts";
+import type { CallBase, FailDetails } from "./calls.ts";
 import { SlowReaders } from "./slow-readers.ts";
 import { StreamCall } from "./stream-call.ts";
 
@@ -75,6 +76,11 @@ export class GrpcServer implements PrefaceOutcome {
    * they turn to another server.
    */
   acceptsOnlyMarked = false;
+  /**
+   * Called shortly before the deadline of an unanswered call, and at it. If it returns details, the call ends at once
+   * with DEADLINE_EXCEEDED and these details. It must not throw.
+   */
+  beforeDeadline: ((call: CallBase) => FailDetails | undefined) | undefined = undefined;
   readonly #http1: Http1Handler;
   readonly #slowReaders: SlowReaders;
   readonly #sessions = new Set<ServerSession>();
