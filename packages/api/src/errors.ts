@@ -103,12 +103,6 @@ export const errorTable = {
 /** The code of an expected error. */
 export type KvErrorCode = keyof typeof errorTable;
 
-/** Explanations of errors that always have the same cause. */
-const explanations: Readonly<Partial<Record<KvErrorCode, string>>> = {
-  responseTooLarge:
-    "the keys and values in the response of a transaction or deletion are too large. If the request also has writes, they were applied. Use smaller ranges or a limit.",
-};
-
 /** The stable name of the cause of a refusal. */
 export type RefusalReason = UpperSnake<KvErrorCode> | (typeof specificReasons)[number];
 
@@ -141,7 +135,7 @@ export class KvError extends Error {
   override readonly name = "KvError";
   readonly code: KvErrorCode;
   readonly status: number;
-  /** Why the request was refused, and what to do next. */
+  /** Why the request was refused, and what to do next. Without one, the server adds one when it sends the error. */
   readonly explanation: string | undefined;
   /** The cause, for scripts. A newer server may send a reason that this version does not list. */
   readonly reason: RefusalReason;
@@ -152,7 +146,7 @@ export class KvError extends Error {
     super(text, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
     this.status = status;
-    this.explanation = options.explanation ?? explanations[code];
+    this.explanation = options.explanation;
     this.reason = options.reason ?? reasonOfCode[code];
     this.details = options.details ?? noDetails;
   }

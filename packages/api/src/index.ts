@@ -1,5 +1,7 @@
+export * from "./advice.ts";
 export * from "./cluster-status.ts";
 export * from "./errors.ts";
+export * from "./explanations.ts";
 export * from "./gen/election.gen.ts";
 export * from "./gen/health.gen.ts";
 export * from "./gen/kv.gen.ts";
@@ -12,6 +14,7 @@ export * from "./gen/quorate.gen.ts";
 export * from "./gen/raft_internal.gen.ts";
 export * from "./gen/rpc.gen.ts";
 export * as protocol from "./protocol.ts";
+export * from "./refusal-details.ts";
 export * from "./status-details.ts";
 export * from "./tolerance.ts";
 export * from "./txn-size.ts";

@@ -10,6 +10,8 @@ export const specificReasons = [
   // Requests.
   "NO_QUORUM",
   "OUTCOME_UNKNOWN",
+  "INDEX_FULL",
+  "TOO_MANY_LEASES",
   // Changes of members.
   "ADDITION_TAKES_QUORUM",
   "CHANGE_IMPOSSIBLE",

@@ -9,7 +9,7 @@
  * ```
  */
 import { utf8Decode, utf8Encode } from "@quorate/base";
-import type { Explained, RefusalReason } from "./errors.ts";
+import type { Explained, RefusalDetails, RefusalReason } from "./errors.ts";
 import { ProtoError, startReader, startWriter, type Writer } from "./wire.ts";
 
 const typePrefix = "type.googleapis.com";
@@ -17,6 +17,13 @@ const localizedMessage = "/google.rpc.LocalizedMessage";
 const errorInfo = "/google.rpc.ErrorInfo";
 /** The `domain` of `ErrorInfo`: who has defined the reason. */
 const domain = "quorate";
+
+/**
+ * gRPC for Java and C replaces a status whose trailers exceed 8 KiB by an error of its own. Base64 adds a third to these
+ * limits.
+ */
+const explanationBytesMax = 3000;
+const detailBytesMax = 1500;
 
 const tagOf = (field: number): number => (field << 3) | 2;
 
@@ -27,7 +34,7 @@ export function encodeStatusDetails(code: number, message: string, explained: Ex
   const w = startWriter();
   if (reason !== undefined) {
     writeDetail(w, errorInfo, () => {
-      for (const [key, value] of Object.entries(details).reverse()) {
+      for (const [key, value] of fitting(details).reverse()) {
         writeMessage(w, 3, () => {
           writeText(w, 2, value);
           writeText(w, 1, key);
@@ -39,7 +46,7 @@ export function encodeStatusDetails(code: number, message: string, explained: Ex
   }
   if (explanation !== undefined) {
     writeDetail(w, localizedMessage, () => {
-      writeText(w, 2, explanation);
+      writeText(w, 2, clipped(explanation));
       writeText(w, 1, "en");
     });
   }
@@ -47,6 +54,27 @@ export function encodeStatusDetails(code: number, message: string, explained: Ex
   w.varint(code);
   w.uvarint(1 << 3);
   return w.finish();
+}
+
+function clipped(explanation: string): string {
+  // A unit of UTF-16 has at most three bytes in UTF-8.
+  if (explanation.length * 3 <= explanationBytesMax) return explanation;
+  const bytes = utf8Encode(explanation);
+  if (bytes.length <= explanationBytesMax) return explanation;
+  // The end has the next step.
+  const half = explanationBytesMax / 2 - 10;
+  return `${utf8Decode(bytes.subarray(0, half))} ... ${utf8Decode(bytes.subarray(-half))}`;
+}
+
+/** Leaves out details that are too long, because a part of a list would mislead a script. */
+function fitting(details: RefusalDetails): [key: string, value: string][] {
+  let room = detailBytesMax;
+  return Object.entries(details).filter(([key, value]) => {
+    const bytes = key.length + utf8Encode(value).length + 9;
+    if (bytes > room) return false;
+    room -= bytes;
+    return true;
+  });
 }
 
 function writeText(w: Writer, field: number, text: string): void {

@@ -473,7 +473,8 @@ export class Caller {
     const metadata = this.#metadata(request.metadata ?? []);
     const given = request.isForOneMember === true ? this.#connections.given() : undefined;
     let pauseMs = pauseMsMin;
-    let reason: string | undefined;
+    /** Explains the deadline: the last error, or the last one that named missing members. */
+    let why: Pick<Failure, "explanation" | "reason" | "details"> = { explanation: undefined };
     /** The last refusal, if it was "no leader". It tells more than the deadline or the lost connection after it. */
     let leaderless: Error | undefined;
     let target = 0;
@@ -486,7 +487,8 @@ export class Caller {
       const leftMs = deadlineMs - this.nowMs();
       if (made === undefined && leftMs <= 0) {
         throw (
-          leaderless ?? new ClientError(Status.deadlineExceeded, deadlineExceededText, chosen.endpoint.text, reason)
+          leaderless ??
+          new ClientError(Status.deadlineExceeded, deadlineExceededText, chosen.endpoint.text, why.explanation, why)
         );
       }
       const options = { metadata, timeoutMs: leftMs, signal, isRead: repeat === "read" };
@@ -509,10 +511,14 @@ export class Caller {
       }
       if (code !== undefined) leaderless = code === "noLeader" ? toError(outcome, endpoint.text) : undefined;
       if (outcome.status === Status.deadlineExceeded) {
-        throw leaderless ?? toError({ ...outcome, explanation: outcome.explanation ?? reason }, endpoint.text);
+        throw (
+          leaderless ?? toError(outcome.explanation === undefined ? { ...outcome, ...why } : outcome, endpoint.text)
+        );
       }
       if (!isRepeatable) throw toError(outcome, endpoint.text);
-      reason = `last error, from ${endpoint.text}: ${outcome.message}`;
+      const { explanation, reason, details } = outcome;
+      if (reason === "NO_QUORUM") why = { explanation, reason, details };
+      else if (why.reason === undefined) why = { explanation: `last error, from ${endpoint.text}: ${outcome.message}` };
       const count = (given ?? this.#connections.all).length;
       const patience = {
         hasDeadline: timeoutMs !== Number.POSITIVE_INFINITY,

@@ -72,6 +72,11 @@ function convert(failure: Failure, endpoint: string): KvError | ClientError {
   return new ClientError(failure.status, message, endpoint, failure.explanation, failure);
 }
 
+/** Tells whether an error names the members that are missing for a quorum. */
+export function lacksQuorum(error: unknown): error is KvError | ClientError {
+  return (error instanceof KvError || error instanceof ClientError) && error.reason === "NO_QUORUM";
+}
+
 const temporary: ReadonlySet<number> = new Set([
   Status.canceled,
   Status.unknown,
@@ -81,7 +86,7 @@ const temporary: ReadonlySet<number> = new Set([
 ]);
 
 /** Tells whether the same call may succeed later or at another member. */
-export function isTemporary(error: unknown): boolean {
+export function isTemporary(error: unknown): error is KvError | ClientError {
   if (error instanceof ClosedError) return false;
   return (error instanceof KvError || error instanceof ClientError) && temporary.has(error.status);
 }

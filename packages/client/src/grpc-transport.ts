@@ -1,5 +1,5 @@
 /** The transport over Quorate's own gRPC client. */
-import { decodeStatusDetails, Status } from "@quorate/api";
+import { decodeStatusDetails, ownUserAgent, Status } from "@quorate/api";
 import {
   type CallStatus,
   type ClientCall,
@@ -164,7 +164,7 @@ class GrpcTransport implements StreamTransport {
       before = state;
       if (isLost) this.#onLost?.();
     };
-    const line = { client: new GrpcClient({ ...this.#options, onState }), calls: 0 };
+    const line = { client: new GrpcClient({ ...this.#options, userAgent: ownUserAgent, onState }), calls: 0 };
     this.#lines.push(line);
     return line;
   }

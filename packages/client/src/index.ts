@@ -27,6 +27,8 @@ export {
   type KeyValue,
   KvError,
   type KvErrorCode,
+  type RefusalDetails,
+  type RefusalReason,
   type LeaseGrantResponse,
   type LeaseKeepAliveResponse,
   type LeaseLeasesResponse,

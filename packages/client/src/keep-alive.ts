@@ -2,12 +2,13 @@
 import {
   decodeLeaseKeepAliveResponse,
   encodeLeaseKeepAliveRequest,
+  type KvError,
   LeaseMethods,
   type LeaseKeepAliveResponse,
 } from "@quorate/api";
 import type { LeaseId } from "@quorate/base";
 import { type Caller, type CallerRequest, requireLeader } from "./caller.ts";
-import { isTemporary } from "./errors.ts";
+import { type ClientError, isTemporary } from "./errors.ts";
 
 /** A lease is renewed after this fraction of its time to live. Each attempt has the same time as its timeout. */
 const renewAfter = 1 / 3;
@@ -50,6 +51,8 @@ export interface KeepAliveOptions {
   readonly grantedAtMs?: number | undefined;
   /** Called after each renewal, with a function that tells whether the lease certainly still exists. */
   readonly onRenewed?: ((exists: () => boolean) => void) | undefined;
+  /** Called after each failed renewal that is repeated. If the lease ends, the last error tells why. */
+  readonly onFailed?: ((error: KvError | ClientError) => void) | undefined;
 }
 
 /**
@@ -61,7 +64,7 @@ export interface KeepAliveOptions {
 export async function* keepAlive(
   caller: Caller,
   id: LeaseId,
-  { signal, ttlSeconds, grantedAtMs = caller.nowMs(), onRenewed }: KeepAliveOptions,
+  { signal, ttlSeconds, grantedAtMs = caller.nowMs(), onRenewed, onFailed }: KeepAliveOptions,
 ): AsyncGenerator<LeaseKeepAliveResponse, void, undefined> {
   /** Undefined until the first response, unless `ttlSeconds` is given. */
   let lease = ttlSeconds === undefined ? undefined : toLease(ttlSeconds, grantedAtMs);
@@ -91,6 +94,7 @@ export async function* keepAlive(
       while (waitMs() > 0 && !caller.isClosed && signal?.aborted !== true);
     } catch (error) {
       if (lease === undefined || !isTemporary(error)) throw error;
+      onFailed?.(error);
       if (lateSinceMs !== undefined && caller.nowMs() - lateSinceMs >= lateMs) return;
       await caller.pause(Math.max(0, Math.min(pauseMs, lease.endsAtMs - caller.nowMs())), signal);
     }

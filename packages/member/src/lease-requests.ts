@@ -1,4 +1,5 @@
 import {
+  ctlAdvice,
   decodeLeaseKeepAliveRequest,
   decodeLeaseKeepAliveResponse,
   encodeLeaseKeepAliveRequest,
@@ -9,9 +10,19 @@ import {
   leasepb,
   ProtoError,
 } from "@quorate/api";
-import { inGroups, type LeaseId, noMember, PartMeter, runInSharedTurns, type Signal, type Steps } from "@quorate/base";
+import {
+  hexId,
+  inGroups,
+  type LeaseId,
+  type MemberId,
+  noMember,
+  PartMeter,
+  runInSharedTurns,
+  type Signal,
+  type Steps,
+} from "@quorate/base";
 import { keyWork } from "@quorate/mvcc";
-import type { StateMachine } from "@quorate/state";
+import type { MemberRecord, StateMachine } from "@quorate/state";
 import type { MemberContext } from "./context.ts";
 import { SharedRuns } from "./data-dir/index.ts";
 import { lacksLeases, leasePaths } from "./lease-paths.ts";
@@ -21,8 +32,9 @@ import type { LeaseAnswer } from "./options.ts";
 import type { Requests } from "./requests.ts";
 import { Retries } from "./retries.ts";
 
-const leaderWithoutLeases =
-  "The leader runs the release f625f28 of Quorate, which neither renews nor ends leases. Upgrade it, or use 'move-leader'.";
+const leaderWithoutLeases = (leader: MemberRecord, localId: MemberId): string =>
+  "The leader runs the release f625f28 of Quorate, which neither renews nor ends leases. Upgrade it, or run " +
+  `${ctlAdvice(leader.clientUrls.slice(0, 1), "move-leader", hexId(localId))}.`;
 
 /** Maximum number of lists of keys that other members wait for. */
 const listsMax = 1000;
@@ -182,8 +194,9 @@ export class LeaseRequests {
         const answer = await directory.lease(leader.peerUrls, path, request, leftMs).catch(() => undefined);
         if (answer?.status === 200 && typeof answer.body !== "string") return read(answer.body);
         // A client that heard "unknown lease" would give up a lease that still has its keys.
-        if (answer !== undefined && lacksLeases(answer)) details = { explanation: leaderWithoutLeases };
-        else if (answer?.status === 404) return undefined;
+        if (answer !== undefined && lacksLeases(answer)) {
+          details = { explanation: leaderWithoutLeases(leader, this.#context.localId) };
+        } else if (answer?.status === 404) return undefined;
       }
       if (clock.nowMs() >= endMs) throw new KvError(this.#context.lead === noMember ? "noLeader" : "timeout", details);
       await this.#retries.next(endMs, signal);

@@ -20,6 +20,7 @@ import type { Readiness } from "./membership/readiness.ts";
 import type { Storage } from "./data-dir/index.ts";
 import type { EarlyElection } from "./early-election.ts";
 import type { FeatureCheck } from "./membership/feature-check.ts";
+import { Reach } from "./membership/reach.ts";
 import type { Leadership } from "./leadership.ts";
 import { IncomingMessages, type Refusal } from "./incoming-messages.ts";
 import type { LeaseRequests } from "./lease-requests.ts";
@@ -48,6 +49,8 @@ export class Member {
   /** Finds out whether all members support a kind of entry. */
   readonly features: FeatureCheck;
   readonly leadership: Leadership;
+  /** Tells which members are missing. */
+  readonly reach: Reach;
   readonly earlyElection: Pick<EarlyElection, "isRunning" | "whenOver">;
   /** Revokes and renews leases while this member is the leader. */
   readonly lessor: Lessor;
@@ -96,6 +99,7 @@ export class Member {
     this.publisher = parts.publisher;
     this.features = parts.requests.features;
     this.leadership = parts.leadership;
+    this.reach = new Reach(parts.context);
     this.earlyElection = parts.earlyElection;
     this.lessor = parts.lessor;
     this.leases = parts.leases;

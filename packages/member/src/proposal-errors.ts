@@ -1,4 +1,4 @@
-import { KvError, type KvErrorCode } from "@quorate/api";
+import { type Explained, KvError, type KvErrorCode } from "@quorate/api";
 import { type MemberId, noMember } from "@quorate/base";
 import type { MemberContext } from "./context.ts";
 import type { LeaderMonitor } from "./leader-monitor.ts";
@@ -14,17 +14,18 @@ export class ProposalErrors {
     this.#leaders = leaders;
   }
 
-  refusal(code: KvErrorCode, explanation?: string): KvError {
+  refusal(code: KvErrorCode, explained?: Explained): KvError {
     this.count += 1;
-    return new KvError(code, explanation === undefined ? {} : { explanation });
+    return new KvError(code, explained);
   }
 
   /** Returns the error of a proposal whose entry may be in an installed snapshot. Its outcome is unknown. */
   unknownAfterSnapshot(): KvError {
-    return this.refusal(
-      "timeout",
-      "outcome unknown: this member installed a snapshot that may already contain the write; read the key before you retry.",
-    );
+    return this.refusal("timeout", {
+      reason: "OUTCOME_UNKNOWN",
+      explanation:
+        "outcome unknown: this member installed a snapshot that may already contain the write; read the key before you retry.",
+    });
   }
 
   /** Returns the error of a proposal without an outcome in time: the most likely reason among those of etcd. */

@@ -22,13 +22,13 @@ const headerTextMax = 256;
 const advice = {
   cluster:
     "the two members belong to different clusters; compare their --initial-cluster and --initial-cluster-token, " +
-    "then start the wrong one with the right flags and an empty --data-dir",
+    "then move the --data-dir of the wrong one away and keep it, and start that member with the right flags",
   version: "the versions of the two members are too far apart; upgrade the older one by one minor version at a time",
   unknown:
     "a member that was just added is refused until the other one has applied its addition; " +
     "if this message is repeated, look at 'member list' and add the member, or stop it",
   removed:
-    "the member was removed from the cluster; stop it, and add it again with an empty --data-dir if it is needed",
+    "the member was removed from the cluster; stop it; if it is needed, move its --data-dir away, and add it again",
   duplicate:
     "another process was started with a copy of this member's data and asks whether this one runs; it refuses to start; " +
     "add a new member with 'member add' and an empty --data-dir instead",
@@ -110,7 +110,7 @@ export class RefusalLog {
       "remote-addresses": places.map((place) => place.slice(0, headerTextMax)),
       advice:
         "one of them was started with a copy of the other's data; stop the one that is not at the peer URL of 'member list', " +
-        "and delete its data",
+        "and move its --data-dir away; keep that directory, because it may hold the only copy of a write",
     }));
   }
 

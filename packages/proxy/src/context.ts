@@ -1,7 +1,7 @@
-import { encodeStatusDetails, KvError, ProtoError, Status } from "@quorate/api";
+import { encodeStatusDetails, isOwnClient, KvError, ProtoError, refusalDetails, Status } from "@quorate/api";
 import { AbortError, type Clock, errorText, type Logger } from "@quorate/base";
 import { type Caller, type Client, ClientError, failureOf, type Fields } from "@quorate/client";
-import type { AnswerMemory, CallBase, FailDetails, ServerStream } from "@quorate/grpc";
+import { type AnswerMemory, type CallBase, deadlineNoticeMs, type FailDetails, type ServerStream } from "@quorate/grpc";
 import type { Namespace } from "./namespace.ts";
 import type { ProxyMetrics } from "./metrics.ts";
 
@@ -65,15 +65,32 @@ export function takeMessages<Request>(
   stream.onCancel(close);
 }
 
+/** Passes on the explanation of a member. Refusals of the proxy itself get their own, or the default one. */
+function detailsOf(error: KvError | ClientError, userAgent: string | undefined): FailDetails | undefined {
+  const failure = failureOf(error);
+  const { status, message, explanation } = failure ?? error;
+  // etcd explains nothing, and a default explanation may not fit it.
+  if (failure !== undefined && explanation === undefined) return undefined;
+  if (error instanceof KvError) return refusalDetails(userAgent, status, error);
+  return explanation === undefined ? undefined : { statusDetails: encodeStatusDetails(status, message, error) };
+}
+
+function refuse({ clock }: ProxyContext, call: CallBase, error: KvError | ClientError): void {
+  // The status can differ from the one of the same error in etcd's table.
+  const { status, message } = failureOf(error) ?? error;
+  const userAgent = call.metadata.get("user-agent");
+  const fail = (): void => call.fail(status, message, detailsOf(error, userAgent));
+  const leftMs = (call.deadlineMs ?? 0) - clock.nowMs();
+  // A member explains a deadline shortly before it. Clients of etcd would report that with another text.
+  const isEarly = status === Status.deadlineExceeded && leftMs > 0 && leftMs < 2 * deadlineNoticeMs;
+  if (isEarly && !isOwnClient(userAgent)) clock.startTimer(leftMs, fail);
+  else fail();
+}
+
 /** Answers a call with the error of the cluster. */
 export function failCall(context: ProxyContext, call: CallBase, error: unknown): void {
   if (error instanceof KvError || error instanceof ClientError) {
-    // The status can differ from the one of the same error in etcd's table.
-    const failure = failureOf(error) ?? error;
-    const { status, message } = failure;
-    const isExplained = failure.explanation !== undefined || failure.reason !== undefined;
-    const details: FailDetails = isExplained ? { statusDetails: encodeStatusDetails(status, message, failure) } : {};
-    call.fail(status, message, details);
+    refuse(context, call, error);
   } else if (error instanceof AbortError) call.fail(Status.canceled, "context canceled");
   else if (error instanceof ProtoError) {
     call.fail(Status.internal, `grpc: error unmarshalling request: ${error.message}`);

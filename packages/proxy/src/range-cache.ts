@@ -1,4 +1,4 @@
-import { KvError, type RangeRequest } from "@quorate/api";
+import type { RangeRequest } from "@quorate/api";
 import { concatBytes, textOfBytes } from "@quorate/base";
 import { type KeyRange, overlaps } from "./key-range.ts";
 import type { ProxyMetrics } from "./metrics.ts";
@@ -57,9 +57,9 @@ export class RangeCache {
     return `${key.length},${options},${user.length},${user}${textOfBytes(key)}${textOfBytes(rangeEnd)}`;
   }
 
-  /** @throws KvError if the revision of the request was compacted. */
+  /** Returns undefined for a compacted revision, so that a member refuses the request and explains why. */
   get(id: string, { revision }: RangeRequest): Uint8Array | undefined {
-    if (revision > 0 && revision < this.#compactRevision) throw new KvError("compacted");
+    if (revision > 0 && revision < this.#compactRevision) return undefined;
     const entry = this.#entries.get(id);
     if (entry === undefined || this.#nowMs() - entry.atMs > ageMsMax) {
       this.#metrics.cacheMisses += 1;

@@ -2,7 +2,7 @@
 import { KvError } from "@quorate/api";
 import { AbortError, type LeaseId } from "@quorate/base";
 import type { Client } from "../client.ts";
-import { ClientError } from "../errors.ts";
+import { ClientError, lacksQuorum } from "../errors.ts";
 import type { KeepAliveOptions } from "../keep-alive.ts";
 import { expectManyListeners } from "../signals.ts";
 
@@ -83,11 +83,15 @@ export class Session {
   }
 
   async #keepAlive(granted: Granted): Promise<void> {
+    let cause: unknown;
     const onRenewed = (exists: () => boolean): void => {
       this.#exists = exists;
+      cause = undefined;
     };
-    const options = { signal: this.#renewing.signal, ...granted, onRenewed };
-    let cause: unknown;
+    const onFailed = (error: KvError | ClientError): void => {
+      if (!lacksQuorum(cause) || lacksQuorum(error)) cause = error;
+    };
+    const options = { signal: this.#renewing.signal, ...granted, onRenewed, onFailed };
     try {
       for await (const _ of this.client.leaseKeepAlive(this.leaseId, options));
     } catch (error) {
@@ -95,7 +99,7 @@ export class Session {
     }
     const lease = `lease ${this.leaseId.toString(16)}`;
     const text = `session expired: ${lease} has ended or was not renewed in time; open a new session`;
-    this.#ended.abort(new SessionLostError(text, { cause }));
+    this.#ended.abort(new SessionLostError(lacksQuorum(cause) ? `${text}. ${cause.explanation}` : text, { cause }));
   }
 
   /**

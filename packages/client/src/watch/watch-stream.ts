@@ -29,7 +29,13 @@ export class CompactedError extends KvError {
   readonly header: ResponseHeader | undefined;
 
   constructor(compactRevision: number, header?: ResponseHeader) {
-    super("compacted");
+    // The protocol has no room for an explanation here: clients of etcd expect an empty `cancel_reason`.
+    super("compacted", {
+      explanation:
+        `A compaction has removed the events before revision ${compactRevision}. ` +
+        "Read the keys again, and watch from the revision after that read.",
+      details: { compactRevision: String(compactRevision) },
+    });
     this.compactRevision = compactRevision;
     this.header = header;
   }

@@ -1,4 +1,4 @@
-import { encodeStatusDetails, KvError, ProtoError, Status } from "@quorate/api";
+import { KvError, ProtoError, Status } from "@quorate/api";
 import { FileReplacedError, NoSpaceError } from "@quorate/backend";
 import {
   errorText,
@@ -11,12 +11,13 @@ import {
   type Logger,
   noMember,
 } from "@quorate/base";
-import type { CallBase, FailDetails, GrpcServer, ServerCall, ServerStream } from "@quorate/grpc";
+import type { CallBase, GrpcServer, ServerCall, ServerStream } from "@quorate/grpc";
 import type { Member, Waiter } from "@quorate/member";
 import type { Outcome } from "@quorate/state";
 import type { CallType, RequestMetrics } from "../metrics/requests.ts";
 import { anonymous } from "@quorate/member";
 import { ContestError } from "./contest-error.ts";
+import { refuseCall } from "./refusals/explain.ts";
 
 /** What all calls of clients share. */
 export interface CallContext {
@@ -75,7 +76,7 @@ function isUtf8Text(value: string): boolean {
 /** Answers a call with an error. An unexpected error is logged, so clients must not be able to cause it. */
 export function failCall(context: CallContext, call: CallBase, error: unknown): void {
   if (error instanceof KvError) {
-    call.fail(error.status, error.message, explain(error));
+    refuseCall(context.member, call, error);
     return;
   }
   if (error instanceof ProtoError) {
@@ -101,11 +102,6 @@ export function failCall(context: CallContext, call: CallBase, error: unknown): 
   });
   call.fail(Status.unknown, errorText(error));
   if (error instanceof InvariantError) context.onFatal(error);
-}
-
-/** Returns the status details of an error that explains itself. */
-export function explain(error: KvError): FailDetails {
-  return { statusDetails: encodeStatusDetails(error.status, error.message, error) };
 }
 
 /** Proposes a request. @returns the result of applying it. Rejects with KvError if it was refused. */

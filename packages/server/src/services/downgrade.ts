@@ -3,6 +3,7 @@ import {
   decodeDowngradeRequest,
   DowngradeAction as Action,
   encodeDowngradeResponse,
+  type Explained,
   KvError,
   MaintenanceMethods,
   membershippb,
@@ -12,6 +13,9 @@ import { clusterVersionText, isDowngradeTarget, parseVersion, RequestKind, type 
 import { type CallContext, type Methods, proposed, unaryAsync } from "./calls.ts";
 import { whenLinearizable } from "./cluster.ts";
 import type { Headers } from "./header.ts";
+import { adviceHere } from "./refusals/members.ts";
+
+type Step = "validate" | "enable";
 
 /** Parses `3.5` or `3.5.1`. @throws KvError */
 function parseTarget(text: string): Version {
@@ -20,32 +24,44 @@ function parseTarget(text: string): Version {
   return version;
 }
 
+/** Names the only version to which the cluster can go. */
+function explainTarget(member: Member, cluster: Version, action: Step): Explained {
+  const clusterVersion = `${cluster.major}.${cluster.minor}`;
+  const previous = { ...cluster, minor: cluster.minor - 1 };
+  if (!isDowngradeTarget(previous)) {
+    const explanation = `This cluster is at ${clusterVersion}, and the oldest version to which a cluster can go back is 3.5.`;
+    return { explanation, details: { clusterVersion } };
+  }
+  const targetVersion = `${previous.major}.${previous.minor}`;
+  return {
+    explanation:
+      `A cluster goes back by one minor version at a time. This one is at ${clusterVersion}, so the only possible ` +
+      `target is ${targetVersion}. Run ${adviceHere(member, "downgrade", action, targetVersion)}.`,
+    details: { clusterVersion, targetVersion },
+  };
+}
+
 /**
  * Checks that the cluster can go to this version.
  *
  * @throws KvError
  */
-async function validate(member: Member, text: string): Promise<Version> {
+async function validate(member: Member, text: string, action: Step): Promise<Version> {
   const target = parseTarget(text);
   await whenLinearizable(member);
   const { membership, downgrade } = member.machine;
   const cluster = parseVersion(membership.clusterVersion);
   if (cluster === undefined) throw new KvError("clusterVersionUnavailable");
-  if (!isDowngradeTarget(target)) {
-    throw new KvError("invalidDowngradeTargetVersion", {
-      explanation: "The oldest version to which a cluster can go back is 3.5.",
-    });
-  }
-  if (target.major !== cluster.major || target.minor !== cluster.minor - 1) {
-    throw new KvError("invalidDowngradeTargetVersion", {
-      explanation:
-        `A cluster goes back by one minor version at a time. This one is at ${cluster.major}.${cluster.minor}, so the ` +
-        `only possible target is ${cluster.major}.${cluster.minor - 1}.`,
-    });
+  if (!isDowngradeTarget(target) || target.major !== cluster.major || target.minor !== cluster.minor - 1) {
+    throw new KvError("invalidDowngradeTargetVersion", explainTarget(member, cluster, action));
   }
   if (downgrade.isEnabled) {
+    const { targetVersion } = downgrade;
     throw new KvError("downgradeInProcess", {
-      explanation: `The cluster is already going to ${downgrade.targetVersion}. 'downgrade cancel' ends this.`,
+      explanation:
+        `The cluster is already going to ${targetVersion}. Restart its members with that version, or run ` +
+        `${adviceHere(member, "downgrade", "cancel")}.`,
+      details: { targetVersion },
     });
   }
   return target;
@@ -61,10 +77,10 @@ export function registerDowngrade(server: Methods, context: CallContext, headers
   const { member } = context;
   unaryAsync(server, context, MaintenanceMethods.downgrade, decodeDowngradeRequest, async ({ action, version }) => {
     if (action === Action.VALIDATE) {
-      await validate(member, version);
+      await validate(member, version, "validate");
       // The other actions get this check with their proposals.
       await member.features.require("downgrade");
-    } else if (action === Action.ENABLE) await set(member, await validate(member, version));
+    } else if (action === Action.ENABLE) await set(member, await validate(member, version, "enable"));
     else if (action === Action.CANCEL) {
       await whenLinearizable(member);
       // As in etcd, it is no error if there is nothing to cancel.

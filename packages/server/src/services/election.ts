@@ -112,7 +112,7 @@ export function registerElection(
       new Observer(stream, headers, contest, controller.signal).run(name).catch((error: unknown) => {
         if (controller.signal.aborted) return;
         stop();
-        failContest(stream, error);
+        failContest(context, stream, error);
         failCall(context, stream, error);
       });
     };

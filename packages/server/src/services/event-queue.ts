@@ -34,7 +34,13 @@ export class EventQueue implements WatchSink {
       const created = this.#channel.create(spec, revision);
       if (created !== "noMemory" && created !== "longKey") continue;
       this.#channel.close();
-      throw new KvError(created === "longKey" ? "requestTooLarge" : "tooManyRequests");
+      throw created === "longKey"
+        ? new KvError("requestTooLarge", {
+            explanation: "A waiting call can watch keys of at most 64 KiB. Use a shorter name.",
+          })
+        : new KvError("tooManyRequests", {
+            explanation: "The watches of this member have reached their memory limit. Cancel some, and retry.",
+          });
     }
     signal.addEventListener("abort", this.#onAbort, { once: true });
   }

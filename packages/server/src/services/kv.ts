@@ -290,7 +290,9 @@ export class KvService {
     const { member } = this.#context;
     if (member.machine.store.index.arena.isNearlyFull) {
       throw new KvError("noSpace", {
-        explanation: "The index has no room for further keys. Delete some, and compact.",
+        reason: "INDEX_FULL",
+        explanation:
+          "The index has no room for further keys. Delete some, and compact up to the revision of the deletion.",
       });
     }
     // With this alarm, the applier refuses the request.

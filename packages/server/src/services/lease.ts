@@ -43,6 +43,8 @@ function checkRoom({ machine, options }: CallContext["member"], kv: Pick<KvServi
   const count = machine.leases.size;
   if (count < (options.leasesMax ?? Number.POSITIVE_INFINITY)) return;
   throw new KvError("noSpace", {
+    reason: "TOO_MANY_LEASES",
+    details: { leases: String(count) },
     explanation:
       `The cluster has ${count} leases, and this member has no memory for more. Revoke some, or start all members ` +
       "with a larger heap: NODE_OPTIONS=--max-old-space-size=MEGABYTES.",

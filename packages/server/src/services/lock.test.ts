@@ -9,7 +9,7 @@ import {
 } from "@quorate/api";
 import { silentLogger, toLeaseId, utf8Encode } from "@quorate/base";
 import { expect, test, vi } from "vitest";
-import { ServedMember } from "../testing/served-member.ts";
+import { ServedMember, TestCall } from "../testing/served-member.ts";
 import { failContest } from "./lock.ts";
 
 test.each<[KvErrorCode, number]>([
@@ -18,10 +18,13 @@ test.each<[KvErrorCode, number]>([
   ["contextDeadlineExceeded", 4],
   ["contextCanceled", 1],
   ["stopped", 14],
-])("a lock call that fails with %s has the gRPC code %i, as with etcd", (code, wanted) => {
-  const codes: number[] = [];
-  failContest({ fail: (status) => void codes.push(status) }, new KvError(code));
-  expect(codes).toEqual([wanted]);
+])("a lock call that fails with %s has the gRPC code %i, as with etcd, also in its details", async (code, wanted) => {
+  const codes: (number | undefined)[] = [];
+  const { serverCall } = new TestCall(LockMethods.lock, new Uint8Array());
+  // The second byte of a google.rpc.Status is its code. gRPC for Go reports another one as an internal error.
+  serverCall.fail = (status, _text, details) => void codes.push(status, details?.statusDetails?.[1]);
+  failContest(await ServedMember.start(), serverCall, new KvError(code));
+  expect(codes).toEqual([wanted, wanted]);
 });
 
 test("a lock with a name of megabytes is refused, because each waiting client would need copies of it", async () => {

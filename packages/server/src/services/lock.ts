@@ -11,12 +11,13 @@ import {
   Status,
 } from "@quorate/api";
 import { copyBytes } from "@quorate/base";
-import type { ServerCall } from "@quorate/grpc";
+import type { CallBase, ServerCall } from "@quorate/grpc";
 import { checkDeleteRange, RequestKind } from "@quorate/state";
-import { type CallContext, explain, type Methods, proposed, unaryAsync } from "./calls.ts";
+import { type CallContext, type Methods, proposed, unaryAsync } from "./calls.ts";
 import { type Contest, noValue } from "./contest.ts";
 import { ContestError } from "./contest-error.ts";
 import type { Headers } from "./header.ts";
+import { refuseCall } from "./refusals/explain.ts";
 
 /** Registers a method of the lock service or the election service. */
 export function contestMethod<Request>(
@@ -30,7 +31,7 @@ export function contestMethod<Request>(
     try {
       return await run(request, signal, call);
     } catch (error) {
-      failContest(call, error);
+      failContest(context, call, error);
       throw error;
     }
   });
@@ -43,9 +44,9 @@ export function contestMethod<Request>(
 const keepCodes: ReadonlySet<string> = new Set<KvErrorCode>(["contextDeadlineExceeded", "contextCanceled", "stopped"]);
 
 /** Answers with the gRPC code that etcd's locks and elections use. Other errors are left to the caller. */
-export function failContest(call: Pick<ServerCall, "fail">, error: unknown): void {
-  if (error instanceof KvError)
-    call.fail(keepCodes.has(error.code) ? error.status : Status.unknown, error.message, explain(error));
+export function failContest({ member }: Pick<CallContext, "member">, call: CallBase, error: unknown): void {
+  if (!(error instanceof KvError)) return;
+  refuseCall(member, call, error, keepCodes.has(error.code) ? error.status : Status.unknown);
 }
 
 /** `v3lockpb.Lock`. */

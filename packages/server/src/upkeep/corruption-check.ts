@@ -44,6 +44,11 @@ export interface CheckedCluster extends LocalHashes {
   raiseAlarm(id: MemberId): Promise<void>;
 }
 
+/** The member that differs can be the one that is right. */
+const advice =
+  "stop each member that differs from the majority; move its --data-dir away and keep it, because it may hold the " +
+  "only copy of a write; start it with --rejoin; then run 'quoratectl alarm disarm'";
+
 /** Tells whether the hashes must be equal. `own` is that of this member. */
 const isSameHistory = (own: KeysHash, other: KeysHash): boolean =>
   own.compactRevision === other.compactRevision && own.hasNoKeys !== true;
@@ -80,7 +85,7 @@ export async function checkPresentData(cluster: CheckedCluster): Promise<void> {
   await cluster.whenLinearizable();
   const second = await cluster.hash(0);
   const accuse = async (id: MemberId, reason: string): Promise<void> => {
-    logger.log("error", "found data inconsistency", { "member-id": hexId(id), reason });
+    logger.log("error", "found data inconsistency", { "member-id": hexId(id), reason, advice });
     await cluster.raiseAlarm(id);
   };
   if (first.revision === second.revision && isSameHistory(first, second) && first.hash !== second.hash) {
@@ -159,6 +164,7 @@ export class CompactionCheck {
       "leader-compact-revision": own.compactRevision,
       "leader-hash-revision": own.revision,
       hashes,
+      advice,
     });
     for (const id of accused) await this.#cluster.raiseAlarm(id);
   }

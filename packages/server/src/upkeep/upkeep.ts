@@ -7,6 +7,7 @@ import type { DialSettings } from "@quorate/peer";
 import { RequestKind } from "@quorate/state";
 import type { ServerConfig } from "../flags/index.ts";
 import { proposed } from "../services/calls.ts";
+import { startQuorumLog } from "../services/refusals/quorum.ts";
 import { whenLinearizable } from "../services/cluster.ts";
 import { startAutoCompaction } from "./auto-compaction.ts";
 import {
@@ -47,8 +48,8 @@ export async function checkInitialData(storage: Storage, logger: Logger, dial: D
   });
   if (different.length > 0) {
     throw new BootError(
-      "found data inconsistency with peers (InitialCorruptCheck); if the other members agree with each other, remove this " +
-        "member, and add it again with an empty --data-dir",
+      "found data inconsistency with peers (InitialCorruptCheck); if the other members agree with each other, move this " +
+        "member's --data-dir away and keep it, because it may hold the only copy of a write; then start with --rejoin",
     );
   }
   logger.log("info", "initial corruption checking passed; no corruption");
@@ -79,6 +80,7 @@ export function startUpkeep(
     if (member.isLeader) await work();
   };
   const running: (Repeated | undefined)[] = [
+    startQuorumLog(member, clock, logger),
     startAutoCompaction(
       {
         clock,

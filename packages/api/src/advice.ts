@@ -1,0 +1,24 @@
+/** Commands in explanations. Each stands in backticks, and can be pasted into a shell. */
+
+/** Longer keys do not appear in commands. */
+const keyBytesMax = 200;
+
+/** Quotes a word for a POSIX shell, if it needs this. */
+export function shellWord(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}
+
+/** Returns a command of `quoratectl` in backticks. Without endpoints, it has no `--endpoints`. */
+export function ctlAdvice(endpoints: readonly string[], ...words: readonly string[]): string {
+  const target = endpoints.length === 0 ? [] : ["--endpoints", endpoints.join()];
+  return `\`${["quoratectl", ...target, ...words].map(shellWord).join(" ")}\``;
+}
+
+/** Returns a key and its range end as arguments of a command. Undefined unless they are short, printable ASCII. */
+export function keyArguments(key: Uint8Array, rangeEnd: Uint8Array): string[] | undefined {
+  const keys = rangeEnd.length === 0 ? [key] : [key, rangeEnd];
+  if (keys.some(({ length }) => length > keyBytesMax)) return undefined;
+  const words = keys.map((bytes) => String.fromCharCode(...bytes));
+  // A backtick would end the command, and a leading dash would start a flag.
+  return words.every((word) => /^(?!-)[\x20-\x5f\x61-\x7e]+$/.test(word)) ? words : undefined;
+}
