@@ -143,5 +143,7 @@ export class ToolPair {
 }
 
 function outputOf({ stdout, stderr, exitCode }: CtlProcess, withCode: boolean): ToolOutput {
-  return { stdout, stderr, code: withCode ? exitCode : undefined };
+  // Only quoratectl explains a compacted watch.
+  const common = stderr.replace(/^A compaction has removed the events before .*\n/gm, "");
+  return { stdout, stderr: common, code: withCode ? exitCode : undefined };
 }

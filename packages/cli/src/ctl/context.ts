@@ -7,6 +7,7 @@ import type { Options } from "../pflag.ts";
 import { makePrinter } from "../print/forms.ts";
 import type { Printer } from "../print/printer.ts";
 import { renewedTls } from "../renewed-tls.ts";
+import { adaptAdvice } from "./advice.ts";
 
 const statusNames: readonly string[] = Object.keys(Status).map((name) => name[0]?.toUpperCase() + name.slice(1));
 
@@ -34,6 +35,7 @@ export class Context {
   readonly options: Options;
   readonly args: readonly string[];
   readonly #open: { close(): Promise<void> }[] = [];
+  readonly #explained: Set<string> = new Set();
 
   constructor(io: Io, options: Options, args: readonly string[]) {
     this.io = io;
@@ -173,6 +175,18 @@ export class Context {
     } catch (error) {
       throw toCommandError(error);
     }
+  }
+
+  /** Makes the commands in an explanation fit the flags and variables of this invocation. */
+  adapt(explanation: string): string {
+    return adaptAdvice(explanation, this.options, this.io.variables);
+  }
+
+  /** Prints the explanation of an error that does not end the command. Each text is printed once. */
+  explain(explanation: string | undefined): void {
+    if (explanation === undefined || this.#explained.has(explanation)) return;
+    this.#explained.add(explanation);
+    this.io.err(`${this.adapt(explanation)}\n`);
   }
 
   async close(): Promise<void> {

@@ -1,5 +1,5 @@
 /** The commands endpoint health, endpoint status, endpoint hashkv and move-leader. */
-import { errorText } from "@quorate/base";
+import { errorText, noMember } from "@quorate/base";
 import { KvError } from "@quorate/api";
 import { ClientError, type Client } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";
@@ -23,7 +23,8 @@ export async function endpointsOf(c: Context): Promise<readonly string[]> {
     const list = await (await c.client()).memberList();
     return list.members.flatMap((member) => member.clientUrls);
   } catch (error) {
-    throw new CommandError(Exit.error, `failed to fetch endpoints from etcd cluster member list: ${textOf(error)}`);
+    const message = `failed to fetch endpoints from etcd cluster member list: ${textOf(error)}`;
+    throw new CommandError(Exit.error, message, isCallFailure(error) ? error.explanation : undefined);
   }
 }
 
@@ -33,7 +34,7 @@ export function textOf(error: unknown): string {
 }
 
 /** Tells whether an error is an expected failure of a call. Other errors are bugs and must be thrown again. */
-export function isCallFailure(error: unknown): error is Error {
+export function isCallFailure(error: unknown): error is KvError | ClientError | CommandError {
   return error instanceof KvError || error instanceof ClientError || error instanceof CommandError;
 }
 
@@ -50,7 +51,7 @@ async function alarmProblem(client: Client): Promise<string> {
   }
 }
 
-async function healthOf(c: Context, endpoint: string): Promise<Health> {
+async function healthOf(c: Context, endpoint: string): Promise<[Health, explanation?: string | undefined]> {
   const key = new TextEncoder().encode("health");
   const startMs = c.io.nowMs();
   const took = (): string => durationText(c.io.nowMs() - startMs);
@@ -59,7 +60,7 @@ async function healthOf(c: Context, endpoint: string): Promise<Health> {
     client = await c.client([endpoint]);
   } catch (error) {
     if (!isCallFailure(error)) throw error;
-    return { endpoint, health: false, took: "", error: textOf(error) };
+    return [{ endpoint, health: false, took: "", error: textOf(error) }, error.explanation];
   }
   try {
     await client.range({ key });
@@ -67,11 +68,11 @@ async function healthOf(c: Context, endpoint: string): Promise<Health> {
     if (!isCallFailure(error)) throw error;
     // The read went through consensus even if the user has no permission for the key.
     const denied = error instanceof KvError && error.code === "permissionDenied";
-    if (!denied) return { endpoint, health: false, took: took(), error: textOf(error) };
+    if (!denied) return [{ endpoint, health: false, took: took(), error: textOf(error) }, error.explanation];
   }
   const lasted = took();
   const error = await alarmProblem(client);
-  return { endpoint, health: error === "", took: lasted, error };
+  return [{ endpoint, health: error === "", took: lasted, error }];
 }
 
 const health: CtlCommand = {
@@ -82,10 +83,12 @@ const health: CtlCommand = {
   async run(c) {
     const printer = c.printer();
     const endpoints = await endpointsOf(c);
-    const list: Health[] = [];
+    const answers: Awaited<ReturnType<typeof healthOf>>[] = [];
     // Prints the endpoints in the order in which they answered.
-    await Promise.all(endpoints.map(async (endpoint) => list.push(await healthOf(c, endpoint))));
+    await Promise.all(endpoints.map(async (endpoint) => answers.push(await healthOf(c, endpoint))));
+    const list = answers.map(([one]) => one);
     printer.health(list);
+    for (const [, explanation] of answers) c.explain(explanation);
     if (list.some((h) => h.error !== "")) throw new CommandError(Exit.error, "unhealthy cluster");
     return Exit.success;
   },
@@ -107,6 +110,7 @@ const status: CtlCommand = {
         if (!isCallFailure(error)) throw error;
         failed = true;
         c.io.err(`Failed to get the status of endpoint ${endpoint} (${textOf(error)})\n`);
+        c.explain(error.explanation);
       }
     }
     printer.status(list);
@@ -130,6 +134,7 @@ const hashkv: CtlCommand = {
         if (!isCallFailure(error)) throw error;
         last = textOf(error);
         c.io.err(`Failed to get the hash of endpoint ${endpoint} (${last})\n`);
+        c.explain(error.explanation);
       }
     }
     printer.hash(list);
@@ -147,14 +152,25 @@ const moveLeader: CtlCommand = {
     const printer = c.printer();
     if (c.args.length !== 1) throw new CommandError(Exit.badArgs, "move-leader command needs 1 argument");
     const target = await findMemberId(c, c.args[0] as string);
+    let last = noMember;
     for (const endpoint of c.endpoints) {
       const client = await c.client([endpoint]);
       const { header, leader } = await c.ask(client.status());
+      last = header?.memberId ?? noMember;
       if (header?.memberId !== leader) continue;
       printer.moveLeader(leader, target, await c.ask(client.moveLeader(target)));
       return Exit.success;
     }
-    throw new CommandError(Exit.badArgs, `no leader endpoint given at [${c.endpoints.join(" ")}]`);
+    const message = `no leader endpoint given at [${c.endpoints.join(" ")}]`;
+    try {
+      // A follower refuses this, and says where the leader is, or which members are missing.
+      const client = await c.client(c.endpoints.slice(-1));
+      printer.moveLeader(last, target, await client.moveLeader(target));
+      return Exit.success;
+    } catch (error) {
+      if (!isCallFailure(error)) throw error;
+      throw new CommandError(Exit.badArgs, message, error.explanation);
+    }
   },
 };
 

@@ -5,7 +5,7 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { ClusterMethods, encodeMemberListResponse } from "@quorate/api";
+import { ClusterMethods, encodeMemberListResponse, MaintenanceMethods } from "@quorate/api";
 import { type Connect, grpcConnect } from "@quorate/client";
 import { failed, fakeConnect } from "@quorate/client/testing";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -43,9 +43,11 @@ function expected(at: number, one: Case): Recording | undefined {
   if (recording === undefined || !canNameMember(one)) return recording;
   const word = /parsing ("\w+")/.exec(recording.stderr)?.[1];
   const explanation = `No member has the name ${word}. Give the name or the ID of one of these:\n`;
+  // A follower is asked too, because its refusal says where the leader is.
+  const toFollower = recording.stderr.includes("no leader endpoint") ? [`${MaintenanceMethods.moveLeader} 08b424`] : [];
   return {
     ...recording,
-    requests: [`${ClusterMethods.memberList} `, ...recording.requests],
+    requests: [`${ClusterMethods.memberList} `, ...recording.requests, ...toFollower],
     stderr: recording.stderr + (word === undefined ? "" : explanation),
   };
 }

@@ -1,5 +1,6 @@
 /** The commands lease grant, revoke, timetolive, list and keep-alive. */
 import { type LeaseId, toLeaseId } from "@quorate/base";
+import type { KeepAliveOptions } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";
 import { goQuote, leaseHex } from "../print/go-text.ts";
 import type { CtlCommand } from "./command.ts";
@@ -105,8 +106,11 @@ const keepAlive: CtlCommand = {
       printer.leaseKeepAlive(await askConnected(client.leaseKeepAliveOnce(id)));
       return Exit.success;
     }
+    const onFailed: KeepAliveOptions["onFailed"] = ({ reason, explanation }) => {
+      if (reason === "NO_QUORUM") c.explain(explanation);
+    };
     try {
-      for await (const answer of client.leaseKeepAlive(id)) printer.leaseKeepAlive(answer);
+      for await (const answer of client.leaseKeepAlive(id, { onFailed })) printer.leaseKeepAlive(answer);
     } catch (error) {
       throw toCommandError(error, Exit.badConnection);
     }

@@ -51,7 +51,7 @@ test("requests to an endpoint without a server fail with the deadline", async ()
   expect(status).toEqual({
     code: 1,
     out: "",
-    err: "Failed to get the status of endpoint h:1 (context deadline exceeded)\n",
+    err: "Failed to get the status of endpoint h:1 (context deadline exceeded)\nlast error, from h:1: refused\n",
   });
 });
 

@@ -137,6 +137,7 @@ const quoratectl: Tool<Context> = {
   commands: ctlCommands,
   options: globalOptions,
   prepare,
+  adapt: (context, explanation) => context.adapt(explanation),
   release: (context) => context.close(),
 };
 

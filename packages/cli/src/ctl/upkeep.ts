@@ -67,6 +67,7 @@ const defrag: CtlCommand = {
         if (!isCallFailure(error)) throw error;
         failed = true;
         c.io.err(`Failed to defragment etcd member[${endpoint}]. took ${took()}. (${textOf(error)})\n`);
+        c.explain(error.explanation);
       }
     }
     return failed ? Exit.error : Exit.success;

@@ -1,5 +1,6 @@
 /** The command watch: one range, or many in interactive mode. */
-import { KvError, newResponseHeader } from "@quorate/api";
+import { ctlAdvice, keyArguments, KvError, newResponseHeader } from "@quorate/api";
+import { emptyBytes } from "@quorate/base";
 import { type Client, ClientError, CompactedError, type WatchBatch, type WatchRequest } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";
 import type { Options } from "../pflag.ts";
@@ -42,6 +43,15 @@ function reportEnd(error: KvError | ClientError, printer: Printer, c: Context): 
   printer.watch({ header, events: [], compactRevision: compacted?.compactRevision ?? 0, canceled: true });
 }
 
+/** Adds the command for the events that are left to the explanation of a compaction. */
+function explanationOf(error: KvError | ClientError, request: WatchRequest, c: Context): string | undefined {
+  if (!(error instanceof CompactedError)) return error.explanation;
+  const flag = `--rev=${error.compactRevision}`;
+  const keys = keyArguments(request.key ?? emptyBytes, request.rangeEnd ?? emptyBytes);
+  const how = keys === undefined ? `\`${flag}\`` : ctlAdvice(c.endpoints, "watch", ...keys, flag);
+  return `${error.explanation ?? ""} Or skip the lost events with ${how}.`;
+}
+
 const permissionDenied = 7;
 const unauthenticated = 16;
 
@@ -60,6 +70,7 @@ async function printEvents(client: Client, request: WatchRequest, { command }: W
   } catch (error) {
     if (!(error instanceof KvError || error instanceof ClientError)) throw error;
     reportEnd(error, printer, c);
+    c.explain(explanationOf(error, request, c));
   }
 }
 

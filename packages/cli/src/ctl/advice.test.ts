@@ -1,0 +1,58 @@
+import { Status } from "@quorate/api";
+import { failed, fakeConnect } from "@quorate/client/testing";
+import { expect, test } from "vitest";
+import { FakeIo } from "../testing/fake-io.ts";
+import { runCtl } from "./main.ts";
+
+/** Runs quoratectl against a server that refuses everything. Returns what it has printed. */
+async function refused(args: string, explanation: string, variables: Record<string, string> = {}): Promise<FakeIo> {
+  const failure = { ...failed(Status.resourceExhausted, "etcdserver: mvcc: database space exceeded"), explanation };
+  const io = new FakeIo({ connect: fakeConnect({ unary: () => failure }), variables });
+  expect(await runCtl(args.split(" "), io)).not.toBe(0);
+  return io;
+}
+
+test.each([
+  "put k v",
+  "get k -w json",
+  "del k",
+  "compaction 5",
+  "lease grant 5",
+  "lease revoke 5",
+  "lease timetolive 5",
+  "lease list",
+  "lease keep-alive --once 5",
+  "lock l",
+  "elect e v",
+  "alarm list",
+  "alarm disarm",
+  "defrag",
+  "defrag --cluster",
+  "endpoint health",
+  "endpoint health -w json",
+  "endpoint health --endpoints a:1,b:1",
+  "endpoint status -w json",
+  "endpoint hashkv",
+  "member list",
+  "member remove m1",
+  "move-leader 48f6a56f96ee2d4f",
+  "downgrade cancel",
+])("quoratectl %s prints the explanation of a refusal once, and only on stderr", async (args) => {
+  const io = await refused(args, "Do this.");
+  expect(io.errors.match(/^Do this\.$/gm)).toHaveLength(1);
+  expect(Buffer.from(io.output).toString()).not.toContain("Do this.");
+});
+
+const advice = "Run `quoratectl --endpoints https://a:1 --command-timeout 10m defrag`, not `--rejoin`.";
+
+test("an advised command sets the variable instead of the flag if the user has set that variable", async () => {
+  const io = await refused("put k v", advice, { ETCDCTL_ENDPOINTS: "b:1" });
+  expect(io.errors).toContain(
+    "Run `ETCDCTL_ENDPOINTS=https://a:1 quoratectl --command-timeout 10m defrag`, not `--rejoin`.",
+  );
+});
+
+test("an advised command gets the TLS flags of the refused command", async () => {
+  const io = await refused("put k v --insecure-skip-tls-verify", advice);
+  expect(io.errors).toContain("--command-timeout 10m --insecure-skip-tls-verify=true defrag`");
+});
