@@ -102,6 +102,11 @@ export interface Disk {
   open(path: string, how: OpenMode, mode?: number): DiskFile;
   /** Returns undefined if the path does not exist. */
   info(path: string): FileInfo | undefined;
+  /**
+   * Returns a text that stays the same while a file or directory is renamed, written or mounted again, and that its copies
+   * do not have. Undefined if it does not exist, or if the file system has no such identities.
+   */
+  fileIdentity?(path: string): string | undefined;
   /** Returns the free space of the file system of `path` in bytes. Undefined if it is unknown. */
   freeBytes?(path: string): number | undefined;
   /** Returns the names in a directory, sorted by code unit. */

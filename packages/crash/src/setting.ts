@@ -97,6 +97,7 @@ function directoryOf(setting: Setting): ClusterDirectory {
     versions: () => Promise.resolve(setting.joins === true ? { server: "3.6.14", cluster: "3.6.0" } : undefined),
     sameUrls: (a, b) =>
       Promise.resolve(a.join() === b.join() ? { same: true } : { same: false, reason: "they differ" }),
+    identity: () => Promise.resolve({ kind: "closed" }),
     promote: () => Promise.reject(new Error("nobody answers")),
     lease: () => Promise.reject(new Error("nobody answers")),
   };

@@ -15,6 +15,7 @@ import { ApplyTimes } from "./apply-times.ts";
 import type { ChangeQueue } from "./membership/change-queue.ts";
 import type { MemberContext } from "./context.ts";
 import type { Effect } from "./effects.ts";
+import { forcedKey } from "./identity/own-card.ts";
 import { parseConfChange, toMembershipChange } from "./membership/membership-entries.ts";
 import type { Waiter } from "./pending-proposals.ts";
 import type { Requests } from "./requests.ts";
@@ -326,6 +327,10 @@ export class Applier {
     }
     const confState = node.applyConfChange(change);
     const effect = this.#machine.applyMembership(entry.index, entry.term, parsed, confState);
+    // Only `--force-new-cluster` removes members without the ID of a request, in etcd too.
+    if (effect?.kind === "removed" && change.id === 0n) {
+      this.#machine.own.put(forcedKey(effect.id), String(entry.index), entry.index);
+    }
     if (effect !== undefined) this.#effects.push({ kind: "membersChanged", index: entry.index, change: effect });
     this.#waiters.changes.take(change.id)?.settle({ refused: undefined });
   }

@@ -2,6 +2,8 @@ import { type Clock, type ClusterId, type Logger, type MemberId, noMember } from
 import type { RawNode } from "@quorate/raft";
 import type { Membership } from "@quorate/state";
 import type { Storage } from "./data-dir/index.ts";
+import { GuardedLink } from "./identity/guarded-link.ts";
+import { Identity, type IdentityListener } from "./identity/identity.ts";
 import type { RequestIds } from "./ids.ts";
 import type { ClusterDirectory, MemberObserver, MemberOptions, MemberPorts, PeerLink } from "./options.ts";
 
@@ -15,6 +17,7 @@ export interface MemberContext {
   readonly directory: ClusterDirectory;
   readonly observer: MemberObserver | undefined;
   readonly link: PeerLink;
+  readonly identity: Identity;
   readonly storage: Storage;
   readonly node: RawNode;
   readonly ids: RequestIds;
@@ -55,6 +58,7 @@ export class RunningContext implements MemberContext {
   readonly node: RawNode;
   readonly ids: RequestIds;
   readonly requestTimeoutMs: number;
+  readonly identity: Identity;
   readonly fail: (error: unknown) => void;
   lead: MemberId = noMember;
   schedule: () => void = () => undefined;
@@ -62,6 +66,7 @@ export class RunningContext implements MemberContext {
   constructor(
     { options, ports, storage, link, node, ids, requestTimeoutMs }: ContextSetup,
     fail: (error: unknown) => void,
+    listener: IdentityListener,
   ) {
     this.localId = storage.memberId;
     this.clusterId = storage.clusterId;
@@ -70,12 +75,14 @@ export class RunningContext implements MemberContext {
     this.logger = ports.logger;
     this.directory = ports.directory;
     this.observer = ports.observer;
-    this.link = link;
+    const guarded = new GuardedLink(link);
+    this.link = guarded;
     this.storage = storage;
     this.node = node;
     this.ids = ids;
     this.requestTimeoutMs = requestTimeoutMs;
     this.fail = fail;
+    this.identity = new Identity(this, guarded, ports.random, listener);
   }
 
   get membership(): Membership {

@@ -66,7 +66,7 @@ export class EarlyElection {
     this.#limit = clock.startTimer(runningElectionsMax * options.electionMs, () => this.#end());
     this.#context.schedule();
     // The short delay gives the other members time to notice it too.
-    this.campaignInTurn(0.1 * options.heartbeatMs, id);
+    this.campaignInTurn(0.1 * options.heartbeatMs, [id]);
   }
 
   /**
@@ -74,13 +74,15 @@ export class EarlyElection {
    * by then.
    *
    * @param afterMs delay of the voter with the lowest ID.
-   * @param gone a voter that is not running, so the others do not wait for it.
+   * @param skipped voters that are not running or cannot win, so the others do not wait for them.
    */
-  campaignInTurn(afterMs: number, gone: MemberId = noMember): void {
+  campaignInTurn(afterMs: number, skipped: readonly MemberId[] = []): void {
     const { clock, node, localId, options } = this.#context;
     this.#timer?.cancel();
     const { voters, votersOutgoing } = node.status().config;
-    const left = [...new Set([...voters, ...votersOutgoing])].filter((voter) => voter !== gone).sort(compareIds);
+    const left = [...new Set([...voters, ...votersOutgoing])]
+      .filter((voter) => !skipped.includes(voter))
+      .sort(compareIds);
     const place = left.indexOf(localId);
     if (place < 0) return;
     const { term } = node;

@@ -14,6 +14,8 @@ const listenTicks = 2;
 export interface FirstElectionLoop {
   /** Tells whether all committed entries are applied. Before that, a member must not start an election. */
   isCaughtUp(): boolean;
+  /** Tells whether a voter is known to have a shorter log than another one, so that nobody needs to wait for it. */
+  isBehind?(id: MemberId): boolean;
   tick(): void;
 }
 
@@ -82,7 +84,8 @@ export class FirstElection {
       "local-member-id": hexId(localId),
       "active-remote-members": voters.filter((id) => this.#isActive(id) && id !== localId).length,
     });
-    if (preVote) this.#elections.campaignInTurn(listenTicks * heartbeatMs);
+    const behind = voters.filter((id) => this.#loop.isBehind?.(id) === true);
+    if (preVote) this.#elections.campaignInTurn(listenTicks * heartbeatMs, behind);
     else this.#advanceTicks(Math.ceil(elapsedMs / heartbeatMs));
   }
 

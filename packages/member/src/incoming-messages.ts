@@ -26,37 +26,50 @@ export class IncomingMessages {
   }
 
   /** See `Member.step`. */
-  step(message: Message, channel: MessageChannel): Refusal {
-    return this.#step(message, channel, false);
+  step(message: Message, channel: MessageChannel, badge: string | undefined): Refusal {
+    return this.#step(message, channel, badge, false);
   }
 
   /** See `Member.receive`. */
-  receive(message: Message, channel: MessageChannel): Refusal | Promise<Refusal> {
-    if (!isLongCheck(message, channel) || this.#isIgnored(message)) return this.#step(message, channel, false);
+  receive(message: Message, channel: MessageChannel, badge: string | undefined): Refusal | Promise<Refusal> {
+    if (!isLongCheck(message, channel) || this.#isIgnored(message)) return this.#step(message, channel, badge, false);
     const fault = messageFault(message, this.#contextFor(channel), true);
     if (fault !== undefined) return this.#refuse(message, fault);
     const queue = this.#checks[message.type === MessageType.snap ? "snapshots" : channel];
-    const checked = queue.run(contentBytes(message), () => this.#checkLong(message, channel));
+    const checked = queue.run(contentBytes(message), () => this.#checkLong(message, channel, badge));
     return checked ?? this.#refuse(message, "too many large messages arrive");
   }
 
-  async #checkLong(message: Message, channel: MessageChannel): Promise<Refusal> {
+  async #checkLong(message: Message, channel: MessageChannel, badge: string | undefined): Promise<Refusal> {
     const { clock } = this.#parts.context;
     const fault = await runInTurns(clock, checkMs, contentFault(message, this.#contextFor(channel)));
-    return fault === undefined ? this.#step(message, channel, true) : this.#refuse(message, fault);
+    return fault === undefined ? this.#step(message, channel, badge, true) : this.#refuse(message, fault);
   }
 
   #isIgnored({ from }: Message): boolean {
     return this.#storage.machine.membership.isRemoved(from);
   }
 
-  #step(message: Message, channel: MessageChannel, isContentChecked: boolean): Refusal {
+  #step(message: Message, channel: MessageChannel, badge: string | undefined, isContentChecked: boolean): Refusal {
     if (this.#isIgnored(message)) return undefined;
     const fault = messageFault(message, this.#contextFor(channel), isContentChecked);
     if (fault !== undefined) return this.#refuse(message, fault);
-    this.#parts.loop.step(message);
-    this.#removeUnused(message);
+    const { context, loop } = this.#parts;
+    const passage = context.identity.check(message, badge);
+    if (passage === "hold") this.#hold(message, channel, badge);
+    else {
+      if (passage === "pass") loop.step(message);
+      this.#removeUnused(message);
+    }
     return undefined;
+  }
+
+  #hold(message: Message, channel: MessageChannel, badge: string | undefined): void {
+    this.#parts.context.identity.hold({
+      message,
+      retry: () => void this.#step(message, channel, badge, true),
+      drop: () => this.#removeUnused(message),
+    });
   }
 
   #refuse(message: Message, fault: string): string {

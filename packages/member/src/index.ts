@@ -28,6 +28,7 @@ export { profileOf } from "./membership/profiles.ts";
 export { Member, type StopReason } from "./member.ts";
 export type {
   ClusterDirectory,
+  IdentityAnswer,
   LeaseAnswer,
   MemberObserver,
   MemberOptions,

@@ -173,6 +173,7 @@ export class Loop {
     switch (effect.kind) {
       case "leaderChanged":
         context.lead = effect.lead;
+        context.identity.onLeadChanged(effect.lead);
         requests.reads.onLeadChanged(effect.lead);
         this.#parts.leaders.onLeadChanged(effect.lead, node.term);
         leadership.onLeadChanged(effect.lead);
@@ -192,6 +193,7 @@ export class Loop {
         return;
       case "applied":
         node.onApplied(effect.index);
+        context.identity.onApplied(effect.index);
         firstElection.campaignIfOnlyVoter();
         requests.reads.onApplied(effect.index);
         storage.startCompaction();

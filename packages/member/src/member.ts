@@ -21,6 +21,9 @@ import type { Storage } from "./data-dir/index.ts";
 import type { EarlyElection } from "./early-election.ts";
 import type { FeatureCheck } from "./membership/feature-check.ts";
 import { Reach } from "./membership/reach.ts";
+import { answerIdentityCall } from "./identity/calls.ts";
+import type { Identity } from "./identity/identity.ts";
+import type { GivingWay } from "./identity/standoff.ts";
 import type { Leadership } from "./leadership.ts";
 import { IncomingMessages, type Refusal } from "./incoming-messages.ts";
 import type { LeaseRequests } from "./lease-requests.ts";
@@ -34,7 +37,9 @@ import type { Requester } from "./requests.ts";
 /** Why a member stopped by itself. */
 export type StopReason =
   /** `known`: the remaining members have confirmed that they know about the removal. */
-  { readonly kind: "removed"; readonly known: boolean } | { readonly kind: "fatal"; readonly error: unknown };
+  | { readonly kind: "removed"; readonly known: boolean }
+  | { readonly kind: "fatal"; readonly error: unknown }
+  | GivingWay;
 
 /** One member of a cluster, without network code: Raft, log, state, and changes of members. */
 export class Member {
@@ -48,6 +53,8 @@ export class Member {
   readonly publisher: AttributePublisher;
   /** Finds out whether all members support a kind of entry. */
   readonly features: FeatureCheck;
+  /** Knows the disks and histories of the members. */
+  readonly identity: Identity;
   readonly leadership: Leadership;
   /** Tells which members are missing. */
   readonly reach: Reach;
@@ -90,12 +97,14 @@ export class Member {
       onRetired: () => this.#retire(),
       onDone: (known) => this.#stopItself({ kind: "removed", known }),
       onFatal: (error) => this.#fatal(error),
+      onGivingWay: (reason) => this.#stopItself(reason),
     });
     this.#parts = parts;
     this.#incoming = new IncomingMessages(parts, storage, options);
     this.requestTimeoutMs = parts.context.requestTimeoutMs;
     this.changes = parts.changeRequests;
     this.readiness = parts.promoter.readiness;
+    this.identity = parts.context.identity;
     this.publisher = parts.publisher;
     this.features = parts.requests.features;
     this.leadership = parts.leadership;
@@ -117,6 +126,7 @@ export class Member {
     events.onFailure = (error) => this.#fatal(error);
     events.onCommitted = () => loop.schedule();
     peers.start(this.#storage.remotes);
+    this.identity.onApplied(applier.applied);
     if (this.machine.membership.isRemoved(this.id)) {
       // The other members may still need the vote and the commit index of this member.
       selfRemoval.begin(true);
@@ -218,6 +228,8 @@ export class Member {
     // Ticks that are missed because of a long turn are not repeated. They could cause an unnecessary election.
     this.#ticker = context.clock.startTimer(this.options.heartbeatMs, () => {
       if (this.#stopped) return;
+      this.identity.onTick();
+      if (this.#stopped) return;
       leaders.onTick();
       loop.tick();
       requests.expire();
@@ -251,15 +263,21 @@ export class Member {
    * Handles a Raft message from another member. Ignores removed members.
    *
    * @param channel posted messages are checked more strictly, because anybody can send them.
+   * @param badge of the sender's connection. Undefined for etcd and earlier releases.
    * @returns why the message was refused. Undefined if it was accepted or ignored.
    */
-  step(message: Message, channel: MessageChannel = "streamed"): Refusal {
-    return this.#incoming.step(message, channel);
+  step(message: Message, channel: MessageChannel = "streamed", badge?: string): Refusal {
+    return this.#incoming.step(message, channel, badge);
   }
 
   /** The same, but a large message is checked in several turns. Only then the result is a promise. */
-  receive(message: Message, channel: MessageChannel): Refusal | Promise<Refusal> {
-    return this.#incoming.receive(message, channel);
+  receive(message: Message, channel: MessageChannel, badge?: string): Refusal | Promise<Refusal> {
+    return this.#incoming.receive(message, channel, badge);
+  }
+
+  /** Answers `/quorate/identity`. Undefined if the request is malformed. */
+  answerIdentity(body: string): Promise<string | undefined> {
+    return answerIdentityCall(this.#parts, body);
   }
 
   /** Lets committed entries wait while the responses to earlier ones need much memory. */
@@ -280,6 +298,7 @@ export class Member {
   /** Called when all ports of the member `id` are closed, so that its process has probably ended. */
   reportGone(id: MemberId): void {
     if (this.#stopped) return;
+    this.identity.onGone(id);
     this.#parts.earlyElection.onGone(id);
   }
 
@@ -316,6 +335,7 @@ export class Member {
 
   #halt(): void {
     this.#stopped = true;
+    this.identity.stop();
     this.#parts.selfRemoval.stop();
     this.#parts.loop.stop();
     this.#ticker?.cancel();

@@ -158,9 +158,21 @@ export interface ClusterDirectory {
   sameUrls(a: readonly string[], b: readonly string[]): Promise<SameUrls>;
   /** Asks the leader at `urls` to promote a learner. */
   promote(urls: readonly string[], id: MemberId, timeoutMs: number): Promise<PromoteAnswer>;
+  /** Posts JSON to `/quorate/identity` at all `urls` of one member, over new connections. Never rejects. */
+  identity(urls: readonly string[], body: string, timeoutMs: number): Promise<IdentityAnswer>;
   /** Sends a request about a lease to the leader at `urls`. */
   lease(urls: readonly string[], path: string, body: Uint8Array, timeoutMs: number): Promise<LeaseAnswer>;
 }
+
+/** The response at `/quorate/identity`. */
+export type IdentityAnswer =
+  | { readonly kind: "answer"; readonly body: string }
+  /** The server does not have this path: etcd, or an earlier release. */
+  | { readonly kind: "foreign" }
+  /** All ports refuse connections. */
+  | { readonly kind: "closed" }
+  /** `isOpen`: a port has accepted the connection. */
+  | { readonly kind: "silent"; readonly error: string; readonly isOpen: boolean };
 
 /** The leader's response about a lease: status 200 with a protobuf message, or an HTTP error with a text. */
 export interface LeaseAnswer {

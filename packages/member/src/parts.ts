@@ -9,6 +9,8 @@ import { RunningContext } from "./context.ts";
 import type { Storage } from "./data-dir/index.ts";
 import { EarlyElection } from "./early-election.ts";
 import { FirstElection } from "./first-election.ts";
+import { Replacement } from "./identity/replacement.ts";
+import type { GivingWay } from "./identity/standoff.ts";
 import { RequestIds } from "./ids.ts";
 import { LeaderMonitor } from "./leader-monitor.ts";
 import { Leadership } from "./leadership.ts";
@@ -29,6 +31,7 @@ import { Snapshots } from "./snapshots.ts";
 /** Callbacks of the parts to their member. */
 export interface PartsListener extends SelfRemovalListener {
   onFatal(error: unknown): void;
+  onGivingWay(reason: GivingWay): void;
 }
 
 /** Creates the parts of one member and connects them. Nothing runs until the first turn of the loop. */
@@ -38,6 +41,7 @@ export class MemberParts implements LoopParts {
   readonly changes: ChangeQueue;
   readonly changeRequests: MembershipChanges;
   readonly promoter: VoterPromoter;
+  readonly replacement: Replacement;
   readonly applier: Applier;
   readonly snapshots: Snapshots;
   readonly leaders: LeaderMonitor;
@@ -56,7 +60,10 @@ export class MemberParts implements LoopParts {
   readonly loop: Loop;
 
   constructor(options: MemberOptions, ports: MemberPorts, storage: Storage, link: PeerLink, listener: PartsListener) {
-    const config = raftConfig(options, storage.memberId, ports, (to) => this.snapshots.forFollower(to));
+    const config = raftConfig(options, storage.memberId, ports, {
+      snapshot: (to) => this.snapshots.forFollower(to),
+      allowsVote: (term, lastIndex, lastTerm) => this.context.identity.allowsVote(term, lastIndex, lastTerm),
+    });
     const context = new RunningContext(
       {
         options,
@@ -68,12 +75,20 @@ export class MemberParts implements LoopParts {
         requestTimeoutMs: 5000 + 2 * options.electionMs,
       },
       (error) => listener.onFatal(error),
+      {
+        onMayVote: () => {
+          this.firstElection.campaignIfOnlyVoter();
+          this.loop.schedule();
+        },
+        onGivingWay: (reason) => listener.onGivingWay(reason),
+      },
     );
     this.context = context;
     this.leaders = new LeaderMonitor(context);
     this.requests = new Requests(context, new ProposalErrors(context, this.leaders), () => this.applier.applied);
     this.changes = new ChangeQueue(context);
     this.changeRequests = new MembershipChanges(context, this.changes, this.requests);
+    this.replacement = new Replacement(context, this.changeRequests, this.requests);
     this.promoter = new VoterPromoter(context, this.changeRequests);
     this.applier = new Applier(context, this);
     this.snapshots = new Snapshots(context, this.applier, this.requests.proposals);
@@ -81,7 +96,11 @@ export class MemberParts implements LoopParts {
     this.earlyElection = new EarlyElection(context);
     this.firstElection = new FirstElection(
       context,
-      { isCaughtUp: () => this.applier.applied >= context.node.commit, tick: () => this.loop.tick() },
+      {
+        isCaughtUp: () => this.applier.applied >= context.node.commit && context.identity.mayVote,
+        isBehind: (id) => context.identity.isBehind(id),
+        tick: () => this.loop.tick(),
+      },
       this.earlyElection,
     );
     this.lessor = new Lessor(context, this.requests);

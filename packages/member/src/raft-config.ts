@@ -10,7 +10,7 @@ export function raftConfig(
   options: MemberOptions,
   id: MemberId,
   ports: MemberPorts,
-  snapshot: RaftConfig["snapshot"],
+  hooks: Required<Pick<RaftConfig, "snapshot" | "allowsVote">>,
 ): RaftConfig {
   return {
     id,
@@ -28,7 +28,7 @@ export function raftConfig(
     tellsCommitToCandidates: true,
     // Raft logs most messages about elections, which anybody can send.
     logger: new LogLimit(ports.logger, ports.clock),
-    snapshot,
+    ...hooks,
   };
 }
 

@@ -131,6 +131,11 @@ export class Requests {
     this.#context.schedule();
   }
 
+  /** The same as a promise. */
+  whenLinearizable(): Promise<void> {
+    return new Promise((ready, fail) => this.linearizable({ ready, fail }));
+  }
+
   /**
    * Called after the first entry of the leader of `term` is applied here. Earlier proposals that are still missing were
    * probably lost with the old leader, but their outcome is unknown. If the old leader has handed over, it passes them

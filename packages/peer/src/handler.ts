@@ -20,6 +20,8 @@ import { inBackground, rethrowBug } from "./bugs.ts";
 import type { StreamKind } from "./context.ts";
 import { hashRevisionOf } from "./hash-request.ts";
 import {
+  badgeHeader,
+  badgeHeaders,
   clusterIdHeader,
   clusterIdMismatch,
   featuresHeader,
@@ -35,6 +37,7 @@ import {
   toFieldMismatch,
 } from "./headers.ts";
 import { type PeerAnswer, type PeerHost, statusPath } from "./host.ts";
+import { identityBytesMax, identityPath } from "./identity-call.ts";
 import { refusalToStep } from "./inbox.ts";
 import type { PeerLimits } from "./limits.ts";
 import type { Peer } from "./peer.ts";
@@ -128,6 +131,7 @@ export class PeerHandler {
       [statusPath, ["POST", (_request, response) => this.#onStatus(response)]],
       ["/leases", ["POST", (request, response, path) => this.#onLeases(request, response, path)]],
       ["/leases/internal", ["POST", (request, response, path) => this.#onLeases(request, response, path)]],
+      [identityPath, ["POST", (request, response) => this.#onIdentity(request, response)]],
     ]);
   }
 
@@ -206,7 +210,7 @@ export class PeerHandler {
     const body = this.#bodyOf(request);
     try {
       const bytes = await body.allCounted(limits.postBytesMax);
-      await this.#stepParts(bytes, response, body);
+      await this.#stepParts(bytes, response, body, headerOf(request.headersDistinct, badgeHeader));
     } catch (cause) {
       rethrowBug(cause);
       answer(response, { status: 400, body: "error reading raft message" }, { ...headers, Connection: "close" });
@@ -216,7 +220,12 @@ export class PeerHandler {
   }
 
   /** Passes a posted message to Raft. @throws Error if the body was refused meanwhile, because posts need too much memory. */
-  async #stepParts(bytes: Uint8Array, response: ServerResponse, body: BodyReader): Promise<void> {
+  async #stepParts(
+    bytes: Uint8Array,
+    response: ServerResponse,
+    body: BodyReader,
+    badge: string | undefined,
+  ): Promise<void> {
     const { host } = this.#context;
     const headers = this.#clusterHeaders();
     const isLarge = bytes.length > smallPostBytes;
@@ -244,7 +253,7 @@ export class PeerHandler {
         if (refused !== undefined) throw new Error(refused);
         if (raisesTerm(message, host.term) && !this.#raises.passes())
           throw new Error("too many messages raise the term");
-        await host.step(message, "posted");
+        await host.step(message, "posted", badge);
       } catch (cause) {
         rethrowBug(cause);
         this.#warn("failed to process Raft message", { from: hexId(message.from) }, errorText(cause));
@@ -276,7 +285,8 @@ export class PeerHandler {
     const body = this.#bodyOf(request);
     this.#snapshots.add(body);
     this.#unfinishedSnapshots.push(address);
-    const outcome = await receiveSnapshot(body, host, limits.snapshotMessageBytesMax);
+    const badge = headerOf(request.headersDistinct, badgeHeader);
+    const outcome = await receiveSnapshot(body, host, limits.snapshotMessageBytesMax, badge);
     this.#unfinishedSnapshots.splice(this.#unfinishedSnapshots.indexOf(address), 1);
     this.#snapshots.remove(body);
     const from = (headerOf(request.headersDistinct, serverFrom) ?? "").slice(0, 16);
@@ -319,7 +329,7 @@ export class PeerHandler {
     // An earlier request on this connection has no response yet. Members use a new connection for each stream.
     if (response.socket === null) return void request.socket.destroy();
     this.#noteProcess(request, id);
-    response.writeHead(200, headers);
+    response.writeHead(200, { ...headers, ...badgeHeaders(host) });
     response.flushHeaders();
     peer.attach(kind, response);
   }
@@ -404,6 +414,20 @@ export class PeerHandler {
     const result = await host.hashKv(revision);
     // For errors, etcd does not send the cluster ID.
     answer(response, result, result.status === 200 ? this.#clusterHeaders() : {});
+  }
+
+  /** Members of other clusters get an answer too, because they may call this one by its ID. */
+  async #onIdentity(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { host } = this.#context;
+    if (host.identity === undefined) return answer(response, { status: 404, body: "404 page not found" });
+    const bytes = await this.#bodyOf(request)
+      .all(identityBytesMax)
+      .catch(() => undefined);
+    const body = bytes === undefined ? undefined : await host.identity(Buffer.from(bytes).toString("utf8"));
+    answer(
+      response,
+      body === undefined ? { status: 400, body: "malformed request" } : { status: 200, body, contentType: json },
+    );
   }
 
   async #onLeases(request: IncomingMessage, response: ServerResponse, path: string): Promise<void> {

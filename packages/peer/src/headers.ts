@@ -15,6 +15,9 @@ export const processHeader = "X-Quorate-Process";
 /** The features of a member, separated by commas, in the response to `/version`. Only Quorate uses this header. */
 export const featuresHeader = "X-Quorate-Features";
 
+/** Names the process that sends Raft messages, on posts and on the responses that are streams. Only Quorate uses it. */
+export const badgeHeader = "X-Quorate-Badge";
+
 /** Texts for status 412. Both sides compare them. */
 export const incompatibleVersion = "incompatible version";
 export const clusterIdMismatch = "cluster ID mismatch";
@@ -40,6 +43,9 @@ export function parsePaddedId(text: string): bigint | undefined {
 
 const thisProcess = randomUUID();
 
+export const badgeHeaders = ({ badge }: PeerHost): Record<string, string> =>
+  badge === undefined ? {} : { [badgeHeader]: badge };
+
 /** Returns the headers that identify a member in each request to a peer. */
 export function identityHeaders(host: PeerHost): Record<string, string> {
   return {
@@ -49,6 +55,7 @@ export function identityHeaders(host: PeerHost): Record<string, string> {
     [clusterIdHeader]: hexId(host.clusterId),
     [peerUrlsHeader]: host.peerUrls().join(","),
     [processHeader]: thisProcess,
+    ...badgeHeaders(host),
   };
 }
 

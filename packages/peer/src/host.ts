@@ -27,6 +27,8 @@ export interface PeerHost {
   readonly serverVersion: string;
   /** The features that this member announces. */
   readonly features?: readonly string[];
+  /** Names this process. Its receivers get it with each message. */
+  readonly badge?: string;
   /** The current term of this member. 0 if it has not heard of any. */
   readonly term: Term;
   /** Returns the advertised peer URLs of this member. */
@@ -37,7 +39,7 @@ export interface PeerHost {
    * Passes a message to Raft. The bytes of its entries belong to the message. If Raft cannot process it at once,
    * returns a promise. Throws or rejects if Raft has stopped or refuses the message.
    */
-  step(message: Message, channel: MessageChannel): Promise<void> | void;
+  step(message: Message, channel: MessageChannel, badge?: string): Promise<void> | void;
   /** Reports that a message to a member may be lost. */
   reportUnreachable(id: MemberId): void;
   /** Reports that all URLs of a member refuse connections. Called after each attempt. */
@@ -60,6 +62,8 @@ export interface PeerHost {
   receiveSnapshotDb(index: number): DatabaseSink;
   /** Answers `statusPath` in protobuf. Without this method, it has the status 404. */
   statusView?(): Uint8Array;
+  /** Answers `/quorate/identity` with JSON, or with undefined if the request is malformed. */
+  identity?(body: string): Promise<string | undefined>;
   /** Answers `/leases` and `/leases/internal`. Without this method, they have the status 404. */
   leases?(path: string, body: Uint8Array): Promise<PeerBinaryAnswer>;
 }

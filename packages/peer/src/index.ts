@@ -1,6 +1,7 @@
 export type { PeerTraffic } from "./context.ts";
 export type { DialSettings } from "./dialer.ts";
 export { type PeerAnswer, type PeerBinaryAnswer, type PeerHost, statusPath } from "./host.ts";
+export { callIdentity } from "./identity-call.ts";
 export { defaultLimits, type PeerLimits } from "./limits.ts";
 export { LeaseQueries } from "./lease-queries.ts";
 export type { Listening } from "./listener.ts";

@@ -22,6 +22,7 @@ export async function receiveSnapshot(
   body: BodyReader,
   host: PeerHost,
   messageBytesMax: number,
+  badge?: string,
 ): Promise<UploadOutcome> {
   let message: Message;
   let rest: Uint8Array;
@@ -42,7 +43,7 @@ export async function receiveSnapshot(
     return refused(500, `failed to save KV snapshot (${errorText(cause)})`);
   }
   try {
-    await host.step(message, "posted");
+    await host.step(message, "posted", badge);
   } catch (cause) {
     rethrowBug(cause);
     return refused(500, `failed to process raft message (${errorText(cause)})`);

@@ -1,11 +1,20 @@
 import type { ClientRequest, IncomingMessage } from "node:http";
 import { errorText, hexId, runInTurns, type Timer, TurnBudget } from "@quorate/base";
+import type { Message } from "@quorate/raft";
 import { ResponseSplitter } from "./response-splitter.ts";
 import { inBackground, rethrowBug } from "./bugs.ts";
 import { ChunkedBody } from "./chunked-body.ts";
 import type { PeerContext, StreamKind } from "./context.ts";
 import type { FrameParser } from "./frame-parser.ts";
-import { clusterIdMismatch, headerOf, identityHeaders, incompatibleVersion, raftTo, serverVersion } from "./headers.ts";
+import {
+  badgeHeader,
+  clusterIdMismatch,
+  headerOf,
+  identityHeaders,
+  incompatibleVersion,
+  raftTo,
+  serverVersion,
+} from "./headers.ts";
 import type { Inbox } from "./inbox.ts";
 import { MessageDecoder } from "./message-codec.ts";
 import { MsgAppDecoder } from "./msgapp-codec.ts";
@@ -147,7 +156,7 @@ export class StreamReader {
   }
 
   #read(response: IncomingMessage, splitter: ResponseSplitter, onEnd: (end: StreamEnd) => void): void {
-    const parser = this.#newParser();
+    const parser = this.#newParser(headerOf(response.headers, badgeHeader));
     let over = false;
     const end = (text: string, quiet: boolean): void => {
       if (over) return;
@@ -214,8 +223,8 @@ export class StreamReader {
     }
   }
 
-  #newParser(): FrameParser {
-    const deliver = this.#inbox.deliver.bind(this.#inbox);
+  #newParser(badge: string | undefined): FrameParser {
+    const deliver = (message: Message): void => this.#inbox.deliver(message, badge);
     if (this.#kind === "message") return new MessageDecoder(deliver);
     return new MsgAppDecoder(this.#peer.peerId, this.#peer.host.memberId, deliver);
   }

@@ -6,6 +6,7 @@ import * as fs from "node:fs";
 import { dirname } from "node:path";
 import { type Disk, DiskError, type DiskFile, type FileInfo, type FileLock, type OpenMode } from "@quorate/base";
 import { inheritedDescriptor, runOnDescriptor } from "./descriptor-command.ts";
+import { fileIdentityOf } from "./file-identity.ts";
 import { lockPath } from "./locks/lock.ts";
 import { isLockSocket, onRenamed } from "./locks/sockets.ts";
 import { residentBytes } from "./process-facts.ts";
@@ -74,6 +75,10 @@ export class NodeDisk implements Disk {
     if (found === undefined) return undefined;
     const kind = found.isFile() ? "file" : found.isDirectory() ? "directory" : "other";
     return { kind, size: found.size, mode: found.mode & 0o7777, modifiedMs: found.mtimeMs };
+  }
+
+  fileIdentity(path: string): string | undefined {
+    return run("stat", path, () => fileIdentityOf(path));
   }
 
   freeBytes(path: string): number {

@@ -1,4 +1,4 @@
-import { invariant, type Logger, type MemberId, type Random } from "@quorate/base";
+import { invariant, type Logger, type LogIndex, type MemberId, type Random, type Term } from "@quorate/base";
 import type { Snapshot } from "./types.ts";
 
 /** Settings of the Raft core. A limit in bytes can be Infinity. */
@@ -28,6 +28,8 @@ export interface RaftConfig {
   readonly stepDownOnRemoval: boolean;
   /** A refused vote contains the commit index. etcd's library neither sends nor reads this. */
   readonly tellsCommitToCandidates?: boolean;
+  /** Asked before each vote and pre-vote for a log that ends at `lastIndex`, also before this member's own. */
+  readonly allowsVote?: (term: Term, lastIndex: LogIndex, lastTerm: Term) => boolean;
   readonly logger: Logger;
   /**
    * Returns the latest snapshot for the member `to`, which lags behind, or undefined if it is not ready yet. The

@@ -21,6 +21,8 @@ export function campaignIfAllowed(raft: Raft, kind: Campaign): void {
     raft.note("debug", "ignoring MsgHup because already leader");
   } else if (!raft.isPromotable()) {
     raft.note("warn", "is unpromotable and can not campaign");
+  } else if (raft.config.allowsVote?.(raft.term + 1, raft.log.lastIndex, raft.log.lastTerm) === false) {
+    raft.note("debug", "may not vote for itself");
   } else if (raft.log.hasUnappliedConfChange()) {
     // It would count votes with an outdated configuration.
     const pending = "since there are still pending configuration changes to apply";
@@ -99,7 +101,10 @@ export function onVoteRequest(raft: Raft, message: Message): void {
     raft.vote === message.from ||
     (raft.vote === noMember && raft.lead === noMember) ||
     (isPreVote && message.term > raft.term);
-  const granted = canVote && raft.log.isUpToDate(message.index, message.logTerm);
+  const granted =
+    canVote &&
+    raft.log.isUpToDate(message.index, message.logTerm) &&
+    raft.config.allowsVote?.(message.term, message.index, message.logTerm) !== false;
   raft.note("info", describeVote(raft, granted ? "cast" : "rejected", message));
   const answer = raft.draft(isPreVote ? MessageType.preVoteResp : MessageType.voteResp, message.from);
   // A granted pre-vote has the requested term. With the current one, the candidate would ignore it as an old message.

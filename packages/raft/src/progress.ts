@@ -139,6 +139,11 @@ export class Progress {
   /** Called when the member has lost acknowledged entries. Starts to probe after `matchHint`. */
   regressTo(matchHint: LogIndex): void {
     this.regressions += 1;
+    this.probeAfter(matchHint);
+  }
+
+  /** Forgets all acknowledgements. */
+  probeAfter(matchHint: LogIndex): void {
     this.match = 0;
     this.#enter("probe");
     this.next = matchHint + 1;

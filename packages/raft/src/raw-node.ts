@@ -157,6 +157,11 @@ export class RawNode {
     return this.#raft.log.term(index);
   }
 
+  /** Returns the entries after `index`, which must not be before `firstIndex - 1`. Do not change them. */
+  entriesAfter(index: LogIndex): readonly Entry[] {
+    return this.#raft.log.entries(index + 1, this.lastIndex + 1, Number.POSITIVE_INFINITY);
+  }
+
   status(): Status {
     return statusOf(this.#raft);
   }
@@ -215,6 +220,17 @@ export class RawNode {
   /** Call this after each sent snapshot, also if it failed. Before, the leader sends no entries to the member `id`. */
   reportSnapshot(id: MemberId, ok: boolean): void {
     this.#report(MessageType.snapStatus, id, !ok);
+  }
+
+  /** Continues as a follower in `term` if it is higher. Call this when a member has told its term outside of Raft. */
+  raiseTerm(term: Term): void {
+    if (term > this.#raft.term) this.#raft.becomeFollower(term, noMember);
+  }
+
+  /** Lets a leader forget the acknowledgements of the member `id`, which has started again, perhaps with an older log. */
+  forgetProgress(id: MemberId): void {
+    const progress = this.#raft.role === "leader" && id !== this.id ? this.#raft.tracker.get(id) : undefined;
+    if (progress !== undefined && progress.match > 0) progress.probeAfter(progress.match);
   }
 
   /** Lets a follower forget its leader, so that it votes before the election timeout. */

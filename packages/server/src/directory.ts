@@ -1,6 +1,7 @@
 import type { Clock, Logger } from "@quorate/base";
 import type { ClusterDirectory, PromoteAnswer, RemoteCluster, RemoteVersions } from "@quorate/member";
 import {
+  callIdentity,
   type DialSettings,
   fetchMembers,
   fetchVersions,
@@ -19,6 +20,7 @@ export function createDirectory(clock: Clock, logger: Logger, dial: DialSettings
   const leaseQueries = new LeaseQueries(dial);
   return {
     lease: async (urls, path, body, timeoutMs) => await leaseQueries.ask(urls, path, body, timeoutMs),
+    identity: async (urls, body, timeoutMs) => await callIdentity(urls, body, options(timeoutMs)),
     members: async (urls, timeoutMs): Promise<RemoteCluster> =>
       await fetchMembers(urls, { ...options(timeoutMs), clock }),
     versions: async (urls, timeoutMs): Promise<RemoteVersions | undefined> =>

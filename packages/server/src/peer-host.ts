@@ -42,6 +42,10 @@ export class MemberPeerHost implements PeerHost {
     return this.#member().version;
   }
 
+  get badge(): string {
+    return this.#member().identity.badge;
+  }
+
   get term(): Term {
     return this.#member().term;
   }
@@ -55,8 +59,8 @@ export class MemberPeerHost implements PeerHost {
     return this.#member().machine.membership.isRemoved(id);
   }
 
-  step(message: Message, channel: MessageChannel): Promise<void> | undefined {
-    const refusal = this.#member().receive(message, channel);
+  step(message: Message, channel: MessageChannel, badge?: string): Promise<void> | undefined {
+    const refusal = this.#member().receive(message, channel, badge);
     if (refusal instanceof Promise) return refusal.then(throwRefusal);
     throwRefusal(refusal);
     return undefined;
@@ -98,6 +102,10 @@ export class MemberPeerHost implements PeerHost {
     } catch (error) {
       return promotionRefusal(error);
     }
+  }
+
+  identity(body: string): Promise<string | undefined> {
+    return this.#member().answerIdentity(body);
   }
 
   async leases(path: string, body: Uint8Array): Promise<PeerBinaryAnswer> {

@@ -95,15 +95,23 @@ const signals = ["SIGTERM", "SIGINT"] as const;
 const signalsWithoutMeaning = ["SIGUSR1", "SIGUSR2"] as const;
 
 async function serve(config: ServerConfig, logger: ZapLogger, env: Environment): Promise<number> {
-  let stopped: (code: number) => void = () => undefined;
-  const exit = new Promise<number>((resolve) => {
+  for (;;) {
+    const end = await serveOnce(config, logger, env);
+    if (end !== "again") return end;
+  }
+}
+
+/** Returns the exit code, or `again` if the member must start again as a new one. */
+async function serveOnce(config: ServerConfig, logger: ZapLogger, env: Environment): Promise<number | "again"> {
+  let stopped: (end: number | "again") => void = () => undefined;
+  const exit = new Promise<number | "again">((resolve) => {
     stopped = resolve;
   });
   let server: QuorateServer;
   try {
     logger.log("info", "starting an etcd server", startFields(config, hasLog(config, new NodeDisk())));
     server = await QuorateServer.start(config, logger, (reason) => {
-      stopped(report(logger, reason));
+      stopped(reason.kind === "rejoin" ? "again" : report(logger, reason));
     });
   } catch (error) {
     logger.log("fatal", "discovery failed", { error: errorText(error) });
@@ -114,12 +122,12 @@ async function serve(config: ServerConfig, logger: ZapLogger, env: Environment):
   }
   // One Ctrl-C can send two signals: one from the terminal and one from a parent process. Only the first counts.
   let stopping = false;
+  const stopListening = (): void => {
+    for (const name of signals) process.off(name, onFirst);
+  };
   const onFirst = (signal: NodeJS.Signals): void => {
     if (stopping) return;
     stopping = true;
-    const stopListening = (): void => {
-      for (const name of signals) process.off(name, onFirst);
-    };
     onSignal(signal, server, logger, stopListening).catch(() => process.exit(1));
   };
   for (const name of signals) process.on(name, onFirst);
@@ -131,9 +139,12 @@ async function serve(config: ServerConfig, logger: ZapLogger, env: Environment):
       stopped(1);
     },
   );
-  const code = await exit;
+  const end = await exit;
   await settle(server, closeMs);
-  return code;
+  if (end !== "again") return end;
+  if (stopping) return 0;
+  stopListening();
+  return end;
 }
 
 /** Tells whether an error is a bug: an `InvariantError` or a `TypeError`. */
@@ -142,10 +153,20 @@ const isBug = (error: Error): boolean => error instanceof TypeError || error.nam
 /** Exit code of a removed member. Supervisors must not restart it (docs/operations.md). */
 const removedExitCode = 80;
 
+/** Exit code of a member that has given way to another disk or history. A restart does no harm. */
+const conflictExitCode = 81;
+
+const removedError = "the member has been permanently removed from the cluster";
+
 /** Logs why the member stopped by itself. Returns the exit code. */
-function report(logger: ZapLogger, reason: StopReason): number {
+function report(logger: ZapLogger, reason: Exclude<StopReason, { kind: "rejoin" }>): number {
+  if (reason.kind === "conflict") {
+    if (reason.isFinal) logger.log("warn", "server error", { error: removedError });
+    logger.log("fatal", "this member stops, and keeps its data", { error: reason.message });
+    return reason.isFinal ? removedExitCode : conflictExitCode;
+  }
   if (reason.kind === "removed") {
-    logger.log("warn", "server error", { error: "the member has been permanently removed from the cluster" });
+    logger.log("warn", "server error", { error: removedError });
     // The other members may still need this member's log and its vote, so a supervisor should restart it.
     if (!reason.known) return 1;
     logger.log("warn", "data-dir used by this member must be removed");

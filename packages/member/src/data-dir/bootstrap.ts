@@ -180,7 +180,7 @@ function checkUnknown(remote: RemoteCluster, self: MemberRecord): void {
   if (known !== undefined && known.clientUrls.length > 0) {
     throw new BootError(
       `member ${hexId(self.id)} has already been bootstrapped: it is part of the running cluster, but --data-dir ` +
-        "has no log; if its data is lost, remove it with 'member remove' and add it again",
+        "has no log; if its data is lost, start with --rejoin, or remove it with 'member remove' and add it again",
     );
   }
 }
@@ -283,7 +283,7 @@ async function planJoin(options: MemberOptions, ports: MemberPorts): Promise<Boo
   if (isStarted({ remote, self })) {
     throw new BootError(
       `member ${hexId(self.id)} already started in this cluster; its data is lost: --data-dir has no log; ` +
-        `remove it with 'member remove ${hexId(self.id)}' and add it again`,
+        `start with --rejoin, or remove it with 'member remove ${hexId(self.id)}' and add it again`,
     );
   }
   await checkVersions(options, ports, remote, self.id);

@@ -1,5 +1,5 @@
 /** `--force-new-cluster`: one member goes on alone when more than half of the members are lost. */
-import { hexId, type LogIndex, noMember } from "@quorate/base";
+import { hexId, type LogIndex } from "@quorate/base";
 import { ConfChangeType, EntryType, type Entry, encodeConfChange, newEntry } from "@quorate/raft";
 import { changeContext, type MemberRecord, type Membership, type StateMachine } from "@quorate/state";
 import type { MemberOptions, MemberPorts } from "../options.ts";
@@ -42,14 +42,29 @@ function finalMembership({ entries }: OpenedLog, { appliedState, membership }: S
  *
  * @throws BootError that names a running member.
  */
-async function checkOthersAreGone(others: readonly MemberRecord[], { clusterId }: OpenedLog, ports: MemberPorts) {
+async function checkOthersAreGone(
+  others: readonly MemberRecord[],
+  { clusterId }: OpenedLog,
+  { ignoreOpenPorts }: MemberOptions,
+  { directory }: MemberPorts,
+): Promise<void> {
   await Promise.all(
     others.map(async ({ id, peerUrls }) => {
-      const remote = await ports.directory.members(peerUrls, answerMs).catch(() => undefined);
-      if (remote?.clusterId !== clusterId) return;
+      const [remote, port] = await Promise.all([
+        directory.members(peerUrls, answerMs).catch(() => undefined),
+        directory.identity(peerUrls, "{}", answerMs),
+      ]);
+      const where = peerUrls.join(",");
+      if (remote?.clusterId === clusterId) {
+        throw new BootError(
+          `--force-new-cluster: member ${hexId(id)} still runs at ${where}. This flag is for a cluster that has ` +
+            "lost more than half of its members. If the cluster works, remove the flag; otherwise stop all other members first",
+        );
+      }
+      if (ignoreOpenPorts === true || port.kind === "closed" || (port.kind === "silent" && !port.isOpen)) return;
       throw new BootError(
-        `--force-new-cluster: member ${hexId(id)} still runs at ${peerUrls.join(",")}. This flag is for a cluster that has ` +
-          "lost more than half of its members. If the cluster works, remove the flag; otherwise stop all other members first",
+        `--force-new-cluster: the port of member ${hexId(id)} at ${where} accepts connections, so the member may be ` +
+          "paused or starting. Stop it first. If another program has this port, add --ignore-open-ports",
       );
     }),
   );
@@ -112,7 +127,7 @@ export async function forceNewCluster(
     ports.logger.log("warn", "--force-new-cluster has no effect: the cluster has only this member; remove the flag");
     return opened;
   }
-  await checkOthersAreGone(others, opened, ports);
+  await checkOthersAreGone(others, opened, options, ports);
   if (ports.disk.info(markerIn(options.dataDir)) !== undefined) {
     throw new BootError(
       "--force-new-cluster: an earlier start had this flag, and members were added since then. Remove the flag. If most " +
@@ -122,11 +137,11 @@ export async function forceNewCluster(
   tellWhatIsLeft(ports, opened, lastWriteMs);
   const last = opened.entries.at(-1);
   const lastIndex: LogIndex = last?.index ?? snapshot?.metadata.index ?? 0;
-  // A torn write can lose the hard state after the last entry. Other members refuse a log whose terms decrease.
-  const isTorn = last !== undefined && last.term > hardState.term;
-  const { term, vote } = isTorn ? { term: last.term, vote: noMember } : hardState;
+  // In a term of their own, these entries cannot be mistaken for those of the old cluster. A torn write can lose the hard
+  // state after the last entry.
+  const term = Math.max(hardState.term, last?.term ?? 0) + 1;
   const added: Entry[] = changes.map((data, i) => newEntry(EntryType.confChange, term, lastIndex + 1 + i, data));
-  const committed = { term, vote, commit: lastIndex + added.length };
+  const committed = { term, vote: memberId, commit: lastIndex + added.length };
   wal.append(committed, added);
   await wal.sync();
   await rememberForcedCluster(options, ports);

@@ -3,6 +3,9 @@ import { type ClusterId, type Disk, DiskError, equalBytes, hexId, LongStep, type
 import type { Entry, HardState, Snapshot } from "@quorate/raft";
 import { Snapshotter, validSnapshots, Wal, type WalOptions } from "@quorate/wal";
 import { BootError, findRemotes, initialLog, planBootstrap } from "./bootstrap.ts";
+import { memberIdFor } from "../ids.ts";
+import type { Loss } from "./identity-file.ts";
+import { planRejoin } from "./rejoin.ts";
 import type { MemberOptions, MemberPorts, RemoteMember } from "../options.ts";
 
 /** An open log with its content. */
@@ -68,8 +71,21 @@ function walOptions(options: MemberOptions, { logger, clock, observer }: MemberP
   };
 }
 
-export async function createLog(options: MemberOptions, ports: MemberPorts, walDir: string): Promise<OpenedLog> {
-  const plan = await planBootstrap(options, ports);
+/** @param contacts see `planRejoin`. */
+export async function createLog(
+  options: MemberOptions,
+  ports: MemberPorts,
+  walDir: string,
+  contacts: Loss["contacts"],
+): Promise<OpenedLog> {
+  const needsData = options.restored === true ? "--restored" : options.trustCopy === true ? "--trust-copy" : undefined;
+  if (needsData !== undefined) {
+    throw new BootError(
+      `${needsData} is for a copy of a member's data, but --data-dir ${options.dataDir} has none; check the path, or remove the flag`,
+    );
+  }
+  const rejoined = options.rejoin === true ? await planRejoin(options, ports, contacts) : undefined;
+  const plan = rejoined ?? (await planBootstrap(options, ports));
   const { memberId, clusterId } = plan;
   ports.logger.log("info", "starting local member", {
     "local-member-id": hexId(memberId),
@@ -124,6 +140,15 @@ export async function reopenLog(
   const { wal, hardState, entries } = found;
   // Only a log whose first entries were never synced has no term.
   const isUnfinished = snapshot === undefined && hardState.term === 0;
+  if (isUnfinished && entries.length === 0 && options.rejoin === true) {
+    // An earlier start has joined, whatever the flags say.
+    const plan = await planRejoin(options, ports, []).catch(() => undefined);
+    const isFounder = memberId === memberIdFor(options.advertisePeerUrls, options.initialClusterToken);
+    const remotes = plan?.kind === "join" && plan.memberId === memberId ? plan.remotes : undefined;
+    if (remotes !== undefined || (!isFounder && options.initialClusterState === "new")) {
+      return { wal, memberId, clusterId, hardState, entries, snapshot, remotes: remotes ?? [] };
+    }
+  }
   if (isUnfinished && options.initialClusterState === "new") {
     try {
       return await finishBootstrap(options, ports, wal, { memberId, clusterId }, entries);

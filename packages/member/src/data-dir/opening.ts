@@ -17,7 +17,9 @@ import { alignOlderMembers } from "./older-members.ts";
 import type { MemberOptions, MemberPorts, RemoteMember } from "../options.ts";
 import { openState, restore, type State, type StorageEvents } from "./database.ts";
 import { type DatabaseFiles, openReceivedDatabase } from "./received-database.ts";
+import { discardDirectory, holdsClientWrite } from "./discarding.ts";
 import { forceNewCluster, forgetForcedCluster } from "./forced-cluster.ts";
+import { forgetIdentity, IdentityFile, type Loss, publishedDisk } from "./identity-file.ts";
 import { openOwnState } from "./own-bucket.ts";
 import { unfinishedRestore } from "./restore.ts";
 import { createLog, makeDurableDirectory, type OpenedLog, reopenLog } from "./log-opening.ts";
@@ -26,6 +28,7 @@ export interface StorageParts {
   readonly memberId: MemberId;
   readonly clusterId: ClusterId;
   readonly wal: Wal;
+  readonly identity: IdentityFile;
   readonly initial: InitialState;
   readonly appliedTerm: Term;
   readonly remotes: readonly RemoteMember[];
@@ -42,11 +45,13 @@ export interface StorageParts {
  * Opens log, database and Raft snapshot of a data directory, and checks that they match.
  *
  * @param make creates the storage from its parts. Its `events` then receive the callbacks of the database.
+ * @param contacts see `planRejoin`.
  */
 export async function openStorage<T extends { readonly events: StorageEvents }>(
   options: MemberOptions,
   ports: MemberPorts,
   make: (parts: StorageParts) => T,
+  contacts: Loss["contacts"] = [],
 ): Promise<T> {
   const { disk, logger } = ports;
   const memberDir = `${options.dataDir}/member`;
@@ -75,8 +80,11 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     nowMs: () => ports.clock.nowMs(),
     onSync: (what, ms) => ports.observer?.onSnapshotSync?.(what, ms),
   });
+  if (!hasLog) await forgetIdentity(options, ports);
   const lastWriteMs = hasLog ? lastWriteIn(disk, walDir) : 0;
-  let opened = hasLog ? await reopenLog(options, ports, walDir, snapshotter) : await createLog(options, ports, walDir);
+  let opened = hasLog
+    ? await reopenLog(options, ports, walDir, snapshotter)
+    : await createLog(options, ports, walDir, contacts);
   let state: State | undefined;
   try {
     // From here on, no other process uses the directory.
@@ -95,7 +103,20 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     await snapshotter.removeNewer(opened.snapshot?.metadata.index ?? 0);
     const { initial, appliedTerm } = initialState(opened, machine);
     openOwnState(state, opened.clusterId, initial);
+    const identity = await IdentityFile.open(options, ports, {
+      walDir,
+      isBlank: (initial.entries.at(-1)?.term ?? initial.snapshotTerm) <= 1,
+      published: publishedDisk(machine, opened.memberId),
+    });
+    const { loss } = identity.record;
+    const unapplied = initial.entries.filter(({ index }) => index > initial.applied);
+    if (options.rejoin === true && loss?.isDiscarded === true && !holdsClientWrite(machine, unapplied)) {
+      await closeAll(state, opened);
+      await discardDirectory(options, ports);
+      return await openStorage(options, ports, make, loss.contacts);
+    }
     const storage: T = make({
+      identity,
       ...opened,
       initial,
       appliedTerm,
@@ -107,9 +128,16 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     });
     return storage;
   } catch (error) {
-    await state?.backend.close();
-    await opened.wal.close();
+    await closeAll(state, opened);
     throw error;
+  }
+}
+
+async function closeAll(state: State | undefined, { wal }: OpenedLog): Promise<void> {
+  try {
+    await state?.backend.close();
+  } finally {
+    await wal.close();
   }
 }
 
@@ -142,7 +170,7 @@ async function reconcile(files: DatabaseFiles, opened: OpenedLog, current: State
   if (state.machine.appliedState.index > lastIndex) {
     throw new BootError(
       `database file (${databasePath}) has index ${state.machine.appliedState.index}, but the log ends at ${lastIndex}: ` +
-        "acknowledged entries are lost; remove this member and add it again (--data-dir)",
+        "acknowledged entries are lost; move --data-dir away, and start with --rejoin",
     );
   }
   return state;

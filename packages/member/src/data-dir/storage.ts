@@ -16,6 +16,7 @@ import type { MemberOptions, MemberPorts, RemoteMember } from "../options.ts";
 import { checkAttributes } from "./bootstrap.ts";
 import { restoreOrClose, type State, type StorageEvents } from "./database.ts";
 import { Defragmentation } from "./defragmentation.ts";
+import type { IdentityFile } from "./identity-file.ts";
 import { openOwnState } from "./own-bucket.ts";
 import { ReplacedDatabases } from "./replaced-databases.ts";
 import { checkReceivedDatabase, type DatabaseFiles, openReceivedDatabase } from "./received-database.ts";
@@ -28,6 +29,7 @@ export class Storage {
   readonly memberId: MemberId;
   readonly clusterId: ClusterId;
   readonly wal: Wal;
+  readonly identity: IdentityFile;
   readonly initial: InitialState;
   /** The term of the entry at `initial.applied`. */
   readonly appliedTerm: Term;
@@ -61,6 +63,7 @@ export class Storage {
     this.memberId = parts.memberId;
     this.clusterId = parts.clusterId;
     this.wal = parts.wal;
+    this.identity = parts.identity;
     this.initial = parts.initial;
     this.appliedTerm = parts.appliedTerm;
     this.remotes = parts.remotes;
@@ -315,6 +318,7 @@ export class Storage {
   async #close(): Promise<void> {
     this.#state.compaction.stop();
     try {
+      await this.identity.settled();
       await this.#replaced.close();
       await this.backend.close(new KvError("stopped"));
     } finally {

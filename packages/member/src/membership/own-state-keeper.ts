@@ -1,6 +1,7 @@
 import { hexId } from "@quorate/base";
 import type { OwnChange, OwnRow } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
+import { diskRow } from "../data-dir/identity-file.ts";
 import type { Requests } from "../requests.ts";
 import { profileRow } from "./profiles.ts";
 
@@ -23,7 +24,7 @@ export class OwnStateKeeper {
   /** Returns what this member says about itself. */
   ownChange(): OwnChange {
     const { localId, storage } = this.#context;
-    const rows = [this.#profile];
+    const rows = [this.#profile, diskRow(localId, storage.identity.record.disk)];
     return storage.machine.own.wantsCopy ? { rows, copyFor: hexId(localId) } : { rows };
   }
 

@@ -29,5 +29,6 @@ export function profileOf({ own }: Pick<StateMachine, "own">, id: MemberId): Pro
 /** Tells whether a member has proved a feature. The proof lasts while it is down, and ends if it returns without it. */
 export function supports(context: MemberContext, id: MemberId, feature: Feature): boolean {
   if (id === context.localId) return true;
+  if (context.identity.peer(id).standing === "foreign") return false;
   return profileOf(context.storage.machine, id)?.features.includes(feature) === true;
 }

@@ -193,6 +193,11 @@ export class TestCluster {
     return !this.#cuts.has(`${from.name}>${to.name}`);
   }
 
+  /** Programs that announce no features have no cards either. */
+  #badgeOf({ member, program }: Node): string | undefined {
+    return program.features === undefined ? undefined : member?.identity.badge;
+  }
+
   #link(from: Node): PeerLink {
     const startedMs = Math.max(1, this.clock.nowMs());
     return {
@@ -212,13 +217,15 @@ export class TestCluster {
   }
 
   #deliver(from: Node, bytes: Uint8Array, to: MemberId): void {
+    const badge = this.#badgeOf(from);
     this.clock.startTimer(deliveryMs, () => {
       const node = this.#target(to);
-      if (node !== undefined && this.#reaches(from, node)) node.running.step(decodeMessage(bytes));
+      if (node !== undefined && this.#reaches(from, node)) node.running.step(decodeMessage(bytes), "streamed", badge);
     });
   }
 
   #deliverSnapshot(from: Node, message: Message, database: OutgoingDatabase): void {
+    const badge = this.#badgeOf(from);
     const chunks: Uint8Array[] = [];
     const source = database.chunks();
     invariant(Symbol.iterator in source, "the test disk reads databases synchronously");
@@ -238,7 +245,7 @@ export class TestCluster {
           await sink.commit();
         };
         received().then(() => {
-          node.member?.step(decodeMessage(encodeMessage(message)));
+          node.member?.step(decodeMessage(encodeMessage(message)), "streamed", badge);
           from.member?.reportSnapshot(message.to, true);
         }, failed);
       } catch {
@@ -264,6 +271,16 @@ export class TestCluster {
         const member = at(urls);
         if (member === undefined) return Promise.resolve(undefined);
         return Promise.resolve({ ...programOf(member), cluster: member.machine.membership.clusterVersion });
+      },
+      identity: async (urls, body) => {
+        await new Promise<void>((resolve) => this.clock.startTimer(deliveryMs, resolve));
+        const member = at(urls);
+        if (member === undefined) return { kind: "closed" };
+        if (programOf(member).features === undefined || from.program.features === undefined) return { kind: "foreign" };
+        const answer = await member.answerIdentity(body);
+        return answer === undefined
+          ? { kind: "silent", error: "status 400", isOpen: true }
+          : { kind: "answer", body: answer };
       },
       sameUrls: (a, b) =>
         Promise.resolve(a.join() === b.join() ? { same: true } : { same: false, reason: `${a.join()} != ${b.join()}` }),

@@ -270,6 +270,7 @@ export class SimNode implements Host {
     this.#end(reason.kind === "removed" ? "removed" : "failed");
     this.removalUnconfirmed = reason.kind === "removed" && !reason.known;
     if (reason.kind === "removed") watcher.onNote(`${this.name} stops: it was removed`);
+    else if (reason.kind !== "fatal") watcher.onBroken(this, reason.kind);
     else {
       watcher.onNote(`${this.name} stops: ${String(reason.error)}`);
       if (!isDiskFailure(reason.error)) watcher.onBroken(this, reason.error);

@@ -86,6 +86,7 @@ export function directoryFor(network: Network, from: Host, process: SimProcess):
         server: serverVersion,
         cluster: member?.machine.membership.clusterVersion ?? "",
       })),
+    identity: async () => ({ kind: "foreign" }),
     sameUrls: async (a, b) =>
       a.join() === b.join() ? { same: true } : { same: false, reason: `${a.join()} != ${b.join()}` },
     promote: async (urls, id): Promise<PromoteAnswer> => {

@@ -1,0 +1,121 @@
+/** What a member tells its operator about other disks and histories. No advice destroys the last copy of a write. */
+import { hexId, type LogIndex, type MemberId, noMember, utf8Decode } from "@quorate/base";
+import { decodeKeyValue, revisionBound } from "@quorate/mvcc";
+import type { MemberContext } from "../context.ts";
+import { rowsOf } from "../data-dir/database.ts";
+import { type Card, isBlank, isEmpty } from "./card.ts";
+import type { Conflict } from "./conflict.ts";
+import { lastCommonRevision } from "./lineage.ts";
+
+/** A member with which this one is in conflict. */
+export interface Opponent {
+  readonly card: Card;
+  readonly conflict: Conflict;
+}
+
+const shown = { keys: 10, keyBytes: 100, rows: 1000 } as const;
+
+const labelOf = (id: MemberId, name: string): string => (name === "" ? hexId(id) : `${name} (${hexId(id)})`);
+
+export const labelsOf = ({ membership }: MemberContext, ids: readonly MemberId[]): string =>
+  ids.map((id) => labelOf(id, membership.get(id)?.name ?? "")).join(", ");
+
+const namesOf = (opponents: readonly Opponent[]): string =>
+  opponents.map(({ card }) => labelOf(card.id, card.name)).join(", ");
+
+function keysAfter({ storage }: MemberContext, revision: number): string {
+  const keys = new Set<string>();
+  const rows = rowsOf(storage.backend).range(
+    revisionBound(revision + 1),
+    revisionBound(Number.MAX_SAFE_INTEGER),
+    (_key, row) => {
+      keys.add(JSON.stringify(utf8Decode(decodeKeyValue(row).key.subarray(0, shown.keyBytes))));
+      return keys.size <= shown.keys;
+    },
+    shown.rows,
+  );
+  const more = keys.size > shown.keys || rows >= shown.rows ? " and more" : "";
+  return keys.size === 0 ? "" : ` (keys ${[...keys].slice(0, shown.keys).join(", ")}${more})`;
+}
+
+/** Says which writes of this member the history of `other` lacks. */
+function ownWrites(context: MemberContext, own: Card, other: Card, forkedAt: LogIndex | undefined): string {
+  const { dataDir } = context.options;
+  if (isEmpty(own)) return `--data-dir ${dataDir} holds no write.`;
+  const common = forkedAt === undefined || forkedAt <= 1 ? 0 : lastCommonRevision(own, other, forkedAt);
+  const unapplied = own.lastIndex - Math.max(own.applied, (forkedAt ?? 1) - 1);
+  const tail = unapplied > 0 ? ` Its log has ${unapplied} later entries, which may have been acknowledged too.` : "";
+  if (own.revision <= Math.max(common, 1)) return `This member has applied no write that the other side lacks.${tail}`;
+  const which =
+    common === 0
+      ? `The other side may lack any write of this member up to revision ${own.revision}`
+      : `The other side lacks the writes of the revisions ${common + 1} to ${own.revision}`;
+  return (
+    `${which}${keysAfter(context, common)}. --data-dir ${dataDir} may be their last copy, so keep it. ` +
+    `'quorateutl snapshot restore --skip-hash-check' makes a cluster of its file member/snap/db.${tail}`
+  );
+}
+
+/** How a member gets back into the cluster of the others. */
+function wayBack({ options }: MemberContext, own: Card): string {
+  const walDir = options.walDir === undefined ? "" : " and --wal-dir";
+  const first = isEmpty(own) ? "" : `move --data-dir${walDir} away, and `;
+  const flags = options.initialCluster.size > 1 ? "--rejoin" : "--rejoin and an --initial-cluster with all members";
+  return `${first}start this member with ${flags}`;
+}
+
+/** Says what is wrong between this member and `opponents`, and what to do. */
+export function conflictText(context: MemberContext, own: Card, opponents: readonly Opponent[]): string {
+  const [{ card, conflict }] = opponents as [Opponent];
+  const names = namesOf(opponents);
+  const back = wayBack(context, own);
+  const writes = (): string => ownWrites(context, own, card, conflict.forkedAt);
+  if (conflict.isForcedOut) {
+    return (
+      `${names} has removed this member and goes on as a new cluster, as after --force-new-cluster. ${writes()} ` +
+      "To join that cluster, move --data-dir away, run 'quoratectl member add' there, and start with the flags that it prints."
+    );
+  }
+  if (conflict.isOwnDiskLost) {
+    const now = isEmpty(own)
+      ? ""
+      : isBlank(own)
+        ? " This directory is a restored backup, and a backup cannot repair one member."
+        : conflict.isRelated
+          ? ""
+          : " This directory has started another history.";
+    const other = isEmpty(own) ? "" : ` If this directory is the one to keep, stop ${names} for good, and start again.`;
+    return (
+      `The data of this member is lost: ${names} knew another disk for it.${now} ` +
+      `${isEmpty(own) ? "" : `${writes()} `}If the old data directory still exists, start with that one. Otherwise ${back}.${other}`
+    );
+  }
+  if (isEmpty(card) && conflict.isOtherDiskLost) {
+    return (
+      `${names} has lost its data, and runs with an empty directory. It is fenced: its votes do not count. ` +
+      "Start it with its old data directory, or with --rejoin."
+    );
+  }
+  const cause = conflict.isOtherCluster
+    ? "another cluster with the same member IDs"
+    : conflict.isOtherDiskLost
+      ? "another history, on a new disk: it was wiped or restored from a backup"
+      : isBlank(own) || isBlank(card)
+        ? "another history: all members of a restored cluster must come from the same backup"
+        : "another history: the logs have forked, as after the rollback of a disk";
+  if (context.lead !== noMember) {
+    return `${names} belongs to ${cause}. It is fenced. Keep its data directory, which may hold other writes: move it away, and start that member with --rejoin.`;
+  }
+  return (
+    `${names} belongs to ${cause}. ${writes()} To go on with the data of the other side, ${back}. ` +
+    "To go on with this data, stop the other side, start this member once with --force-new-cluster, and add new members."
+  );
+}
+
+/** Says who a cluster without a quorum waits for. */
+export function waitingText(context: MemberContext, missing: readonly MemberId[]): string {
+  const force =
+    "start the member with the newest data once with --force-new-cluster, after you have stopped all others";
+  if (missing.length === 0) return `There is no quorum of intact members. If their data is lost for good, ${force}.`;
+  return `There is no quorum; waiting for ${labelsOf(context, missing)}. If they are lost for good, ${force}.`;
+}

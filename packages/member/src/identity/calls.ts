@@ -1,0 +1,48 @@
+/** Answers `POST /quorate/identity` on the peer port. A request is a JSON object with one field, which names its kind. */
+import { KvError } from "@quorate/api";
+import type { MemberParts } from "../parts.ts";
+import { confirmNewDisk } from "./adoption.ts";
+import { Fields, readCard, toJson } from "./card.ts";
+import type { Applicant } from "./replacement.ts";
+
+/** Reads a request, and returns the function that answers it. */
+type Call = (request: Fields, parts: MemberParts) => () => Promise<object> | object;
+
+const readApplicant = (f: Fields): Applicant => ({ name: f.text("name"), peerUrls: f.texts("peerUrls") });
+
+const calls: Readonly<Record<string, Call>> = {
+  card: (request, { context }) => {
+    const card = readCard(request);
+    return async () => ({ card: await context.identity.answer(card) });
+  },
+  newDisk: (request, { context, requests }) => {
+    const [clusterId, id] = [request.id("clusterId") as bigint, request.id("id")];
+    return async () => {
+      if (clusterId !== context.clusterId) return {};
+      await requests.whenLinearizable();
+      return { floor: confirmNewDisk(context, id) };
+    };
+  },
+  find: (request, { replacement }) => {
+    const applicant = readApplicant(request);
+    return () => replacement.find(applicant);
+  },
+  rejoin: (request, { replacement }) => {
+    const applicant = readApplicant(request);
+    return () => replacement.decide(applicant);
+  },
+};
+
+/** Returns the body of the response. Undefined if the request is malformed. */
+export async function answerIdentityCall(parts: MemberParts, body: string): Promise<string | undefined> {
+  const answer = Fields.parse(body, (fields) => {
+    const [kind, call] = Object.entries(calls).find(([name]) => fields.raw(name) !== undefined) ?? [];
+    return kind === undefined ? undefined : fields.object(kind, (request) => call?.(request, parts));
+  });
+  try {
+    return answer === undefined ? undefined : toJson(await answer());
+  } catch (error) {
+    if (error instanceof KvError) return toJson({ kind: "wait", reason: error.explanation ?? error.message });
+    throw error;
+  }
+}

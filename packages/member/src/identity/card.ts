@@ -1,0 +1,187 @@
+/** What members tell each other about their disks and histories. It travels as JSON, with hexadecimal IDs. */
+import { type ClusterId, hexId, type LogIndex, type MemberId, parseHexId, type Term } from "@quorate/base";
+import { type Span, spansFromJson, spansToJson } from "@quorate/state";
+import type { Incarnation, Position } from "../data-dir/identity-file.ts";
+
+/** What the sender of a card knows about its receiver. */
+export interface Knowledge {
+  readonly id: MemberId;
+  readonly standing: "member" | "removed" | "unknown";
+  /** The last process of the receiver that the sender has met, or empty. */
+  readonly badge: string;
+  readonly disk: Incarnation | undefined;
+  readonly isPublished: boolean;
+  /** Whether the receiver is one of the first members, and has never published. */
+  readonly isAwaitedFounder: boolean;
+  /** The entry with which `--force-new-cluster` removed the receiver, or 0. */
+  readonly forcedAt: LogIndex;
+  /** The last committed entry that the receiver has acknowledged to the sender, as far as the sender remembers. */
+  readonly acknowledged: LogIndex;
+}
+
+export interface Card {
+  /** Names the process of the sender. Each of its Raft connections has this text too. */
+  readonly badge: string;
+  /** Later cards of a process have higher numbers. */
+  readonly serial: number;
+  readonly clusterId: ClusterId;
+  readonly id: MemberId;
+  readonly name: string;
+  readonly zone: string;
+  readonly peerUrls: readonly string[];
+  readonly disk: Incarnation;
+  /** Whether the sender has applied its own attributes. */
+  readonly isPublished: boolean;
+  /** Whether the sender has applied the publication of `disk`. */
+  readonly isConfirmed: boolean;
+  readonly term: Term;
+  readonly lead: MemberId;
+  readonly commit: LogIndex;
+  readonly commitTerm: Term;
+  readonly applied: LogIndex;
+  readonly lastIndex: LogIndex;
+  readonly lastTerm: Term;
+  readonly revision: number;
+  /** The end of the log. For a copy that is still catching up, the end of the log that it needs. */
+  readonly reach: Position;
+  /** The lineage, up to `lastIndex`. */
+  readonly spans: readonly Span[];
+  /** The voters as applied, and after all entries of the log. */
+  readonly voters: readonly MemberId[];
+  readonly laterVoters: readonly MemberId[];
+  /** Why the sender neither votes nor acknowledges. */
+  readonly fence: string | undefined;
+  /** Undefined if the sender does not know who is at the URL that it calls. */
+  readonly about: Knowledge | undefined;
+}
+
+/** Tells whether the log has no entry of a leader. The first entries of a cluster have the term 1. */
+export const isBlank = (card: Card): boolean => card.lastTerm <= 1;
+
+/** Tells whether the directory is blank, and not a restored backup either. */
+export const isEmpty = (card: Card): boolean => isBlank(card) && card.revision <= 1;
+
+/** Returns the member in a badge, which is `<member>.<random>`. */
+export const memberOfBadge = (badge: string): MemberId | undefined =>
+  parseHexId(badge.split(".", 1).join("")) as MemberId | undefined;
+
+/** Encodes a request or response with cards and IDs. */
+export function toJson(value: object): string {
+  return JSON.stringify(value, (key, field: unknown) => {
+    if (typeof field === "bigint") return hexId(field);
+    return key === "spans" ? spansToJson(field as readonly Span[]) : field;
+  });
+}
+
+/** Reads the fields of a JSON object. Each method throws a `TypeError` if its field has another type. */
+export class Fields {
+  readonly #json: Readonly<Record<string, unknown>>;
+
+  constructor(json: unknown) {
+    if (typeof json !== "object" || json === null) throw new TypeError("an object is missing");
+    this.#json = json as Record<string, unknown>;
+  }
+
+  /** Returns undefined if `body` is no JSON, or if `read` throws. */
+  static parse<T>(body: string, read: (fields: Fields) => T): T | undefined {
+    try {
+      return read(new Fields(JSON.parse(body)));
+    } catch {
+      return undefined;
+    }
+  }
+
+  raw(name: string): unknown {
+    return this.#json[name];
+  }
+
+  text(name: string): string {
+    return textOf(this.#json[name]);
+  }
+
+  texts(name: string): string[] {
+    return (this.#json[name] as readonly unknown[]).map(textOf);
+  }
+
+  count(name: string): number {
+    const value = this.#json[name];
+    if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0) throw new TypeError(`bad ${name}`);
+    return value;
+  }
+
+  flag(name: string): boolean {
+    return this.#json[name] === true;
+  }
+
+  id(name: string): MemberId {
+    return idOf(this.text(name));
+  }
+
+  object<T>(name: string, read: (fields: Fields) => T): T {
+    return read(new Fields(this.#json[name]));
+  }
+
+  objects<T>(name: string, read: (fields: Fields) => T): T[] {
+    return (this.#json[name] as readonly unknown[]).map((json) => read(new Fields(json)));
+  }
+
+  optional<T>(name: string, read: (fields: Fields) => T): T | undefined {
+    return this.#json[name] === undefined ? undefined : this.object(name, read);
+  }
+}
+
+function textOf(value: unknown): string {
+  if (typeof value !== "string") throw new TypeError("a text is missing");
+  return value;
+}
+
+function idOf(text: string): MemberId {
+  const id = parseHexId(text);
+  if (id === undefined) throw new TypeError("an ID is malformed");
+  return id as MemberId;
+}
+
+const readDisk = (f: Fields): Incarnation => ({ name: f.text("name"), generation: f.count("generation") });
+
+export const readPosition = (f: Fields): Position => ({ term: f.count("term"), index: f.count("index") });
+
+function readKnowledge(f: Fields): Knowledge {
+  const standing = f.text("standing");
+  return {
+    id: f.id("id"),
+    standing: standing === "member" || standing === "removed" ? standing : "unknown",
+    badge: f.text("badge"),
+    disk: f.optional("disk", readDisk),
+    isPublished: f.flag("isPublished"),
+    isAwaitedFounder: f.flag("isAwaitedFounder"),
+    forcedAt: f.count("forcedAt"),
+    acknowledged: f.count("acknowledged"),
+  };
+}
+
+export const readCard = (f: Fields): Card => ({
+  badge: f.text("badge"),
+  serial: f.count("serial"),
+  clusterId: f.id("clusterId") as bigint as ClusterId,
+  id: f.id("id"),
+  name: f.text("name"),
+  zone: f.text("zone"),
+  peerUrls: f.texts("peerUrls"),
+  disk: f.object("disk", readDisk),
+  isPublished: f.flag("isPublished"),
+  isConfirmed: f.flag("isConfirmed"),
+  term: f.count("term"),
+  lead: f.id("lead"),
+  commit: f.count("commit"),
+  commitTerm: f.count("commitTerm"),
+  applied: f.count("applied"),
+  lastIndex: f.count("lastIndex"),
+  lastTerm: f.count("lastTerm"),
+  revision: f.count("revision"),
+  reach: f.object("reach", readPosition),
+  spans: spansFromJson(f.raw("spans")),
+  voters: f.texts("voters").map(idOf),
+  laterVoters: f.texts("laterVoters").map(idOf),
+  fence: f.raw("fence") === undefined ? undefined : f.text("fence"),
+  about: f.optional("about", readKnowledge),
+});

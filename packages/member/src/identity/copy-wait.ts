@@ -1,0 +1,89 @@
+import { emptyBytes, equalBytes, type MemberId, type Random } from "@quorate/base";
+import { EntryType, type Message, MessageType, newEntry, newMessage } from "@quorate/raft";
+import type { Floor } from "../data-dir/identity-file.ts";
+import type { Card } from "./card.ts";
+import { higherFloor, isBehind, noFloor } from "./vote-floor.ts";
+
+/**
+ * The wait of a directory that may be an older copy. It may have forgotten votes and acknowledgements, so it takes no part
+ * in Raft until it knows a floor that covers them all. There are two ways:
+ *
+ * - A leader answers a read index that this member has requested. A quorum without this member has then confirmed the
+ *   leader, because this member answers no heartbeats. Leaders of etcd can do this too.
+ * - Enough voters have reported their terms and logs since the start.
+ */
+export class CopyWait {
+  readonly #localId: MemberId;
+  readonly #readContext: Uint8Array;
+  readonly #reports: Map<MemberId, Card> = new Map();
+
+  constructor(localId: MemberId, random: Random) {
+    this.#localId = localId;
+    // etcd expects eight bytes.
+    this.#readContext = new Uint8Array(8);
+    new DataView(this.#readContext.buffer).setBigUint64(0, random.u64());
+  }
+
+  /** Returns the request that lets the sender of a leader's message prove itself. */
+  requestFor({ from }: Message): Message {
+    const request = newMessage(MessageType.readIndex, from, this.#localId, 0);
+    request.entries = [newEntry(EntryType.normal, 0, 0, this.#readContext)];
+    return request;
+  }
+
+  /** Returns the floor if `message` answers this request. A leader answers only after a commit in its own term. */
+  floorOf({ type, entries, term, index }: Message): Floor | undefined {
+    const isAnswer =
+      type === MessageType.readIndexResp && equalBytes(entries[0]?.data ?? emptyBytes, this.#readContext);
+    return isAnswer ? { term, log: { term, index } } : undefined;
+  }
+
+  /** Takes a card that was written after this member's start. */
+  onReport(card: Card): void {
+    this.#reports.set(card.id, card);
+  }
+
+  /**
+   * Returns the voters whose reports are missing. Empty if there are enough.
+   *
+   * @param excused members that cannot report, and count as if they had.
+   */
+  awaited(own: Card, excused: ReadonlySet<MemberId>): MemberId[] {
+    // The copy's own list of voters may be old too.
+    const cards = [own, ...this.#reports.values()];
+    const newest = cards.reduce((a, b) => (b.applied > a.applied ? b : a));
+    const longest = cards.reduce((a, b) => (isBehind(endOf(a), endOf(b)) ? b : a));
+    return [...new Set([newest.voters, longest.laterVoters].flatMap((voters) => this.#missing(voters, excused)))];
+  }
+
+  /**
+   * Of an even number of voters, half of them is enough: they meet each quorum. Reports of other copies do not count for
+   * that. Of an odd number, that many voters can elect a leader themselves. Their reports alone would not do, because a
+   * leader out of reach could still complete a quorum with a forgotten acknowledgement.
+   */
+  #missing(voters: readonly MemberId[], excused: ReadonlySet<MemberId>): MemberId[] {
+    const others = voters.filter((id) => id !== this.#localId);
+    const sure = others.filter((id) => this.#reports.has(id) && this.#reports.get(id)?.fence === undefined);
+    if (voters.length % 2 === 0 && sure.length >= voters.length / 2) return [];
+    return others.filter((id) => !this.#reports.has(id) && !excused.has(id));
+  }
+
+  hasReported(id: MemberId): boolean {
+    return this.#reports.has(id);
+  }
+
+  /** Returns the floor that the reports give. Undefined while this member knows no voter at all. */
+  reportedFloor(own: Card): Floor | undefined {
+    const cards = [...this.#reports.values()];
+    if ([own, ...cards].every(({ voters }) => voters.length === 0)) return undefined;
+    const voters = new Set([own, ...cards].flatMap((card) => [...card.voters, ...card.laterVoters]));
+    // A learner cannot be elected, so only its committed entries may be required.
+    const floors = cards.map(({ id, term, reach, commit, commitTerm }) => ({
+      term,
+      log: voters.has(id) ? reach : { term: commitTerm, index: commit },
+    }));
+    return floors.reduce(higherFloor, noFloor);
+  }
+}
+
+const endOf = ({ lastTerm, lastIndex }: Card): Floor["log"] => ({ term: lastTerm, index: lastIndex });

@@ -1,0 +1,71 @@
+/** Compares two logs by their lineages. */
+import type { LogIndex } from "@quorate/base";
+import type { Span } from "@quorate/state";
+import type { Card } from "./card.ts";
+
+/** The part of a card that describes the log. */
+export type LogCard = Pick<
+  Card,
+  "id" | "lead" | "term" | "commit" | "commitTerm" | "applied" | "lastIndex" | "revision" | "spans"
+>;
+
+export type Relation =
+  /** Raft must not mix these logs. They differ from `index` on, or earlier. */
+  | { readonly kind: "forked"; readonly index: LogIndex }
+  /** They share an entry of a leader. */
+  | { readonly kind: "related" }
+  /** They are blank, or their lineages do not overlap. */
+  | { readonly kind: "unknown" };
+
+/** Tells whether two spans of one term come from different leaders. */
+function differ(a: Span, b: Span): boolean {
+  if ((a.isWhole && b.from < a.from) || (b.isWhole && a.from < b.from)) return true;
+  if (!a.isWhole || !b.isWhole) return false;
+  const reaches = (one: Span, other: Span): boolean => one.markIndex > 0 && one.markIndex <= other.to;
+  return (reaches(a, b) || reaches(b, a)) && (a.markIndex !== b.markIndex || a.mark !== b.mark);
+}
+
+/** A leader has all entries that were committed up to its term. */
+const mustHold = (leader: LogCard, other: LogCard): boolean => leader.lead === leader.id && leader.term >= other.term;
+
+/** Tells whether Raft could never replace the entries of either log at `index`. */
+function isFinal(a: LogCard, b: LogCard, index: LogIndex): boolean {
+  if (index <= a.commit) return index <= b.commit || mustHold(b, a);
+  return index <= b.commit && mustHold(a, b);
+}
+
+/** Tells whether the log of a leader ends before an entry that was committed in an earlier term. */
+const endsEarly = (leader: LogCard, other: LogCard): boolean =>
+  mustHold(leader, other) && leader.lastIndex < other.commit && leader.term > other.commitTerm;
+
+/** The result is the same in both directions. It stays right if a card is old, because committed entries never change. */
+export function relationOf(a: LogCard, b: LogCard): Relation {
+  let index = Number.POSITIVE_INFINITY;
+  let isRelated = false;
+  for (const ours of a.spans) {
+    for (const theirs of b.spans) {
+      const from = Math.max(ours.from, theirs.from);
+      if (ours.term !== theirs.term) {
+        if (from <= Math.min(ours.to, theirs.to) && isFinal(a, b, from)) index = Math.min(index, from);
+      } else if (differ(ours, theirs)) index = Math.min(index, ours.from, theirs.from);
+      else if (ours.term > 1 && ours.markIndex > 0 && ours.markIndex === theirs.markIndex) isRelated = true;
+    }
+  }
+  if (endsEarly(a, b)) index = Math.min(index, a.lastIndex);
+  if (endsEarly(b, a)) index = Math.min(index, b.lastIndex);
+  if (index !== Number.POSITIVE_INFINITY) return { kind: "forked", index };
+  return { kind: isRelated ? "related" : "unknown" };
+}
+
+/** Returns the last revision before the entry at `index`, where two logs part. 0 if neither lineage tells it. */
+export function lastCommonRevision(a: LogCard, b: LogCard, index: LogIndex): number {
+  // One of the logs begins a term there. In the other one, a term begins only later, after some writes.
+  const revisions = [a, b].map(({ spans, applied, revision }) => {
+    if (applied < index) return revision;
+    const next = spans.find(({ from }) => from >= index);
+    if (next === undefined) return Number.POSITIVE_INFINITY;
+    return next.from > applied ? revision : next.revision;
+  });
+  const revision = Math.min(...revisions);
+  return revision === Number.POSITIVE_INFINITY ? 0 : revision;
+}

@@ -1,0 +1,221 @@
+import { hexId, type MemberId, noMember } from "@quorate/base";
+import type { MemberContext } from "../context.ts";
+import type { IdentityAnswer, PeerLink } from "../options.ts";
+import { Acquaintance } from "./acquaintance.ts";
+import { type Card, Fields, readCard, toJson } from "./card.ts";
+import { conflictOf } from "./conflict.ts";
+import { type OwnCard, peersWith } from "./own-card.ts";
+
+/** The result of a call at the peer URLs of a member. */
+export type Greeting = { readonly kind: "card"; readonly card: Card } | Exclude<IdentityAnswer, { kind: "answer" }>;
+
+/** A member that is missing, silent or fenced is asked again after this number of heartbeat intervals. */
+const repeatHeartbeats = 2;
+const quietHeartbeats = 3;
+/** A process that is not in the list of members is forgotten after this time without a message. */
+const strangerMs = 60_000;
+
+export interface MeetingListener {
+  /** A card has arrived. A report is one that was written after this member's start. */
+  onCard(peer: Acquaintance, card: Card, report: "no" | "first" | "later"): void;
+  /** Messages that wait may be able to pass. */
+  onProgress(): void;
+}
+
+/** Exchanges cards with the other members. It does so when something is unknown, and is idle in a healthy cluster. */
+export class Meetings {
+  readonly #context: MemberContext;
+  readonly #link: PeerLink;
+  readonly #own: OwnCard;
+  readonly #listener: MeetingListener;
+  readonly #peers: Map<MemberId, Acquaintance> = new Map();
+  readonly #byBadge: Map<string, Acquaintance> = new Map();
+  /** The URLs that the transport uses. */
+  readonly urls: Map<MemberId, readonly string[]> = new Map();
+  isRunning = false;
+
+  /** @param link the transport, which does not know of fences. */
+  constructor(context: MemberContext, link: PeerLink, own: OwnCard, listener: MeetingListener) {
+    this.#context = context;
+    this.#link = link;
+    this.#own = own;
+    this.#listener = listener;
+  }
+
+  find(id: MemberId): Acquaintance | undefined {
+    return this.#peers.get(id);
+  }
+
+  withBadge(badge: string): Acquaintance | undefined {
+    return this.#byBadge.get(badge);
+  }
+
+  all(): Acquaintance[] {
+    return [...this.#peers.values()];
+  }
+
+  #get(id: MemberId): Acquaintance {
+    const peer = this.#peers.get(id) ?? new Acquaintance(id);
+    this.#peers.set(id, peer);
+    return peer;
+  }
+
+  onTick(): void {
+    const { clock, membership } = this.#context;
+    const nowMs = clock.nowMs();
+    this.#noteAcknowledgements();
+    for (const id of this.urls.keys()) this.#get(id);
+    for (const peer of this.#peers.values()) {
+      if (peer.wasHeard) peer.heardMs = nowMs;
+      peer.wasHeard = false;
+      if (!this.urls.has(peer.id) && (membership.isRemoved(peer.id) || nowMs - peer.heardMs > strangerMs)) {
+        this.#byBadge.delete(peer.badge);
+        this.#peers.delete(peer.id);
+      } else if (peer.asking === "no" && this.#isDue(peer, nowMs)) this.want(peer.id);
+    }
+  }
+
+  #noteAcknowledgements(): void {
+    const { node } = this.#context;
+    if (node.role !== "leader") return;
+    for (const { id, match } of node.status().progress) {
+      const peer = this.#peers.get(id);
+      if (peer !== undefined) peer.acknowledged = Math.max(peer.acknowledged, Math.min(match, node.commit));
+    }
+  }
+
+  #isDue(peer: Acquaintance, nowMs: number): boolean {
+    const { lead, localId, options } = this.#context;
+    if (nowMs - peer.askedMs < repeatHeartbeats * options.heartbeatMs) return false;
+    const sinceMs = this.#link.activeSince(peer.id);
+    if (!this.urls.has(peer.id)) return peer.isFenced;
+    if (sinceMs === 0 || peer.answeredMs < sinceMs || peer.isFenced) return true;
+    // It may hold the messages of this member, because it lacks its card and cannot call it.
+    const isQuiet = nowMs - peer.heardMs >= quietHeartbeats * options.heartbeatMs;
+    return !peer.isForeign && isQuiet && (lead === noMember || lead === localId);
+  }
+
+  /** Requests a new card of a member, in the background. */
+  want(id: MemberId): void {
+    if (!this.isRunning || (!this.urls.has(id) && this.find(id)?.card === undefined)) return;
+    const peer = this.#get(id);
+    if (peer.asking !== "no") {
+      peer.asking = "again";
+      return;
+    }
+    peer.asking = "yes";
+    peer.askedMs = this.#context.clock.nowMs();
+    this.ask(id, this.#context.options.electionMs)
+      .then(({ kind }) => {
+        const isRepeated = peer.asking === "again" && kind === "card";
+        peer.asking = "no";
+        if (isRepeated) this.want(id);
+      })
+      .catch((error: unknown) => this.#context.fail(error));
+  }
+
+  /** Exchanges cards with a member. The result has the card of another one if that is at its URLs now. */
+  async ask(id: MemberId, timeoutMs: number): Promise<Greeting> {
+    const peer = this.#get(id);
+    const askedMs = this.#context.clock.nowMs();
+    const greeting = await this.greet(this.urlsOf(id), timeoutMs, id);
+    const isItself = greeting.kind === "card" && greeting.card.id === id;
+    // A newer process may have called in the meantime.
+    if (!isItself && askedMs >= (peer.startsMs.at(-1) ?? 0)) {
+      peer.isReachable = false;
+      if (greeting.kind === "foreign") this.#onForeign(peer);
+    }
+    peer.wasTried = true;
+    if (this.isRunning) this.#listener.onProgress();
+    return greeting;
+  }
+
+  urlsOf(id: MemberId): readonly string[] {
+    return this.urls.get(id) ?? this.find(id)?.card?.peerUrls ?? [];
+  }
+
+  #onForeign(peer: Acquaintance): void {
+    // A member that has moved calls from elsewhere, and another program may have its old URL.
+    const { clock, options } = this.#context;
+    if (peer.card !== undefined && clock.nowMs() - peer.heardMs < quietHeartbeats * options.heartbeatMs) return;
+    this.#byBadge.delete(peer.badge);
+    peer.endProcess();
+    peer.isForeign = true;
+    peer.answeredMs = clock.nowMs();
+  }
+
+  /** Exchanges cards with the process at `urls`. @param id the member that is expected there. */
+  async greet(urls: readonly string[], timeoutMs: number, id?: MemberId): Promise<Greeting> {
+    const { clock, directory } = this.#context;
+    const askedMs = clock.nowMs();
+    const own = this.#own.for(id === undefined ? undefined : this.#get(id));
+    const answer = await directory.identity(urls, toJson({ card: own }), timeoutMs);
+    if (answer.kind !== "answer") return answer;
+    const card = Fields.parse(answer.body, (fields) => fields.object("card", readCard));
+    if (card === undefined) return { kind: "silent", error: "the response has no card", isOpen: true };
+    this.#take(card, askedMs);
+    return { kind: "card", card };
+  }
+
+  /** Takes the card of a caller, and returns the own one. */
+  answer(card: Card): Card {
+    this.#take(card, undefined);
+    return this.#own.for(this.find(card.id) ?? new Acquaintance(card.id));
+  }
+
+  /** Judges the newest card of a member again. @param leads it has sent a message of a leader in the card's term. */
+  judge(peer: Acquaintance, leads = false): void {
+    const { card } = peer;
+    if (card !== undefined) peer.conflict = conflictOf(this.#own.for(peer), leads ? { ...card, lead: card.id } : card);
+  }
+
+  #take(card: Card, askedMs: number | undefined): void {
+    const { clock, localId, node } = this.#context;
+    if (!this.isRunning || card.id === localId || card.about?.id !== localId) return;
+    const peer = this.#get(card.id);
+    if (!peer.isCurrent(card, askedMs)) return;
+    const nowMs = clock.nowMs();
+    if (card.badge !== peer.badge) {
+      this.#noteAcknowledgements();
+      // The new process may have an older log than the last one acknowledged.
+      node.forgetProgress(card.id);
+      this.#byBadge.delete(peer.badge);
+      peer.endProcess(nowMs);
+      this.#byBadge.set(card.badge, peer);
+    }
+    const newest = peer.card !== undefined && peer.card.serial > card.serial ? peer.card : card;
+    peer.card = newest;
+    peer.isForeign = false;
+    peer.isReachable = true;
+    peer.heardMs = nowMs;
+    peer.answeredMs = nowMs;
+    this.judge(peer);
+    if (peer.conflict === undefined) this.#store(peer, newest);
+    const isReport = askedMs !== undefined || card.about.badge === this.#own.badge;
+    const isFirstReport = isReport && !peer.hasReported && peer.conflict === undefined;
+    peer.hasReported ||= isFirstReport;
+    peer.wasTried ||= isReport;
+    this.#listener.onCard(peer, newest, isFirstReport ? "first" : isReport ? "later" : "no");
+    this.#listener.onProgress();
+  }
+
+  /** Makes the disk of a member durable here. Only then its messages count. */
+  #store(peer: Acquaintance, card: Card): void {
+    const { storage, membership } = this.#context;
+    const stored = storage.identity.record.peers[hexId(card.id)];
+    if (membership.isRemoved(card.id)) return;
+    const isKnown = stored?.name === card.disk.name && stored.generation === card.disk.generation;
+    if (isKnown && peer.isStored) return;
+    if (!isKnown) peer.acknowledged = 0;
+    // A write that is still running may contain this disk.
+    const durable = isKnown
+      ? storage.identity.settled()
+      : storage.identity.save({ peers: peersWith(this.#context, card) });
+    durable
+      .then(() => {
+        peer.isStored ||= peer.badge === card.badge;
+        if (this.isRunning) this.#listener.onProgress();
+      })
+      .catch((error: unknown) => this.#context.fail(error));
+  }
+}

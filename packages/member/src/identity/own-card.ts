@@ -1,0 +1,118 @@
+import { hexId, type LogIndex, type MemberId, parseHexId } from "@quorate/base";
+import { ConfChangeType, type Entry, EntryType } from "@quorate/raft";
+import { Lineage, type StateMachine } from "@quorate/state";
+import type { MemberContext } from "../context.ts";
+import { type Incarnation, publishedDisk } from "../data-dir/identity-file.ts";
+import { parseConfChange } from "../membership/membership-entries.ts";
+import type { Card, Knowledge } from "./card.ts";
+import { isBehind } from "./vote-floor.ts";
+
+/** The key of the row that says where `--force-new-cluster` has removed a member. It outlives the member. */
+export const forcedKey = (id: MemberId): string => `forced:${hexId(id)}`;
+
+/** Tells whether a member has published. The first members of a cluster have their names from the start. */
+export const hasPublished = ({ membership }: StateMachine, id: MemberId): boolean =>
+  (membership.get(id)?.clientUrls.length ?? 0) > 0;
+
+/** What this process remembers about the receiver of a card. */
+export interface Receiver {
+  readonly id: MemberId;
+  readonly badge: string;
+  readonly acknowledged: LogIndex;
+}
+
+/** Returns the disk of a member: the published one, unless this member has met a later one. */
+export function knownDisk({ storage }: MemberContext, id: MemberId): Incarnation | undefined {
+  const met = storage.identity.record.peers[hexId(id)];
+  const published = publishedDisk(storage.machine, id);
+  return published === undefined || (met !== undefined && met.generation > published.generation) ? met : published;
+}
+
+/** Returns the stored disks with one more. Those of removed members are dropped. */
+export function peersWith(context: MemberContext, { id, disk }: Card): Record<string, Incarnation> {
+  const kept = Object.entries(context.storage.identity.record.peers).filter(
+    ([hex]) => !context.membership.isRemoved(parseHexId(hex) as MemberId),
+  );
+  return { ...Object.fromEntries(kept), [hexId(id)]: disk };
+}
+
+function votersAfter(voters: readonly MemberId[], entries: readonly Entry[]): MemberId[] {
+  const later = new Set(voters);
+  for (const { type, data } of entries) {
+    if (type !== EntryType.confChange || data.length === 0) continue;
+    const change = parseConfChange(data);
+    if (change.type === ConfChangeType.addNode) later.add(change.nodeId);
+    else if (change.type === ConfChangeType.removeNode) later.delete(change.nodeId);
+  }
+  return [...later];
+}
+
+/** Writes the cards of this member. */
+export class OwnCard {
+  readonly badge: string;
+  readonly #context: MemberContext;
+  readonly #fence: () => string | undefined;
+  #serial = 0;
+
+  constructor(context: MemberContext, nonce: bigint, fence: () => string | undefined) {
+    this.#context = context;
+    this.#fence = fence;
+    this.badge = `${hexId(context.localId)}.${hexId(nonce)}`;
+  }
+
+  for(receiver?: Receiver): Card {
+    const { clusterId, localId, node, options, storage } = this.#context;
+    const { machine } = storage;
+    const { disk, floor } = storage.identity.record;
+    const applied = machine.appliedState.index;
+    const lineage = new Lineage(machine.own.lineage.spans);
+    const base = node.firstIndex - 1;
+    // A snapshot may wait for its installation.
+    lineage.skipTo(base, node.termAt(base) ?? 0);
+    const entries = node.entriesAfter(Math.max(applied, base));
+    for (const entry of entries) lineage.add(entry, 0);
+    const last = { index: node.lastIndex, term: node.termAt(node.lastIndex) ?? 0 };
+    const { voters } = machine.membership.confState();
+    this.#serial += 1;
+    return {
+      badge: this.badge,
+      serial: this.#serial,
+      clusterId,
+      id: localId,
+      name: options.name,
+      zone: options.zone ?? "",
+      peerUrls: options.advertisePeerUrls,
+      disk,
+      isPublished: hasPublished(machine, localId),
+      isConfirmed: publishedDisk(machine, localId)?.name === disk.name,
+      term: node.term,
+      lead: node.lead,
+      commit: node.commit,
+      commitTerm: node.termAt(node.commit) ?? 0,
+      applied,
+      lastIndex: last.index,
+      lastTerm: last.term,
+      revision: machine.store.revision,
+      reach: floor !== undefined && isBehind(last, floor.log) ? floor.log : last,
+      spans: lineage.spans,
+      voters,
+      laterVoters: votersAfter(voters, entries),
+      fence: this.#fence(),
+      about: receiver === undefined ? undefined : this.#knowledge(receiver),
+    };
+  }
+
+  #knowledge({ id, badge, acknowledged }: Receiver): Knowledge {
+    const { membership, storage } = this.#context;
+    return {
+      id,
+      standing: membership.isRemoved(id) ? "removed" : membership.get(id) === undefined ? "unknown" : "member",
+      badge,
+      disk: membership.isRemoved(id) ? undefined : knownDisk(this.#context, id),
+      isPublished: hasPublished(storage.machine, id),
+      isAwaitedFounder: (membership.get(id)?.name ?? "") !== "" && !hasPublished(storage.machine, id),
+      forcedAt: Number(storage.machine.own.get(forcedKey(id)) ?? 0),
+      acknowledged,
+    };
+  }
+}

@@ -1,0 +1,158 @@
+/** The cluster's side of `--rejoin`: replaces a member whose disk is lost by a new one. `data-dir/rejoin.ts` calls it. */
+import { hexId, type MemberId, noMember } from "@quorate/base";
+import type { MemberRecord } from "@quorate/state";
+import type { MemberContext } from "../context.ts";
+import type { MembershipChanges } from "../membership/changes.ts";
+import { isPendingVoter } from "../membership/pending-voters.ts";
+import type { Requests } from "../requests.ts";
+import { labelsOf } from "./advice.ts";
+import { hasPublished } from "./own-card.ts";
+
+/** A member without a log that asks who it is. */
+export interface Applicant {
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+}
+
+/** What one member knows about an applicant, without asking a quorum. */
+export interface Finding {
+  /** `lost`: it has run in this cluster. `awaited`: it is a member that never published. */
+  readonly state: "absent" | "awaited" | "lost";
+  readonly hasLeader: boolean;
+  readonly isLeader: boolean;
+}
+
+export type Decision =
+  | { readonly kind: "absent" }
+  | { readonly kind: "wait" | "refused"; readonly reason: string }
+  | {
+      readonly kind: "join";
+      readonly clusterId: bigint;
+      readonly id: MemberId;
+      readonly members: readonly MemberRecord[];
+    };
+
+/** A member that was heard within this number of heartbeat intervals may still run. */
+const quietHeartbeats = 5;
+
+/** The row exists from before the removal until after the addition, so that the next request completes a replacement. */
+const replacingKey = ({ peerUrls }: Applicant): string => `replacing:${encodeURIComponent(peerUrls.join())}`;
+
+export class Replacement {
+  readonly #context: MemberContext;
+  readonly #changes: MembershipChanges;
+  readonly #requests: Pick<Requests, "proposeOwn" | "whenLinearizable">;
+  #isBusy = false;
+
+  constructor(
+    context: MemberContext,
+    changes: MembershipChanges,
+    requests: Pick<Requests, "proposeOwn" | "whenLinearizable">,
+  ) {
+    this.#context = context;
+    this.#changes = changes;
+    this.#requests = requests;
+  }
+
+  /** Returns the member at the URLs of the applicant, or else the only one that has run under its name. */
+  #memberOf({ name, peerUrls }: Applicant): MemberRecord | undefined {
+    const { membership, storage } = this.#context;
+    const members = membership.list();
+    const named = members.filter((member) => member.name === name && hasPublished(storage.machine, member.id));
+    const atUrl = members.find((member) => member.peerUrls.some((url) => peerUrls.includes(url)));
+    return atUrl ?? (named.length === 1 ? named[0] : undefined);
+  }
+
+  /** Returns the role that an interrupted replacement has promised. */
+  #promisedRole(applicant: Applicant): string | undefined {
+    return this.#context.storage.machine.own.get(replacingKey(applicant));
+  }
+
+  find(applicant: Applicant): Finding {
+    const { lead, localId, storage } = this.#context;
+    const member = this.#memberOf(applicant);
+    const isLost =
+      member === undefined ? this.#promisedRole(applicant) !== undefined : hasPublished(storage.machine, member.id);
+    const state = isLost ? "lost" : member === undefined ? "absent" : "awaited";
+    return { state, hasLeader: lead !== noMember, isLeader: lead === localId };
+  }
+
+  /** @throws KvError if the cluster has no quorum, or refuses a step. The applicant then asks again. */
+  async decide(applicant: Applicant): Promise<Decision> {
+    if (this.#isBusy) return { kind: "wait", reason: "another member is being replaced" };
+    this.#isBusy = true;
+    try {
+      await this.#requests.whenLinearizable();
+      const { state } = this.find(applicant);
+      if (state === "absent") return { kind: "absent" };
+      const old = this.#memberOf(applicant);
+      if (state === "lost" && old !== undefined) {
+        const obstacle = (await this.#whyRunning(old)) ?? this.#whyNoPlace(old.id);
+        if (obstacle !== undefined) return obstacle;
+        await this.#remove(applicant, old);
+      }
+      const { id } = state === "lost" || old === undefined ? await this.#add(applicant) : old;
+      if (this.#promisedRole(applicant) !== undefined) await this.#promise(applicant, "");
+      return { kind: "join", clusterId: this.#context.clusterId, id, members: this.#context.membership.list() };
+    } finally {
+      this.#isBusy = false;
+    }
+  }
+
+  async #whyRunning({ id, peerUrls }: MemberRecord): Promise<Decision | undefined> {
+    const { clock, identity, localId, options } = this.#context;
+    const runs = `member ${labelsOf(this.#context, [id])} still runs at ${peerUrls.join(",")}`;
+    if (id === localId) return { kind: "refused", reason: runs };
+    const askedMs = clock.nowMs();
+    const greeting = await identity.ask(id, options.electionMs);
+    const { hasConflict, heardMs } = identity.peer(id);
+    const isItself = greeting.kind === "card" && greeting.card.id === id;
+    if (greeting.kind === "foreign" || (isItself && !hasConflict)) return { kind: "refused", reason: runs };
+    // A proxy without a server closes the connection at once.
+    const isPaused = greeting.kind === "silent" && greeting.isOpen && clock.nowMs() - askedMs >= options.electionMs / 2;
+    if (isPaused) return { kind: "wait", reason: `${runs}, but does not answer; stop it` };
+    const wasHeard = !hasConflict && heardMs > 0 && clock.nowMs() - heardMs < quietHeartbeats * options.heartbeatMs;
+    return wasHeard ? { kind: "wait", reason: "the old member has just been heard" } : undefined;
+  }
+
+  #whyNoPlace(old: MemberId): Decision | undefined {
+    const { identity, membership, storage } = this.#context;
+    if (this.#changes.whyNoPending(old)?.code !== "tooManyLearners") return undefined;
+    const isComing = (id: MemberId): boolean =>
+      this.#context.link.activeSince(id) > 0 || identity.peer(id).heardMs === 0;
+    const pending = membership
+      .list()
+      .filter(({ id }) => id !== old && isPendingVoter(storage.machine, id) && isComing(id));
+    if (pending.length === 0) return undefined;
+    const names = labelsOf(
+      this.#context,
+      pending.map(({ id }) => id),
+    );
+    return { kind: "wait", reason: `member ${names} has the place of a learner until it has caught up or is removed` };
+  }
+
+  async #remove(applicant: Applicant, old: MemberRecord): Promise<void> {
+    const { logger, membership, storage } = this.#context;
+    await this.#promise(applicant, old.isLearner && !isPendingVoter(storage.machine, old.id) ? "learner" : "voter");
+    logger.log("warn", "--rejoin: replacing a member whose data is lost", { "member-id": hexId(old.id) });
+    try {
+      await this.#changes.remove(old.id);
+    } catch (error) {
+      // Otherwise the applicant could return after an operator has removed it.
+      if (!membership.isRemoved(old.id)) await this.#promise(applicant, "");
+      throw error;
+    }
+  }
+
+  #promise(applicant: Applicant, role: string): Promise<void> {
+    return this.#requests.proposeOwn([{ key: replacingKey(applicant), value: role }]);
+  }
+
+  /** Next to members of etcd, or to another learner, the addition is immediate. */
+  async #add(applicant: Applicant): Promise<MemberRecord> {
+    const isLearner = this.#promisedRole(applicant) === "learner";
+    if (!isLearner && this.#changes.whyNoPending() === undefined)
+      return await this.#changes.addPending(applicant.peerUrls);
+    return await this.#changes.add(applicant.peerUrls, isLearner);
+  }
+}
