@@ -136,6 +136,23 @@ describe.skipIf(process.platform === "win32")("refusals of three members", () =>
     await follow(await refusal(at(proxy, "downgrade validate 3.4"), "invalid downgrade target version"));
   });
 
+  test("a paused member is named when it cannot take over, and when it is missing for the quorum", async () => {
+    const leader = await cluster.leader();
+    const [paused, other] = await followers();
+    paused.process.signal("SIGSTOP");
+    try {
+      const text = await refusal(at(leader.clientUrl, `move-leader ${paused.name}`), "context deadline exceeded");
+      expect(text).toMatch(new RegExp(`because ${paused.name} \\(\\w+\\) is unreachable`));
+      await follow(text);
+      leader.process.signal("SIGSTOP");
+      const late = await refusal(at(other.clientUrl, "put k v"), "There is no quorum");
+      for (const { name } of [paused, leader]) expect(late).toMatch(new RegExp(`${name} \\(\\w+\\) is unreachable`));
+    } finally {
+      for (const { process } of [paused, leader]) process.signal("SIGCONT");
+    }
+    await cluster.ready();
+  });
+
   test("without a quorum, each kind of request names the missing members, and passes when one of them is started", async () => {
     const names = [...others.map(({ name }) => name), ...(await Promise.all(others.map(idOf)))];
     const lease = (await withClient(first.clientUrl, (client) => client.leaseGrant(600))).id.toString(16);
@@ -164,8 +181,9 @@ describe.skipIf(process.platform === "win32")("refusals of three members", () =>
 
     const late = withClient(first.clientUrl, (client) => client.range({ key: Buffer.from("k") }, { timeoutMs: 2000 }));
     await expect(late).rejects.toMatchObject({ reason: "NO_QUORUM", details: { reached: "1", quorum: "2" } });
-    await first.process.waitForOutput(/no quorum; requests fail/);
-    const lines = first.process.output.split("\n").filter((line) => line.includes("no quorum; requests fail"));
+    const lines = first.process.output
+      .split("\n")
+      .filter((line) => line.includes("requests fail, because members are missing"));
     expect(lines).toHaveLength(1);
     for (const name of names) expect(lines[0]).toContain(name);
 
@@ -180,12 +198,19 @@ describe.skipIf(process.platform === "win32")("refusals of three members", () =>
     const advised = others.find((member) => member.name === name) as ServerMember;
     advised.start();
     await Promise.all([advised.ready(), first.ready()]);
+    expect(await follow(text)).toContain(advised.name);
     expect(await passes(at(first.clientUrl, "put k v"))).toBe("OK\n");
   });
 
-  test("if the missing members are lost for good, the advised flag makes the last member accept writes", async () => {
+  test("a member that starts without a quorum advises a flag for lost members, and accepts writes with it", async () => {
     await Promise.all(others.map((member) => member.kill()));
-    const text = await refusal(at(first.clientUrl, "--command-timeout=2s put k v"), "There is no quorum");
+    // After a restart without a quorum, the member accepts no ordinary connections.
+    await first.kill();
+    first.start();
+    const text = await waitFor("an explanation of the member that is not ready", async () => {
+      const { stderr } = await at(first.clientUrl, "--command-timeout=2s put k v");
+      return stderr.includes("There is no quorum") ? stderr : undefined;
+    });
     await first.stop();
     first.flags.push(/lost for good: .* `(--[\w-]+)`/.exec(text)?.[1] ?? "");
     first.start();

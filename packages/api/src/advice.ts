@@ -1,5 +1,7 @@
 /** Commands in explanations. Each stands in backticks, and can be pasted into a shell. */
+import { hexId, type MemberId } from "@quorate/base";
 
+const nameLengthMax = 64;
 /** Longer keys do not appear in commands. */
 const keyBytesMax = 200;
 
@@ -21,4 +23,12 @@ export function keyArguments(key: Uint8Array, rangeEnd: Uint8Array): string[] | 
   const words = keys.map((bytes) => String.fromCharCode(...bytes));
   // A backtick would end the command, and a leading dash would start a flag.
   return words.every((word) => /^(?!-)[\x20-\x5f\x61-\x7e]+$/.test(word)) ? words : undefined;
+}
+
+/** Returns `NAME (ID)`, or `member ID` if the member has no name. */
+export function memberText({ id, name }: { readonly id: MemberId; readonly name: string }): string {
+  if (name === "") return `member ${hexId(id)}`;
+  const short = name.slice(0, nameLengthMax);
+  // Backticks mark commands.
+  return `${/^[\w.-]+$/.test(short) ? short : JSON.stringify(short).replaceAll("`", "\\u0060")} (${hexId(id)})`;
 }

@@ -13,6 +13,7 @@ export * from "./gen/lock.gen.ts";
 export * from "./gen/quorate.gen.ts";
 export * from "./gen/raft_internal.gen.ts";
 export * from "./gen/rpc.gen.ts";
+export * from "./missing-quorum.ts";
 export * as protocol from "./protocol.ts";
 export * from "./refusal-details.ts";
 export * from "./status-details.ts";

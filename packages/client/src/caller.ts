@@ -8,6 +8,7 @@ import { ClientError, closedError, codeOfMessage, toError } from "./errors.ts";
 import { grpcConnect, limitsDefault } from "./grpc-transport.ts";
 import { isStaleToken, Login, type User } from "./login.ts";
 import { MemberList } from "./member-list.ts";
+import type { Outage } from "./outage.ts";
 import { givesUp, mayRepeat, mayResume, type Repeat } from "./repeating.ts";
 import { expectManyListeners, firstOf, throwIfAborted } from "./signals.ts";
 import { SilenceMonitor } from "./silence-monitor.ts";
@@ -124,6 +125,11 @@ const deadlineExceededText = "context deadline exceeded";
 const pauseMsMin = 25;
 const pauseMsMax = 400;
 
+/** A call asks why members close its connections when they have done so for this time. */
+const shutOutMs = 300;
+
+const isClosedByServer = ({ message }: Failure): boolean => /closed|reset|EPIPE/i.test(message);
+
 const isLeaderField = ([name, value]: Fields[number]): boolean =>
   name === requireLeader[0] && value === requireLeader[1];
 
@@ -173,6 +179,8 @@ export class Caller {
   readonly #silence: SilenceMonitor;
   readonly #login: Login | undefined;
   readonly #closing = new AbortController();
+  /** Explains why members close new connections. `Client` sets it. */
+  outage: Outage | undefined;
 
   constructor(options: CallerOptions) {
     this.#options = options;
@@ -516,7 +524,8 @@ export class Caller {
         );
       }
       if (!isRepeatable) throw toError(outcome, endpoint.text);
-      const { explanation, reason, details } = outcome;
+      const isShutOut = outcome.unsent && isClosedByServer(outcome) && this.nowMs() - startedMs >= shutOutMs;
+      const { explanation, reason, details } = (isShutOut ? this.outage?.explain(endpoint.text) : undefined) ?? outcome;
       if (reason === "NO_QUORUM") why = { explanation, reason, details };
       else if (why.reason === undefined) why = { explanation: `last error, from ${endpoint.text}: ${outcome.message}` };
       const count = (given ?? this.#connections.all).length;

@@ -83,6 +83,7 @@ import { copyBytes, type LeaseId, type MemberId } from "@quorate/base";
 import { Caller, type CallerOptions, type RequestOptions } from "./caller.ts";
 import { readClusterStatus } from "./cluster-status.ts";
 import { type KeepAliveOptions, keepAlive, renew } from "./keep-alive.ts";
+import { Outage, outageTimeoutMs } from "./outage.ts";
 import { expectManyListeners, throwIfAborted } from "./signals.ts";
 import { receiveSnapshot } from "./snapshot.ts";
 import type { WatchBatch, WatchOptions, WatchRequest } from "./watch/watcher.ts";
@@ -111,6 +112,10 @@ export class Client {
   constructor(options: CallerOptions | Caller) {
     this.#caller = options instanceof Caller ? options : new Caller(options);
     this.#watches = new WatchStream(this.#caller);
+    this.#caller.outage ??= new Outage(
+      () => this.clusterStatus({ timeoutMs: outageTimeoutMs }),
+      () => this.nowMs(),
+    );
   }
 
   /** The addresses in use: those from the options, and those of other members that the client has learnt. */

@@ -41,7 +41,6 @@ export type {
   RemoteVersions,
   SameUrls,
 } from "./options.ts";
-export type { Absence } from "./membership/reach.ts";
 export type { ReadWaiter } from "./reads.ts";
 export type { Waiter } from "./pending-proposals.ts";
 export { anonymous, type Requester } from "./requests.ts";

@@ -20,7 +20,6 @@ import type { Readiness } from "./membership/readiness.ts";
 import type { Storage } from "./data-dir/index.ts";
 import type { EarlyElection } from "./early-election.ts";
 import type { FeatureCheck } from "./membership/feature-check.ts";
-import { Reach } from "./membership/reach.ts";
 import { answerIdentityCall } from "./identity/calls.ts";
 import type { Identity } from "./identity/identity.ts";
 import type { GivingWay } from "./identity/standoff.ts";
@@ -56,8 +55,6 @@ export class Member {
   /** Knows the disks and histories of the members. */
   readonly identity: Identity;
   readonly leadership: Leadership;
-  /** Tells which members are missing. */
-  readonly reach: Reach;
   readonly earlyElection: Pick<EarlyElection, "isRunning" | "whenOver">;
   /** Revokes and renews leases while this member is the leader. */
   readonly lessor: Lessor;
@@ -108,7 +105,6 @@ export class Member {
     this.publisher = parts.publisher;
     this.features = parts.requests.features;
     this.leadership = parts.leadership;
-    this.reach = new Reach(parts.context);
     this.earlyElection = parts.earlyElection;
     this.lessor = parts.lessor;
     this.leases = parts.leases;

@@ -23,7 +23,7 @@ import { MemberPeerHost } from "./peer-host.ts";
 import { checkRunsOnce } from "./runs-once.ts";
 import type { CallContext } from "./services/calls.ts";
 import type { OpenStreams } from "./services/open-streams.ts";
-import { explainDeadline } from "./services/refusals/explain.ts";
+import { Refusals } from "./services/refusals/refusals.ts";
 import { registerServices } from "./services/register.ts";
 import { StatusMonitor } from "./status/monitor.ts";
 import { whyNotReady } from "./status/readiness.ts";
@@ -138,6 +138,7 @@ export class QuorateServer {
       logger: this.#logger,
       clock,
       metrics: this.#metrics.requests,
+      refusals: new Refusals(this.member, this.#status, this.#logger),
       onFatal: (error) => onStop({ kind: "fatal", error }),
     };
     grpc.answers.onDropped = ({ answers, bytes, peer }) => {
@@ -148,7 +149,7 @@ export class QuorateServer {
         advice: "read each response, or request smaller ranges with --limit",
       });
     };
-    grpc.beforeDeadline = (call) => explainDeadline(this.member, call);
+    grpc.beforeDeadline = (call) => context.refusals.beforeDeadline(call);
     const parts = { config: this.config, random, answers: grpc.answers, status: this.#status };
     const streams = registerServices(grpc, context, parts);
     this.#listeners.onClosing = () => streams.close();

@@ -17,7 +17,7 @@ import type { Outcome } from "@quorate/state";
 import type { CallType, RequestMetrics } from "../metrics/requests.ts";
 import { anonymous } from "@quorate/member";
 import { ContestError } from "./contest-error.ts";
-import { refuseCall } from "./refusals/explain.ts";
+import type { Refusals } from "./refusals/refusals.ts";
 
 /** What all calls of clients share. */
 export interface CallContext {
@@ -25,6 +25,7 @@ export interface CallContext {
   readonly logger: Logger;
   readonly clock: Clock;
   readonly metrics: RequestMetrics;
+  readonly refusals: Refusals;
   /** Stops the member after an InvariantError. */
   onFatal(error: unknown): void;
 }
@@ -76,7 +77,7 @@ function isUtf8Text(value: string): boolean {
 /** Answers a call with an error. An unexpected error is logged, so clients must not be able to cause it. */
 export function failCall(context: CallContext, call: CallBase, error: unknown): void {
   if (error instanceof KvError) {
-    refuseCall(context.member, call, error);
+    context.refusals.refuse(call, error);
     return;
   }
   if (error instanceof ProtoError) {

@@ -17,7 +17,6 @@ import { type CallContext, type Methods, proposed, unaryAsync } from "./calls.ts
 import { type Contest, noValue } from "./contest.ts";
 import { ContestError } from "./contest-error.ts";
 import type { Headers } from "./header.ts";
-import { refuseCall } from "./refusals/explain.ts";
 
 /** Registers a method of the lock service or the election service. */
 export function contestMethod<Request>(
@@ -44,9 +43,9 @@ export function contestMethod<Request>(
 const keepCodes: ReadonlySet<string> = new Set<KvErrorCode>(["contextDeadlineExceeded", "contextCanceled", "stopped"]);
 
 /** Answers with the gRPC code that etcd's locks and elections use. Other errors are left to the caller. */
-export function failContest({ member }: Pick<CallContext, "member">, call: CallBase, error: unknown): void {
+export function failContest({ refusals }: Pick<CallContext, "refusals">, call: CallBase, error: unknown): void {
   if (!(error instanceof KvError)) return;
-  refuseCall(member, call, error, keepCodes.has(error.code) ? error.status : Status.unknown);
+  refusals.refuse(call, error, keepCodes.has(error.code) ? error.status : Status.unknown);
 }
 
 /** `v3lockpb.Lock`. */

@@ -64,6 +64,11 @@ export class StatusMonitor {
     return this.#member.isLeader || this.#latest === undefined ? this.#view.status() : this.#latest;
   }
 
+  /** Tells whether this member has a connection to another one now. */
+  isConnected(id: MemberId): boolean {
+    return this.#parts.activeSince(id) > 0;
+  }
+
   /** The answer to another member. It asks nobody. */
   ownView(): Uint8Array {
     return encodeClusterStatusResponse(this.#view.status());

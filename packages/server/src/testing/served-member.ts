@@ -15,6 +15,7 @@ import { MetricsWriter } from "../metrics/exposition.ts";
 import { ServerMetrics } from "../metrics/server-metrics.ts";
 import type { CallContext, Methods } from "../services/calls.ts";
 import type { OpenStreams } from "../services/open-streams.ts";
+import { Refusals } from "../services/refusals/refusals.ts";
 import { registerServices } from "../services/register.ts";
 import { StatusMonitor } from "../status/monitor.ts";
 import type { ServerConfig } from "../flags/index.ts";
@@ -163,6 +164,7 @@ export class ServedMember {
   readonly #handlers: Map<string, UnaryHandler> = new Map();
   readonly #streamHandlers: Map<string, StreamHandler> = new Map();
   readonly streams: OpenStreams;
+  readonly refusals: Refusals;
 
   private constructor(
     member: Member,
@@ -178,21 +180,23 @@ export class ServedMember {
       unary: (path, handler) => void this.#handlers.set(path, handler),
       stream: (path, handler) => void this.#streamHandlers.set(path, handler),
     };
+    const status = new StatusMonitor(member, {
+      logger,
+      post: () => Promise.reject(new Error("this member has no peer port")),
+      activeSince: () => 0,
+    });
+    this.refusals = new Refusals(member, status, logger);
     const context: CallContext = {
       member,
       logger,
       clock,
       metrics: metrics.requests,
+      refusals: this.refusals,
       onFatal: (error) => {
         throw error;
       },
     };
     this.answers = new GrpcServer({ clock, answerBytesMax }).answers;
-    const status = new StatusMonitor(context.member, {
-      logger: context.logger,
-      post: () => Promise.reject(new Error("this member has no peer port")),
-      activeSince: () => 0,
-    });
     this.streams = registerServices(server, context, {
       config,
       status,

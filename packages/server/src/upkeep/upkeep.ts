@@ -7,7 +7,6 @@ import type { DialSettings } from "@quorate/peer";
 import { RequestKind } from "@quorate/state";
 import type { ServerConfig } from "../flags/index.ts";
 import { proposed } from "../services/calls.ts";
-import { startQuorumLog } from "../services/refusals/quorum.ts";
 import { whenLinearizable } from "../services/cluster.ts";
 import { startAutoCompaction } from "./auto-compaction.ts";
 import {
@@ -80,7 +79,6 @@ export function startUpkeep(
     if (member.isLeader) await work();
   };
   const running: (Repeated | undefined)[] = [
-    startQuorumLog(member, clock, logger),
     startAutoCompaction(
       {
         clock,

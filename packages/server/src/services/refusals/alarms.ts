@@ -2,7 +2,7 @@
 import { AlarmType, ctlAdvice, type Explained } from "@quorate/api";
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import { adviceHere, endpointsOf, nameOf, presentVoters } from "./members.ts";
+import { adviceHere, endpointsOf, nameOf, presentVoters, type View } from "./members.ts";
 
 /** Clients can raise a thousand alarms. */
 const shownAlarmsMax = 7;
@@ -19,10 +19,11 @@ function alarmed({ machine }: Member, type: number): MemberId[] {
 const mebibytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`;
 
 /** Returns the steps that free space. Each member has its own file, so all of them are defragmented. */
-function freeingSteps(member: Member): string[] {
+function freeingSteps(view: View): string[] {
+  const { member } = view;
   const { store, membership } = member.machine;
   const compact = adviceHere(member, ...patiently, "compaction", "--physical", String(store.revision));
-  const defragment = ctlAdvice(endpointsOf(member, presentVoters(member)), ...patiently, "defrag");
+  const defragment = ctlAdvice(endpointsOf(presentVoters(view)), ...patiently, "defrag");
   const hasLearner = membership.list().some(({ isLearner }) => isLearner);
   return [
     ...(store.compactRevision < store.revision ? [`Remove all old revisions with ${compact}.`] : []),
@@ -34,7 +35,8 @@ function freeingSteps(member: Member): string[] {
 }
 
 /** Explains `noSpace`. */
-export function explainQuota(member: Member): Explained {
+export function explainQuota(view: View): Explained {
+  const { member } = view;
   const { quotaBytes, requestBytesMax } = member.options;
   const { backend } = member.storage;
   const size = backend.size();
@@ -49,7 +51,7 @@ export function explainQuota(member: Member): Explained {
     `The database of ${nameOf(member, member.id)} has ${mebibytes(size)}, and ${
       quotaBytes > 0 ? `a quota of ${mebibytes(quotaBytes)}` : "no quota"
     }.`,
-    ...(hasRoom ? [`It has room again, so run ${adviceHere(member, "alarm", "disarm")}.`] : freeingSteps(member)),
+    ...(hasRoom ? [`It has room again, so run ${adviceHere(member, "alarm", "disarm")}.`] : freeingSteps(view)),
   ];
   return {
     explanation: sentences.join(" "),
@@ -63,10 +65,11 @@ export function explainQuota(member: Member): Explained {
 }
 
 /** Explains `corrupt`. The member with other data may hold the only copy of a write, so its directory is kept. */
-export function explainCorruption(member: Member): Explained {
+export function explainCorruption(view: View): Explained {
+  const { member } = view;
   const ids = alarmed(member, AlarmType.CORRUPT);
   const names = ids.filter((id) => id !== noMember).map((id) => nameOf(member, id));
-  const compare = ctlAdvice(endpointsOf(member, presentVoters(member)), "endpoint", "hashkv");
+  const compare = ctlAdvice(endpointsOf(presentVoters(view)), "endpoint", "hashkv");
   const sentences = [
     names.length === 0
       ? "The alarm CORRUPT refuses requests: no majority of the members has the same data."

@@ -1,20 +1,35 @@
 /** Explains requests that went to a member with the wrong role, and failed transfers of the leadership. */
-import { ctlAdvice, decodeMoveLeaderRequest, type Explained, MaintenanceMethods } from "@quorate/api";
+import {
+  absenceText,
+  ctlAdvice,
+  decodeMoveLeaderRequest,
+  type Explained,
+  isMissing,
+  MaintenanceMethods,
+  memberText,
+  ProtoError,
+} from "@quorate/api";
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import { adviceHere, endpointsOf, nameOf, presentVoters } from "./members.ts";
-import { absenceText } from "./quorum.ts";
+import { adviceHere, endpointsOf, nameOf, presentVoters, type View } from "./members.ts";
 import type { RefusedRequest } from "./revisions.ts";
 
 function targetOf({ path, message }: RefusedRequest): MemberId | undefined {
-  return path === MaintenanceMethods.moveLeader ? decodeMoveLeaderRequest(message).targetId : undefined;
+  if (path !== MaintenanceMethods.moveLeader) return undefined;
+  try {
+    return decodeMoveLeaderRequest(message).targetId;
+  } catch (error) {
+    // A deadline can pass before the handler has looked at the request.
+    if (error instanceof ProtoError) return undefined;
+    throw error;
+  }
 }
 
 /** Explains `notLeader`. Undefined if this member knows no other leader. */
 export function explainNotLeader(member: Member, request: RefusedRequest): Explained | undefined {
   const { id, lead } = member;
   if (lead === noMember || lead === id) return undefined;
-  const endpoints = endpointsOf(member, [lead]);
+  const endpoints = member.machine.membership.get(lead)?.clientUrls.slice(0, 1) ?? [];
   const target = targetOf(request);
   let next = `Send the request to ${endpoints[0] ?? "the leader"}.`;
   if (target === lead) next = "Nothing is left to do.";
@@ -26,38 +41,41 @@ export function explainNotLeader(member: Member, request: RefusedRequest): Expla
 }
 
 /** Advises another voter as the new leader. */
-function otherTarget(member: Member): string {
-  const other = presentVoters(member).find((id) => id !== member.id);
+function otherTarget(view: View): string {
+  const { member } = view;
+  const other = presentVoters(view).find(({ id }) => id !== member.id);
   if (other === undefined) return "No other voter can take over now.";
-  return `To hand over to ${nameOf(member, other)}, run ${adviceHere(member, "move-leader", hexId(other))}.`;
+  return `To hand over to ${memberText(other)}, run ${adviceHere(member, "move-leader", hexId(other.id))}.`;
 }
 
 /** Explains `badLeaderTransferee`. */
-export function explainTransferee(member: Member, request: RefusedRequest): Explained {
+export function explainTransferee(view: View, request: RefusedRequest): Explained {
+  const { member } = view;
   const target = targetOf(request) ?? noMember;
   const promote = adviceHere(member, "member", "promote", hexId(target));
   const explanation =
     member.machine.membership.get(target) === undefined
-      ? `No member has the ID ${hexId(target)}. ${otherTarget(member)}`
+      ? `No member has the ID ${hexId(target)}. ${otherTarget(view)}`
       : `${nameOf(member, target)} has no vote yet, so it cannot lead. When it has caught up, run ${promote}, and retry.`;
   return { explanation, details: { targetId: hexId(target) } };
 }
 
 /** Explains a transfer of the leadership to a member that is missing. Undefined for all other requests. */
-export function explainTransfer(member: Member, request: RefusedRequest): Explained | undefined {
+export function explainTransfer(view: View, request: RefusedRequest): Explained | undefined {
   const target = targetOf(request);
-  const absence = target === undefined ? undefined : member.reach.absenceOf(target);
+  const absence = view.rows.find((row) => row.id === target && isMissing(row));
   if (absence === undefined) return undefined;
   return {
-    explanation: `The leadership has not moved, because ${absenceText(member, absence)} ${otherTarget(member)}`,
+    explanation: `The leadership has not moved, because ${absenceText(absence)} ${otherTarget(view)}`,
     reason: "TIMEOUT_LEADER_TRANSFER",
     details: { targetId: hexId(absence.id) },
   };
 }
 
 /** Explains `notSupportedForLearner`. */
-export function explainLearner(member: Member): Explained {
-  const endpoints = endpointsOf(member, presentVoters(member));
+export function explainLearner(view: View): Explained {
+  const { member } = view;
+  const endpoints = endpointsOf(presentVoters(view));
   const promote = ctlAdvice(endpoints, "member", "promote", hexId(member.id));
   const next =
     endpoints.length === 0

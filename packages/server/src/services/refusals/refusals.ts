@@ -1,0 +1,144 @@
+import {
+  encodeStatusDetails,
+  errorTable,
+  type Explained,
+  explainQuorum,
+  isMissing,
+  isOwnClient,
+  type KvError,
+  type KvErrorCode,
+  MaintenanceMethods,
+  refusalDetails,
+} from "@quorate/api";
+import { emptyBytes, type Logger, RepeatFilter } from "@quorate/base";
+import type { CallBase, FailDetails, ServerCall } from "@quorate/grpc";
+import type { Member } from "@quorate/member";
+import type { StatusMonitor } from "../../status/monitor.ts";
+import { explainCorruption, explainQuota } from "./alarms.ts";
+import type { View } from "./members.ts";
+import { explainRevision, type RefusedRequest } from "./revisions.ts";
+import { explainLearner, explainNotLeader, explainTransfer, explainTransferee } from "./roles.ts";
+
+/** Thousands of calls fail together when the quorum is lost. They share one look at the members for this time. */
+const viewMs = 50;
+
+/** These calls can take long, and need no other member. */
+const localMethods: ReadonlySet<string> = new Set([
+  MaintenanceMethods.defragment,
+  MaintenanceMethods.hash,
+  MaintenanceMethods.hashKV,
+  MaintenanceMethods.snapshot,
+]);
+
+const mayBeApplied = " A write that has timed out may still be applied when the quorum is back.";
+
+function requestOf(call: CallBase & Partial<Pick<ServerCall, "message">>): RefusedRequest {
+  return { path: call.path, message: call.message ?? emptyBytes };
+}
+
+function explainLimit(limit: number, unit: string, flag: string): Explained {
+  return {
+    explanation: `A request can have at most ${limit} ${unit}. Split it, or raise ${flag} on all members.`,
+    details: { limit: String(limit) },
+  };
+}
+
+/**
+ * Adds the facts of this member to a refusal when it is sent: revisions, sizes, names and addresses. So the code that
+ * refuses needs only an error code, and a request that succeeds pays nothing.
+ */
+export class Refusals {
+  readonly #member: Member;
+  readonly #status: Pick<StatusMonitor, "latest" | "isConnected">;
+  readonly #logger: Logger;
+  readonly #repeats: RepeatFilter;
+  #last: (View & { readonly atMs: number; readonly noQuorum: ReturnType<typeof explainQuorum> }) | undefined;
+
+  constructor(member: Member, status: Pick<StatusMonitor, "latest" | "isConnected">, logger: Logger) {
+    this.#member = member;
+    this.#status = status;
+    this.#logger = logger;
+    this.#repeats = new RepeatFilter(() => member.clock.nowMs());
+  }
+
+  /** Ends a call with a refusal. @param status some services of etcd use another one than its table. */
+  refuse(call: CallBase, error: KvError, status: number = error.status): void {
+    const found = error.explanation === undefined && !call.cancelled ? this.#explain(call, error.code) : undefined;
+    call.fail(status, error.message, refusalDetails(call.metadata.get("user-agent"), status, error, found));
+  }
+
+  /**
+   * Explains why a call will miss its deadline, if members are missing. After the deadline, no client would read it.
+   *
+   * Only Quorate's client gets this early answer. etcd's would report it with another text than its own deadline.
+   */
+  beforeDeadline(call: CallBase): FailDetails | undefined {
+    if (localMethods.has(call.path)) return undefined;
+    const found = this.#quorum(mayBeApplied) ?? explainTransfer(this.#view(), requestOf(call));
+    if (found === undefined || !isOwnClient(call.metadata.get("user-agent"))) return undefined;
+    const [status, text] = errorTable.contextDeadlineExceeded;
+    return { statusDetails: encodeStatusDetails(status, text, found) };
+  }
+
+  /** Returns undefined if the default explanation says everything. */
+  #explain(call: CallBase, code: KvErrorCode): Explained | undefined {
+    const member = this.#member;
+    switch (code) {
+      case "compacted":
+      case "futureRev":
+        return explainRevision(member, requestOf(call), code === "compacted");
+      case "noSpace":
+        return explainQuota(this.#view());
+      case "corrupt":
+        return explainCorruption(this.#view());
+      case "timeout":
+      case "timeoutDueToLeaderFail":
+      case "timeoutDueToConnectionLost":
+        return this.#quorum(mayBeApplied);
+      case "noLeader":
+      case "leaderChanged":
+      case "unhealthy":
+      case "raftProposalDropped":
+      case "contextDeadlineExceeded":
+        return this.#quorum();
+      case "notLeader":
+        return explainNotLeader(member, requestOf(call)) ?? this.#quorum();
+      case "badLeaderTransferee":
+        return explainTransferee(this.#view(), requestOf(call));
+      case "notSupportedForLearner":
+        return explainLearner(this.#view());
+      case "requestTooLarge":
+        return explainLimit(member.options.requestBytesMax, "bytes", "--max-request-bytes");
+      case "tooManyOps":
+        return explainLimit(member.options.txnOpsMax, "compares or operations, nested ones included", "--max-txn-ops");
+      default:
+        return undefined;
+    }
+  }
+
+  #view(): View & { readonly noQuorum: ReturnType<typeof explainQuorum> } {
+    const member = this.#member;
+    const atMs = member.clock.nowMs();
+    if (this.#last !== undefined && atMs - this.#last.atMs < viewMs) return this.#last;
+    // The status of a follower is a second old, but it knows at once when a connection has ended.
+    const rows = this.#status.latest.members.map((row) =>
+      row.id === member.id || isMissing(row) || this.#status.isConnected(row.id)
+        ? row
+        : { ...row, state: "unreachable" },
+    );
+    const noQuorum = explainQuorum(rows, member.id, member.options.advertiseClientUrls.slice(0, 1));
+    this.#last = { member, rows, noQuorum, atMs };
+    return this.#last;
+  }
+
+  /** Also logs the missing members, once a minute, because etcd's tools show no explanations. */
+  #quorum(addition = ""): Explained | undefined {
+    const { noQuorum } = this.#view();
+    if (noQuorum === undefined) return undefined;
+    const { explanation, details } = noQuorum;
+    if (this.#repeats.passes(`${details?.["missingIds"]} ${details?.["fencedIds"]}`)) {
+      this.#logger.log("warn", "requests fail, because members are missing", { advice: explanation });
+    }
+    return { ...noQuorum, explanation: explanation + addition };
+  }
+}
