@@ -184,8 +184,9 @@ describe.skipIf(process.platform === "win32")("refusals of three members", () =>
     const lines = first.process.output
       .split("\n")
       .filter((line) => line.includes("requests fail, because members are missing"));
-    expect(lines).toHaveLength(1);
-    for (const name of names) expect(lines[0]).toContain(name);
+    // One line a minute for each set of missing members, although many more requests have failed.
+    expect(lines.length).toBeLessThanOrEqual(4);
+    expect(lines.filter((line) => names.every((name) => line.includes(name)))).not.toEqual([]);
 
     if (hasEtcdctl) {
       const theirs = [first.clientUrl, proxy].map((endpoint) =>
