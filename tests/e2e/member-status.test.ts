@@ -1,4 +1,5 @@
 /** `quoratectl member status`, its metrics and its warnings, with real processes. */
+import { rmSync } from "node:fs";
 import { afterEach, describe, expect, test } from "vitest";
 import {
   ctl,
@@ -127,6 +128,39 @@ describe("member status", { timeout: 120_000 }, () => {
     const args = ["grpc-proxy", "start", `--endpoints=${endpoints.join()}`, `--listen-addr=${address}`];
     scope.spawn({ name: "proxy", command: ownBinary("quorate"), args });
     expect(await statusWith([address], both)).toMatchObject({ voters: 2, quorum: 2 });
+  });
+
+  test("a waiting copy and a wiped member are fenced in the status, the metrics and the health", async () => {
+    const cluster = await startInZones("abc");
+    const [m1, m2, m3] = cluster.members as Three;
+    await ctlOk(["put", "k", "v"], { program, endpoints: [m2.clientUrl] });
+    await Promise.all(cluster.members.map((member) => member.kill()));
+    const { flags: usual } = m2;
+    m2.flags = [...usual, "--restored"];
+    m2.start();
+    await statusWith([m2.clientUrl], { m1: "unreachable", m2: "fenced", m3: "unreachable" }, false);
+    expect(await textAt(m2.clientUrl)).toMatch(/m2 is fenced: .*older copy.*\n.*votes again by itself/);
+    await metricIs(m2, "quorate_member_fenced 1");
+    expect(await (await fetch(`${m2.clientUrl}/readyz`)).text()).toContain("this member is fenced");
+    m1.start();
+    m3.start();
+    await statusWith([m2.clientUrl], healthy);
+    await metricIs(m2, "quorate_member_fenced 0");
+    await metricIs(m2, "quorate_member_fenced_total 1");
+
+    await Promise.all(cluster.members.map((member) => member.kill()));
+    rmSync(m2.dataDir, { recursive: true });
+    m2.flags = usual;
+    m2.start();
+    await m2.process.waitForOutput(/serving peer traffic/);
+    m3.start();
+    for (const { clientUrl } of [m2, m3]) {
+      await statusWith([clientUrl], { m1: "unreachable", m2: "fenced", m3: "healthy" }, false);
+      expect(await textAt(clientUrl)).toMatch(/m2 is fenced: its data is lost.*--rejoin/s);
+    }
+    m1.start();
+    const shown = await statusWith([m3.clientUrl], { ...healthy, m2: "fenced" });
+    expect(shown.canLose).toEqual({ members: 0, zones: 0 });
   });
 
   test("member status shows a crash loop, and its end", async () => {

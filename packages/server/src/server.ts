@@ -102,7 +102,7 @@ export class QuorateServer {
     });
     this.member = new Member(options, ports, storage, metrics.snapshots.watching(this.#transport), onStop);
     this.#status = new StatusMonitor(this.member, {
-      logger: ports.logger,
+      logger,
       post: (...request) => ports.directory.lease(...request),
       activeSince: (id) => this.#transport.activeSince(id),
     });
@@ -115,7 +115,7 @@ export class QuorateServer {
       hosts: config.hostWhitelist,
       versionJson,
       metricsText: () => this.#metricsText(),
-      notReady: () => (this.#listeners.isServing ? undefined : whyNotReady(this.#status.latest)),
+      notReady: () => this.#whyNotReady(),
     });
     const { clock } = ports;
     this.#listeners = new ClientListeners(config, { router, logger, clock, tls, observer: metrics.calls });
@@ -256,6 +256,11 @@ export class QuorateServer {
     if (isOver()) return;
     this.#status.refresh();
     await this.#listeners.open();
+  }
+
+  #whyNotReady(): string | undefined {
+    const { fence } = this.member.identity;
+    return this.#listeners.isServing && fence === undefined ? undefined : whyNotReady(this.#status.latest, fence);
   }
 
   #metricsText(): string {

@@ -45,7 +45,13 @@ function stepsFor(member: MemberHealth, start: string | undefined): string[] {
     case "crash-looping":
       return ["Its log says why it stops.", ...change("remove", "If it cannot be repaired")];
     case "fenced":
-      return ["Its vote does not count. Keep its data directory. Its log names the way out."];
+      if (member.reason.includes("older copy")) {
+        return ["It votes again by itself when enough other voters run. Its log says which ones it waits for."];
+      }
+      return [
+        "Its vote does not count. If its old data directory still exists, start it with that one.",
+        `Otherwise${start === undefined ? ", when the quorum is back," : ""} move its data directory away, keep it, and start the member with --rejoin.`,
+      ];
     case "catching-up":
       return ["Wait. If its lag does not shrink, check its disk and its network."];
     default:

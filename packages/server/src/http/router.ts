@@ -24,7 +24,7 @@ export interface RouterParts {
   readonly hosts: readonly string[];
   versionJson(): string;
   metricsText(): string;
-  /** Returns why the member has not begun to serve clients. Undefined when it has. */
+  /** Returns why the member is fenced, or has not begun to serve clients. Undefined if it serves them. */
   notReady?(): string | undefined;
 }
 
@@ -103,7 +103,7 @@ export class Router {
   async #route(call: HttpCall, isClientPort: boolean): Promise<void> {
     const { member, health } = this.#parts;
     // Without a leader, the checks on a metrics port have etcd's own texts.
-    const isExplained = isClientPort || member.lead !== noMember;
+    const isExplained = isClientPort || member.lead !== noMember || member.identity.fence !== undefined;
     const notReady = isExplained ? this.#parts.notReady?.() : undefined;
     const at = requestUrl(call.url);
     if (at === undefined) {

@@ -73,7 +73,7 @@ export class ServerMetrics {
   text({ member, grpc, transport, config, certificates, status }: MetricsSources): string {
     const w = new MetricsWriter();
     serverMetrics(w, member, config);
-    membershipMetrics(w, status.latest);
+    membershipMetrics(w, member, status.latest);
     this.store.write(w, member);
     watchMetrics(w, member.watches);
     leaseMetrics(w, member);

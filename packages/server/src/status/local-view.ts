@@ -10,6 +10,8 @@ import { PeerRecords } from "./peer-records.ts";
 export type PeerAnswer = ClusterStatusResponse | "foreign" | "silent";
 export type PeerAnswers = ReadonlyMap<MemberId, PeerAnswer>;
 
+type KnownMember = RemoteMember & { readonly zone?: string };
+
 /** The evidence about one member, with the facts that its row shows. */
 interface Findings extends Pick<Evidence, "fence" | "silence"> {
   readonly index: LogIndex | undefined;
@@ -22,6 +24,13 @@ const electionTimeouts = 4;
 
 const rowIn = (answer: PeerAnswer | undefined, id: MemberId): MemberHealth | undefined =>
   typeof answer === "object" ? answer.members.find((row) => row.id === id) : undefined;
+
+/** A member with an empty directory does not know that the others have ever started. Their answers tell it. */
+function withAttributes(one: RemoteMember, answers: PeerAnswers): KnownMember {
+  if (one.clientUrls.length > 0) return one;
+  const told = [...answers.values()].map((answer) => rowIn(answer, one.id)).find((row) => row?.clientUrls.length);
+  return told === undefined ? one : { ...one, name: told.name, clientUrls: told.clientUrls, zone: told.zone };
+}
 
 function missingGuarantees(rows: readonly MemberHealth[]): string[] {
   const names = rows.filter(({ isForeign }) => isForeign).map(({ name, id }) => name || id.toString(16));
@@ -68,7 +77,7 @@ export class LocalView {
   }
 
   #heardMs(id: MemberId): number {
-    return this.#activeSince(id) > 0 ? this.#member.clock.nowMs() : Number.NEGATIVE_INFINITY;
+    return this.#member.identity.peer(id).heardMs || Number.NEGATIVE_INFINITY;
   }
 
   /** Meaningful between the leader and the others, which exchange heartbeats. An ended process closes its connections. */
@@ -83,7 +92,8 @@ export class LocalView {
     const member = this.#member;
     const nowMs = member.clock.nowMs();
     const raft = member.raftStatus();
-    const { leader, members } = this;
+    const { leader } = this;
+    const members = this.members.map((one) => withAttributes(one, answers));
     if (leader !== noMember) this.#leaderSeenMs = nowMs;
     const findings = members.map(({ id }) =>
       id === member.id
@@ -122,14 +132,19 @@ export class LocalView {
     return trusted.map(([, answer]) => rowIn(answer, id)).find((row) => row?.state === "fenced")?.reason;
   }
 
-  #fenceOf(_id: MemberId): string | undefined {
-    return undefined;
+  #fenceOf(id: MemberId): string | undefined {
+    const { identity } = this.#member;
+    const { hasConflict, reason, card } = identity.peer(id);
+    // A wiped member is in conflict with all others, but the fault is its own.
+    if (hasConflict && identity.fence === undefined) return reason;
+    // A copy that has stopped is only unreachable.
+    return this.#isHeard(id) ? card?.fence : undefined;
   }
 
   #ofSelf(index: LogIndex, answers: PeerAnswers): Findings {
-    const { id, options, clock } = this.#member;
+    const { id, options, clock, identity } = this.#member;
     this.records.of(id).contactMs = clock.nowMs();
-    const fence = this.#fenceIn(answers, id);
+    const fence = identity.fence ?? this.#fenceIn(answers, id);
     return { fence, silence: undefined, index, zone: options.zone ?? "", isForeign: false };
   }
 
@@ -149,23 +164,27 @@ export class LocalView {
     else if (leader !== noMember && typeof answer === "object" && answer.leader === noMember) {
       silence = "it runs, but it has no contact with the leader";
     }
-    const isForeign = answer === "foreign";
+    const { standing, card, hasConflict } = this.#member.identity.peer(id);
+    const isForeign = standing === "foreign";
     let index = isForeign && silence === undefined ? undefined : record.index;
+    if (standing === "fenced" && own === undefined) index = hasConflict ? undefined : card?.lastIndex;
     // A new leader knows no position until the member has answered.
-    if (progress !== undefined && progress.match > 0) index = progress.match;
+    else if (progress !== undefined && progress.match > 0) index = progress.match;
     else if (id === leader) index = this.#member.committed;
     else if (typeof answer === "object" && own !== undefined) index = answer.commitIndex - own.lagEntries;
     const fence = this.#fenceOf(id) ?? this.#fenceIn(answers, id);
-    return { fence, silence, index, zone: own?.zone, isForeign };
+    return { fence, silence, index, zone: own?.zone ?? card?.zone, isForeign };
   }
 
-  #row(one: RemoteMember, found: Findings, commitIndex: LogIndex): MemberHealth {
+  #row(one: KnownMember, found: Findings, commitIndex: LogIndex): MemberHealth {
     const member = this.#member;
     const { id } = one;
     const nowMs = member.clock.nowMs();
     const record = this.records.of(id);
     record.onConnection(this.#activeSince(id));
-    const restartsMs = record.reconnectedMs;
+    const { standing, startsMs } = member.identity.peer(id);
+    // Members of etcd do not name their processes, so each new connection counts.
+    const restartsMs = standing === "foreign" ? record.reconnectedMs : startsMs.slice(1);
     const isMet = Number.isFinite(record.contactMs);
     const asLearner = isPendingVoter(member.machine, id) ? "pending-voter" : "learner";
     const role: MemberRole = one.isLearner ? asLearner : "voter";
@@ -174,7 +193,7 @@ export class LocalView {
       id,
       name: one.name || (id === member.id ? member.options.name : ""),
       role,
-      zone: found.zone ?? profileOf(member.machine, id)?.zone ?? "",
+      zone: found.zone ?? profileOf(member.machine, id)?.zone ?? one.zone ?? "",
       ...judge({
         ...found,
         // The first members have their names from the flags.

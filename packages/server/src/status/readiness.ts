@@ -2,10 +2,15 @@
 import type { ClusterStatusResponse } from "@quorate/api";
 import { hexId } from "@quorate/base";
 
-/** Returns one sentence about the member that has produced `status`, which is not ready. */
-export function whyNotReady({ header, hasQuorum, members }: ClusterStatusResponse): string {
+/**
+ * Returns one sentence about the member that has produced `status`, which is not ready.
+ *
+ * @param fence its own fence, which can be newer than the status.
+ */
+export function whyNotReady({ header, hasQuorum, members }: ClusterStatusResponse, fence?: string): string {
   const self = members.find(({ id }) => id === header?.memberId);
-  if (self?.state === "fenced") return `this member is fenced: ${self.reason}`;
+  const reason = fence ?? (self?.state === "fenced" ? self.reason : undefined);
+  if (reason !== undefined) return `this member is fenced: ${reason}`;
   if (!hasQuorum) {
     const missing = members.filter(({ role, state }) => role === "voter" && state !== "healthy");
     const names = missing.map(({ name, id, state }) => `${name || hexId(id)} (${state})`).join(", ");
