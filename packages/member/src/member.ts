@@ -316,7 +316,7 @@ export class Member {
    * removal entry.
    */
   reportRemoved(): void {
-    this.#parts.selfRemoval.onReported();
+    if (!this.identity.mayHaveSuccessor) this.#parts.selfRemoval.onReported();
   }
 
   #fatal(error: unknown): void {

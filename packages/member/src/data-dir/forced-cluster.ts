@@ -4,6 +4,7 @@ import { ConfChangeType, EntryType, type Entry, encodeConfChange, newEntry } fro
 import { changeContext, type MemberRecord, type Membership, type StateMachine } from "@quorate/state";
 import type { MemberOptions, MemberPorts } from "../options.ts";
 import { BootError } from "./bootstrap.ts";
+import { isKnownAsLost } from "./identity-file.ts";
 import type { OpenedLog } from "./log-opening.ts";
 import { replayMembership } from "./older-members.ts";
 
@@ -117,6 +118,16 @@ export async function forceNewCluster(
     throw new BootError(
       `--force-new-cluster: member ${hexId(memberId)} ${why}, so its --data-dir ${options.dataDir} cannot continue it. Use ` +
         "the flag on another member, or restore a backup with 'quorateutl snapshot restore'",
+    );
+  }
+  // The forced cluster would stop the members that hold the data.
+  if (
+    isKnownAsLost(ports.disk, options.dataDir) &&
+    (opened.entries.at(-1)?.term ?? snapshot?.metadata.term ?? 0) <= 1
+  ) {
+    throw new BootError(
+      `--force-new-cluster: the data of member ${hexId(memberId)} is lost, and --data-dir ${options.dataDir} is empty. Use ` +
+        "the flag on a member that has data, or restore a backup with 'quorateutl snapshot restore'",
     );
   }
   const others = members.list().filter(({ id }) => id !== memberId);

@@ -104,6 +104,10 @@ function read(disk: Disk, path: string): (DiskRecord & { readonly files: Files }
   }
 }
 
+/** Tells whether a member has fenced itself, because the cluster knew another disk for it. */
+export const isKnownAsLost = (disk: Disk, dataDir: string): boolean =>
+  read(disk, identityPath(dataDir))?.loss?.isFenced === true;
+
 /** What the log and the database say about a directory. */
 export interface DirectoryFacts {
   readonly walDir: string;

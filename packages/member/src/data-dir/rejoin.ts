@@ -2,7 +2,7 @@
 import { hexId, toClusterId } from "@quorate/base";
 import { Fields, toJson } from "../identity/card.ts";
 import type { Applicant, Decision, Finding } from "../identity/replacement.ts";
-import type { MemberOptions, MemberPorts } from "../options.ts";
+import type { ClusterDirectory, MemberOptions, MemberPorts } from "../options.ts";
 import { BootError, type BootstrapPlan } from "./bootstrap.ts";
 
 type Urls = readonly string[];
@@ -17,7 +17,13 @@ const warnMs = 10_000;
 function readFinding(f: Fields): Finding {
   const state = f.text("state");
   if (state !== "absent" && state !== "awaited" && state !== "lost") throw new TypeError("unknown state");
-  return { state, hasLeader: f.flag("hasLeader"), isLeader: f.flag("isLeader") };
+  return {
+    state,
+    clusterId: f.id("clusterId"),
+    id: f.id("id"),
+    hasLeader: f.flag("hasLeader"),
+    isLeader: f.flag("isLeader"),
+  };
 }
 
 function readDecision(f: Fields): Decision {
@@ -34,14 +40,14 @@ function readDecision(f: Fields): Decision {
   return { kind, clusterId: f.id("clusterId"), id: f.id("id"), members };
 }
 
-async function call<T>(
-  { directory }: MemberPorts,
+/** Returns what the member at `urls` knows about an applicant. Undefined if it does not say. */
+export async function askFinding(
+  directory: ClusterDirectory,
   urls: Urls,
-  request: { readonly find: Applicant } | { readonly rejoin: Applicant },
-  read: (fields: Fields) => T,
-): Promise<T | undefined> {
-  const answer = await directory.identity(urls, toJson(request), "find" in request ? findMs : decideMs);
-  return answer.kind === "answer" ? Fields.parse(answer.body, read) : undefined;
+  find: Applicant,
+): Promise<Finding | undefined> {
+  const answer = await directory.identity(urls, toJson({ find }), findMs);
+  return answer.kind === "answer" ? Fields.parse(answer.body, readFinding) : undefined;
 }
 
 /** Asks all members, and lets the best one decide. @param witnesses those that have last said that the disk is lost. */
@@ -52,7 +58,7 @@ async function askOnce(
   witnesses: Set<Urls>,
 ): Promise<Decision | undefined> {
   const findings = await Promise.all(
-    members.map(async (urls) => ({ urls, ...(await call(ports, urls, { find: applicant }, readFinding)) })),
+    members.map(async (urls) => ({ urls, ...(await askFinding(ports.directory, urls, applicant)) })),
   );
   for (const { urls, state } of findings) {
     if (state === "lost") witnesses.add(urls);
@@ -60,7 +66,8 @@ async function askOnce(
   }
   const best = findings.find(({ isLeader }) => isLeader) ?? findings.find(({ hasLeader }) => hasLeader);
   if (best !== undefined) {
-    const decision = await call(ports, best.urls, { rejoin: applicant }, readDecision);
+    const answer = await ports.directory.identity(best.urls, toJson({ rejoin: applicant }), decideMs);
+    const decision = answer.kind === "answer" ? Fields.parse(answer.body, readDecision) : undefined;
     return decision ?? { kind: "wait", reason: `${best.urls.join(",")} has not answered` };
   }
   if (witnesses.size === 0) return undefined;

@@ -1,16 +1,16 @@
 /**
  * A member that never published may start again with an empty directory. Tools retry failed joins that way. It may have
- * voted with its first disk, so a member with a quorum must confirm it, and gives it a floor.
+ * voted with its first disk, so it needs a floor like a copy: from a member with a quorum, or from the other voters.
  */
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
 import type { Floor } from "../data-dir/identity-file.ts";
 import type { Acquaintance } from "./acquaintance.ts";
 import { type Card, Fields, isEmpty, readPosition, toJson } from "./card.ts";
+import { CopyWait } from "./copy-wait.ts";
 import type { Meetings } from "./meetings.ts";
 import { hasPublished, type OwnCard } from "./own-card.ts";
 import type { OwnFence } from "./own-fence.ts";
-import { noFloor } from "./vote-floor.ts";
 
 /** Answers the request of a new disk. Call this after a linearizable read. Undefined if the member has published. */
 export function confirmNewDisk({ membership, node, storage }: MemberContext, id: MemberId): Floor | undefined {
@@ -45,9 +45,13 @@ export class Adoption {
       this.#ask(helper, own).catch((error: unknown) => this.#context.fail(error));
       return;
     }
-    const isFresh = (id: MemberId): boolean =>
-      id === own.id || peers.some(({ card }) => card?.id === id && isEmpty(card));
-    if (own.voters.length > 0 && own.voters.every(isFresh)) this.#adopt(noFloor, "all members have empty directories");
+    // Without a leader, all other voters together can say the same.
+    const reports = new CopyWait(own.id, 0n);
+    for (const { card } of peers)
+      if (card?.about?.badge === own.badge && !card.about.isPublished) reports.onReport(card);
+    const floor = reports.reportedFloor(own);
+    if (floor === undefined || reports.awaited(own, new Set()).length > 0) return;
+    this.#adopt(floor, "the other voters report that this member has never published");
   }
 
   async #ask({ id }: Acquaintance, own: Card): Promise<void> {

@@ -1,7 +1,7 @@
-import { emptyBytes, equalBytes, type MemberId, type Random } from "@quorate/base";
+import { emptyBytes, equalBytes, type MemberId } from "@quorate/base";
 import { EntryType, type Message, MessageType, newEntry, newMessage } from "@quorate/raft";
 import type { Floor } from "../data-dir/identity-file.ts";
-import type { Card } from "./card.ts";
+import { type Card, isEmpty } from "./card.ts";
 import { higherFloor, isBehind, noFloor } from "./vote-floor.ts";
 
 /**
@@ -17,11 +17,12 @@ export class CopyWait {
   readonly #readContext: Uint8Array;
   readonly #reports: Map<MemberId, Card> = new Map();
 
-  constructor(localId: MemberId, random: Random) {
+  /** @param nonce tells the answer to this wait from earlier ones. */
+  constructor(localId: MemberId, nonce: bigint) {
     this.#localId = localId;
     // etcd expects eight bytes.
     this.#readContext = new Uint8Array(8);
-    new DataView(this.#readContext.buffer).setBigUint64(0, random.u64());
+    new DataView(this.#readContext.buffer).setBigUint64(0, nonce);
   }
 
   /** Returns the request that lets the sender of a leader's message prove itself. */
@@ -57,13 +58,14 @@ export class CopyWait {
   }
 
   /**
-   * Of an even number of voters, half of them is enough: they meet each quorum. Reports of other copies do not count for
+   * Of an even number of voters, half of them is enough: they meet each quorum. Copies and empty directories do not count for
    * that. Of an odd number, that many voters can elect a leader themselves. Their reports alone would not do, because a
    * leader out of reach could still complete a quorum with a forgotten acknowledgement.
    */
   #missing(voters: readonly MemberId[], excused: ReadonlySet<MemberId>): MemberId[] {
     const others = voters.filter((id) => id !== this.#localId);
-    const sure = others.filter((id) => this.#reports.has(id) && this.#reports.get(id)?.fence === undefined);
+    const cards = others.flatMap((id) => this.#reports.get(id) ?? []);
+    const sure = cards.filter((card) => card.fence === undefined && !isEmpty(card));
     if (voters.length % 2 === 0 && sure.length >= voters.length / 2) return [];
     return others.filter((id) => !this.#reports.has(id) && !excused.has(id));
   }

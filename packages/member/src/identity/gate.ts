@@ -52,7 +52,8 @@ export class Gate {
   /** @param badge of the connection. Undefined for etcd and earlier releases, which cannot be checked. */
   check(message: Message, badge: string | undefined): Passage {
     const peer = badge === undefined ? this.#meetings.find(message.from) : this.#meetings.withBadge(badge);
-    if (peer !== undefined) peer.wasHeard = true;
+    // Without a badge, the message is not from the process of the card.
+    if (peer !== undefined && (badge !== undefined || peer.card === undefined)) peer.wasHeard = true;
     if (badge === undefined) return "pass";
     if (peer === undefined) {
       this.#meetings.want(memberOfBadge(badge) ?? noMember);

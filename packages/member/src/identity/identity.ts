@@ -9,6 +9,7 @@ import type { GuardedLink } from "./guarded-link.ts";
 import { type Greeting, Meetings } from "./meetings.ts";
 import { OwnCard } from "./own-card.ts";
 import { OwnFence } from "./own-fence.ts";
+import { RejoinWatch } from "./rejoin-watch.ts";
 import { type GivingWay, Standoff } from "./standoff.ts";
 
 /** What this member knows about the disk and the process of another one. */
@@ -60,6 +61,7 @@ export class Identity {
   readonly #fence: OwnFence;
   readonly #standoff: Standoff;
   readonly #adoption: Adoption;
+  readonly #rejoinWatch: RejoinWatch;
   readonly #startCommit: LogIndex;
   readonly #wasBlank: boolean;
   #phase: "applying" | "asking" | "running" | "stopped" = "applying";
@@ -90,6 +92,7 @@ export class Identity {
     this.#fence = new OwnFence(context, { link: link.transport, meetings, own, random }, () => this.#onLifted());
     this.#standoff = new Standoff(context, meetings, own, (reason) => listener.onGivingWay(reason));
     this.#adoption = new Adoption(context, meetings, own, this.#fence);
+    this.#rejoinWatch = new RejoinWatch(context, (contact) => this.#standoff.rejoin(contact));
   }
 
   /** Names this process on each of its Raft connections. */
@@ -105,6 +108,11 @@ export class Identity {
   /** Number of times that this process was fenced. */
   get fencedCount(): number {
     return this.#fence.count;
+  }
+
+  /** Whether a report of this member's removal must wait, because `--rejoin` may find a successor at its address. */
+  get mayHaveSuccessor(): boolean {
+    return this.#rejoinWatch.mayHaveSuccessor;
   }
 
   get mayVote(): boolean {
@@ -246,6 +254,7 @@ export class Identity {
     this.#meetings.onTick();
     this.#fence.review();
     this.#adoption.review();
+    this.#rejoinWatch.onTick();
     this.#standoff.onTick();
   }
 

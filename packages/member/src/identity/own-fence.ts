@@ -95,7 +95,7 @@ export class OwnFence {
 
   #beginWait(why: string): void {
     const { localId, logger } = this.#context;
-    this.#copy = new CopyWait(localId, this.#random);
+    this.#copy = new CopyWait(localId, this.#random.u64());
     logger.log("warn", "this member is fenced until it is safe, because its data directory may be an older copy", {
       reason: why,
     });

@@ -18,6 +18,9 @@ export interface Applicant {
 export interface Finding {
   /** `lost`: it has run in this cluster. `awaited`: it is a member that never published. */
   readonly state: "absent" | "awaited" | "lost";
+  readonly clusterId: bigint;
+  /** The member that the applicant was or will be. 0 if there is none now. */
+  readonly id: MemberId;
   readonly hasLeader: boolean;
   readonly isLeader: boolean;
 }
@@ -69,12 +72,12 @@ export class Replacement {
   }
 
   find(applicant: Applicant): Finding {
-    const { lead, localId, storage } = this.#context;
+    const { clusterId, lead, localId, storage } = this.#context;
     const member = this.#memberOf(applicant);
     const isLost =
       member === undefined ? this.#promisedRole(applicant) !== undefined : hasPublished(storage.machine, member.id);
     const state = isLost ? "lost" : member === undefined ? "absent" : "awaited";
-    return { state, hasLeader: lead !== noMember, isLeader: lead === localId };
+    return { state, clusterId, id: member?.id ?? noMember, hasLeader: lead !== noMember, isLeader: lead === localId };
   }
 
   /** @throws KvError if the cluster has no quorum, or refuses a step. The applicant then asks again. */

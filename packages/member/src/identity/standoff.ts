@@ -56,19 +56,23 @@ export class Standoff {
       if (isEmpty(own) || (conflict.isRelated && !conflict.isOtherDiskLost)) this.#remember(card, { isFenced: true });
     }
     const isMisplaced = isEmpty(own) && !conflict.isOtherCluster && conflict.forkedAt !== undefined;
-    if ((isLost || isMisplaced) && card.lead !== noMember && this.#mayRejoin()) {
-      this.#remember(card, { isDiscarded: true });
-      this.#context.logger.log("warn", "--rejoin: the cluster knows another disk for this member; replacing it", {
-        "remote-peer-id": hexId(card.id),
-      });
-      return this.#onStop({ kind: "rejoin" });
-    }
+    if ((isLost || isMisplaced) && card.lead !== noMember && this.#mayRejoin()) return this.rejoin(card.peerUrls);
     const isStranger = own.about?.standing === "unknown";
     if (isLost && isStranger && !(isEmpty(own) && this.#mayRejoin())) {
       this.#remember(card, {});
       return this.#stop(own, [opponent]);
     }
     this.#review(own);
+  }
+
+  /** Ends this start, so that the next one replaces this member. @param peerUrls of a member of a cluster with a quorum. */
+  rejoin(peerUrls: readonly string[]): void {
+    if (!this.#meetings.isRunning || !this.#mayRejoin()) return;
+    this.#remember({ peerUrls }, { isDiscarded: true });
+    this.#context.logger.log("warn", "--rejoin: the cluster does not know this directory; replacing this member", {
+      "remote-peer-urls": peerUrls,
+    });
+    this.#onStop({ kind: "rejoin" });
   }
 
   #mayRejoin(): boolean {

@@ -74,29 +74,36 @@ export class SelfRemoval {
   /**
    * Called when another member reports that this one was removed. The report can be false: a client can add a member at any
    * URL, and a program at this URL could tell all other members that they were removed. So this member stops only if another
-   * voter confirms the report and no voter contradicts it.
+   * voter confirms the report and no voter contradicts it. After `--force-new-cluster`, the removed voters contradict each
+   * other's removal. So a voter does not count if the confirming one has removed it too.
    */
   onReported(): void {
-    const { clock } = this.#context;
+    const { clock, localId } = this.#context;
     if (this.#startedMs !== undefined || this.#done || clock.nowMs() < this.#nextReportMs) return;
     this.#nextReportMs = clock.nowMs() + reportIntervalMs;
     const known = this.#remainingVoters();
     // A new member may not have applied any entry yet.
     const voters = known.length > 0 ? known : this.#context.storage.remotes.filter(({ isLearner }) => !isLearner);
-    Promise.all(voters.map((voter) => this.#isMemberFor(voter))).then(
-      (answers) => {
-        if (answers.includes(false) && !answers.includes(true)) this.begin(false);
+    Promise.all(voters.map((voter) => this.#membersFor(voter))).then(
+      (lists) => {
+        const doubters = voters.filter((_voter, i) => lists[i]?.includes(localId) === true);
+        const confirms = (list: readonly MemberId[] | undefined, i: number): boolean =>
+          list !== undefined &&
+          !list.includes(localId) &&
+          (doubters.length === 0 ||
+            (list.includes((voters[i] as RemainingVoter).id) && !doubters.some(({ id }) => list.includes(id))));
+        if (lists.some(confirms)) this.begin(false);
       },
       () => undefined,
     );
   }
 
-  /** Returns whether this member is in the list of another one. Undefined if there is no valid answer. */
-  async #isMemberFor({ peerUrls }: RemainingVoter): Promise<boolean | undefined> {
-    const { directory, localId, clusterId } = this.#context;
+  /** Returns the members in the list of a voter. Undefined if there is no valid answer. */
+  async #membersFor({ peerUrls }: RemainingVoter): Promise<MemberId[] | undefined> {
+    const { directory, clusterId } = this.#context;
     const answer = await directory.members(peerUrls, requestTimeoutMs).catch(() => undefined);
     if (answer?.clusterId !== clusterId || answer.members.length === 0) return undefined;
-    return answer.members.some(({ id }) => id === localId);
+    return answer.members.map(({ id }) => id);
   }
 
   /** Returns the remaining voters that this member knows. */

@@ -25,6 +25,9 @@ export class Node {
     features: ownFeatures,
   };
 
+  /** Options for the next starts. */
+  overrides: Partial<MemberOptions> = {};
+
   constructor(name: string, disk: MemoryDisk = new MemoryDisk()) {
     this.name = name;
     this.disk = disk;
@@ -115,6 +118,7 @@ export class TestCluster {
       serverVersion: "3.6.14",
       unsafeNoFsync: false,
       ...this.#overrides,
+      ...node.overrides,
     };
   }
 
