@@ -13,7 +13,7 @@ import {
   type Snapshot,
 } from "@quorate/raft";
 import { encodeRaftRequest, encodeV2Store, RequestKind } from "@quorate/state";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Member } from "./member.ts";
 import { Node, TestCluster } from "./testing/cluster.ts";
 import { changedDatabase, databaseOf } from "./testing/databases.ts";
@@ -183,6 +183,8 @@ test("posted appends that are never committed cannot fill the memory, and the le
   }
   expect(accepted).toBeGreaterThan(10);
   expect(accepted).toBeLessThan(25);
+  // Another member must win the election.
+  vi.spyOn(member.identity, "allowsVote").mockReturnValue(false);
   await cluster.clock.until(() => cluster.leader()?.term === member.term && cluster.leader() !== member);
   await cluster.settle(cluster.put(cluster.leader() as Member, "k", "v"));
   await cluster.clock.until(() => cluster.up().every(({ applied }) => applied === cluster.leader()?.applied));

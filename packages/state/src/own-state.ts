@@ -89,7 +89,7 @@ export class OwnState {
     this.#isRemoved = isRemoved;
   }
 
-  /** Reads the bucket. @returns false if it is missing or stale. The state is empty then. */
+  /** Reads the bucket. @returns false if it is missing or stale. There are no rows then, and the caller must set the lineage. */
   open(table: Table, clusterId: ClusterId, stamp: OwnStamp): boolean {
     this.#place = { table, cluster: hexId(clusterId) };
     const text = (key: Uint8Array): string => utf8Decode(table.get(key) ?? new Uint8Array(0));
@@ -100,7 +100,6 @@ export class OwnState {
     // Only leaders, from term 2 on, replicate rows.
     this.#wantsCopy = stamp.index > 0 && stamp.term !== 1;
     this.#areRowsChanged = true;
-    this.lineage.isChanged = true;
     return false;
   }
 

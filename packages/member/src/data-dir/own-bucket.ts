@@ -2,11 +2,14 @@
 import type { Backend } from "@quorate/backend";
 import { type ClusterId, crc32cUpdate, emptyBytes, utf8Encode } from "@quorate/base";
 import type { InitialState } from "@quorate/raft";
-import { ownBucketName, type Table } from "@quorate/state";
+import { Lineage, ownBucketName, type Span, type Table } from "@quorate/state";
 import type { State } from "./database.ts";
 
-/** The end of the log's entries that a database may contain. */
-type KnownLog = Pick<InitialState, "snapshotIndex" | "snapshotTerm" | "entries">;
+/** What is known about the entries that a database contains. Its own row `term` is not enough: etcd 3.4 leaves it old. */
+interface KnownLog extends Pick<InitialState, "snapshotIndex" | "snapshotTerm" | "entries"> {
+  /** The lineage of the database that a received one replaces. */
+  readonly earlier?: readonly Span[];
+}
 
 /** Two backups with the same revision have different histories if these newest rows differ. */
 const comparedRows = 100;
@@ -44,16 +47,17 @@ function originOf({ backend, machine }: State): number {
 
 /**
  * Reads the bucket. If it is missing or stale, the lineage is rebuilt from the log, as far as the log reaches back.
- *
- * @param log undefined for a database that was received with a snapshot.
  */
-export function openOwnState(state: State, clusterId: ClusterId, log?: KnownLog): void {
+export function openOwnState(state: State, clusterId: ClusterId, log: KnownLog): void {
   const { machine, backend } = state;
   const { own, appliedState } = machine;
   if (own.open(ownTableOf(backend), clusterId, machine.stamp)) return;
-  const { snapshotIndex = appliedState.index, snapshotTerm = appliedState.term, entries = [] } = log ?? {};
+  const { snapshotIndex, snapshotTerm, entries, earlier = [] } = log;
+  own.lineage = new Lineage(earlier);
+  own.lineage.isChanged = true;
   const applied = entries.filter(({ index }) => index <= appliedState.index);
-  if (snapshotTerm === 1 && applied.length === 0) own.lineage.beginRestored(snapshotIndex, originOf(state));
+  if (snapshotTerm === 1 && applied.length === 0 && earlier.length === 0)
+    own.lineage.beginRestored(snapshotIndex, originOf(state));
   else own.lineage.skipTo(snapshotIndex, snapshotTerm);
   for (const entry of applied) own.lineage.add(entry, 0);
 }

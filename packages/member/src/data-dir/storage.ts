@@ -189,13 +189,14 @@ export class Storage {
   }
 
   /** Replaces the current state. Reads that have started continue on the old one. */
-  replaceState(next: State): void {
+  replaceState(next: State, { index, term }: Snapshot["metadata"]): void {
     const old = this.#state;
     this.#state = next;
     // Another snapshot may wait for its installation.
-    for (const index of this.#received.keys())
-      if (index <= next.machine.appliedState.index) this.#received.delete(index);
-    openOwnState(next, this.clusterId);
+    for (const waiting of this.#received.keys())
+      if (waiting <= next.machine.appliedState.index) this.#received.delete(waiting);
+    const earlier = old.machine.own.lineage.spans;
+    openOwnState(next, this.clusterId, { snapshotIndex: index, snapshotTerm: term, entries: [], earlier });
     this.#connect(next);
     next.compaction.start();
     old.compaction.stop();
