@@ -85,7 +85,7 @@ test("the survivor of a wiped majority keeps its data, stays out, and names the 
   expect(await stopsWith(m1, 81)).toMatch(/another history.*keys "before".*--rejoin.*--force-new-cluster/);
   expect(await valueAt(m2, "before")).toBe("");
   await put(m3, "goes on");
-  expect(m2.process.output + m3.process.output).toContain("knows another disk for this member");
+  expect(m2.process.output + m3.process.output).toMatch(/m1 \S+ belongs to an earlier history.*last copy/);
   await Promise.all([m2.stop(), m3.stop()]);
   m1.flags.push("--force-new-cluster");
   m1.start();

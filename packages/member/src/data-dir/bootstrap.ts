@@ -240,7 +240,8 @@ function mostLikely(found: readonly FoundCluster[]): FoundCluster {
   return withSameId(best).find(isStarted) ?? best;
 }
 
-const isStarted = ({ self }: FoundCluster): boolean => self.name !== "";
+/** The first members of a cluster have their names before they start. */
+const isStarted = ({ self }: FoundCluster): boolean => self.clientUrls.length > 0;
 
 /** Resolves when all `promises` are settled, but after `ms` at the latest. */
 async function settledWithin(promises: readonly Promise<unknown>[], ms: number, clock: Clock): Promise<void> {

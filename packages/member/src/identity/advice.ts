@@ -1,5 +1,5 @@
 /** What a member tells its operator about other disks and histories. No advice destroys the last copy of a write. */
-import { hexId, type LogIndex, type MemberId, noMember, utf8Decode } from "@quorate/base";
+import { hexId, type LogIndex, type MemberId, utf8Decode } from "@quorate/base";
 import { decodeKeyValue, revisionBound } from "@quorate/mvcc";
 import type { MemberContext } from "../context.ts";
 import { rowsOf } from "../data-dir/database.ts";
@@ -64,6 +64,35 @@ function wayBack({ options }: MemberContext, own: Card): string {
   return `${first}start this member with ${flags}`;
 }
 
+function causeOf(own: Card, { card, conflict }: Opponent): string {
+  if (conflict.isOtherCluster) return "another cluster with the same member IDs";
+  if (conflict.isOtherDiskLost) return "another history, on a new disk: it was wiped or restored from a backup";
+  if (isBlank(own) || isBlank(card)) return "another history: all members of a restored cluster need the same backup";
+  return "another history: the logs have forked, as after the rollback of a disk";
+}
+
+/** Says why the side that goes on does not count a member. */
+export function goingOnText({ membership }: MemberContext, own: Card, opponents: readonly Opponent[]): string {
+  const [{ card, conflict }] = opponents as [Opponent];
+  const names = namesOf(opponents);
+  const keep = `It may hold the last copy of writes up to its revision ${card.revision}, so keep its data directory.`;
+  if (membership.isRemoved(card.id))
+    return `${names} was removed, and has called from the old cluster. Keep it stopped. ${keep}`;
+  if (isEmpty(card)) {
+    const what = conflict.isOtherDiskLost
+      ? "has lost its data, and runs with an empty directory"
+      : "has an empty directory of another cluster";
+    return `${names} ${what}. It is fenced: its votes do not count. Start it with its old data directory, or with --rejoin.`;
+  }
+  const back = "To bring it into this cluster, move its directory away, and start it with --rejoin.";
+  if (!conflict.isOwnDiskLost)
+    return `${names} belongs to ${causeOf(own, { card, conflict })}. It is fenced. ${keep} ${back}`;
+  return (
+    `${names} belongs to an earlier history: this cluster has started again from empty or restored directories. It goes ` +
+    `on, because it has a quorum. ${names} is fenced. ${keep} ${back}`
+  );
+}
+
 /** Says what is wrong between this member and `opponents`, and what to do. */
 export function conflictText(context: MemberContext, own: Card, opponents: readonly Opponent[]): string {
   const [{ card, conflict }] = opponents as [Opponent];
@@ -90,22 +119,8 @@ export function conflictText(context: MemberContext, own: Card, opponents: reado
       `${isEmpty(own) ? "" : `${writes()} `}If the old data directory still exists, start with that one. Otherwise ${back}.${other}`
     );
   }
-  if (isEmpty(card) && conflict.isOtherDiskLost) {
-    return (
-      `${names} has lost its data, and runs with an empty directory. It is fenced: its votes do not count. ` +
-      "Start it with its old data directory, or with --rejoin."
-    );
-  }
-  const cause = conflict.isOtherCluster
-    ? "another cluster with the same member IDs"
-    : conflict.isOtherDiskLost
-      ? "another history, on a new disk: it was wiped or restored from a backup"
-      : isBlank(own) || isBlank(card)
-        ? "another history: all members of a restored cluster must come from the same backup"
-        : "another history: the logs have forked, as after the rollback of a disk";
-  if (context.lead !== noMember) {
-    return `${names} belongs to ${cause}. It is fenced. Keep its data directory, which may hold other writes: move it away, and start that member with --rejoin.`;
-  }
+  if (isEmpty(card)) return goingOnText(context, own, opponents);
+  const cause = causeOf(own, opponents[0] as Opponent);
   return (
     `${names} belongs to ${cause}. ${writes()} To go on with the data of the other side, ${back}. ` +
     "To go on with this data, stop the other side, start this member once with --force-new-cluster, and add new members."

@@ -90,7 +90,10 @@ export class Identity {
     this.#meetings = meetings;
     this.#gate = new Gate(context, meetings, (peer) => this.#onConflict(peer));
     this.#fence = new OwnFence(context, { link: link.transport, meetings, own, random }, () => this.#onLifted());
-    this.#standoff = new Standoff(context, meetings, own, (reason) => listener.onGivingWay(reason));
+    this.#standoff = new Standoff(context, meetings, own, {
+      mayHaveSuccessor: () => this.mayHaveSuccessor,
+      onStop: (reason) => listener.onGivingWay(reason),
+    });
     this.#adoption = new Adoption(context, meetings, own, this.#fence);
     this.#rejoinWatch = new RejoinWatch(context, (contact) => this.#standoff.rejoin(contact));
   }

@@ -3,7 +3,7 @@ import type { MemberContext } from "../context.ts";
 import { holdsClientWrite } from "../data-dir/discarding.ts";
 import { type Loss, publishedDisk } from "../data-dir/identity-file.ts";
 import type { Acquaintance } from "./acquaintance.ts";
-import { conflictText, type Opponent, waitingText } from "./advice.ts";
+import { conflictText, goingOnText, type Opponent, waitingText } from "./advice.ts";
 import { type Card, isEmpty } from "./card.ts";
 import type { Meetings } from "./meetings.ts";
 import type { OwnCard } from "./own-card.ts";
@@ -14,6 +14,12 @@ export type GivingWay =
   | { readonly kind: "conflict"; readonly message: string; readonly isFinal: boolean }
   /** The next start replaces this member by a new one. */
   | { readonly kind: "rejoin" };
+
+export interface StandoffListener {
+  /** See `RejoinWatch`. */
+  mayHaveSuccessor(): boolean;
+  onStop(reason: GivingWay): void;
+}
 
 /** A warning is repeated after this time. */
 const repeatMs = 30_000;
@@ -34,14 +40,14 @@ export class Standoff {
   readonly #context: MemberContext;
   readonly #meetings: Meetings;
   readonly #own: OwnCard;
-  readonly #onStop: (reason: GivingWay) => void;
+  readonly #listener: StandoffListener;
   readonly #warned: Map<string, number> = new Map();
 
-  constructor(context: MemberContext, meetings: Meetings, own: OwnCard, onStop: (reason: GivingWay) => void) {
+  constructor(context: MemberContext, meetings: Meetings, own: OwnCard, listener: StandoffListener) {
     this.#context = context;
     this.#meetings = meetings;
     this.#own = own;
-    this.#onStop = onStop;
+    this.#listener = listener;
   }
 
   /** Called with each card of a member that is in conflict with this one. */
@@ -50,7 +56,10 @@ export class Standoff {
     if (card === undefined || conflict === undefined) return;
     const own = this.#own.for(peer);
     const opponent = { card, conflict };
-    if (conflict.isForcedOut) return this.#stop(own, [opponent]);
+    if (conflict.isForcedOut) {
+      if (!this.#listener.mayHaveSuccessor()) this.#stop(own, [opponent]);
+      return;
+    }
     const isLost = conflict.isOwnDiskLost && card.about?.isPublished === true;
     if (conflict.isOwnDiskLost && !conflict.isOtherCluster) {
       if (isEmpty(own) || (conflict.isRelated && !conflict.isOtherDiskLost)) this.#remember(card, { isFenced: true });
@@ -72,7 +81,7 @@ export class Standoff {
     this.#context.logger.log("warn", "--rejoin: the cluster does not know this directory; replacing this member", {
       "remote-peer-urls": peerUrls,
     });
-    this.#onStop({ kind: "rejoin" });
+    this.#listener.onStop({ kind: "rejoin" });
   }
 
   #mayRejoin(): boolean {
@@ -99,20 +108,19 @@ export class Standoff {
     if (published !== undefined && published.name !== disk.name && published.generation >= disk.generation) {
       if (loss?.isFenced !== true) this.#remember({ peerUrls: [] }, { isFenced: true });
     }
-    if (loss?.isFenced === true || this.#opponents().length > 0) this.#review(this.#own.for());
-  }
-
-  #opponents(): Opponent[] {
-    return this.#meetings.all().flatMap(({ card, conflict, isReachable }) => {
-      return isReachable && card !== undefined && conflict !== undefined ? [{ card, conflict }] : [];
-    });
+    const hasConflict = this.#meetings.all().some(({ conflict }) => conflict !== undefined);
+    if (loss?.isFenced === true || hasConflict) this.#review(this.#own.for());
   }
 
   #review(own: Card): void {
     const { lead, localId, storage } = this.#context;
     const isFenced = storage.identity.record.loss?.isFenced === true;
     const voters = own.voters.length > 0 ? own.voters : [localId, ...this.#meetings.urls.keys()];
-    const opponents = this.#opponents().filter(({ card }) => this.#meetings.urls.has(card.id));
+    // A member that has stopped is still worth a warning, but it decides nothing.
+    const known = this.#meetings.all().flatMap(({ card, conflict, isReachable }) => {
+      return card === undefined || conflict === undefined ? [] : [{ card, conflict, isReachable }];
+    });
+    const opponents = known.filter(({ isReachable }) => isReachable);
     // An empty directory is no history. A member that never published may yet be accepted with its new disk.
     const isDecided = ({ card, conflict }: Opponent): boolean =>
       !isEmpty(card) &&
@@ -125,16 +133,16 @@ export class Standoff {
     const missing = voters.filter((id) => id !== localId && this.#isMissing(id));
     const hasLeader = lead !== noMember || opponents.some(({ card }) => isFenced && card.lead !== noMember);
     const waiting = hasLeader ? "" : ` ${waitingText(this.#context, missing)}`;
-    for (const opponent of opponents) {
-      const { badge, id } = opponent.card;
+    for (const opponent of known) {
+      const { disk, id } = opponent.card;
       const message = opponent.conflict.isOwnDiskLost
-        ? "the cluster knows another disk for this member"
+        ? "another member knows another disk for this member"
         : "fenced a member with another disk or history";
-      this.#warn(`${badge} ${hasLeader} ${missing.length}`, message, id, () => {
-        return `${conflictText(this.#context, own, [opponent])}${waiting}`;
+      this.#warn(`${disk.name} ${hasLeader} ${missing.length}`, message, id, () => {
+        return `${(lead === noMember || isFenced ? conflictText : goingOnText)(this.#context, own, [opponent])}${waiting}`;
       });
     }
-    if (!isFenced || opponents.length > 0) return;
+    if (!isFenced || known.length > 0) return;
     this.#warn("fenced", "this member is fenced, because the cluster knew another disk for it", localId, () => {
       return `Its data is lost. Start it with its old data directory, or move --data-dir away and start with --rejoin.${waiting}`;
     });
@@ -156,6 +164,6 @@ export class Standoff {
 
   #stop(own: Card, opponents: readonly Opponent[]): void {
     const isFinal = opponents.some(({ conflict }) => conflict.isForcedOut);
-    this.#onStop({ kind: "conflict", message: conflictText(this.#context, own, opponents), isFinal });
+    this.#listener.onStop({ kind: "conflict", message: conflictText(this.#context, own, opponents), isFinal });
   }
 }
