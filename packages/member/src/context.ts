@@ -1,6 +1,7 @@
 import { type Clock, type ClusterId, type Logger, type MemberId, noMember } from "@quorate/base";
 import type { RawNode } from "@quorate/raft";
 import type { Membership } from "@quorate/state";
+import type { CoreContext } from "./core-context.ts";
 import type { Storage } from "./data-dir/index.ts";
 import { GuardedLink } from "./identity/guarded-link.ts";
 import { Identity, type IdentityListener } from "./identity/identity.ts";
@@ -8,29 +9,8 @@ import type { RequestIds } from "./ids.ts";
 import type { ClusterDirectory, MemberObserver, MemberOptions, MemberPorts, PeerLink } from "./options.ts";
 
 /** What all parts of one member share. */
-export interface MemberContext {
-  readonly localId: MemberId;
-  readonly clusterId: ClusterId;
-  readonly options: MemberOptions;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly directory: ClusterDirectory;
-  readonly observer: MemberObserver | undefined;
-  readonly link: PeerLink;
+export interface MemberContext extends CoreContext {
   readonly identity: Identity;
-  readonly storage: Storage;
-  readonly node: RawNode;
-  readonly ids: RequestIds;
-  /** 5 s plus twice the election timeout. */
-  readonly requestTimeoutMs: number;
-  /** The members of the cluster, as applied here. */
-  readonly membership: Membership;
-  /** The current leader, or `noMember`. The loop updates it. */
-  readonly lead: MemberId;
-  /** Requests a turn of the loop. */
-  schedule(): void;
-  /** Stops the member after an error that makes it unsafe to continue. */
-  fail(error: unknown): void;
 }
 
 /** Arguments of `RunningContext`. */

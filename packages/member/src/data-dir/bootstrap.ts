@@ -240,8 +240,7 @@ function mostLikely(found: readonly FoundCluster[]): FoundCluster {
   return withSameId(best).find(isStarted) ?? best;
 }
 
-/** The first members of a cluster have their names before they start. */
-const isStarted = ({ self }: FoundCluster): boolean => self.clientUrls.length > 0;
+const isStarted = ({ self }: FoundCluster): boolean => self.name !== "";
 
 /** Resolves when all `promises` are settled, but after `ms` at the latest. */
 async function settledWithin(promises: readonly Promise<unknown>[], ms: number, clock: Clock): Promise<void> {
@@ -281,7 +280,9 @@ export async function findRemotes(
 
 async function planJoin(options: MemberOptions, ports: MemberPorts): Promise<BootstrapPlan> {
   const { remote, self } = await findCluster(options, ports);
-  if (isStarted({ remote, self })) {
+  // The first members of a cluster have their names before they start.
+  const isAwaited = self.clientUrls.length === 0 && self.id === memberIdFor(self.peerUrls, options.initialClusterToken);
+  if (isStarted({ remote, self }) && !isAwaited) {
     throw new BootError(
       `member ${hexId(self.id)} already started in this cluster; its data is lost: --data-dir has no log; ` +
         `start with --rejoin, or remove it with 'member remove ${hexId(self.id)}' and add it again`,

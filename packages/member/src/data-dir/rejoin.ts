@@ -1,7 +1,7 @@
 /** `--rejoin` of a member without a log: asks the cluster whether it has lost a disk, and lets the cluster replace it. */
 import { hexId, toClusterId } from "@quorate/base";
 import { Fields, toJson } from "../identity/card.ts";
-import type { Applicant, Decision, Finding } from "../identity/replacement.ts";
+import { type Applicant, type Decision, type Finding, readDecision, readFinding } from "../identity/rejoin-messages.ts";
 import type { ClusterDirectory, MemberOptions, MemberPorts } from "../options.ts";
 import { BootError, type BootstrapPlan } from "./bootstrap.ts";
 
@@ -13,32 +13,6 @@ const findMs = 1000;
 const decideMs = 30_000;
 const retryMs = 250;
 const warnMs = 10_000;
-
-function readFinding(f: Fields): Finding {
-  const state = f.text("state");
-  if (state !== "absent" && state !== "awaited" && state !== "lost") throw new TypeError("unknown state");
-  return {
-    state,
-    clusterId: f.id("clusterId"),
-    id: f.id("id"),
-    hasLeader: f.flag("hasLeader"),
-    isLeader: f.flag("isLeader"),
-  };
-}
-
-function readDecision(f: Fields): Decision {
-  const kind = f.text("kind");
-  if (kind === "absent") return { kind };
-  if (kind !== "join") return { kind: kind === "refused" ? kind : "wait", reason: f.text("reason") };
-  const members = f.objects("members", (member) => ({
-    id: member.id("id"),
-    name: member.text("name"),
-    peerUrls: member.texts("peerUrls"),
-    clientUrls: member.texts("clientUrls"),
-    isLearner: member.flag("isLearner"),
-  }));
-  return { kind, clusterId: f.id("clusterId"), id: f.id("id"), members };
-}
 
 /** Returns what the member at `urls` knows about an applicant. Undefined if it does not say. */
 export async function askFinding(

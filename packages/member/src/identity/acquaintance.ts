@@ -28,8 +28,8 @@ export class Acquaintance {
   /** Set for each message. The next tick converts it to `heardMs`, which is cheaper than the clock. */
   wasHeard = false;
   heardMs = 0;
-  answeredMs = Number.NEGATIVE_INFINITY;
-  askedMs = Number.NEGATIVE_INFINITY;
+  answeredMs: number = Number.NEGATIVE_INFINITY;
+  askedMs: number = Number.NEGATIVE_INFINITY;
   asking: "no" | "yes" | "again" = "no";
   /** When its processes were met, oldest first. */
   readonly startsMs: number[] = [];

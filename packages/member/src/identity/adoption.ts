@@ -3,7 +3,7 @@
  * voted with its first disk, so it needs a floor like a copy: from a member with a quorum, or from the other voters.
  */
 import { hexId, type MemberId, noMember } from "@quorate/base";
-import type { MemberContext } from "../context.ts";
+import type { CoreContext } from "../core-context.ts";
 import type { Floor } from "../data-dir/identity-file.ts";
 import type { Acquaintance } from "./acquaintance.ts";
 import { type Card, Fields, isEmpty, readPosition, toJson } from "./card.ts";
@@ -13,20 +13,20 @@ import { hasPublished, type OwnCard } from "./own-card.ts";
 import type { OwnFence } from "./own-fence.ts";
 
 /** Answers the request of a new disk. Call this after a linearizable read. Undefined if the member has published. */
-export function confirmNewDisk({ membership, node, storage }: MemberContext, id: MemberId): Floor | undefined {
+export function confirmNewDisk({ membership, node, storage }: CoreContext, id: MemberId): Floor | undefined {
   if (membership.get(id) === undefined || hasPublished(storage.machine, id)) return undefined;
   return { term: node.term, log: { term: node.termAt(node.commit) ?? 0, index: node.commit } };
 }
 
 /** Asks for the confirmation while this member is fenced with an empty directory. */
 export class Adoption {
-  readonly #context: MemberContext;
+  readonly #context: CoreContext;
   readonly #meetings: Meetings;
   readonly #own: OwnCard;
   readonly #fence: OwnFence;
   #isAsking = false;
 
-  constructor(context: MemberContext, meetings: Meetings, own: OwnCard, fence: OwnFence) {
+  constructor(context: CoreContext, meetings: Meetings, own: OwnCard, fence: OwnFence) {
     this.#context = context;
     this.#meetings = meetings;
     this.#own = own;

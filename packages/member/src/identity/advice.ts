@@ -1,7 +1,7 @@
 /** What a member tells its operator about other disks and histories. No advice destroys the last copy of a write. */
 import { hexId, type LogIndex, type MemberId, utf8Decode } from "@quorate/base";
 import { decodeKeyValue, revisionBound } from "@quorate/mvcc";
-import type { MemberContext } from "../context.ts";
+import type { CoreContext } from "../core-context.ts";
 import { rowsOf } from "../data-dir/database.ts";
 import { type Card, isBlank, isEmpty } from "./card.ts";
 import type { Conflict } from "./conflict.ts";
@@ -17,13 +17,13 @@ const shown = { keys: 10, keyBytes: 100, rows: 1000 } as const;
 
 const labelOf = (id: MemberId, name: string): string => (name === "" ? hexId(id) : `${name} (${hexId(id)})`);
 
-export const labelsOf = ({ membership }: MemberContext, ids: readonly MemberId[]): string =>
+export const labelsOf = ({ membership }: CoreContext, ids: readonly MemberId[]): string =>
   ids.map((id) => labelOf(id, membership.get(id)?.name ?? "")).join(", ");
 
 const namesOf = (opponents: readonly Opponent[]): string =>
   opponents.map(({ card }) => labelOf(card.id, card.name)).join(", ");
 
-function keysAfter({ storage }: MemberContext, revision: number): string {
+function keysAfter({ storage }: CoreContext, revision: number): string {
   const keys = new Set<string>();
   const rows = rowsOf(storage.backend).range(
     revisionBound(revision + 1),
@@ -39,7 +39,7 @@ function keysAfter({ storage }: MemberContext, revision: number): string {
 }
 
 /** Says which writes of this member the history of `other` lacks. */
-function ownWrites(context: MemberContext, own: Card, other: Card, forkedAt: LogIndex | undefined): string {
+function ownWrites(context: CoreContext, own: Card, other: Card, forkedAt: LogIndex | undefined): string {
   const { dataDir } = context.options;
   if (isEmpty(own)) return `--data-dir ${dataDir} holds no write.`;
   const common = forkedAt === undefined || forkedAt <= 1 ? 0 : lastCommonRevision(own, other, forkedAt);
@@ -57,7 +57,7 @@ function ownWrites(context: MemberContext, own: Card, other: Card, forkedAt: Log
 }
 
 /** How a member gets back into the cluster of the others. */
-function wayBack({ options }: MemberContext, own: Card): string {
+function wayBack({ options }: CoreContext, own: Card): string {
   const walDir = options.walDir === undefined ? "" : " and --wal-dir";
   const first = isEmpty(own) ? "" : `move --data-dir${walDir} away, and `;
   const flags = options.initialCluster.size > 1 ? "--rejoin" : "--rejoin and an --initial-cluster with all members";
@@ -72,7 +72,7 @@ function causeOf(own: Card, { card, conflict }: Opponent): string {
 }
 
 /** Says why the side that goes on does not count a member. */
-export function goingOnText({ membership }: MemberContext, own: Card, opponents: readonly Opponent[]): string {
+export function goingOnText({ membership }: CoreContext, own: Card, opponents: readonly Opponent[]): string {
   const [{ card, conflict }] = opponents as [Opponent];
   const names = namesOf(opponents);
   const keep = `It may hold the last copy of writes up to its revision ${card.revision}, so keep its data directory.`;
@@ -94,7 +94,7 @@ export function goingOnText({ membership }: MemberContext, own: Card, opponents:
 }
 
 /** Says what is wrong between this member and `opponents`, and what to do. */
-export function conflictText(context: MemberContext, own: Card, opponents: readonly Opponent[]): string {
+export function conflictText(context: CoreContext, own: Card, opponents: readonly Opponent[]): string {
   const [{ card, conflict }] = opponents as [Opponent];
   const names = namesOf(opponents);
   const back = wayBack(context, own);
@@ -128,7 +128,7 @@ export function conflictText(context: MemberContext, own: Card, opponents: reado
 }
 
 /** Says who a cluster without a quorum waits for. */
-export function waitingText(context: MemberContext, missing: readonly MemberId[]): string {
+export function waitingText(context: CoreContext, missing: readonly MemberId[]): string {
   const force =
     "start the member with the newest data once with --force-new-cluster, after you have stopped all others";
   if (missing.length === 0) return `There is no quorum of intact members. If their data is lost for good, ${force}.`;

@@ -3,12 +3,10 @@ import { KvError } from "@quorate/api";
 import type { MemberParts } from "../parts.ts";
 import { confirmNewDisk } from "./adoption.ts";
 import { Fields, readCard, toJson } from "./card.ts";
-import type { Applicant } from "./replacement.ts";
+import { readApplicant } from "./rejoin-messages.ts";
 
 /** Reads a request, and returns the function that answers it. */
 type Call = (request: Fields, parts: MemberParts) => () => Promise<object> | object;
-
-const readApplicant = (f: Fields): Applicant => ({ name: f.text("name"), peerUrls: f.texts("peerUrls") });
 
 const calls: Readonly<Record<string, Call>> = {
   card: (request, { context }) => {

@@ -1,6 +1,6 @@
 import { hexId, LogLimit, type MemberId, noMember, type Term } from "@quorate/base";
 import { entryMemory, type Message, MessageType } from "@quorate/raft";
-import type { MemberContext } from "../context.ts";
+import type { CoreContext } from "../core-context.ts";
 import type { Acquaintance } from "./acquaintance.ts";
 import { memberOfBadge } from "./card.ts";
 import type { Meetings } from "./meetings.ts";
@@ -33,7 +33,7 @@ export const isFromLeader = ({ type }: Message): boolean =>
  * leader. So a member compares the logs again before it follows a leader in a new term.
  */
 export class Gate {
-  readonly #context: MemberContext;
+  readonly #context: CoreContext;
   readonly #meetings: Meetings;
   readonly #onConflict: (peer: Acquaintance) => void;
   readonly #log: LogLimit;
@@ -42,7 +42,7 @@ export class Gate {
   #heldSinceMs = 0;
   #followed: { readonly term: Term; readonly id: MemberId } = { term: 0, id: noMember };
 
-  constructor(context: MemberContext, meetings: Meetings, onConflict: (peer: Acquaintance) => void) {
+  constructor(context: CoreContext, meetings: Meetings, onConflict: (peer: Acquaintance) => void) {
     this.#context = context;
     this.#meetings = meetings;
     this.#onConflict = onConflict;

@@ -1,6 +1,7 @@
 import { type LogFields, utf8Encode } from "@quorate/base";
 import type { MemoryDisk } from "@quorate/base/testing";
 import { describe, expect, test, vi } from "vitest";
+import type { Member } from "../member.ts";
 import { AttributePublisher } from "../membership/attribute-publisher.ts";
 import { profileOf } from "../membership/profiles.ts";
 import { Node, TestCluster } from "../testing/cluster.ts";
@@ -34,12 +35,13 @@ function imageOf(disk: MemoryDisk): () => Promise<void> {
 async function started(count = 3) {
   const lines: string[] = [];
   const logger = {
-    log: (_level: string, text: string, fields?: LogFields) => void lines.push(text + String(fields?.["advice"] ?? "")),
+    log: (_level: string, text: string, fields?: LogFields) =>
+      void lines.push(text + JSON.stringify(fields?.["advice"] ?? "")),
   };
   const cluster = await TestCluster.start(count, { logger, overrides: { walSegmentBytes: 64 * 1024 } });
   const put = async (key: string) => {
     await cluster.clock.until(() => cluster.leader() !== undefined);
-    await cluster.settle(cluster.put(cluster.leader()!, key, "1"));
+    await cluster.settle(cluster.put(cluster.leader() as Member, key, "1"));
   };
   const has = (name: string, key: string) => {
     const found = cluster
@@ -53,7 +55,7 @@ async function started(count = 3) {
   };
   await put("before");
   await cluster.clock.advance(500);
-  const leader = cluster.nameOf(cluster.leader()!);
+  const leader = cluster.nameOf(cluster.leader() as Member);
   const [a, b, ...rest] = [...cluster.nodes.keys()].filter((name) => name !== leader) as [string, string, ...string[]];
   return { cluster, lines, put, has, wipe, leader, a, b, rest };
 }
@@ -94,7 +96,7 @@ describe("a disk that was rolled back without a trace", () => {
     cluster.cut(b, leader);
     for (const name of [leader, b, a]) await cluster.boot(name);
     await cluster.clock.until(() => cluster.leader() !== undefined);
-    expect(cluster.nameOf(cluster.leader()!)).toBe(leader);
+    expect(cluster.nameOf(cluster.leader() as Member)).toBe(leader);
     await cluster.clock.until(() => has(a, "acknowledged"));
   });
 
@@ -265,4 +267,14 @@ test("a member whose bucket is stale gets the rows of the other members again, a
   await cluster.clock.advance(5000);
   expect(cluster.node(leader).running.applied).toBe(applied);
   expect(lines.join()).not.toContain("fenced");
+});
+
+test("one of the first members that never ran can join with --initial-cluster-state=existing", async () => {
+  const cluster = new TestCluster();
+  for (const name of ["m1", "m2", "m3"]) cluster.nodes.set(name, new Node(name));
+  for (const name of ["m1", "m2"]) await cluster.boot(name);
+  await cluster.clock.until(() => cluster.leader()?.machine.membership.clusterVersion.startsWith("3.") === true);
+  const member = await cluster.boot("m3", "existing");
+  await cluster.settle(member.whenReady());
+  expect(member.isLearner).toBe(false);
 });

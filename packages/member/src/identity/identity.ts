@@ -1,6 +1,6 @@
 import { type LogIndex, type MemberId, noMember, type Random, type Term, type Timer } from "@quorate/base";
 import type { Message } from "@quorate/raft";
-import type { MemberContext } from "../context.ts";
+import type { CoreContext } from "../core-context.ts";
 import type { Acquaintance } from "./acquaintance.ts";
 import { Adoption } from "./adoption.ts";
 import { type Card, isEmpty } from "./card.ts";
@@ -52,7 +52,7 @@ function reasonOf({ card, conflict }: Acquaintance): string | undefined {
  * Until then, messages are held. A directory that has never run does not wait for answers.
  */
 export class Identity {
-  readonly #context: MemberContext;
+  readonly #context: CoreContext;
   readonly #link: GuardedLink;
   readonly #listener: IdentityListener;
   readonly #own: OwnCard;
@@ -73,7 +73,7 @@ export class Identity {
     this.#onApplied = resolve;
   });
 
-  constructor(context: MemberContext, link: GuardedLink, random: Random, listener: IdentityListener) {
+  constructor(context: CoreContext, link: GuardedLink, random: Random, listener: IdentityListener) {
     const { node } = context;
     this.#context = context;
     this.#link = link;
@@ -95,7 +95,7 @@ export class Identity {
       onStop: (reason) => listener.onGivingWay(reason),
     });
     this.#adoption = new Adoption(context, meetings, own, this.#fence);
-    this.#rejoinWatch = new RejoinWatch(context, (contact) => this.#standoff.rejoin(contact));
+    this.#rejoinWatch = new RejoinWatch(context, meetings, (contact) => this.#standoff.rejoin(contact));
   }
 
   /** Names this process on each of its Raft connections. */

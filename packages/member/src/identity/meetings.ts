@@ -1,5 +1,5 @@
 import { hexId, type MemberId, noMember } from "@quorate/base";
-import type { MemberContext } from "../context.ts";
+import type { CoreContext } from "../core-context.ts";
 import type { IdentityAnswer, PeerLink } from "../options.ts";
 import { Acquaintance } from "./acquaintance.ts";
 import { type Card, Fields, readCard, toJson } from "./card.ts";
@@ -24,7 +24,7 @@ export interface MeetingListener {
 
 /** Exchanges cards with the other members. It does so when something is unknown, and is idle in a healthy cluster. */
 export class Meetings {
-  readonly #context: MemberContext;
+  readonly #context: CoreContext;
   readonly #link: PeerLink;
   readonly #own: OwnCard;
   readonly #listener: MeetingListener;
@@ -35,7 +35,7 @@ export class Meetings {
   isRunning = false;
 
   /** @param link the transport, which does not know of fences. */
-  constructor(context: MemberContext, link: PeerLink, own: OwnCard, listener: MeetingListener) {
+  constructor(context: CoreContext, link: PeerLink, own: OwnCard, listener: MeetingListener) {
     this.#context = context;
     this.#link = link;
     this.#own = own;

@@ -1,7 +1,7 @@
 import { hexId, type LogIndex, type MemberId, parseHexId } from "@quorate/base";
 import { ConfChangeType, type Entry, EntryType } from "@quorate/raft";
 import { Lineage, type StateMachine } from "@quorate/state";
-import type { MemberContext } from "../context.ts";
+import type { CoreContext } from "../core-context.ts";
 import { type Incarnation, publishedDisk } from "../data-dir/identity-file.ts";
 import { parseConfChange } from "../membership/membership-entries.ts";
 import type { Card, Knowledge } from "./card.ts";
@@ -11,8 +11,8 @@ import { isBehind } from "./vote-floor.ts";
 export const forcedKey = (id: MemberId): string => `forced:${hexId(id)}`;
 
 /** Tells whether a member has published. The first members of a cluster have their names from the start. */
-export const hasPublished = ({ membership }: StateMachine, id: MemberId): boolean =>
-  (membership.get(id)?.clientUrls.length ?? 0) > 0;
+export const hasPublished = (machine: StateMachine, id: MemberId): boolean =>
+  (machine.membership.get(id)?.clientUrls.length ?? 0) > 0 || publishedDisk(machine, id) !== undefined;
 
 /** What this process remembers about the receiver of a card. */
 export interface Receiver {
@@ -22,14 +22,14 @@ export interface Receiver {
 }
 
 /** Returns the disk of a member: the published one, unless this member has met a later one. */
-export function knownDisk({ storage }: MemberContext, id: MemberId): Incarnation | undefined {
+export function knownDisk({ storage }: CoreContext, id: MemberId): Incarnation | undefined {
   const met = storage.identity.record.peers[hexId(id)];
   const published = publishedDisk(storage.machine, id);
   return published === undefined || (met !== undefined && met.generation > published.generation) ? met : published;
 }
 
 /** Returns the stored disks with one more. Those of removed members are dropped. */
-export function peersWith(context: MemberContext, { id, disk }: Card): Record<string, Incarnation> {
+export function peersWith(context: CoreContext, { id, disk }: Card): Record<string, Incarnation> {
   const kept = Object.entries(context.storage.identity.record.peers).filter(
     ([hex]) => !context.membership.isRemoved(parseHexId(hex) as MemberId),
   );
@@ -50,11 +50,11 @@ function votersAfter(voters: readonly MemberId[], entries: readonly Entry[]): Me
 /** Writes the cards of this member. */
 export class OwnCard {
   readonly badge: string;
-  readonly #context: MemberContext;
+  readonly #context: CoreContext;
   readonly #fence: () => string | undefined;
   #serial = 0;
 
-  constructor(context: MemberContext, nonce: bigint, fence: () => string | undefined) {
+  constructor(context: CoreContext, nonce: bigint, fence: () => string | undefined) {
     this.#context = context;
     this.#fence = fence;
     this.badge = `${hexId(context.localId)}.${hexId(nonce)}`;

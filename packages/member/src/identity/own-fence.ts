@@ -1,6 +1,6 @@
 import { hexId, type MemberId, type Random, type Term } from "@quorate/base";
 import type { Message } from "@quorate/raft";
-import type { MemberContext } from "../context.ts";
+import type { CoreContext } from "../core-context.ts";
 import type { DiskRecord, Floor, Position } from "../data-dir/identity-file.ts";
 import type { PeerLink } from "../options.ts";
 import { labelsOf } from "./advice.ts";
@@ -22,7 +22,7 @@ const warnMs = 10_000;
 export class OwnFence {
   /** Number of times that this process was fenced. */
   count = 0;
-  readonly #context: MemberContext;
+  readonly #context: CoreContext;
   readonly #link: PeerLink;
   readonly #meetings: Meetings;
   readonly #own: OwnCard;
@@ -40,7 +40,7 @@ export class OwnFence {
   #warnAtMs: number;
 
   constructor(
-    context: MemberContext,
+    context: CoreContext,
     parts: { link: PeerLink; meetings: Meetings; own: OwnCard; random: Random },
     onLifted: () => void,
   ) {

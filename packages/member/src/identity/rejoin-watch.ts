@@ -1,6 +1,7 @@
-import type { MemberContext } from "../context.ts";
+import type { CoreContext } from "../core-context.ts";
 import { askFinding } from "../data-dir/rejoin.ts";
 import { memberIdFor } from "../ids.ts";
+import type { Meetings } from "./meetings.ts";
 
 const pauseMs = 500;
 
@@ -9,14 +10,16 @@ const pauseMs = 500;
  * taken its ID from the flags. But after a replacement or a `member add`, the cluster has another ID at its address.
  */
 export class RejoinWatch {
-  readonly #context: MemberContext;
+  readonly #context: CoreContext;
+  readonly #meetings: Meetings;
   readonly #onMisplaced: (contact: readonly string[]) => void;
   readonly #isFounder: boolean;
   #askAtMs = 0;
   #isAbsent = false;
 
-  constructor(context: MemberContext, onMisplaced: (contact: readonly string[]) => void) {
+  constructor(context: CoreContext, meetings: Meetings, onMisplaced: (contact: readonly string[]) => void) {
     this.#context = context;
+    this.#meetings = meetings;
     this.#onMisplaced = onMisplaced;
     const { advertisePeerUrls, initialClusterToken } = context.options;
     this.#isFounder = context.localId === memberIdFor(advertisePeerUrls, initialClusterToken);
@@ -42,15 +45,16 @@ export class RejoinWatch {
   }
 
   async #ask(): Promise<void> {
-    const { clock, clusterId, directory, identity, localId, options } = this.#context;
+    const { clock, clusterId, directory, localId, options } = this.#context;
     const others = [...options.initialCluster].filter(([name]) => name !== options.name);
     const applicant = { name: options.name, peerUrls: options.advertisePeerUrls };
     const findings = await Promise.all(others.map(([, urls]) => askFinding(directory, urls, applicant)));
     this.#askAtMs = clock.nowMs() + pauseMs;
-    const isForeign = (): boolean =>
-      this.#context.membership.list().some(({ id }) => identity.peer(id).standing === "foreign");
     const states = findings.flatMap((finding) => finding?.state ?? []);
-    this.#isAbsent = states.length === 0 ? isForeign() : states.every((state) => state === "absent");
+    this.#isAbsent =
+      states.length === 0
+        ? this.#meetings.all().some(({ isForeign }) => isForeign)
+        : states.every((state) => state === "absent");
     const at = findings.findIndex((finding) => {
       if (finding === undefined || !finding.hasLeader || finding.state === "absent") return false;
       return finding.id !== localId || finding.clusterId !== clusterId;

@@ -7,33 +7,7 @@ import { isPendingVoter } from "../membership/pending-voters.ts";
 import type { Requests } from "../requests.ts";
 import { labelsOf } from "./advice.ts";
 import { hasPublished } from "./own-card.ts";
-
-/** A member without a log that asks who it is. */
-export interface Applicant {
-  readonly name: string;
-  readonly peerUrls: readonly string[];
-}
-
-/** What one member knows about an applicant, without asking a quorum. */
-export interface Finding {
-  /** `lost`: it has run in this cluster. `awaited`: it is a member that never published. */
-  readonly state: "absent" | "awaited" | "lost";
-  readonly clusterId: bigint;
-  /** The member that the applicant was or will be. 0 if there is none now. */
-  readonly id: MemberId;
-  readonly hasLeader: boolean;
-  readonly isLeader: boolean;
-}
-
-export type Decision =
-  | { readonly kind: "absent" }
-  | { readonly kind: "wait" | "refused"; readonly reason: string }
-  | {
-      readonly kind: "join";
-      readonly clusterId: bigint;
-      readonly id: MemberId;
-      readonly members: readonly MemberRecord[];
-    };
+import type { Applicant, Decision, Finding } from "./rejoin-messages.ts";
 
 /** A member that was heard within this number of heartbeat intervals may still run. */
 const quietHeartbeats = 5;

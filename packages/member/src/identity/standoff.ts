@@ -1,5 +1,5 @@
 import { hexId, type MemberId, noMember } from "@quorate/base";
-import type { MemberContext } from "../context.ts";
+import type { CoreContext } from "../core-context.ts";
 import { holdsClientWrite } from "../data-dir/discarding.ts";
 import { type Loss, publishedDisk } from "../data-dir/identity-file.ts";
 import type { Acquaintance } from "./acquaintance.ts";
@@ -37,13 +37,13 @@ const contactsMax = 8;
  * do not know this. Nothing is deleted, so a stopped member can start again when the situation has changed.
  */
 export class Standoff {
-  readonly #context: MemberContext;
+  readonly #context: CoreContext;
   readonly #meetings: Meetings;
   readonly #own: OwnCard;
   readonly #listener: StandoffListener;
   readonly #warned: Map<string, number> = new Map();
 
-  constructor(context: MemberContext, meetings: Meetings, own: OwnCard, listener: StandoffListener) {
+  constructor(context: CoreContext, meetings: Meetings, own: OwnCard, listener: StandoffListener) {
     this.#context = context;
     this.#meetings = meetings;
     this.#own = own;

@@ -160,7 +160,7 @@ export class GoldenBoot {
 }
 
 function stopError(reason: StopReason): Error {
-  if (reason.kind === "removed") return new Error("the member was removed");
+  if (reason.kind !== "fatal") return new Error(reason.kind === "removed" ? "the member was removed" : reason.kind);
   return reason.error instanceof Error ? reason.error : new Error(String(reason.error));
 }
 

@@ -1,0 +1,59 @@
+/** The requests and responses of `--rejoin`. */
+import type { MemberId } from "@quorate/base";
+import type { MemberRecord } from "@quorate/state";
+import type { Fields } from "./card.ts";
+
+/** A member without a log that asks who it is. */
+export interface Applicant {
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+}
+
+/** What one member knows about an applicant, without asking a quorum. */
+export interface Finding {
+  /** `lost`: it has run in this cluster. `awaited`: it is a member that never published. */
+  readonly state: "absent" | "awaited" | "lost";
+  readonly clusterId: bigint;
+  /** The member that the applicant was or will be. 0 if there is none now. */
+  readonly id: MemberId;
+  readonly hasLeader: boolean;
+  readonly isLeader: boolean;
+}
+
+export type Decision =
+  | { readonly kind: "absent" }
+  | { readonly kind: "wait" | "refused"; readonly reason: string }
+  | {
+      readonly kind: "join";
+      readonly clusterId: bigint;
+      readonly id: MemberId;
+      readonly members: readonly MemberRecord[];
+    };
+
+export const readApplicant = (f: Fields): Applicant => ({ name: f.text("name"), peerUrls: f.texts("peerUrls") });
+
+export function readFinding(f: Fields): Finding {
+  const state = f.text("state");
+  if (state !== "absent" && state !== "awaited" && state !== "lost") throw new TypeError("unknown state");
+  return {
+    state,
+    clusterId: f.id("clusterId"),
+    id: f.id("id"),
+    hasLeader: f.flag("hasLeader"),
+    isLeader: f.flag("isLeader"),
+  };
+}
+
+export function readDecision(f: Fields): Decision {
+  const kind = f.text("kind");
+  if (kind === "absent") return { kind };
+  if (kind !== "join") return { kind: kind === "refused" ? kind : "wait", reason: f.text("reason") };
+  const members = f.objects("members", (member) => ({
+    id: member.id("id"),
+    name: member.text("name"),
+    peerUrls: member.texts("peerUrls"),
+    clientUrls: member.texts("clientUrls"),
+    isLearner: member.flag("isLearner"),
+  }));
+  return { kind, clusterId: f.id("clusterId"), id: f.id("id"), members };
+}
