@@ -1,4 +1,5 @@
 /** Takes the commands out of the explanations of refusals, runs them in a shell, and repeats the refused command. */
+import { rmSync } from "node:fs";
 import { Client } from "@quorate/client";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import {
@@ -219,6 +220,25 @@ describe.skipIf(process.platform === "win32")("refusals of three members", () =>
     expect(await passes(at(first.clientUrl, "put k v"))).toBe("OK\n");
   });
 });
+
+test.skipIf(process.platform === "win32")(
+  "a timeout names a wiped member as fenced, and passes when the advised one starts",
+  async () => {
+    const cluster = await ServerCluster.start(scope, { program: "quorate", flags });
+    const [first, wiped, down] = cluster.members as [ServerMember, ServerMember, ServerMember];
+    await Promise.all([wiped.kill(), down.kill()]);
+    rmSync(wiped.dataDir, { recursive: true });
+    wiped.start();
+    const text = await waitFor("an explanation with the fenced member", async () => {
+      const { stderr } = await at(first.clientUrl, "--command-timeout=2s put k v");
+      return /m2 \(\w+\) is fenced/.test(stderr) ? stderr : undefined;
+    });
+    expect(text).toMatch(/Start m3 \(\w+\), or/);
+    down.start();
+    await Promise.all([first.ready(), down.ready()]);
+    expect(await passes(at(first.clientUrl, "put k v"))).toBe("OK\n");
+  },
+);
 
 describe.skipIf(process.platform === "win32" || !hasEtcdctl)("refusals of a learner", () => {
   test("etcdctl turns from a learner to a voter, and the command that quoratectl advises promotes the learner", async () => {
