@@ -15,6 +15,7 @@ export * from "./gen/raft_internal.gen.ts";
 export * from "./gen/rpc.gen.ts";
 export * from "./missing-quorum.ts";
 export * as protocol from "./protocol.ts";
+export type { UpperSnake } from "./reasons.ts";
 export * from "./refusal-details.ts";
 export * from "./status-details.ts";
 export * from "./tolerance.ts";

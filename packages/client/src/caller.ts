@@ -1,5 +1,5 @@
 /** Sends calls to one endpoint after the other until one answers. */
-import { KvError, ProtoError, Status } from "@quorate/api";
+import { type Explained, KvError, ProtoError, Status } from "@quorate/api";
 import type { ResponseMemory } from "@quorate/base";
 import { type Connection, Connections } from "./connections.ts";
 import { connectWith, UnaryTransport } from "./custom-connect.ts";
@@ -8,7 +8,6 @@ import { ClientError, closedError, codeOfMessage, toError } from "./errors.ts";
 import { grpcConnect, limitsDefault } from "./grpc-transport.ts";
 import { isStaleToken, Login, type User } from "./login.ts";
 import { MemberList } from "./member-list.ts";
-import type { Outage } from "./outage.ts";
 import { givesUp, mayRepeat, mayResume, type Repeat } from "./repeating.ts";
 import { expectManyListeners, firstOf, throwIfAborted } from "./signals.ts";
 import { SilenceMonitor } from "./silence-monitor.ts";
@@ -180,7 +179,7 @@ export class Caller {
   readonly #login: Login | undefined;
   readonly #closing = new AbortController();
   /** Explains why members close new connections. `Client` sets it. */
-  outage: Outage | undefined;
+  explainOutage: ((endpoint: string) => Explained | undefined) | undefined;
 
   constructor(options: CallerOptions) {
     this.#options = options;
@@ -525,7 +524,7 @@ export class Caller {
       }
       if (!isRepeatable) throw toError(outcome, endpoint.text);
       const isShutOut = outcome.unsent && isClosedByServer(outcome) && this.nowMs() - startedMs >= shutOutMs;
-      const { explanation, reason, details } = (isShutOut ? this.outage?.explain(endpoint.text) : undefined) ?? outcome;
+      const { explanation, reason, details } = (isShutOut ? this.explainOutage?.(endpoint.text) : undefined) ?? outcome;
       if (reason === "NO_QUORUM") why = { explanation, reason, details };
       else if (why.reason === undefined) why = { explanation: `last error, from ${endpoint.text}: ${outcome.message}` };
       const count = (given ?? this.#connections.all).length;

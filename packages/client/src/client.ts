@@ -112,10 +112,11 @@ export class Client {
   constructor(options: CallerOptions | Caller) {
     this.#caller = options instanceof Caller ? options : new Caller(options);
     this.#watches = new WatchStream(this.#caller);
-    this.#caller.outage ??= new Outage(
+    const outage = new Outage(
       () => this.clusterStatus({ timeoutMs: outageTimeoutMs }),
       () => this.nowMs(),
     );
+    this.#caller.explainOutage ??= (endpoint) => outage.explain(endpoint);
   }
 
   /** The addresses in use: those from the options, and those of other members that the client has learnt. */

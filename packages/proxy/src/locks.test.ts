@@ -1,6 +1,6 @@
 import { ElectionMethods, encodeLeaderRequest, Status } from "@quorate/api";
 import type { FakeServerStream } from "@quorate/client/testing";
-import type { GrpcServer, ServerStream } from "@quorate/grpc";
+import { type GrpcServer, Metadata, type ServerStream } from "@quorate/grpc";
 import { expect, test } from "vitest";
 import { registerLocks } from "./locks.ts";
 import { contextFor } from "./testing/context.ts";
@@ -17,7 +17,7 @@ function observe(message: Uint8Array, answer?: Uint8Array): Promise<number> {
     const nothing = (): void => undefined;
     const stream = {
       path: ElectionMethods.observe,
-      metadata: { pairs: () => [] },
+      metadata: new Metadata(),
       onMessage: (listener: (message: Uint8Array) => void) => listener(message),
       onDrain: nothing,
       onHalfClose: nothing,
