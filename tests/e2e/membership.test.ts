@@ -84,7 +84,7 @@ describe.skipIf(missing)("one member", () => {
     });
     expect(await refusal(["member", "add", "m3", "--peer-urls=http://127.0.0.1:1"], first)).toBe(tooFew);
     expect(await refusal(["member", "add", "m3", "--learner", "--peer-urls=http://127.0.0.1:1"], first)).toBe(
-      "etcdserver: unhealthy cluster",
+      "etcdserver: too many learner members in cluster",
     );
     expect(printedVariables(added)).toEqual({
       ETCD_NAME: "m2",

@@ -98,6 +98,7 @@ function directoryOf(setting: Setting): ClusterDirectory {
     sameUrls: (a, b) =>
       Promise.resolve(a.join() === b.join() ? { same: true } : { same: false, reason: "they differ" }),
     identity: () => Promise.resolve({ kind: "closed" }),
+    runsAs: () => Promise.resolve(false),
     promote: () => Promise.reject(new Error("nobody answers")),
     lease: () => Promise.reject(new Error("nobody answers")),
   };

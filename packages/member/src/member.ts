@@ -231,6 +231,8 @@ export class Member {
       requests.expire();
       changes.proposeNext();
       this.#parts.promoter.onTick();
+      this.#parts.addressChange.onTick(this.publisher.isPublished);
+      this.#parts.flagComparison.onTick(this.publisher.isPublished);
       if (this.publisher.isPublished) this.#parts.ownState.onTick();
       lessor.tick();
       snapshots.onTick();
@@ -356,6 +358,7 @@ export class Member {
     this.#parts.requests.stop(stopped);
     this.#parts.changes.stop(stopped);
     this.#parts.promoter.stop();
+    this.#parts.addressChange.stop();
     this.leadership.stop(stopped);
   }
 

@@ -1,4 +1,4 @@
-import type { Clock, Disk, Logger, MemberId, Random } from "@quorate/base";
+import type { Clock, ClusterId, Disk, Logger, MemberId, Random } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 
 /** Settings of a member. Durations are in milliseconds, sizes in bytes. */
@@ -156,6 +156,12 @@ export interface ClusterDirectory {
   versions(urls: readonly string[], timeoutMs: number): Promise<RemoteVersions | undefined>;
   /** Tells whether two lists of URLs mean the same addresses. Resolves host names if the texts differ. */
   sameUrls(a: readonly string[], b: readonly string[]): Promise<SameUrls>;
+  /** Tells whether a server without cards runs at one of `urls` as this member of this cluster. Never rejects. */
+  runsAs(
+    urls: readonly string[],
+    who: { readonly clusterId: ClusterId; readonly memberId: MemberId },
+    timeoutMs: number,
+  ): Promise<boolean>;
   /** Asks the leader at `urls` to promote a learner. */
   promote(urls: readonly string[], id: MemberId, timeoutMs: number): Promise<PromoteAnswer>;
   /** Posts JSON to `/quorate/identity` at all `urls` of one member, over new connections. Never rejects. */

@@ -1,6 +1,8 @@
 import { RawNode } from "@quorate/raft";
 import { Applier } from "./applier.ts";
 import { AttributePublisher } from "./membership/attribute-publisher.ts";
+import { AddressChange } from "./membership/address-change.ts";
+import { FlagComparison } from "./membership/flag-comparison.ts";
 import { ChangeQueue } from "./membership/change-queue.ts";
 import { MembershipChanges } from "./membership/changes.ts";
 import { ClusterVersionMonitor } from "./membership/cluster-version-monitor.ts";
@@ -41,6 +43,8 @@ export class MemberParts implements LoopParts {
   readonly changes: ChangeQueue;
   readonly changeRequests: MembershipChanges;
   readonly promoter: VoterPromoter;
+  readonly addressChange: AddressChange;
+  readonly flagComparison: FlagComparison;
   readonly replacement: Replacement;
   readonly applier: Applier;
   readonly snapshots: Snapshots;
@@ -106,6 +110,8 @@ export class MemberParts implements LoopParts {
     this.lessor = new Lessor(context, this.requests);
     this.leases = new LeaseRequests(context, this.lessor, this.requests);
     this.peers = new PeerUpdater(context);
+    this.addressChange = new AddressChange(context, this.changeRequests, this.peers);
+    this.flagComparison = new FlagComparison(context);
     this.ownState = new OwnStateKeeper(context, this.requests);
     this.publisher = new AttributePublisher(context, this.requests, this.leadership, () => this.ownState.ownChange());
     this.clusterVersion = new ClusterVersionMonitor(context, this.requests);

@@ -86,6 +86,8 @@ describe("requests during the installation of a snapshot", () => {
     const m3 = cluster.node("m3").running;
     await cluster.clock.advance(6000);
     const result = resultOf(lag, m3.changes.add(["http://m4:2380"], true));
+    // The leader must accept the change while it still has a connection to m3.
+    await cluster.clock.advance(1);
     await isolateAfterSending(lag);
     await lag.missRows();
     expect(result.value).toBeUndefined();

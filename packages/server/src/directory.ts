@@ -5,11 +5,13 @@ import {
   type DialSettings,
   fetchMembers,
   fetchVersions,
+  findRunning,
   LeaseQueries,
   postPromote,
   type QueryOptions,
   sameUrls,
 } from "@quorate/peer";
+import { etcdVersion } from "./flags/index.ts";
 
 /** Time for which a host name that does not resolve is tried again. */
 const resolveMs = 5000;
@@ -25,6 +27,8 @@ export function createDirectory(clock: Clock, logger: Logger, dial: DialSettings
       await fetchMembers(urls, { ...options(timeoutMs), clock }),
     versions: async (urls, timeoutMs): Promise<RemoteVersions | undefined> =>
       await fetchVersions(urls, options(timeoutMs)),
+    runsAs: async (urls, who, timeoutMs) =>
+      (await findRunning(urls, { ...who, serverVersion: etcdVersion }, options(timeoutMs))) !== undefined,
     sameUrls: async (a, b) => await sameUrls(a, b, { clock, timeoutMs: resolveMs }),
     promote: async (urls, id, timeoutMs): Promise<PromoteAnswer> => {
       const answer = await postPromote(urls, id, options(timeoutMs));

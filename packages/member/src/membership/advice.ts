@@ -1,5 +1,5 @@
 /** Parts of the texts that explain a refused change of members. */
-import type { Explained, KvErrorCode } from "@quorate/api";
+import { ctlAdvice, type Explained, type KvErrorCode } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 
@@ -43,8 +43,7 @@ export const urlsText = (urls: readonly string[]): string => urls.join(",").slic
  */
 export function command({ endpoint }: Contact, verb: string, member?: Pick<MemberRecord, "id">, flag?: string): string {
   const words = [...(member === undefined ? [] : [hexId(member.id)]), ...(flag === undefined ? [] : [flag])];
-  const all = ["quoratectl", ...(endpoint === undefined ? [] : ["--endpoints", endpoint]), "member", verb, ...words];
-  return `\`${all.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(" ")}\``;
+  return ctlAdvice(endpoint === undefined ? [] : [endpoint], "member", verb, ...words);
 }
 
 /** Returns the commands that remove `members`. */

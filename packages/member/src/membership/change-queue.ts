@@ -6,6 +6,7 @@ import { command, type Refusal } from "./advice.ts";
 import { appliedRefusal, toError, tooManyChanges } from "./change-refusals.ts";
 import { leaderRefusalOf } from "./leader-refusals.ts";
 import { membershipFault } from "./membership-entries.ts";
+import { profileOf } from "./profiles.ts";
 import { viewOf } from "./reconfiguration.ts";
 
 /** The outcome of a change of members. `refused` is the reason if the members refused it when they applied it. */
@@ -119,12 +120,12 @@ export class ChangeQueue {
     const first = this.#queue[0];
     if (first === undefined) return;
     const reported = leaderRefusalOf(this.#context, first.change.id);
-    if (reported !== undefined) return this.#failFirst(first, first.copies > 1 ? asUnknown(reported) : reported);
+    if (reported !== undefined) return this.#refuseFirst(first, reported, first.copies - 1);
     const now = this.#context.clock.nowMs();
     if (now - first.proposedMs < reproposeMs) return;
     // The members may have changed since the first check.
     const refusal = first.check();
-    if (refusal !== undefined) return this.#failFirst(first, first.copies > 0 ? asUnknown(refusal) : refusal);
+    if (refusal !== undefined) return this.#refuseFirst(first, refusal, first.copies);
     if (this.#isRefusedByLeader(first)) {
       const list = command(viewOf(this.#context), "list");
       const explanation = `The leader did not apply this change in time, perhaps because it refused it; its log says why. Check the members with ${list} before you retry.`;
@@ -151,6 +152,14 @@ export class ChangeQueue {
     // Without a quorum, a leader steps down after an election timeout. Then the change waits for the next leader.
     const limitMs = leaderAnswerMs + 2 * options.electionMs;
     return first.forwarded !== undefined && clock.nowMs() - first.forwarded.sinceMs > limitMs;
+  }
+
+  /** @param copies proposals of the change whose fate is unknown. */
+  #refuseFirst(first: PendingChange, refusal: Refusal, copies: number): void {
+    const { lead, storage } = this.#context;
+    // A leader with a profile appends no update that was judged for other members.
+    const isFinal = refusal.reason === "MEMBERS_CHANGED" && profileOf(storage.machine, lead) !== undefined;
+    this.#failFirst(first, copies <= 0 || isFinal ? refusal : asUnknown(refusal));
   }
 
   /** Removes the first change from the queue, and refuses it. */

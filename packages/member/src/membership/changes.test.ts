@@ -139,7 +139,7 @@ test("the last voter cannot be removed, even without strict checks", async () =>
 test("clients that change members all the time cause only some log lines", async () => {
   const lines: string[] = [];
   const logger = { log: (_level: string, message: string) => void lines.push(message) };
-  const cluster = await TestCluster.start(1, { logger });
+  const cluster = await TestCluster.start(1, { logger, overrides: { strictReconfigCheck: false } });
   const leader = cluster.leader() as Member;
   for (let i = 0; i < 1200; i++) await cluster.settle(leader.changes.update(leader.id, [`http://member:${i + 1}`]));
   const logged = lines.filter((line) => line === "updated member").length;
@@ -148,7 +148,7 @@ test("clients that change members all the time cause only some log lines", async
 });
 
 test("a member refuses the 65th waiting change of members", async () => {
-  const cluster = await TestCluster.start(3);
+  const cluster = await TestCluster.start(3, { overrides: { strictReconfigCheck: false } });
   const leader = cluster.leader() as Member;
   for (const member of cluster.up()) if (member !== leader) cluster.kill(cluster.nameOf(member));
   const waiting = Array.from({ length: 64 }, (_, i) =>

@@ -28,6 +28,7 @@ import {
   learnerReadyShare,
   viewOf,
 } from "./reconfiguration.ts";
+import { checkUnchanged, judgeUpdate } from "./updates.ts";
 
 /** Time for which a request waits for the promotion of a running pending voter. Tools give up after 5 s. */
 const promotionWaitMs = 3000;
@@ -190,13 +191,41 @@ export class MembershipChanges {
     await this.#queue.propose({ type: ConfChangeType.removeNode, nodeId: id, check, isInForce }, signal);
   }
 
+  /** Refuses URLs at which no quorum would answer. */
   async update(id: MemberId, urls: readonly string[], signal?: Signal): Promise<void> {
+    const { clock, options, requestTimeoutMs } = this.#context;
     const peerUrls = this.#checkUrls(urls);
+    if (!options.strictReconfigCheck) return await this.recordUrls(id, peerUrls, undefined, signal);
+    for (const deadlineMs = clock.nowMs() + requestTimeoutMs; ; await this.#pause(20, signal)) {
+      try {
+        return await this.#judgeAndUpdate(id, peerUrls, signal);
+      } catch (error) {
+        if (!(error instanceof KvError && error.reason === "MEMBERS_CHANGED") || clock.nowMs() >= deadlineMs)
+          throw error;
+      }
+    }
+  }
+
+  async #judgeAndUpdate(id: MemberId, peerUrls: readonly string[], signal: Signal | undefined): Promise<void> {
+    this.#queue.checkWanted(signal);
+    const verdict = await this.#counted(() => judgeUpdate(this.#context, id, peerUrls));
+    if (verdict.kind === "answers") return await this.recordUrls(id, peerUrls, undefined, signal);
+    if (verdict.kind === "refused") throw toError(checkUnchanged(this.#context, verdict.judgedFor) ?? verdict.refusal);
+    await this.recordUrls(id, peerUrls, verdict.judgedFor, signal);
+    if (verdict.warning === undefined) return;
+    this.#log.log("warn", "updated a member that does not run at its new peer URLs", { advice: verdict.warning });
+  }
+
+  /** Changes peer URLs that the caller has checked. @param judgedFor see `UpdateVerdict`. */
+  async recordUrls(id: MemberId, peerUrls: readonly string[], judgedFor?: number, signal?: Signal): Promise<void> {
     const member: MemberRecord = { id, peerUrls, isLearner: false, name: "", clientUrls: [] };
-    const check = (): undefined => undefined;
+    const context = judgedFor === undefined ? changeContext(member) : markedContext(member, { judgedFor });
+    const check = (): Refusal | undefined => checkUnchanged(this.#context, judgedFor);
     const isInForce = (): boolean => this.#context.membership.get(id)?.peerUrls.join() === peerUrls.join();
-    const type = ConfChangeType.updateNode;
-    await this.#queue.propose({ type, nodeId: id, context: changeContext(member), peerUrls, check, isInForce }, signal);
+    await this.#queue.propose(
+      { type: ConfChangeType.updateNode, nodeId: id, context, peerUrls, check, isInForce },
+      signal,
+    );
   }
 
   /** Promotes a learner, or a pending voter before its time. A follower forwards the request to the leader. */

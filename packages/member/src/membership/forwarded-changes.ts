@@ -8,6 +8,7 @@ import { leaderRefusalRow } from "./leader-refusals.ts";
 import { parseConfChange, toMembershipChange } from "./membership-entries.ts";
 import { profileOf } from "./profiles.ts";
 import { checkAdd, checkPromote, checkRemove, viewOf } from "./reconfiguration.ts";
+import { checkUnchanged } from "./updates.ts";
 
 /** Checks the changes of members that other members have proposed to this leader. */
 export class ForwardedChanges {
@@ -44,7 +45,7 @@ export class ForwardedChanges {
     if (this.#changes.hasApplied(change.id)) return false;
     // The sender may have told its client already.
     if (this.#refused.get(sender)?.id === change.id) return false;
-    const refusal = this.#context.options.strictReconfigCheck ? this.#check(change) : undefined;
+    const refusal = this.#check(change);
     if (refusal === undefined) return true;
     this.#log.log("warn", "ignored a change of members that another member has proposed", {
       reason: refusal.explanation,
@@ -55,10 +56,11 @@ export class ForwardedChanges {
 
   #check(change: ConfChange): Refusal | undefined {
     const { type, nodeId, member } = toMembershipChange(0, change);
+    if (type === ConfChangeType.updateNode) return checkUnchanged(this.#context, member?.marks?.judgedFor);
+    if (!this.#context.options.strictReconfigCheck) return undefined;
     // The sender has checked for how long the members are connected.
     const view = viewOf(this.#context, Number.POSITIVE_INFINITY);
     if (type === ConfChangeType.removeNode) return checkRemove(view, nodeId);
-    if (type === ConfChangeType.updateNode) return undefined;
     return member?.isPromote === true
       ? checkPromote(view, nodeId)
       : checkAdd(view, type === ConfChangeType.addLearnerNode);

@@ -1,4 +1,4 @@
-import { hexId, LogLimit } from "@quorate/base";
+import { hexId, LogLimit, type MemberId } from "@quorate/base";
 import type { MembershipEffect } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import type { RemoteMember } from "../options.ts";
@@ -9,6 +9,8 @@ const effectMessages = { added: "added member", promoted: "promote member", upda
 export class PeerUpdater {
   readonly #context: MemberContext;
   readonly #log: LogLimit;
+  /** URLs at which members were found, but that the cluster has not recorded yet. */
+  readonly #redirects: Map<MemberId, readonly string[]> = new Map();
 
   constructor(context: MemberContext) {
     this.#context = context;
@@ -26,8 +28,16 @@ export class PeerUpdater {
   #addPeers(): void {
     const { link, localId } = this.#context;
     for (const member of this.#context.membership.list()) {
-      if (member.id !== localId) link.addPeer(member.id, member.peerUrls);
+      if (member.id !== localId) link.addPeer(member.id, this.#redirects.get(member.id) ?? member.peerUrls);
     }
+  }
+
+  /** Calls a member at `urls` until its next update. Undefined: at its stored URLs. */
+  redirect(id: MemberId, urls: readonly string[] | undefined): void {
+    const member = this.#context.membership.get(id);
+    if (urls === undefined) this.#redirects.delete(id);
+    else this.#redirects.set(id, urls);
+    if (member !== undefined) this.#context.link.updatePeer(id, urls ?? member.peerUrls);
   }
 
   /** Replaces all peers after a snapshot replaced the state. */
@@ -58,6 +68,6 @@ export class PeerUpdater {
     });
     if (member.id === localId) return;
     if (effect.kind === "added") link.addPeer(member.id, member.peerUrls);
-    else if (effect.kind === "updated") link.updatePeer(member.id, member.peerUrls);
+    else if (effect.kind === "updated") this.redirect(member.id, undefined);
   }
 }

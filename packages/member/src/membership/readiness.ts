@@ -73,14 +73,14 @@ export class Readiness {
    * @param applied its applied index, if it has just reported that.
    */
   whyNotReady(id: MemberId, applied: LogIndex = Number.POSITIVE_INFINITY): string | undefined {
-    const { clock, link, localId, membership, node, options } = this.#context;
+    const { clock, identity, link, localId, membership, node, options } = this.#context;
     const reached = Math.min(applied, node.status().progress.find((progress) => progress.id === id)?.match ?? 0);
     const sinceMs = id === localId ? Number.NEGATIVE_INFINITY : link.activeSince(id);
     const evidence: ReadyEvidence = {
       isStarted: (membership.get(id)?.name ?? "") !== "",
       connectedMs: sinceMs === 0 ? undefined : clock.nowMs() - sinceMs,
       reconnections: this.#connections.get(id)?.earlier ?? 0,
-      standing: "foreign",
+      standing: id === localId ? "trusted" : identity.peer(id).standing,
       lagEntries: Math.max(0, node.commit - reached),
       lagMs: this.#lagMs(reached),
     };

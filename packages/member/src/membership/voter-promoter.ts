@@ -1,7 +1,8 @@
 import { KvError } from "@quorate/api";
-import { hexId, type LogIndex, type MemberId, noMember, RepeatFilter } from "@quorate/base";
+import { hexId, type MemberId, noMember, RepeatFilter } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
+import { probe } from "./address-probe.ts";
 import { command, label } from "./advice.ts";
 import type { MembershipChanges } from "./changes.ts";
 import { isPendingVoter } from "./pending-voters.ts";
@@ -79,9 +80,10 @@ export class VoterPromoter {
     const { id } = member;
     const before = this.readiness.whyNotReady(id);
     if (before !== undefined) return before;
-    const answer = await this.#probe(member);
-    if (answer === undefined) return `does not answer at ${member.peerUrls.join(",")}`;
-    const obstacle = this.readiness.whyNotReady(id, answer.applied);
+    // An open connection can belong to a frozen process, or to one that listens at another URL.
+    const answer = await probe(this.#context, id, member.peerUrls);
+    if (!answer.answers) return `does not answer at its peer URLs (${answer.why})`;
+    const obstacle = this.readiness.whyNotReady(id, answer.card?.applied);
     if (obstacle === undefined) await this.#changes.promoteIf(id, () => this.readiness.whyNotReady(id));
     return obstacle;
   }
@@ -94,15 +96,11 @@ export class VoterPromoter {
     }
     const sinceMs = link.activeSince(member.id === localId ? lead : member.id);
     if (member.name === "" || sinceMs === 0 || clock.nowMs() - sinceMs < options.electionMs) return "is not connected";
-    if ((await this.#probe(member)) === undefined) return `does not answer at ${member.peerUrls.join(",")}`;
+    const answer = await probe(this.#context, member.id, member.peerUrls);
+    if (!answer.answers) return `does not answer at its peer URLs (${answer.why})`;
+    if (answer.card?.fence !== undefined) return "is fenced";
     await this.#changes.promote(member.id);
     return undefined;
-  }
-
-  /** An open connection can belong to a frozen process, or to one that listens at another URL. */
-  async #probe({ peerUrls }: MemberRecord): Promise<{ readonly applied?: LogIndex } | undefined> {
-    const { directory, options } = this.#context;
-    return (await directory.versions(peerUrls, 2 * options.electionMs)) === undefined ? undefined : {};
   }
 
   #warn(member: MemberRecord, obstacle: string): void {

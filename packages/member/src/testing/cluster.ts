@@ -288,6 +288,8 @@ export class TestCluster {
       },
       sameUrls: (a, b) =>
         Promise.resolve(a.join() === b.join() ? { same: true } : { same: false, reason: `${a.join()} != ${b.join()}` }),
+      runsAs: (urls, { clusterId, memberId }) =>
+        Promise.resolve(at(urls)?.id === memberId && at(urls)?.clusterId === clusterId),
       promote: async (urls, id) => {
         try {
           await at(urls)?.changes.promoteAsLeader(id);

@@ -1,4 +1,4 @@
-import { KvError } from "@quorate/api";
+import { defaultExplanations, KvError } from "@quorate/api";
 import { errorText, hexId, noMember, parseHexId, toMemberId } from "@quorate/base";
 import { checkedPeerUrls, type Member } from "@quorate/member";
 import { goString, type MemberRecord } from "@quorate/state";
@@ -114,6 +114,7 @@ async function add(member: Member, call: HttpCall): Promise<void> {
     sendJson(call, 201, `${v2Member(added)}\n`);
   } catch (error) {
     if (error instanceof KvError && (error.code === "memberExist" || error.code === "peerUrlExist")) {
+      explain(call, error);
       v2Error(call, 409, error.code === "memberExist" ? "membership: ID exists" : "membership: peerURL exists");
       return;
     }
@@ -142,6 +143,7 @@ async function update(member: Member, id: bigint, call: HttpCall): Promise<void>
     await member.changes.update(toMemberId(id), peerUrls, call.signal);
     call.answer(204, "", {});
   } catch (error) {
+    if (!call.answered) explain(call, error);
     if (error instanceof KvError && error.code === "memberNotFound")
       v2Error(call, 404, `No such member: ${hexId(toMemberId(id))}`);
     else if (error instanceof KvError && error.code === "peerUrlExist")
@@ -152,7 +154,14 @@ async function update(member: Member, id: bigint, call: HttpCall): Promise<void>
 
 function refuse(call: HttpCall, error: unknown): void {
   if (call.answered) return;
-  const explanation = error instanceof KvError ? `${error.message}. ${error.explanation ?? ""}`.trim() : String(error);
-  call.setHeader("X-Quorate-Explanation", explanation.replace(/[^\x20-\x7e]/g, " "));
+  explain(call, error);
   v2Error(call, 500, "Internal Server Error");
+}
+
+function explain(call: HttpCall, error: unknown): void {
+  const explanation =
+    error instanceof KvError
+      ? `${error.message}. ${error.explanation ?? defaultExplanations[error.code]}`
+      : String(error);
+  call.setHeader("X-Quorate-Explanation", explanation.replace(/[^\x20-\x7e]/g, " "));
 }

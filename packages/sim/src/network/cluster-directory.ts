@@ -104,6 +104,8 @@ export function directoryFor(network: Network, from: Host, process: SimProcess):
       if (answer === undefined) throw new Error("no answer");
       return answer;
     },
+    runsAs: async (urls, { clusterId, memberId }) =>
+      (await first(urls, async ({ member }) => member?.id === memberId && member.clusterId === clusterId)) === true,
     lease: async (urls, path, body): Promise<LeaseAnswer> => {
       const renew = async ({ member }: Host): Promise<LeaseAnswer> => {
         if (member === undefined) throw new Error("not running");
