@@ -15,7 +15,7 @@ export interface SeedRunRequest {
 
 export const eventsDefault = 10_000;
 
-export const faultKinds = [
+const ordinaryFaults = [
   "kill",
   "power",
   "powerAll",
@@ -44,7 +44,6 @@ export const faultKinds = [
   "syncError",
   "noSpace",
   "writeBack",
-  "wipe",
   "stop",
   "options",
   "slowNode",
@@ -52,11 +51,24 @@ export const faultKinds = [
   "crashAtSyncEnd",
   "readError",
   "bitFlip",
+] as const;
+
+/** Faults that can take acknowledged data from a member, start another history, or need an operator. */
+const disasters = [
+  "wipe",
+  "olderCopy",
+  "rollBack",
+  "restoreOne",
+  "restoreAll",
+  "force",
+  "wrongAdd",
+  "wrongUpdate",
   "misdirect",
   "lyingSync",
-  "rollBack",
 ] as const;
-export type FaultKind = (typeof faultKinds)[number];
+
+export type FaultKind = (typeof ordinaryFaults)[number] | (typeof disasters)[number];
+export const faultKinds: readonly FaultKind[] = [...ordinaryFaults, ...disasters];
 
 /** Faults that change the leader, or what a process knows about time. */
 const faultsOfTime: readonly FaultKind[] = [
@@ -115,6 +127,7 @@ export interface Plan {
   readonly backendBatchMs: number;
   readonly backendBatchLimit: number;
   readonly learnersMax: number;
+  readonly memberAddPolicy: "learner-first" | "immediate";
   readonly clients: number;
   readonly watchClients: number;
   /** Number of clients with leases and locks. */
@@ -131,6 +144,8 @@ export interface Plan {
   readonly maintenance: readonly MaintenanceKind[];
   readonly operatorGapUs: number;
   readonly faults: readonly FaultKind[];
+  /** Whether there are faults after which an operator must repair the cluster. */
+  readonly hasDisasters: boolean;
   readonly faultGapUs: number;
   /** Of 1,000 faults, this many always hit the leader. */
   readonly leaderPermille: number;
@@ -168,6 +183,33 @@ function withLeases(plan: Plan, request: SeedRunRequest): Plan {
   return { ...slower, faultGapUs, leaderPermille: 700, faults: half(plan.seed, "lease fault", faultsOfTime) };
 }
 
+/**
+ * Adds a few kinds of disasters to half of all plans. They take seconds, so clients are slow. Watches and leases are left
+ * out, because their checks need a single history.
+ */
+function withDisasters(plan: Plan, { kinds }: SeedRunRequest): Plan | undefined {
+  const random = new RandomStream(plan.seed, "plan disasters");
+  const isDrawn = random.chance(500);
+  if (!(kinds?.some((kind) => disasters.some((one) => one === kind)) ?? isDrawn)) return undefined;
+  const weighted: readonly FaultKind[] = [...disasters, "wipe", "wipe", "olderCopy", "olderCopy", "rollBack"];
+  const drawn = Array.from({ length: random.pick([1, 1, 2, 3, 6]) }, () => random.pick(weighted));
+  const ordinary = Array.from({ length: random.pick([0, 1, 2, 4]) * drawn.length }, () => random.pick(ordinaryFaults));
+  return {
+    ...plan,
+    hasDisasters: true,
+    faults: kinds ?? [...drawn, ...ordinary],
+    faultGapUs:
+      ordinary.length > drawn.length ? random.pick([1_000_000, 2_000_000]) : random.pick([3_000_000, 6_000_000]),
+    clients: Math.min(plan.clients, 2),
+    thinkUs: 400_000,
+    operations: [...plan.operations, "put", "put", "get"],
+    watchClients: 0,
+    leaseClients: 0,
+    // Joint changes bypass the checks that keep the quorum.
+    operators: plan.operators.filter((kind) => kind !== "joint"),
+  };
+}
+
 export function drawPlan(request: SeedRunRequest): Plan {
   const random = new RandomStream(request.seed, "plan");
   // Drawn in any case, so that the rest of the plan does not depend on the options.
@@ -190,6 +232,7 @@ export function drawPlan(request: SeedRunRequest): Plan {
     backendBatchMs: random.pick([10, 100, 100, 1000]),
     backendBatchLimit: random.pick([5, 100, 10_000]),
     learnersMax: random.pick([1, 2]),
+    memberAddPolicy: new RandomStream(request.seed, "plan add policy").chance(300) ? "immediate" : "learner-first",
     clients: random.between(1, 8),
     watchClients: new RandomStream(request.seed, "plan watchers").pick([0, 2, 5]),
     keysAtOnce: new RandomStream(request.seed, "plan keys at once").pick([0, 0, 1000]),
@@ -201,7 +244,8 @@ export function drawPlan(request: SeedRunRequest): Plan {
     operators: membership ? half(request.seed, "operator", operatorKinds) : random.chance(500) ? ["moveLeader"] : [],
     maintenance: half(request.seed, "upkeep", maintenanceKinds),
     operatorGapUs: random.pick([1_000_000, 3_000_000, 8_000_000]),
-    faults: request.kinds ?? (random.chance(50) ? [] : half(request.seed, "fault", faultKinds)),
+    faults: request.kinds ?? (random.chance(50) ? [] : half(request.seed, "fault", ordinaryFaults)),
+    hasDisasters: false,
     faultGapUs: random.pick([300_000, 1_000_000, 3_000_000]),
     leaderPermille: 350,
     latencyUs: random.pick([50, 300, 2_000, 20_000]),
@@ -215,5 +259,5 @@ export function drawPlan(request: SeedRunRequest): Plan {
     restartUs: random.pick([50_000, 300_000, 2_000_000]),
     onlyFaults: request.faults,
   };
-  return withLeases(plan, request);
+  return withDisasters(plan, request) ?? withLeases(plan, request);
 }

@@ -5,6 +5,7 @@ import { checkClientHistory } from "./clients/history-check.ts";
 import { LeaseClients } from "./clients/leases/lease-clients.ts";
 import { Operators } from "./operators/operators.ts";
 import { drawPlan, type Plan, type SeedRunRequest } from "./plan.ts";
+import { Recovery } from "./operators/recovery.ts";
 import { Violation } from "./invariants/violation.ts";
 import { WatchClients } from "./clients/watch-clients.ts";
 import { type Note, World, type WorldOptions } from "./world.ts";
@@ -94,7 +95,9 @@ export class SeedRun implements Steppable {
         ...this.leaseClients.unfinished,
       ]);
       this.#healEvents = count;
-      this.#healing.start();
+      const healing = this.#healing;
+      if (this.#plan.hasDisasters) new Recovery(world, this.operators, () => healing.start()).start();
+      else healing.start();
     } else if (count - this.#healEvents > healEventsMax) {
       world.fail(new Violation("G7", `not healed after ${healEventsMax} events`));
     }
@@ -102,6 +105,7 @@ export class SeedRun implements Steppable {
 
   #checkHistories(): void {
     this.historyChecked = false;
+    if (!this.world.hasOneLog) return;
     this.world.guard(() => {
       this.watchClients.verify();
       this.leaseClients.verify();

@@ -1,5 +1,8 @@
 import type { LogLevel } from "@quorate/base";
-import type { Member, MemberOptions, Storage } from "@quorate/member";
+import type { Member, MemberOptions } from "@quorate/member";
+import type { Message } from "@quorate/raft";
+import { checkDiscard, checkStop } from "./histories/giving-way.ts";
+import { Histories } from "./histories/histories.ts";
 import { InvariantChecks } from "./invariants/invariant-checks.ts";
 import { RandomStream } from "./time/random-stream.ts";
 import { type CrashMode, DeadProcessError } from "./disk/disk.ts";
@@ -33,6 +36,8 @@ const notesKept = 2000;
 /** A supervisor waits at least this long before it restarts a member that refused to start. */
 const patienceUs = 500_000;
 
+const urlsOf = (cluster: InitialCluster["cluster"]): string => [...cluster.values()].flat().sort().join();
+
 /** A simulated cluster with its machines, network, virtual time and checks. */
 export class World implements NodeWorld, NodeWatcher {
   readonly plan: Plan;
@@ -41,6 +46,7 @@ export class World implements NodeWorld, NodeWatcher {
   readonly globalLog: GlobalLog = new GlobalLog();
   readonly model: KeyValueModel = new KeyValueModel();
   readonly checks: InvariantChecks;
+  readonly histories: Histories;
   readonly nodes: SimNode[] = [];
   readonly overrides: Partial<MemberOptions>;
   readonly logLines: WorldOptions["logLines"] | undefined;
@@ -57,6 +63,8 @@ export class World implements NodeWorld, NodeWatcher {
   readonly afterEvent: (() => void)[] = [];
   readonly #tolerate: ReadonlySet<string>;
   readonly #supervisor: RandomStream;
+  /** The peer URLs of the first members. */
+  #founders = "";
 
   constructor(plan: Plan, options: WorldOptions = {}) {
     this.plan = plan;
@@ -71,7 +79,27 @@ export class World implements NodeWorld, NodeWatcher {
     );
     this.checks = new InvariantChecks(this.globalLog, this.model, plan.operators.includes("joint"));
     this.#supervisor = new RandomStream(plan.seed, "supervisor");
-    this.network.watcher = { onSend: (from, message) => this.guard(() => this.checks.onSend(from, message)) };
+    this.histories = new Histories(this.network, this.nodes, plan.turnUs, (text) => this.note(text));
+    if (plan.hasDisasters) this.histories.contacts.start();
+    this.network.watcher = {
+      onSend: (from, message, to) => this.#onSend(from as SimNode, message, to as SimNode | undefined),
+    };
+  }
+
+  /** Whether all members still have one history. `checks`, `globalLog` and `model` apply only that long. */
+  get hasOneLog(): boolean {
+    return this.histories.splitReason === undefined;
+  }
+
+  /** Runs a check that assumes a single history. */
+  #guardOneLog(action: () => void): void {
+    if (this.hasOneLog) this.guard(action);
+  }
+
+  #onSend(node: SimNode, message: Message, to: SimNode | undefined): (() => void) | undefined {
+    this.guard(() => this.histories.onSend(node, message, to));
+    this.#guardOneLog(() => this.checks.onSend(node, message));
+    return to === undefined ? undefined : this.histories.onDeparture(node, message, to);
   }
 
   get watcher(): NodeWatcher {
@@ -82,6 +110,7 @@ export class World implements NodeWorld, NodeWatcher {
   createCluster(count: number): void {
     const names = Array.from({ length: count }, (_, i) => `m${i + 1}`);
     const cluster = new Map(names.map((name) => [name, [`http://${name}:2380`]]));
+    this.#founders = urlsOf(cluster);
     for (const name of names) this.addNode(name, { state: "new", cluster });
     for (const node of this.nodes) {
       this.scheduler.after(this.#supervisor.below(20_000), EventKind.supervisor, undefined, () => node.boot());
@@ -180,34 +209,70 @@ export class World implements NodeWorld, NodeWatcher {
     this.guard(() => {
       if (current !== undefined) {
         const node = this.nodes[current.number];
-        if (node !== undefined) this.checks.afterEvent(node);
-      } else for (const node of this.nodes) this.checks.afterEvent(node);
+        if (node !== undefined) this.#afterEvent(node);
+      } else for (const node of this.nodes) this.#afterEvent(node);
       for (const look of this.afterEvent) look();
     });
+  }
+
+  #afterEvent(node: SimNode): void {
+    this.histories.afterEvent(node);
+    if (this.hasOneLog) this.checks.afterEvent(node);
   }
 
   readerOf(node: SimNode): LogReader {
     const reader = this.checks.readerOf(node);
     return {
-      onEntry: (entry, hash, previousTerm) => this.guard(() => reader.onEntry(entry, hash, previousTerm)),
-      onTruncate: (index, term) => this.guard(() => reader.onTruncate(index, term)),
-      onHardState: (state, before) => this.guard(() => reader.onHardState(state, before)),
-      onDurable: () => this.guard(() => reader.onDurable()),
+      onEntry: (entry, hash, previousTerm) => {
+        this.guard(() => this.histories.onEntry(node, entry, hash));
+        this.#guardOneLog(() => reader.onEntry(entry, hash, previousTerm));
+      },
+      onSnapshot: (index, term) => this.guard(() => this.histories.onSnapshot(node, index, term)),
+      onTruncate: (index, term) => this.#guardOneLog(() => reader.onTruncate(index, term)),
+      onHardState: (state, before) => this.#guardOneLog(() => reader.onHardState(state, before)),
+      onDurable: () => this.#guardOneLog(() => reader.onDurable()),
     };
   }
 
   onMissing(node: SimNode, missing: string): void {
-    if (node.risk === undefined) {
+    if (!node.mayForget) {
       this.fail(new Violation("I5", `${node.name} starts without what was durable: ${missing}`));
       return;
     }
     this.note(`${node.name} has forgotten ${missing}`);
-    node.risk.onForgot();
-    this.checks.acceptDataLoss(node);
+    node.data.rollback = "silent";
+    this.onDataLoss(node);
   }
 
-  onBoot(node: SimNode, storage: Storage): void {
-    this.guard(() => this.checks.onBoot(node, storage, node.durableAtStart));
+  onDataLoss(node: SimNode): void {
+    node.log.onDataLoss();
+    this.checks.onDataLoss(node);
+  }
+
+  onBooting(node: SimNode, options: MemberOptions): void {
+    const { name, data } = node;
+    if (data.owner !== undefined && options.forceNewCluster === true) {
+      const origin = this.histories.originOf(node);
+      origin.wasForced = true;
+      this.histories.allowLoss(origin, `${name} starts with --force-new-cluster`);
+    } else if (data.owner === undefined && options.initialClusterState === "new") {
+      if (urlsOf(options.initialCluster) !== this.#founders)
+        this.histories.split(`${name} has the flags of another cluster`);
+    }
+  }
+
+  onBoot(node: SimNode, member: Member): void {
+    this.guard(() => this.histories.onBoot(node, member));
+    this.#guardOneLog(() => this.checks.onBoot(node, member.storage, node.durableAtStart));
+  }
+
+  onGivingWay(node: SimNode, member: Member): void {
+    this.guard(() => checkStop(node, member, this.nodes, this.network));
+  }
+
+  onDiscard(node: SimNode): void {
+    this.note(`${node.name} discards its directory`);
+    this.guard(() => checkDiscard(node));
   }
 
   onBroken(node: SimNode, error: unknown): void {
@@ -221,8 +286,8 @@ export class World implements NodeWorld, NodeWatcher {
 
   onDown(node: SimNode): void {
     this.checks.onDown(node);
+    this.histories.onDown(node);
     if (!node.powerLost) this.network.closePorts(node, () => !node.isAlive && !node.powerLost);
-    if (node.downReason === "refused") node.risk?.onRefused();
     for (const tell of this.onNodeDown) tell(node);
     this.superviseLater(node);
   }
@@ -232,18 +297,30 @@ export class World implements NodeWorld, NodeWatcher {
    * have applied its removal.
    */
   mayRestart(node: SimNode): boolean {
-    if (node.downReason === undefined || node.downReason === "new" || node.hasLostData) return false;
+    if (node.downReason === undefined || node.downReason === "new" || node.isRetired) return false;
     return node.downReason !== "removed" || node.removalUnconfirmed;
   }
 
   /** @param hurries restarts at the usual pace. By default, a member that refused to start has to wait longer. */
-  superviseLater(node: SimNode, hurries: boolean = node.downReason !== "refused"): void {
+  superviseLater(
+    node: SimNode,
+    hurries: boolean = node.downReason !== "refused" && node.downReason !== "conflict",
+  ): void {
     if (!this.supervised || !this.mayRestart(node)) return;
     const { restartUs } = this.plan;
     const delayUs = (hurries ? restartUs : Math.max(restartUs, patienceUs)) + this.#supervisor.below(restartUs);
-    this.scheduler.after(delayUs, EventKind.supervisor, undefined, () => {
-      if (this.mayRestart(node)) node.boot();
-    });
+    this.scheduler.after(delayUs, EventKind.supervisor, undefined, () => this.#restart(node));
+  }
+
+  #restart(node: SimNode): void {
+    if (this.mayRestart(node) && this.scheduler.nowUs >= node.keptDownUntilUs) node.boot();
+  }
+
+  /** Kills the process, and lets the supervisor start the next one only after `us`. */
+  keepDown(node: SimNode, us: number): void {
+    node.keptDownUntilUs = Math.max(node.keptDownUntilUs, this.scheduler.nowUs + us);
+    node.kill();
+    this.scheduler.after(us, EventKind.supervisor, undefined, () => this.#restart(node));
   }
 
   /** Decides what a power cut keeps of the data that is not durable. */

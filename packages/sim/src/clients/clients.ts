@@ -175,7 +175,7 @@ export class Clients {
     this.answered += 1;
     world.scheduler.mix(outcome.revision);
     this.recorder.finish(call.id, nowUs, { status: "ok", revision: outcome.revision, response });
-    world.guard(() => this.#check(call, outcome));
+    if (world.hasOneLog) world.guard(() => this.#check(call, outcome));
     if (outcome.revision > world.seenRevision) world.seenRevision = outcome.revision;
   }
 

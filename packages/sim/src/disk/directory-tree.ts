@@ -167,9 +167,9 @@ export class DirectoryTree {
     for (const { inode } of this.files()) inode.holder = undefined;
   }
 
-  /** Returns a copy of the visible tree in which everything is durable. */
-  copyRoot(): Directory {
-    return cloneDirectory(this.root);
+  /** Returns a copy of the visible tree in which everything is durable. @param numberOf numbers the copied files. */
+  copyRoot(numberOf: Numbering = ({ number }) => number): Directory {
+    return cloneDirectory(this.root, numberOf);
   }
 
   /** Replaces the whole tree. */
@@ -194,18 +194,20 @@ function forget(directory: Directory): void {
   }
 }
 
-function cloneDirectory(directory: Directory): Directory {
+type Numbering = (file: Inode) => number;
+
+function cloneDirectory(directory: Directory, numberOf: Numbering): Directory {
   const copy = new Directory(directory.mode, directory.modifiedMs);
   for (const [name, node] of directory.seen) {
-    const cloned = node instanceof Directory ? cloneDirectory(node) : cloneFile(node);
+    const cloned = node instanceof Directory ? cloneDirectory(node, numberOf) : cloneFile(node, numberOf(node));
     copy.seen.set(name, cloned);
     copy.durable.set(name, cloned);
   }
   return copy;
 }
 
-function cloneFile(file: Inode): Inode {
-  const copy = new Inode(file.number, file.mode, file.modifiedMs);
+function cloneFile(file: Inode, number: number): Inode {
+  const copy = new Inode(number, file.mode, file.modifiedMs);
   copy.pages = file.pages.clone();
   return copy;
 }

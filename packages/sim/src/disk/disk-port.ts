@@ -64,6 +64,12 @@ export class DiskPort implements Disk, DiskUser {
     return { kind: node.kind, size, mode: node.mode, modifiedMs: node.modifiedMs };
   }
 
+  /** Directories have none, as on some file systems. */
+  fileIdentity(path: string): string | undefined {
+    const node = this.#names().find(path);
+    return node instanceof Inode ? String(node.number) : undefined;
+  }
+
   list(path: string): string[] {
     return [...this.#names().directory(path, "list").seen.keys()].sort();
   }
@@ -99,6 +105,7 @@ export class DiskPort implements Disk, DiskUser {
       { ...source, node: undefined },
       { ...target, node },
     ]);
+    if (node instanceof Directory) this.disk.watcher?.onMoved?.(from, node);
   }
 
   remove(path: string): void {

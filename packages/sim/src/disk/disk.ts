@@ -76,6 +76,8 @@ export interface DiskWatcher {
   onSyncStart(inode: Inode): (() => void) | undefined;
   /** Names have become durable. */
   onNames(): void;
+  /** A directory was renamed. */
+  onMoved?(from: string, directory: Directory): void;
 }
 
 /** What a power cut keeps of the data that is not durable. */
@@ -277,10 +279,16 @@ export class SimDisk {
     return this.names.copyRoot();
   }
 
-  restore(image: Directory): void {
+  /** @param kind a copy of single files gives them new identities. */
+  restore(image: Directory, kind: "files" | "blocks" = "blocks"): void {
     const holder = new DirectoryTree();
     holder.replaceRoot(image);
-    this.names.replaceRoot(holder.copyRoot());
+    const numberOf = ({ number }: Inode): number => {
+      this.#inodes = Math.max(this.#inodes, number) + 1;
+      return kind === "files" ? this.#inodes : number;
+    };
+    this.names.replaceRoot(holder.copyRoot(numberOf));
+    this.droppedSyncs = 0;
   }
 
   wipe(): void {

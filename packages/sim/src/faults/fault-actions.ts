@@ -1,4 +1,5 @@
 import { MessageType } from "@quorate/raft";
+import { disasterActions } from "./disaster-actions.ts";
 import { diskFaultActions } from "./disk-fault-actions.ts";
 import { type FaultAction, type InjectedFault, type FaultContext, namesOf } from "./fault-context.ts";
 import type { Link } from "../network/link.ts";
@@ -273,4 +274,5 @@ export const faultActions: Readonly<Record<FaultKind, FaultAction>> = {
     return { text: `${victim.name} ${where}, ${cutsPower ? mode : "killed"}` };
   },
   ...diskFaultActions,
+  ...disasterActions,
 };

@@ -25,16 +25,25 @@ const effects: readonly { readonly kinds: readonly FaultKind[]; readonly members
   {
     kinds: ["misdirect"],
     members: 4,
-    tells: /does not start: \/data\/member\/.* (at offset|page) \d+: [^]*(is put right|whose disk is gone)/,
+    tells: /does not start: \/data\/member\/.* (at offset|page) \d+: [^]*is put right/,
   },
-  { kinds: ["bitFlip"], members: 5, tells: /does not start: [^]*whose disk is gone/ },
   { kinds: ["wipe"], members: 3, tells: /is wiped[^]*whose disk is gone/ },
+  { kinds: ["wipe"], members: 3, tells: /is wiped; flags: \w+, --rejoin[^]*discards its directory/ },
+  { kinds: ["wipe"], members: 3, tells: /is wiped; flags: alone[^]*gives way/ },
+  { kinds: ["wipe"], members: 3, tells: /may be lost: m\d was wiped, and has not met/ },
+  { kinds: ["olderCopy"], members: 3, tells: /falls back to its copy \(files\)/ },
+  { kinds: ["olderCopy"], members: 5, tells: /falls back to its copy \(blocks, --restored\)/ },
+  { kinds: ["rollBack"], members: 3, tells: /may be lost: m\d was rolled back[^]*gives way/ },
+  { kinds: ["restoreOne"], members: 3, tells: /is restored from a backup[^]*gives way/ },
+  { kinds: ["restoreAll"], members: 3, tells: /(is restored from a backup[^]*){3}/ },
+  { kinds: ["force"], members: 3, tells: /gets --force-new-cluster[^]*gives way/ },
+  { kinds: ["wrongAdd"], members: 1, tells: /add http:..typo[^]*recovery: remove/ },
+  { kinds: ["wrongUpdate"], members: 3, tells: /update m\d to http:..typo[^]*recovery: update/ },
   {
     kinds: ["lyingSync", "kill"],
-    members: 4,
+    members: 3,
     tells: /lies about its log[^]*(has forgotten|acknowledged entries are lost)/,
   },
-  { kinds: ["rollBack"], members: 4, tells: /falls back to its copy[^]*has forgotten/ },
 ];
 
 describe("no invariant breaks, and the fault has its effect:", () => {
@@ -64,13 +73,4 @@ describe("no invariant breaks, and the fault has its effect:", () => {
     expect(story(run)).toMatch(/slowNode m\d, \d+ ms a turn/);
     for (const { speed } of run.world.nodes) expect(speed.turnUs).toBe(run.world.plan.turnUs);
   });
-});
-
-test("no voter in a cluster of three loses acknowledged data and continues", async () => {
-  for (let seed = 1; seed <= 6; seed++) {
-    const run = await play(["rollBack", "lyingSync"], seed, 3);
-    const { operators } = run.world.plan;
-    if (operators.some((kind) => kind !== "moveLeader")) continue;
-    expect(story(run)).not.toMatch(/falls back|lies about|has forgotten/);
-  }
 });

@@ -93,6 +93,7 @@ export class Faults {
       node.time.setRate(0);
       node.disk.clearFaults();
       node.crashAtSend = undefined;
+      node.keptDownUntilUs = 0;
       world.superviseLater(node, true);
     }
   }

@@ -41,7 +41,7 @@ export class Amnesia {
     });
   }
 
-  /** The member's disk has lost acknowledged entries, and the simulator allows this. */
+  /** A fault has taken acknowledged entries from the member's disk. I3 and I21 check that the cluster keeps them. */
   forget(id: MemberId): void {
     this.#kept.delete(id);
     this.#open.delete(id);

@@ -25,6 +25,9 @@ export type InvariantId =
   | "I16"
   | "I17"
   | "I19"
+  | "I20"
+  | "I21"
+  | "I22"
   | "G1"
   | "G2"
   | "G3"
@@ -117,6 +120,18 @@ export const invariants: Readonly<Record<InvariantId, Invariant>> = {
   I19: {
     statement: "Queues stay within their bounds, and caches hold what they count.",
     source: "ARCHITECTURE.md",
+  },
+  I20: {
+    statement: "No member mixes two histories, follows the leader of another one, or replaces its committed entries.",
+    source: "this project",
+  },
+  I21: {
+    statement: "Committed entries are lost only on purpose, or when no member can know.",
+    source: "this project",
+  },
+  I22: {
+    statement: "No member is fenced or stopped by mistake. A member that must give way stops.",
+    source: "this project",
   },
   G1: {
     statement: "What clients saw is strictly serializable.",

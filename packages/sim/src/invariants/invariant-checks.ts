@@ -147,13 +147,9 @@ export class InvariantChecks {
     return this.#ids.get(node.name);
   }
 
-  /**
-   * The disk of a member has lost acknowledged data, and the simulator allows this. Later checks do not expect its old
-   * votes and entries.
-   */
-  acceptDataLoss(node: SimNode): void {
+  /** A fault has taken data from a disk. Later checks do not expect the old votes and entries there. */
+  onDataLoss(node: SimNode): void {
     const id = this.#ids.get(node.name);
-    node.log.acceptDataLoss();
     if (id === undefined) return;
     this.amnesia.forget(id);
     this.#monotonicity.forget(id);

@@ -23,7 +23,7 @@ export class Monotonicity {
     else check(known === vote, "I6", () => `${name} votes for ${hexId(known)} and for ${hexId(vote)} in term ${term}`);
   }
 
-  /** The member's disk has lost its votes, and the simulator allows this. */
+  /** A fault has taken the votes from the member's disk. I1 checks that a second vote elects no second leader. */
   forget(id: MemberId): void {
     const prefix = `${hexId(id)} `;
     for (const key of [...this.#votes.keys()]) if (key.startsWith(prefix)) this.#votes.delete(key);

@@ -26,6 +26,8 @@ export interface LogReader {
   /** The member is about to replace its entries from `index` on. */
   onTruncate(index: LogIndex, term: Term): void;
   onHardState(state: HardState, before: HardState): void;
+  /** The log starts again after a received snapshot. */
+  onSnapshot?(index: LogIndex, term: Term): void;
   /** More records may be durable now. */
   onDurable(): void;
 }
@@ -55,8 +57,8 @@ export class MemberLog {
   readonly #reader: LogReader;
   readonly #isNamed: (inode: number) => boolean;
   readonly #named: Set<number> = new Set();
-  /** The durable log at the time when the disk lost data and the simulator allowed this. */
-  #acceptedLoss: LogTerms | undefined;
+  /** The durable log before each fault that took data from the disk. */
+  readonly #lost: LogTerms[] = [];
   #pending: PendingRecord[] = [];
   /** A durable snapshot record that does not count yet, because the commit index on disk is still below it. */
   #arriving: { readonly index: LogIndex; readonly term: Term; last: LogIndex } | undefined;
@@ -77,12 +79,10 @@ export class MemberLog {
     return this.written.at(index);
   }
 
-  /** Whether an entry is durable here, or was before the disk lost it with the simulator's permission. */
+  /** Whether an entry is durable here, or was before a fault took it from the disk. */
   holds(index: LogIndex, term: Term): boolean {
     if (this.durable.at(index) === term || this.durable.base >= index) return true;
-    return (
-      this.#acceptedLoss !== undefined && (this.#acceptedLoss.at(index) === term || this.#acceptedLoss.base >= index)
-    );
+    return this.#lost.some((log) => log.at(index) === term || log.base >= index);
   }
 
   /**
@@ -117,11 +117,14 @@ export class MemberLog {
     this.writtenState = emptyHardState;
   }
 
-  /** The disk has lost acknowledged data, and the simulator allows this. */
-  acceptDataLoss(): void {
-    const acceptedLoss = new LogTerms();
-    acceptedLoss.copyFrom(this.durable);
-    this.#acceptedLoss = acceptedLoss;
+  /** A fault has taken data from the disk. The next start shows what is left. */
+  onDataLoss(): void {
+    const lost = new LogTerms();
+    lost.copyFrom(this.durable);
+    this.#lost.push(lost);
+    this.durable.copyFrom(new LogTerms());
+    this.durableState = emptyHardState;
+    this.onPowerCut();
   }
 
   get last(): LogIndex {
@@ -236,6 +239,7 @@ export class MemberLog {
       else this.#at += value;
     }
     if (index === 0 || this.written.at(index) === term) return;
+    this.#reader.onSnapshot?.(index, term);
     this.written.startAt(index, term);
     this.#pend({ kind: "snapshot", inode, index, term });
   }

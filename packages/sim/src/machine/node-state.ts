@@ -1,5 +1,7 @@
 /** States of a simulated node. */
 import type { MessageType } from "@quorate/raft";
+import type { Directory } from "../disk/directory-tree.ts";
+import type { DataFacts } from "../histories/data-facts.ts";
 
 /** Why no process is running. */
 export type DownReason =
@@ -13,6 +15,8 @@ export type DownReason =
   | "refused"
   /** The member stopped because it was removed. */
   | "removed"
+  /** The member stopped because it met another disk or history. */
+  | "conflict"
   /** A supervisor stopped the process. */
   | "stopped";
 
@@ -33,10 +37,8 @@ export interface CrashAtSend {
   readonly crash: () => void;
 }
 
-/** Follows a node whose disk may lose what its member has promised. */
-export interface DataLossObserver {
-  /** A start finds less than was durable. Called before the member's log is replaced by what was found. */
-  onForgot(): void;
-  /** The member refuses to start. */
-  onRefused(): void;
+/** A copy of a disk. */
+export interface DiskImage {
+  readonly files: Directory;
+  readonly data: DataFacts;
 }

@@ -5,13 +5,14 @@ import { type LoopSpeed, MachineTime, ProcessClock } from "../time/clock.ts";
 import { RandomStream } from "../time/random-stream.ts";
 import { type CrashMode, SimDisk } from "../disk/disk.ts";
 import { DiskPort } from "../disk/disk-port.ts";
-import { Inode } from "../disk/directory-tree.ts";
+import { type Directory, Inode } from "../disk/directory-tree.ts";
 import { directoryFor } from "../network/cluster-directory.ts";
+import { copyOfData, type DataFacts, newData } from "../histories/data-facts.ts";
 import type { Host } from "../network/host.ts";
 import { type Scheduler, SimProcess } from "../time/scheduler.ts";
 import { MemberLog, type LogReader } from "./member-log.ts";
 import { type Network, NodeLink } from "../network/network.ts";
-import type { CrashAtSend, DataLossObserver, DownReason, InitialCluster } from "./node-state.ts";
+import type { CrashAtSend, DiskImage, DownReason, InitialCluster } from "./node-state.ts";
 import type { Plan } from "../plan.ts";
 import type { GlobalLog } from "../invariants/global-log.ts";
 
@@ -19,7 +20,13 @@ import type { GlobalLog } from "../invariants/global-log.ts";
 export interface NodeWatcher extends LogReaders {
   /** A process did not find all durable records of its log. */
   onMissing(node: SimNode, missing: string): void;
-  onBoot(node: SimNode, storage: Storage, afterPowerCut: boolean): void;
+  /** A fault has taken data from the disk. */
+  onDataLoss(node: SimNode): void;
+  onBooting(node: SimNode, options: MemberOptions): void;
+  onBoot(node: SimNode, member: Member): void;
+  onGivingWay(node: SimNode, member: Member): void;
+  /** `--rejoin` discards the directory. */
+  onDiscard(node: SimNode): void;
   onDown(node: SimNode): void;
   /** An error that no fault explains. */
   onBroken(node: SimNode, error: unknown): void;
@@ -42,7 +49,9 @@ export interface NodeWorld {
   readonly logLines: ((node: string, level: LogLevel, message: string, fields: unknown) => void) | undefined;
 }
 
-const logDirectory = "/data/member/wal";
+export const clusterToken = "sim";
+const memberDirectory = "/data/member";
+const logDirectory = `${memberDirectory}/wal`;
 /** A new segment has another suffix until it is complete. Its records count after it was renamed. */
 const segmentSuffix = ".wal";
 const clientUrl = (name: string): string => `http://${name}:2379`;
@@ -63,18 +72,28 @@ export class SimNode implements Host {
   /** The error of the last start that failed. */
   startError = "";
   initialCluster: InitialCluster;
-  /** The member had a data directory. It must not start without one again. */
-  wasStarted = false;
-  /** The disk was replaced or restored from a copy, so acknowledged data is missing. */
-  hasLostData = false;
-  /** Set while the disk may lose acknowledged data. */
-  risk: DataLossObserver | undefined;
+  /** What the simulator knows about the data directory. */
+  data: DataFacts = newData();
+  /** The directories that the machine had before. */
+  readonly formerData: { readonly data: DataFacts; readonly untilUs: number }[] = [];
+  /** A member has stopped on this directory, because it has met another disk or history. */
+  hasConflict = false;
+  /** Operators have given up this machine. */
+  isRetired = false;
+  /** A fault of the disk may take acknowledged data, and the next start shows whether it has. */
+  mayForget = false;
+  /** The disk has data that was never written, and no start has succeeded since. */
+  isDamaged = false;
   /** Number of successful starts. */
   starts = 0;
-  /** Value of `starts` when the disk was damaged; −1 after the damage was repaired. */
-  corruptedAtStart = -1;
+  /** When the last process began. */
+  bootUs = 0;
+  /** Supervisors start no process before this time. */
+  keptDownUntilUs = 0;
   /** Options for the next starts. */
   readonly overrides: Partial<MemberOptions> = {};
+  /** Options that the operator removes after a successful start. */
+  nextStart: Partial<MemberOptions> = {};
   /** Speed of the event loop. */
   readonly speed: LoopSpeed;
   /** A planned crash before or after a message. */
@@ -87,6 +106,8 @@ export class SimNode implements Host {
   /** The durable hard state when the process started. */
   durableAtStart: HardState = { term: 0, vote: noMember, commit: 0 };
   #link: NodeLink | undefined;
+  /** The directory that `--rejoin` has discarded last. */
+  #discarded: Directory | undefined;
   readonly #world: NodeWorld;
 
   constructor(world: NodeWorld, name: string, number: number, initialCluster: InitialCluster) {
@@ -113,6 +134,12 @@ export class SimNode implements Host {
       },
       onSyncStart: (inode) => this.log.onSyncStart(inode.number),
       onNames: () => this.log.advance(),
+      onMoved: (from, directory) => {
+        if (from !== memberDirectory) return;
+        world.watcher.onDiscard(this);
+        this.#discarded = directory;
+        this.#setData(newData());
+      },
     };
     world.network.hosts.set(this.url, this);
   }
@@ -155,7 +182,7 @@ export class SimNode implements Host {
       advertiseClientUrls: [clientUrl(this.name)],
       initialCluster: this.initialCluster.cluster,
       initialClusterState: this.initialCluster.state,
-      initialClusterToken: "sim",
+      initialClusterToken: clusterToken,
       heartbeatMs: plan.heartbeatMs,
       electionMs: plan.electionMs,
       initialElectionTickAdvance: true,
@@ -173,6 +200,7 @@ export class SimNode implements Host {
       requestBytesMax: 1024 * 1024,
       txnOpsMax: 128,
       learnersMax: plan.learnersMax,
+      memberAddPolicy: plan.memberAddPolicy,
       leaseCheckpoints: plan.leaseCheckpointMs > 0,
       leaseCheckpointMs: plan.leaseCheckpointMs,
       keysAtOnce: plan.keysAtOnce,
@@ -180,6 +208,7 @@ export class SimNode implements Host {
       serverVersion: "3.6.14",
       unsafeNoFsync: false,
       ...this.overrides,
+      ...this.nextStart,
       ...this.#world.overrides,
     };
   }
@@ -200,6 +229,7 @@ export class SimNode implements Host {
     this.process = process;
     this.downReason = undefined;
     this.boots += 1;
+    this.bootUs = scheduler.nowUs;
     const random = new RandomStream(plan.seed, `process ${this.name} ${this.boots}`);
     const disk = new DiskPort(this.disk, process, () => this.time.wallMs());
     const ports: MemberPorts = {
@@ -211,7 +241,8 @@ export class SimNode implements Host {
     };
     const options = this.#options();
     watcher.onNote(`${this.name} starts`);
-    if (this.risk !== undefined) this.log.expectOlderState();
+    watcher.onBooting(this, options);
+    if (this.mayForget) this.log.expectOlderState();
     Storage.open(options, ports).then(
       (storage) => {
         if (process.alive) this.#start(options, ports, storage, process);
@@ -230,7 +261,9 @@ export class SimNode implements Host {
     this.starts += 1;
     this.durableAtStart = missing === undefined ? this.log.durableState : initial.hardState;
     this.log.reopen(initial, this.#logIsDurable());
-    this.wasStarted = true;
+    this.isDamaged = false;
+    this.mayForget &&= this.disk.faults.dropsSyncs || this.disk.droppedSyncs > 0;
+    this.nextStart = {};
     const link = new NodeLink(network, this, process);
     this.#link = link;
     try {
@@ -238,8 +271,9 @@ export class SimNode implements Host {
         if (process.alive) this.#onStop(reason);
       });
       this.member = member;
+      link.member = member;
       this.listeningUs = scheduler.nowUs;
-      watcher.onBoot(this, storage, this.powerLost);
+      watcher.onBoot(this, member);
       this.powerLost = false;
       member.start();
       watcher.onNote(`${this.name} is up, applied ${initial.applied}, term ${initial.hardState.term}`);
@@ -260,6 +294,7 @@ export class SimNode implements Host {
     const message = errorText(error);
     this.#end("refused");
     this.startError = message;
+    Object.assign(this.nextStart, { forceNewCluster: false });
     this.#world.watcher.onNote(`${this.name} does not start: ${message}`);
     if (!(error instanceof BootError)) this.#world.watcher.onBroken(this, error);
     this.#world.watcher.onDown(this);
@@ -267,15 +302,32 @@ export class SimNode implements Host {
 
   #onStop(reason: StopReason): void {
     const { watcher } = this.#world;
+    if (reason.kind === "conflict" || reason.kind === "rejoin") {
+      this.#giveWay(reason);
+      return;
+    }
     this.#end(reason.kind === "removed" ? "removed" : "failed");
     this.removalUnconfirmed = reason.kind === "removed" && !reason.known;
     if (reason.kind === "removed") watcher.onNote(`${this.name} stops: it was removed`);
-    else if (reason.kind !== "fatal") watcher.onBroken(this, reason.kind);
     else {
       watcher.onNote(`${this.name} stops: ${String(reason.error)}`);
       if (!isDiskFailure(reason.error)) watcher.onBroken(this, reason.error);
     }
     watcher.onDown(this);
+  }
+
+  /** The member has met another disk or history, and stops in order. */
+  #giveWay(reason: Extract<StopReason, { kind: "conflict" | "rejoin" }>): void {
+    const { watcher } = this.#world;
+    const { member } = this;
+    if (member === undefined) return;
+    const isConflict = reason.kind === "conflict";
+    watcher.onNote(`${this.name} gives way: ${isConflict ? reason.message : "it starts again to rejoin"}`);
+    watcher.onGivingWay(this, member);
+    this.hasConflict = true;
+    this.removalUnconfirmed = false;
+    const downReason = isConflict ? (reason.isFinal ? "removed" : "conflict") : "stopped";
+    this.#close(member, downReason).catch((error: unknown) => watcher.onBroken(this, error));
   }
 
   #end(downReason: DownReason): void {
@@ -320,7 +372,43 @@ export class SimNode implements Host {
   cutPower(mode: CrashMode): void {
     this.disk.crash(mode);
     this.log.onPowerCut();
+    if (this.#discarded !== undefined && this.disk.names.find(memberDirectory) === this.#discarded) {
+      this.#discarded = undefined;
+      this.data = this.formerData.pop()?.data ?? this.data;
+    }
     this.powerLost = true;
+  }
+
+  image(): DiskImage {
+    return { files: this.disk.image(), data: copyOfData(this.data) };
+  }
+
+  /** Kills the process, and gives the machine another disk. @param image undefined for an empty disk. */
+  replaceDisk(image: DiskImage | undefined, kind: "files" | "blocks" = "blocks"): void {
+    this.kill();
+    if (image === undefined) this.disk.wipe();
+    else this.disk.restore(image.files, kind);
+    this.nextStart = {};
+    this.#setData(image === undefined ? newData() : copyOfData(image.data));
+  }
+
+  #setData(data: DataFacts): void {
+    this.formerData.push({ data: this.data, untilUs: this.#world.scheduler.nowUs });
+    this.data = data;
+    this.hasConflict = false;
+    this.#world.watcher.onDataLoss(this);
+  }
+
+  wipe(): void {
+    this.replaceDisk(undefined);
+    this.isDamaged = false;
+  }
+
+  /** Restores an earlier copy of the disk. @param flags for the next start. */
+  rollBack(image: DiskImage, kind: "files" | "blocks", flags: Partial<MemberOptions> = {}): void {
+    this.replaceDisk(image, kind);
+    this.data.rollback = kind === "files" || flags.restored === true ? "copy" : "silent";
+    this.nextStart = { ...flags };
   }
 
   /** Stops the process in order, as a supervisor does. */
@@ -329,16 +417,23 @@ export class SimNode implements Host {
     if (member === undefined || process === undefined) return;
     try {
       await member.leadership.handOver();
-      if (!process.alive) return;
-      // A process closes its listeners first.
-      this.member = undefined;
-      await member.stop();
     } catch (error) {
       if (process.alive) this.#onStop({ kind: "fatal", error });
-      return;
     }
-    if (!process.alive) return;
-    this.#end("stopped");
+    if (this.member === member) await this.#close(member, "stopped");
+  }
+
+  async #close(member: Member, downReason: DownReason): Promise<void> {
+    const { process } = this;
+    // A process closes its listeners first.
+    this.member = undefined;
+    try {
+      await member.stop();
+    } catch (error) {
+      if (process?.alive === true) this.#onStop({ kind: "fatal", error });
+    }
+    if (process?.alive !== true) return;
+    this.#end(downReason);
     this.#world.watcher.onNote(`${this.name} has stopped`);
     this.#world.watcher.onDown(this);
   }

@@ -2,6 +2,7 @@ import { errorText } from "@quorate/base";
 import type { ClusterDirectory, LeaseAnswer, PromoteAnswer, RemoteCluster } from "@quorate/member";
 import type { Host } from "./host.ts";
 import { EventKind, type SimProcess } from "../time/scheduler.ts";
+import { post } from "./identity-call.ts";
 import type { Network } from "./network.ts";
 
 const serverVersion = "3.6.14";
@@ -75,7 +76,7 @@ export function directoryFor(network: Network, from: Host, process: SimProcess):
         if (member === undefined) throw new Error("not running");
         const members = member.machine.membership.list();
         const { clusterId } = member;
-        if (!network.hidesStarted) return { clusterId, members };
+        if (!network.hidesIdentities) return { clusterId, members };
         return { clusterId, members: members.map((one) => ({ ...one, name: "", clientUrls: [] })) };
       });
       if (answer === undefined) throw new Error("nobody answers");
@@ -86,7 +87,7 @@ export function directoryFor(network: Network, from: Host, process: SimProcess):
         server: serverVersion,
         cluster: member?.machine.membership.clusterVersion ?? "",
       })),
-    identity: async () => ({ kind: "foreign" }),
+    identity: async (urls, body, timeoutMs) => await post(network, { from, process, urls, body, timeoutMs }),
     sameUrls: async (a, b) =>
       a.join() === b.join() ? { same: true } : { same: false, reason: `${a.join()} != ${b.join()}` },
     promote: async (urls, id): Promise<PromoteAnswer> => {

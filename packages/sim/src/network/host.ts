@@ -12,6 +12,8 @@ export interface Host {
   readonly member: Member | undefined;
   /** Time at which its process started to listen. */
   readonly listeningUs: number;
+  /** The power was cut after its last process had started. */
+  readonly powerLost: boolean;
   /** Called before and after its process sends a message. The process may crash there. */
   onSending(message: Message, isSent: boolean): void;
   /** A connection to another machine was refused. */
@@ -22,5 +24,9 @@ export interface Host {
 
 /** Receives all messages. */
 export interface MessageWatcher {
-  onSend(from: Host, message: Message): void;
+  /**
+   * @param to the machine at the URL of the addressee.
+   * @returns what to call when the message arrives.
+   */
+  onSend(from: Host, message: Message, to: Host | undefined): (() => void) | undefined;
 }

@@ -1,5 +1,5 @@
-import type { ClusterId, MemberId } from "@quorate/base";
-import type { OutgoingDatabase, PeerLink } from "@quorate/member";
+import type { MemberId } from "@quorate/base";
+import type { Member, OutgoingDatabase, PeerLink } from "@quorate/member";
 import { decodeMessage, encodeMessage, type Message, MessageType } from "@quorate/raft";
 import type { RandomStream } from "../time/random-stream.ts";
 import { DeadProcessError } from "../disk/disk.ts";
@@ -16,19 +16,27 @@ const redialUs = 100_000;
 const refusedRedials = 3;
 const replayKept = 16;
 
+/** A message on its way. */
+interface SentMessage {
+  readonly to: Host;
+  readonly bytes: Uint8Array;
+  /** Names the process that has sent it. */
+  readonly badge: string | undefined;
+}
+
 export class Network {
   readonly scheduler: Scheduler;
   readonly random: RandomStream;
   readonly hosts: Map<string, Host> = new Map();
   watcher: MessageWatcher | undefined;
   /** Some earlier messages, to be replayed. */
-  readonly old: { readonly to: Host; readonly bytes: Uint8Array }[] = [];
+  readonly old: SentMessage[] = [];
   keepsOld = false;
   /**
-   * Members do not tell that a member was started before. So a new process can take over the identity of an old one, as
-   * in etcd.
+   * Members have no cards, and do not tell that a member was started before. So a new process can take over the identity
+   * of an old one, as in etcd.
    */
-  hidesStarted = false;
+  hidesIdentities = false;
   readonly #latencyUs: number;
   readonly #jitterUs: number;
   readonly #links: (Link | undefined)[][] = [];
@@ -139,19 +147,19 @@ export class Network {
   }
 
   /** Keeps a message to replay it later. */
-  keep(to: Host, bytes: Uint8Array): void {
+  keep(message: SentMessage): void {
     if (!this.keepsOld) return;
-    if (this.old.length < replayKept) this.old.push({ to, bytes });
-    else if (this.random.chance(20)) this.old[this.random.below(replayKept)] = { to, bytes };
+    if (this.old.length < replayKept) this.old.push(message);
+    else if (this.random.chance(20)) this.old[this.random.below(replayKept)] = message;
   }
 
   /** Sends some earlier messages again. */
   replay(): void {
-    for (const { to, bytes } of this.old) {
+    for (const { to, bytes, badge } of this.old) {
       if (!this.random.chance(500) || to.process === undefined) continue;
       this.scheduler.after(this.random.below(200_000), EventKind.message, to.process, () => {
         const message = decodeMessage(bytes);
-        if (to.member !== undefined && to.member.id === message.to) to.member.step(message);
+        if (to.member !== undefined && to.member.id === message.to) to.member.step(message, "streamed", badge);
       });
     }
   }
@@ -171,6 +179,13 @@ export class NodeLink implements PeerLink {
     this.#network = network;
     this.#host = host;
     this.#process = process;
+  }
+
+  /** The member of this process. The host may have another one when a message arrives. */
+  member: Member | undefined;
+
+  get badge(): string | undefined {
+    return this.#network.hidesIdentities ? undefined : this.member?.identity.badge;
   }
 
   addPeer(id: MemberId, urls: readonly string[]): void {
@@ -213,8 +228,8 @@ export class NodeLink implements PeerLink {
 
   #transmit(message: Message): void {
     const network = this.#network;
-    network.watcher?.onSend(this.#host, message);
     const to = this.#hostOf(message.to);
+    const onArrival = network.watcher?.onSend(this.#host, message, to);
     if (to === undefined) return;
     if (to.process?.alive !== true || to.member === undefined) {
       this.#reportUnreachable(message.to);
@@ -222,15 +237,17 @@ export class NodeLink implements PeerLink {
     }
     const bytes = encodeMessage(message);
     const once = message.type === MessageType.prop;
-    if (!once) network.keep(to, bytes);
+    const sent = { to, bytes, badge: this.badge };
+    if (!once) network.keep(sent);
     const stream = message.type === MessageType.app ? 1 : 0;
     network.transmit(this.#host, to, bytes, stream, once, () => {
       network.scheduler.mixBytes(bytes);
-      this.#deliver(to, bytes);
+      onArrival?.();
+      this.#deliver(sent);
     });
   }
 
-  #deliver(to: Host, bytes: Uint8Array): void {
+  #deliver({ to, bytes, badge }: SentMessage): void {
     const message = decodeMessage(bytes);
     const { member } = to;
     if (member === undefined || !this.isAddressee(to, message.to)) return;
@@ -240,13 +257,13 @@ export class NodeLink implements PeerLink {
       if (message.from === this.#host.member?.id) this.reportRemoval(to);
       return;
     }
-    member.step(message);
+    member.step(message, "streamed", badge);
   }
 
   /** Tells the other side which member has connected. */
   #announceSender(to: Host): void {
     const self = this.#host.member;
-    if (self === undefined) return;
+    if (self === undefined || self !== this.member) return;
     const recorded = self.machine.membership.get(self.id)?.peerUrls ?? [];
     to.onConnection(self.id, recorded.length > 0 ? recorded : self.options.advertisePeerUrls);
   }
@@ -265,8 +282,7 @@ export class NodeLink implements PeerLink {
 
   /** Whether the host runs the member that a message is for, in the same cluster. */
   isAddressee(to: Host, id: MemberId): boolean {
-    const clusterId: ClusterId | undefined = this.#host.member?.clusterId;
-    return to.member?.id === id && (clusterId === undefined || to.member.clusterId === clusterId);
+    return to.member?.id === id && to.member.clusterId === this.member?.clusterId;
   }
 
   /** Tells this member that it was removed, as the response to its message. */
@@ -290,8 +306,8 @@ export class NodeLink implements PeerLink {
   }
 
   sendSnapshot(message: Message, database: OutgoingDatabase): void {
-    this.#network.watcher?.onSend(this.#host, message);
     const to = this.#hostOf(message.to);
+    this.#network.watcher?.onSend(this.#host, message, to)?.();
     new SnapshotTransfer(this.#network, this, {
       from: this.#host,
       fromProcess: this.#process,
@@ -303,7 +319,7 @@ export class NodeLink implements PeerLink {
 
   activeSince(id: MemberId): number {
     const to = this.#hostOf(id);
-    if (to === undefined || !this.#peers.has(id)) return 0;
+    if (to === undefined || !this.#peers.has(id) || !this.isAddressee(to, id)) return 0;
     const sinceUs = this.#network.connectedSinceUs(this.#host, to);
     if (sinceUs === 0) return 0;
     return Math.max(1, this.#host.time.localUs(Math.max(sinceUs, this.#addedUs.get(id) ?? 0)) / 1000);

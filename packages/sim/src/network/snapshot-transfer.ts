@@ -13,6 +13,7 @@ interface Carrier {
 }
 
 interface Sender {
+  readonly badge: string | undefined;
   isAddressee(to: Host, id: MemberId): boolean;
 }
 
@@ -167,7 +168,7 @@ export class SnapshotTransfer {
     sink.commit().then(
       () => {
         if (process?.alive !== true || to.process !== process) return;
-        to.member?.step(decodeMessage(bytes));
+        to.member?.step(decodeMessage(bytes), "streamed", this.#sender.badge);
         this.#report(true);
       },
       () => this.#report(false),

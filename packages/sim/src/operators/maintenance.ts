@@ -66,7 +66,7 @@ export class Maintenance {
         const key = `${revision} ${compactRevision}`;
         const known = this.#hashes.get(key);
         if (known === undefined) this.#hashes.set(key, { hash, name });
-        else if (known.hash !== hash) {
+        else if (known.hash !== hash && this.#world.hasOneLog) {
           const texts = `${known.name} hashes it to ${known.hash}, and ${name} to ${hash}`;
           this.#world.fail(new Violation("G3", `revision ${revision}, compacted to ${compactRevision}: ${texts}`));
         }

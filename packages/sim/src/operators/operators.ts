@@ -10,10 +10,8 @@ import {
   newEntry,
   newMessage,
 } from "@quorate/raft";
-import { DataLossRisk } from "../faults/data-loss.ts";
 import { RandomStream } from "../time/random-stream.ts";
 import { EventKind } from "../time/scheduler.ts";
-import { isChange } from "../invariants/global-log.ts";
 import type { SimNode } from "../machine/node.ts";
 import type { OperatorKind } from "../plan.ts";
 import { Maintenance } from "./maintenance.ts";
@@ -23,17 +21,6 @@ import type { World } from "../world.ts";
 const machinesMax = 14;
 const checkIntervalUs = 500_000;
 const removalUs = 8_000_000;
-/** After this time, each requested change is in a log or lost. */
-const quietPeriodUs = 6_000_000;
-/** An action is dropped when changes of members are pending for longer than this. */
-const waitMaxUs = 20_000_000;
-
-/** An action that must not overlap with a change of members. */
-interface WaitingAction {
-  readonly run: (release: () => void) => void;
-  readonly release: () => void;
-  readonly untilUs: number;
-}
 
 /** Operators that add, promote, remove and replace members, as far as the members allow it. */
 export class Operators {
@@ -48,16 +35,9 @@ export class Operators {
   readonly #joining: Set<SimNode> = new Set();
   /** Members whose disk is lost. Operators remove them. */
   readonly #lost: Map<SimNode, MemberId> = new Map();
-  /** While there are any, operators only remove lost members. */
-  readonly #holds: Set<object> = new Set();
-  readonly #waiting: Set<WaitingAction> = new Set();
-  readonly #risks: Set<DataLossRisk> = new Set();
   readonly #maintenance: Maintenance;
   #removingUntilUs = 0;
   #asked = 0;
-  #settledCount = 0;
-  /** Time of the last request for a change, or of its response. */
-  #movedUs = -quietPeriodUs;
 
   constructor(world: World) {
     this.world = world;
@@ -75,68 +55,21 @@ export class Operators {
   finish(): void {
     this.finishing = true;
     this.#maintenance.running = false;
-    for (const { release } of this.#waiting) release();
-    this.#waiting.clear();
+    if (!this.world.plan.hasDisasters) return;
+    // The recovery takes over.
+    this.#joining.clear();
+    this.#lost.clear();
   }
 
-  /** Prevents changes of members until the returned function is called. */
-  hold(): () => void {
-    const hold = {};
-    this.#holds.add(hold);
-    return () => this.#holds.delete(hold);
+  /** Whether a request has had no response. Its member may still propose it, unless the process has ended. */
+  get hasOpenRequest(): boolean {
+    return this.#asked > this.succeeded + this.failed;
   }
 
-  /**
-   * Prevents changes of members, and calls `run` as soon as none is pending. Changes are allowed again when `run` calls
-   * its argument, or when the action was dropped because a change took too long.
-   */
-  whenNoChangePending(run: (release: () => void) => void): void {
-    this.#waiting.add({ run, release: this.hold(), untilUs: this.world.scheduler.nowUs + waitMaxUs });
-  }
-
-  /** A disk may lose acknowledged data. Prevents changes of members until that is over. */
-  addRisk(node: SimNode, release: () => void): DataLossRisk {
-    const risk = new DataLossRisk(this.world, this, node, release);
-    this.#risks.add(risk);
-    return risk;
-  }
-
-  get riskCount(): number {
-    return this.#risks.size;
-  }
-
-  /** Whether no change of members is pending in any log or message. */
-  #noChangePending(): boolean {
-    const { world } = this;
-    const { scheduler, globalLog } = world;
-    if (this.#settledCount < this.#asked || scheduler.nowUs - this.#movedUs < quietPeriodUs) return false;
-    const leader = world.leader()?.member;
-    if (leader === undefined) return false;
-    for (const member of world.runningMembers()) if (member.raftStatus().config.votersOutgoing.length > 0) return false;
-    for (const { log } of world.nodes) if (log.changesAbove(globalLog.commit) > 0) return false;
-    for (let index = leader.applied + 1; index <= globalLog.commit; index++) {
-      const entry = globalLog.committed(index);
-      if (entry !== undefined && isChange(entry)) return false;
-    }
-    return true;
-  }
-
-  #runWaiting(): void {
-    if (this.#waiting.size === 0) return;
-    const noChangePending = this.#noChangePending();
-    for (const waiting of this.#waiting) {
-      if (!noChangePending && this.world.scheduler.nowUs < waiting.untilUs) continue;
-      this.#waiting.delete(waiting);
-      if (noChangePending) waiting.run(waiting.release);
-      else waiting.release();
-    }
-  }
-
-  /** Whether all added members run, and all members with a lost disk were removed. */
+  /** Whether all added members run. */
   get settled(): boolean {
     const members = this.#mostAdvanced()?.machine.membership;
     if (members === undefined) return false;
-    for (const id of this.#lost.values()) if (!members.isRemoved(id)) return false;
     for (const node of this.#joining) {
       if (!node.isUp && members.list().some(({ peerUrls }) => peerUrls.includes(node.url))) return false;
     }
@@ -149,8 +82,7 @@ export class Operators {
     const gapUs = this.#random.below(2 * plan.operatorGapUs + 1);
     scheduler.after(gapUs, EventKind.operator, undefined, () => {
       if (this.finishing) return;
-      if (plan.operators.length > 0 && this.#holds.size === 0 && this.lostCount === 0)
-        this.#act(this.#random.pick(plan.operators));
+      if (plan.operators.length > 0 && this.#lostCount === 0) this.#act(this.#random.pick(plan.operators));
       this.#later();
     });
   }
@@ -180,23 +112,17 @@ export class Operators {
     return this.#random.pickAny(this.world.runningMembers());
   }
 
-  #follow(what: string, promise: Promise<unknown>): void {
+  /** Notes a request and its outcome in the timeline. */
+  follow(what: string, promise: Promise<unknown>): void {
     this.#asked += 1;
-    this.#movedUs = this.world.scheduler.nowUs;
     const number = this.#asked;
     this.world.note(`operator ${number}: ${what}`);
-    const onSettled = (): void => {
-      this.#settledCount += 1;
-      this.#movedUs = this.world.scheduler.nowUs;
-    };
     promise.then(
       () => {
-        onSettled();
         this.succeeded += 1;
         this.world.note(`operator ${number}: done`);
       },
       (error: unknown) => {
-        onSettled();
         this.failed += 1;
         this.world.note(`operator ${number}: ${errorText(error)}`);
       },
@@ -215,13 +141,13 @@ export class Operators {
         return;
       case "promote":
         for (const { id, isLearner } of members) {
-          if (isLearner) this.#follow(`promote ${hexId(id)} at ${at}`, member.changes.promote(id));
+          if (isLearner) this.follow(`promote ${hexId(id)} at ${at}`, member.changes.promote(id));
         }
         return;
       case "remove": {
         const target = this.#random.pickAny(members);
         if (target !== undefined && members.length > 1) {
-          this.#follow(`remove ${hexId(target.id)} at ${at}`, member.changes.remove(target.id));
+          this.follow(`remove ${hexId(target.id)} at ${at}`, member.changes.remove(target.id));
         }
         return;
       }
@@ -243,7 +169,7 @@ export class Operators {
     const node = world.addNode(`m${world.nodes.length + 1}`, { state: "existing", cluster: new Map() });
     this.#joining.add(node);
     const what = isLearner ? "learner" : "voter";
-    this.#follow(`add ${node.name} as ${what} at ${member.options.name}`, member.changes.add([node.url], isLearner));
+    this.follow(`add ${node.name} as ${what} at ${member.options.name}`, member.changes.add([node.url], isLearner));
   }
 
   #update(member: Member): void {
@@ -252,7 +178,7 @@ export class Operators {
     if (target?.member === undefined) return;
     const url = `http://${target.name}-${this.#asked}:2380`;
     world.network.hosts.set(url, target);
-    this.#follow(
+    this.follow(
       `update ${target.name} to ${url} at ${member.options.name}`,
       member.changes.update(target.member.id, [url]),
     );
@@ -262,7 +188,7 @@ export class Operators {
     const leader = this.world.leader()?.member;
     const target = this.#random.pickAny(leader?.machine.membership.list() ?? []);
     if (leader === undefined || target === undefined) return;
-    this.#follow(`move leader to ${hexId(target.id)}`, leader.leadership.moveTo(target.id));
+    this.follow(`move leader to ${hexId(target.id)}`, leader.leadership.moveTo(target.id));
   }
 
   /** Returns the members that are recorded as voters but are learners in Raft's configuration. */
@@ -292,18 +218,18 @@ export class Operators {
     const from = leader.machine.membership.list().find(({ id }) => id !== leader.id)?.id ?? leader.id;
     const entry = newEntry(EntryType.confChangeV2, 0, 0, data);
     const message: Message = { ...newMessage(MessageType.prop, leader.id, from, 0), entries: [entry] };
-    this.#movedUs = this.world.scheduler.nowUs;
     this.world.note(`joint change: ${changes.map(({ type, nodeId }) => `${type} ${hexId(nodeId)}`).join(", ")}`);
     leader.step(message);
   }
 
   /** The disk of a member is lost. Operators remove the member and add another machine. */
   replace(node: SimNode, id: MemberId): void {
+    node.isRetired = true;
     this.#lost.set(node, id);
   }
 
   /** Number of members with a lost disk that have not been removed yet. */
-  get lostCount(): number {
+  get #lostCount(): number {
     const members = this.#mostAdvanced()?.machine.membership;
     let count = 0;
     for (const id of this.#lost.values()) if (members?.isRemoved(id) !== true) count += 1;
@@ -311,19 +237,17 @@ export class Operators {
   }
 
   #check(): void {
-    this.#runWaiting();
-    for (const risk of this.#risks) if (risk.maybeEnd()) this.#risks.delete(risk);
     const mostAdvanced = this.#mostAdvanced();
     if (mostAdvanced === undefined) return;
     for (const node of this.#joining) this.#maybeBoot(node, mostAdvanced);
     this.#removeLost(mostAdvanced);
-    if (!this.finishing || this.#holds.size > 0 || this.lostCount > 0) return;
+    if (!this.finishing || this.#lostCount > 0) return;
     if (this.world.plan.operators.includes("joint")) this.#swap();
   }
 
   /** Starts a new machine after its member was added, with the list of members that the most advanced member has. */
   #maybeBoot(node: SimNode, mostAdvanced: Member): void {
-    if (node.isAlive || node.wasStarted || node.downReason === "removed") return;
+    if (node.isAlive || node.starts > 0 || node.downReason === "removed") return;
     const list = mostAdvanced.machine.membership.list();
     if (!list.some(({ peerUrls }) => peerUrls.includes(node.url))) return;
     node.initialCluster = { state: "existing", cluster: this.world.clusterAsSeenBy(mostAdvanced) };
@@ -345,7 +269,7 @@ export class Operators {
       const removal = mostAdvanced.changes.remove(id).finally(() => {
         this.#removingUntilUs = 0;
       });
-      this.#follow(`remove ${node.name}, whose disk is gone`, removal);
+      this.follow(`remove ${node.name}, whose disk is gone`, removal);
       return;
     }
   }

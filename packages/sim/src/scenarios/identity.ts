@@ -1,9 +1,13 @@
 /** Members that come back without their data: M24, M26 to M29, D22. */
-import type { MemberId } from "@quorate/base";
 import { MessageType } from "@quorate/raft";
-import type { Directory } from "../disk/directory-tree.ts";
-import { Violation } from "../invariants/violation.ts";
+import { meetingUs } from "../histories/contacts.ts";
+import type { DiskImage } from "../machine/node-state.ts";
 import type { Scenario, ScenarioCluster } from "./scenario-cluster.ts";
+
+/** The simulator then knows that the members have met. */
+const meetingMs = meetingUs / 1000 + 500;
+/** Lets the simulator find out which members can reach each other. */
+const withContacts = { hasDisasters: true } as const;
 
 const keys: readonly string[] = Array.from({ length: 10 }, (_, i) => `k${i + 11}`);
 
@@ -12,7 +16,9 @@ const keys: readonly string[] = Array.from({ length: 10 }, (_, i) => `k${i + 11}
  * of m2 is wiped.
  */
 async function loseTwo(cluster: ScenarioCluster): Promise<void> {
-  await cluster.ready();
+  const [leader] = await cluster.ready();
+  if (leader === "m3") await cluster.member(leader).leadership.moveTo(cluster.id("m1"));
+  await cluster.wait(meetingMs);
   await cluster.mustPut("before", "1");
   await cluster.converged();
   cluster.kill("m3");
@@ -29,9 +35,6 @@ const restartExisting = (cluster: ScenarioCluster): void => {
   node.initialCluster = { ...node.initialCluster, state: "existing" };
   node.boot();
 };
-
-/** Checks that fail after a majority has lost its data, in addition to the loss that clients see. */
-const consequences = ["I1", "I2", "I3", "I4", "I5", "I6", "I7", "I11", "I12", "I13", "I14", "I17", "G8"];
 
 export const wipedVoter: Scenario = {
   id: "M24",
@@ -58,19 +61,16 @@ export const wipedVoter: Scenario = {
   },
 };
 
-/**
- * Uses etcd's rules, which let a wiped member rejoin as if it had never been started. Shows that clients lose
- * acknowledged writes.
- */
+/** Uses etcd's rules, which let a wiped member rejoin as if it had never been started. */
 export const wipedVoterByEtcd: Scenario = {
   id: "M24-etcd",
   title: "by etcd's rules, which let a wiped voter back in as if it were new, acknowledged writes are lost",
   members: 3,
-  finding: "G2",
-  options: { tolerate: consequences },
+  finding: "I3",
+  plan: withContacts,
   run: async (cluster) => {
     await loseTwo(cluster);
-    cluster.world.network.hidesStarted = true;
+    cluster.world.network.hidesIdentities = true;
     restartExisting(cluster);
     await cluster.until("m2 to run", () => {
       const node = cluster.node("m2");
@@ -78,39 +78,29 @@ export const wipedVoterByEtcd: Scenario = {
       if (node.downReason === "refused") node.boot();
       return node.isUp;
     });
-    const leader = await cluster.leader();
-    await cluster.mustPut("after", "1");
-    const lost: string[] = [];
-    for (const key of keys) if ((await cluster.get(leader, key)) === undefined) lost.push(key);
-    cluster.facts.set("lost", lost.length);
-    cluster.facts.set("caught", cluster.world.tolerated.length);
-    if (lost.length > 0) throw new Violation("G2", `the acknowledged writes of ${lost.join(" ")} are lost`);
+    await cluster.leader();
   },
 };
 
-/** Returns how often the leader has noticed that a member lacks acknowledged entries. */
-const regressions = (cluster: ScenarioCluster, leader: string, id: MemberId): number =>
-  cluster
-    .member(leader)
-    .raftStatus()
-    .progress.find((progress) => progress.id === id)?.regressions ?? 0;
-
-const behind = "has lost entries that";
-
-/** Checks that a member with lost data is refilled by the leader, and that the cluster has kept all writes. */
-async function expectRefilled(cluster: ScenarioCluster, leader: string, victim: string): Promise<void> {
-  cluster.expect(cluster.leaderNow() === leader, "G7", "another leads");
-  cluster.expect(regressions(cluster, leader, cluster.id(victim)) > 0, "M26", "the leader has not counted the loss");
+/** Checks that the cluster has kept all writes, and that `victim` has them too. */
+async function expectAllWrites(cluster: ScenarioCluster, victim: string): Promise<void> {
   await cluster.mustPut("after", "1");
   await cluster.converged();
+  const leader = await cluster.leader();
   for (const key of keys) {
-    cluster.expect(
-      (await cluster.get(leader, key)) === `value of ${key}`,
-      "G2",
-      `the acknowledged write of ${key} is lost`,
-    );
-    cluster.expect(cluster.stored(victim, key) === `value of ${key}`, "G3", `${victim} lacks ${key}`);
+    const value = `value of ${key}`;
+    cluster.expect((await cluster.get(leader, key)) === value, "G2", `the acknowledged write of ${key} is lost`);
+    cluster.expect(cluster.stored(victim, key) === value, "G3", `${victim} lacks ${key}`);
   }
+}
+
+/** Checks that a member notices its lost data, gets it from the same leader, and then takes part again. */
+async function expectRefilled(cluster: ScenarioCluster, leader: string, victim: string): Promise<void> {
+  const { identity } = cluster.member(victim);
+  await cluster.until("it to be fenced", () => identity.fencedCount > 0);
+  await cluster.until("its fence to end", () => identity.fence === undefined);
+  cluster.expect(cluster.leaderNow() === leader, "G7", "another leads");
+  await expectAllWrites(cluster, victim);
 }
 
 /** Counts the votes that a node grants from now on. */
@@ -124,26 +114,29 @@ function votesOf(cluster: ScenarioCluster, voter: string): { count: number } {
 
 export const wipedAlone: Scenario = {
   id: "M26",
-  title: "a wiped voter that starts without its peers grants no vote, and the leader refills it and counts the loss",
+  title: "a wiped voter that starts without its peers gets no entry and no vote, and --rejoin replaces it",
   members: 3,
-  // The member does lose acknowledged data, and cannot detect it yet. The two others must keep everything.
-  options: { tolerate: ["I5", "I6"] },
+  plan: withContacts,
   run: async (cluster) => {
-    await cluster.ready();
+    const [leader, victim] = await cluster.readyForChanges();
     for (const key of keys) await cluster.mustPut(key, `value of ${key}`);
-    await cluster.converged();
-    const leader = await cluster.leader();
-    const victim = cluster.others(leader)[0] as string;
+    const id = cluster.id(victim);
+    const node = cluster.node(victim);
     cluster.isolate(victim);
     cluster.wipe(victim);
     const votes = votesOf(cluster, victim);
     await cluster.bootAndWait(victim);
     await cluster.wait(4_000);
     cluster.heal();
-    await cluster.until("it to follow", () => cluster.member(victim).lead === cluster.id(leader));
-    await cluster.wait(10_000);
+    await cluster.until("it to stop", () => node.hasConflict);
     cluster.expect(votes.count === 0, "M26", `${victim} granted ${votes.count} votes`);
-    await expectRefilled(cluster, leader, victim);
+    cluster.expect(node.data.last?.term === 1, "M26", `${victim} has taken entries`);
+    Object.assign(node.overrides, { rejoin: true });
+    cluster.world.supervised = true;
+    node.boot();
+    await cluster.until("a new voter", () => node.member?.publisher.isPublished === true && !node.member.isLearner);
+    cluster.expect(cluster.member(leader).machine.membership.isRemoved(id), "M26", "the old member is still listed");
+    await expectAllWrites(cluster, victim);
   },
 };
 
@@ -151,22 +144,21 @@ export const commitPastLog: Scenario = {
   id: "M27",
   title: "a member whose log ends before the commit index of the leader keeps running and is refilled",
   members: 3,
-  options: { tolerate: ["I5"] },
+  plan: withContacts,
   run: async (cluster) => {
     await cluster.ready();
     await cluster.mustPut("a", "1");
     await cluster.converged();
     const leader = await cluster.leader();
     const victim = cluster.others(leader)[0] as string;
-    const image = cluster.node(victim).disk.image();
+    const image = cluster.node(victim).image();
     for (const key of keys) await cluster.mustPut(key, `value of ${key}`);
     await cluster.converged();
-    rollBack(cluster, victim, image);
+    cluster.node(victim).rollBack(image, "blocks");
     const votes = votesOf(cluster, victim);
     await cluster.bootAndWait(victim);
     const { committed } = cluster.member(leader);
     const early = cluster.member(victim).committed;
-    await cluster.until("it to be told", () => cluster.output.countLogged(victim, behind) > 0);
     cluster.expect(early < committed, "script", "nothing was lost");
     cluster.expect(
       cluster.member(victim).committed <= cluster.node(victim).log.last,
@@ -178,14 +170,6 @@ export const commitPastLog: Scenario = {
     await expectRefilled(cluster, leader, victim);
   },
 };
-
-/** Restores a disk from an earlier copy. */
-function rollBack(cluster: ScenarioCluster, name: string, image: Directory): void {
-  const node = cluster.node(name);
-  cluster.kill(name);
-  node.disk.restore(image);
-  node.powerLost = true;
-}
 
 export const removeTheDead: Scenario = {
   id: "M28",
@@ -217,12 +201,12 @@ export const rolledBack: Scenario = {
   title:
     "a member whose disk was restored from a copy is refilled, and no write is lost while the others are a majority",
   members: 3,
-  options: { tolerate: ["I5"] },
+  plan: withContacts,
   run: async (cluster) => {
     const [first, second, victim] = await cluster.ready();
     await cluster.mustPut("a", "1");
     await cluster.converged();
-    const image = cluster.node(victim).disk.image();
+    const image = cluster.node(victim).image();
     cluster.isolate(victim);
     cluster.kill(first);
     await cluster.bootAndWait(first);
@@ -230,7 +214,7 @@ export const rolledBack: Scenario = {
     for (const key of keys) await cluster.mustPut(key, `value of ${key}`);
     cluster.heal();
     await cluster.converged();
-    rollBack(cluster, victim, image);
+    cluster.node(victim).rollBack(image, "blocks");
     await cluster.bootAndWait(victim);
     await cluster.until("it to follow", () => cluster.member(victim).lead === cluster.id(leader));
     await cluster.wait(3_000);
@@ -239,28 +223,56 @@ export const rolledBack: Scenario = {
   },
 };
 
-/** Shows that two members can lead one term, because a member cannot detect that its disk was restored from a copy. */
+/**
+ * A voter elects a leader and acknowledges its writes. Then its disk loses both, and it starts together with the old
+ * leader, while the new one is cut off. Returns the new leader and the voter.
+ */
+async function forgetVote(cluster: ScenarioCluster, restored: boolean): Promise<readonly [string, string]> {
+  const [old, a, b] = await cluster.ready();
+  await cluster.mustPut("a", "1");
+  await cluster.converged();
+  const images = { [a]: cluster.node(a).image(), [b]: cluster.node(b).image() };
+  cluster.kill(old);
+  const leader = await cluster.anotherLeader(old);
+  const voter = leader === a ? b : a;
+  for (const key of keys) await cluster.mustPut(key, `value of ${key}`);
+  cluster.isolate(leader);
+  cluster.node(voter).rollBack(images[voter] as DiskImage, "blocks", { restored });
+  cluster.boot(voter);
+  cluster.boot(old);
+  await cluster.wait(10_000);
+  return [leader, voter];
+}
+
+const restoredVoter: Scenario = {
+  id: "M29-restored",
+  title: "a voter that starts with --restored elects no leader until the member with its lost writes is back",
+  members: 3,
+  plan: withContacts,
+  run: async (cluster) => {
+    const [, voter] = await forgetVote(cluster, true);
+    cluster.expect(cluster.leaderNow() === undefined, "M29", "there is a leader");
+    cluster.heal();
+    await expectAllWrites(cluster, voter);
+  },
+};
+
+/** Nobody can know about this loss. */
 export const votesTwice: Scenario = {
   id: "M29-twice",
-  title: "a voter whose disk was restored to before its vote votes again, and one term gets two leaders",
+  title: "after an unnoticed rollback has given a term two leaders, the first one keeps its writes and stops",
   members: 3,
-  finding: "I1",
-  options: { tolerate: ["I5", "I6", "I12"] },
+  plan: withContacts,
   run: async (cluster) => {
-    const [old, a, b] = await cluster.ready();
-    await cluster.mustPut("a", "1");
-    await cluster.converged();
-    const images = new Map([a, b].map((name) => [name, cluster.node(name).disk.image()]));
-    cluster.kill(old);
-    const leader = await cluster.anotherLeader(old);
-    // The other member votes for the new leader and acknowledges its writes. Then its disk loses both.
-    const voter = leader === a ? b : a;
-    for (const key of keys) await cluster.mustPut(key, `value of ${key}`);
-    cluster.isolate(leader);
-    rollBack(cluster, voter, images.get(voter) as Directory);
-    cluster.boot(voter);
-    cluster.boot(old);
-    await cluster.wait(10_000);
+    const [first] = await forgetVote(cluster, false);
+    await cluster.mustPut("other", "1");
+    cluster.expect(!cluster.world.hasOneLog, "script", "no second history has begun");
+    const node = cluster.node(first);
+    const { applied } = node.data;
+    cluster.heal();
+    await cluster.until("it to stop", () => node.hasConflict);
+    cluster.expect(applied !== undefined && node.data.last?.contains(applied) === true, "I20", "its log has changed");
+    await cluster.mustPut("after", "1");
   },
 };
 
@@ -268,13 +280,14 @@ const lyingSync: Scenario = {
   id: "D22",
   title: "a member that lost power after dropped syncs is refilled, and the cluster keeps every write",
   members: 3,
-  options: { tolerate: ["I5"] },
+  plan: withContacts,
   run: async (cluster) => {
     const [leader, victim] = await cluster.ready();
     await cluster.mustPut("a", "1");
     await cluster.converged();
     const { disk } = cluster.node(victim);
     disk.faults.dropsSyncs = true;
+    cluster.node(victim).mayForget = true;
     for (const key of keys) await cluster.mustPut(key, `value of ${key}`);
     await cluster.converged();
     cluster.expect(disk.droppedSyncs > 0, "script", "no sync was claimed");
@@ -283,7 +296,6 @@ const lyingSync: Scenario = {
     const votes = votesOf(cluster, victim);
     await cluster.bootAndWait(victim);
     cluster.expect(cluster.node(victim).log.last < cluster.node(leader).log.last, "script", "nothing was lost");
-    await cluster.until("it to be told", () => cluster.output.countLogged(victim, behind) > 0);
     await cluster.until("it to be filled", () => cluster.stored(victim, "k20") !== undefined);
     cluster.expect(votes.count === 0, "D22", `${victim} granted ${votes.count} votes`);
     await expectRefilled(cluster, leader, victim);
@@ -297,6 +309,7 @@ export const identityScenarios: readonly Scenario[] = [
   commitPastLog,
   removeTheDead,
   rolledBack,
+  restoredVoter,
   votesTwice,
   lyingSync,
 ];

@@ -1,6 +1,6 @@
 import type { ScenarioCluster } from "./scenario-cluster.ts";
 
-/** Adds a member through `at`, starts it, and waits until it follows the leader. */
+/** Adds a member through `at`, starts it, and waits until it follows the leader as a voter or learner. */
 export async function join(cluster: ScenarioCluster, at: string, name: string, isLearner = false): Promise<void> {
   const node = cluster.world.nodes.find((other) => other.name === name) ?? cluster.machine(name);
   await cluster.member(at).changes.add([node.url], isLearner);
@@ -15,4 +15,5 @@ export async function join(cluster: ScenarioCluster, at: string, name: string, i
     `${name} to follow`,
     () => node.member?.lead !== 0n && node.member?.publisher.isPublished === true,
   );
+  await cluster.until(`${name} to get its role`, () => node.member?.isLearner === isLearner);
 }

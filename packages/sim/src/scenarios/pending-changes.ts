@@ -7,6 +7,8 @@ import type { Scenario, ScenarioCluster } from "./scenario-cluster.ts";
 
 /** The database accepts so few changes per batch that a slow disk stops the apply at once. */
 const smallBatches = { backendBatchLimit: 2, backendBatchMs: 10 } as const;
+/** These scenarios need additions that change the quorum before the new member runs. */
+const addsVoters = { memberAddPolicy: "immediate" } as const;
 const pending = "since there are still pending configuration changes to apply";
 
 const asksForVotes = (type: MessageType): boolean => type === MessageType.vote || type === MessageType.preVote;
@@ -50,7 +52,7 @@ const waitsForChanges: Scenario = {
   id: "M04",
   title: "a member does not campaign before it has applied the committed changes of members that it knows of",
   members: 3,
-  plan: smallBatches,
+  plan: { ...addsVoters, ...smallBatches },
   options: withoutStrictChecks,
   run: async (cluster) => {
     const [one, two, three] = await cluster.readyForChanges();
@@ -104,7 +106,7 @@ const waitsForChanges: Scenario = {
 
 const tornChanges: Scenario = {
   id: "M05",
-  plan: { walSegmentBytes: 64_000 },
+  plan: { ...addsVoters, walSegmentBytes: 64_000 },
   title:
     "a member whose torn batch lost the hard state infers the commit index from two changes of members, and no term gets two leaders",
   members: 3,
@@ -160,7 +162,7 @@ const applyBeforeVote: Scenario = {
   id: "M06",
   title: "a member asks for no vote before it has applied a committed addition that it knows of",
   members: 3,
-  plan: smallBatches,
+  plan: { ...addsVoters, ...smallBatches },
   run: async (cluster) => {
     const [leader, a, b] = await cluster.readyForChanges();
     const heldMs = 8_000;

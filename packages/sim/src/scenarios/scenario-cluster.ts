@@ -59,10 +59,10 @@ export class ScenarioCluster implements Steppable {
 
   /** @param onLogLine receives the log lines of the members. */
   constructor(scenario: Scenario, seed: number, onLogLine?: (line: string) => void) {
-    const drawn = drawPlan({ seed, members: scenario.members });
+    const drawn = drawPlan({ seed, members: scenario.members, kinds: [] });
     const quietPlan: Partial<Plan> = {
       operators: [],
-      faults: [],
+      memberAddPolicy: "learner-first",
       driftPpm: 0,
       turnUs: 20,
       turnJitterUs: Math.min(drawn.turnJitterUs, 500),
@@ -81,9 +81,10 @@ export class ScenarioCluster implements Steppable {
     );
     const { watcher } = this.world.network;
     this.world.network.watcher = {
-      onSend: (from, message) => {
-        watcher?.onSend(from, message);
+      onSend: (from, message, to) => {
+        const onArrival = watcher?.onSend(from, message, to);
         this.output.onMessage(this.world.nodes[from.number]?.name ?? "", message);
+        return onArrival;
       },
     };
     this.world.supervised = false;
@@ -117,7 +118,7 @@ export class ScenarioCluster implements Steppable {
 
   /** Checks the history of the clients at the end. */
   checkClientHistory(): void {
-    if (this.world.failure !== undefined) return;
+    if (this.world.failure !== undefined || !this.world.hasOneLog) return;
     this.world.guard(() => checkClientHistory(this.clients.recorder.history(), this.world.globalLog, this.world.model));
   }
 
@@ -313,9 +314,7 @@ export class ScenarioCluster implements Steppable {
 
   /** Kills the process and empties its disk. */
   wipe(name: string): void {
-    const node = this.node(name);
-    node.kill();
-    node.disk.wipe();
+    this.node(name).wipe();
   }
 
   /** Pauses the process of a node. */

@@ -19,22 +19,9 @@ test("M24: by etcd's rules a wiped voter rejoins unnoticed, and the checks detec
   const scenario = catalogue.find(({ id }) => id === "M24-etcd");
   if (scenario === undefined) throw new Error("there is no such scenario");
   for (const seed of seeds) {
-    const { failure, facts, objections } = await runScenario(scenario, seed);
-    expect(failure?.invariant).toBe("G2");
-    expect(facts.get("lost")).toBe(10);
-    // The general checks must notice the missing data too, not only the scenario itself.
-    expect([...objections]).toContain("I5");
+    expect((await runScenario(scenario, seed)).failure?.invariant).toBe("I3");
   }
-});
-
-test("M29: a voter whose disk was restored to before its vote votes again, and the checks detect two leaders in one term", async () => {
-  for (const scenario of scriptsOf("M29-twice")) {
-    for (const seed of seeds) expect((await runScenario(scenario, seed)).failure?.invariant).toBe("I1");
-  }
-  expect(catalogue.filter(({ finding }) => finding !== undefined).map(({ id }) => id)).toEqual([
-    "M24-etcd",
-    "M29-twice",
-  ]);
+  expect(catalogue.filter(({ finding }) => finding !== undefined)).toEqual([scenario]);
 });
 
 test("each scenario has a unique ID", () => {
@@ -55,8 +42,8 @@ describe("npm run sim -- --scenario", () => {
     expect(lines[0]).toMatch(/^M24: a wiped voter refuses to start/);
     expect(lines[1]).toMatch(/^2 seeds: held, \d+ events, \d+ events\/s$/);
     expect(lines[2]).toMatch(/^M24-etcd: by etcd's rules/);
-    expect(lines[3]).toBe("expected finding G2: caught in 2 of 2 seeds");
-    expect(lines[4]).toContain("the acknowledged writes of k11 k12");
+    expect(lines[3]).toBe("expected finding I3: caught in 2 of 2 seeds");
+    expect(lines[4]).toContain("without the committed entry");
   });
 
   test("runs a single variant of a scenario on request", () => {

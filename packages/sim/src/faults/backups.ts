@@ -1,0 +1,68 @@
+import { createHash } from "node:crypto";
+import { silentLogger } from "@quorate/base";
+import { hashOfFile, newCluster, restoreBackup } from "@quorate/member";
+import { Inode } from "../disk/directory-tree.ts";
+import { SimDisk } from "../disk/disk.ts";
+import { DiskPort } from "../disk/disk-port.ts";
+import { newData } from "../histories/data-facts.ts";
+import { clusterToken, type SimNode } from "../machine/node.ts";
+import type { DiskImage, InitialCluster } from "../machine/node-state.ts";
+import { ProcessClock } from "../time/clock.ts";
+import { RandomStream } from "../time/random-stream.ts";
+import { SimProcess } from "../time/scheduler.ts";
+import type { World } from "../world.ts";
+
+const sha256 = (): ReturnType<typeof createHash> => createHash("sha256");
+
+/** Returns the database of a running member, followed by its SHA-256. */
+export function backupOf({ disk, isUp }: SimNode): Buffer | undefined {
+  const file = disk.names.find("/data/member/snap/db");
+  if (!isUp || !(file instanceof Inode)) return undefined;
+  const bytes = new Uint8Array(file.pages.size);
+  file.pages.read(bytes, 0);
+  return Buffer.concat([bytes, sha256().update(bytes).digest()]);
+}
+
+/** Restores a backup for one member of `cluster`, on a spare disk without faults. */
+export async function restoredImage(
+  world: World,
+  node: SimNode,
+  backup: Buffer,
+  members: InitialCluster["cluster"],
+): Promise<DiskImage | undefined> {
+  const { scheduler, plan, histories } = world;
+  const random = new RandomStream(plan.seed, `restore ${node.name} ${scheduler.count}`);
+  const process = new SimProcess(node.number);
+  const spare = new SimDisk(scheduler, random, { syncUs: 50, syncJitterUs: 0 });
+  const disk = new DiskPort(spare, process, () => node.time.wallMs());
+  const clock = new ProcessClock(scheduler, process, node.time, random, { ...node.speed });
+  const ports = { disk, clock, logger: silentLogger, sha256 };
+  const backupPath = "/backup.db";
+  const file = disk.open(backupPath, "createNew");
+  file.writeAt(backup, 0);
+  file.close();
+  const cluster = newCluster(members, clusterToken);
+  const self = cluster.members.find(({ name }) => name === node.name);
+  if (self === undefined) throw new Error(`${node.name} is no member of the restored cluster`);
+  await restoreBackup(
+    {
+      backupPath,
+      dataDir: "/data",
+      walDir: undefined,
+      cluster,
+      memberId: self.id,
+      skipChecksum: false,
+      bumpRevision: 0,
+      dropsSpaceAlarms: false,
+      walSegmentBytes: plan.walSegmentBytes,
+    },
+    ports,
+  );
+  // Backups with the same keys are the same origin. An empty one is a first start, which `wipe` covers.
+  const content = await hashOfFile(backupPath, 0, ports);
+  if (typeof content === "string" || content.revision <= 1) return undefined;
+  const { revision, hash, compactRevision } = content;
+  disk.remove(backupPath);
+  const name = `backup ${revision} ${compactRevision} ${hash} in ${cluster.clusterId.toString(16)}`;
+  return { files: spare.image(), data: newData(histories.origin(name, { term: 1, index: members.size }).root) };
+}

@@ -1,0 +1,76 @@
+import type { SimNode } from "../machine/node.ts";
+import type { Link } from "../network/link.ts";
+import type { Network } from "../network/network.ts";
+import { EventKind } from "../time/scheduler.ts";
+
+/** No fault of a link is shorter. */
+const sampleUs = 100_000;
+/** Two members have met when they could reach each other for this time. */
+export const meetingUs = 3_000_000;
+
+/** Finds out which members can reach each other, from the faults alone. It does not look at what members do. */
+export class Contacts {
+  readonly #network: Network;
+  readonly #nodes: readonly SimNode[];
+  readonly #turnUs: number;
+  /** When a fault was last seen. */
+  readonly #faultUs: Map<SimNode | Link, number> = new Map();
+
+  /** @param turnUs duration of a turn on a machine that is not slowed down. */
+  constructor(network: Network, nodes: readonly SimNode[], turnUs: number) {
+    this.#network = network;
+    this.#nodes = nodes;
+    this.#turnUs = turnUs;
+  }
+
+  start(): void {
+    this.#network.scheduler.after(sampleUs, EventKind.script, undefined, () => {
+      this.#sample();
+      this.start();
+    });
+  }
+
+  #sample(): void {
+    const { nowUs } = this.#network.scheduler;
+    const running = this.#nodes.filter(({ isAlive }) => isAlive);
+    for (const node of running) {
+      for (const other of running) {
+        if (other === node || !this.reachesSince(node, other, nowUs - meetingUs)) continue;
+        const { owner } = other.data;
+        if (owner === undefined || node.listeningUs > nowUs - meetingUs || node.data.met.has(owner.key)) continue;
+        // A member that cannot write its disk learns nothing for good, so faults of disks count too.
+        node.data.met.set(owner.key, owner.disk);
+      }
+    }
+  }
+
+  /** Whether `other` has run and has been reachable for `node` without any fault from `sinceUs` until now. */
+  reachesSince(node: SimNode, other: SimNode, sinceUs: number): boolean {
+    const there = this.#network.link(node, other);
+    const back = this.#network.link(other, node);
+    const faultUs = Math.max(this.#nodeFaultUs(node), this.#nodeFaultUs(other));
+    if (Math.max(faultUs, this.#linkFaultUs(there), this.#linkFaultUs(back)) + sampleUs > sinceUs) return false;
+    return other.listeningUs <= sinceUs && this.#lists(node, other) && this.#lists(other, node);
+  }
+
+  /** Whether both run, and `node` has the member of `other` in its list, at a URL where that one listens. */
+  #lists({ member }: SimNode, other: SimNode): boolean {
+    if (member === undefined || other.member?.clusterId !== member.clusterId) return false;
+    return this.#network.hostAt(member.machine.membership.get(other.member.id)?.peerUrls ?? []) === other;
+  }
+
+  #nodeFaultUs(node: SimNode): number {
+    const { nowUs } = this.#network.scheduler;
+    const { disk, process, speed } = node;
+    const { slowUs, syncFailures, room, readFailures } = disk.faults;
+    const hasFault = slowUs > 0 || syncFailures > 0 || readFailures > 0 || room !== Number.POSITIVE_INFINITY;
+    if (hasFault || speed.turnUs > this.#turnUs) this.#faultUs.set(node, nowUs);
+    return Math.max(this.#faultUs.get(node) ?? 0, disk.syncsResumeUs, process?.resumeUs ?? 0);
+  }
+
+  #linkFaultUs(link: Link): number {
+    const hasFault = link.cut || link.halfOpen || link.loss > 0 || link.delayUs > 0 || link.bytesPerMs > 0;
+    if (hasFault) this.#faultUs.set(link, this.#network.scheduler.nowUs);
+    return Math.max(this.#faultUs.get(link) ?? 0, link.repairedUs);
+  }
+}

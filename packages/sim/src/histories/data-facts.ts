@@ -1,0 +1,55 @@
+import type { ClusterId, MemberId } from "@quorate/base";
+import type { Step } from "./history-tree.ts";
+
+/** What the simulator knows about a data directory. A copy of the directory has a copy of these facts. */
+export interface DataFacts {
+  /** Undefined until a member has run on the directory. */
+  owner: Owner | undefined;
+  /** The last entry of the log. Undefined for an empty log. */
+  last: Step | undefined;
+  /** The last entry that was applied. */
+  applied: Step | undefined;
+  /** The directory was replaced by an earlier state. `copy`: its member can know this. `silent`: it cannot. */
+  rollback: "copy" | "silent" | undefined;
+  /** A start with `--force-new-cluster` has succeeded on it. */
+  isForced: boolean;
+  /** Its member was fenced or has stopped because of another disk or history, and had a reason. */
+  hasGivenWay: boolean;
+  /** The disk of each other member at the first contact, by {@link Owner.key}. */
+  readonly met: Map<string, number>;
+}
+
+/** The member of a directory. */
+export interface Owner {
+  readonly id: MemberId;
+  readonly clusterId: ClusterId;
+  /** Both IDs as text. */
+  readonly key: string;
+  /** Counts the directories on which a member with these IDs has run. The first has the number 1. */
+  readonly disk: number;
+  /** No member with this ID has run on another directory before, in any cluster. */
+  readonly isFirstOfId: boolean;
+  /** A member with these IDs has run on another directory of the same origin before. */
+  readonly isLater: boolean;
+}
+
+/** @param start the last entry of a restored log. */
+export const newData = (start?: Step): DataFacts => ({
+  owner: undefined,
+  last: start,
+  applied: start,
+  rollback: undefined,
+  isForced: false,
+  hasGivenWay: false,
+  met: new Map(),
+});
+
+export const copyOfData = (data: DataFacts): DataFacts => ({ ...data, met: new Map(data.met) });
+
+/** Whether the directory has taken the place of a lost one. */
+export const isLaterDisk = ({ owner }: DataFacts): boolean => owner?.isLater === true;
+
+/** Whether the member of `data` has met the member of `other` with another disk. */
+export function knowsAnotherDisk(data: DataFacts, { owner }: DataFacts): boolean {
+  return owner !== undefined && (data.met.get(owner.key) ?? owner.disk) !== owner.disk;
+}

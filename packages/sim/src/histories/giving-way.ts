@@ -1,0 +1,88 @@
+/** I22: no member is fenced or stopped by mistake, and a member that must give way to another history stops. */
+import type { Member } from "@quorate/member";
+import { check } from "../invariants/violation.ts";
+import type { SimNode } from "../machine/node.ts";
+import type { Network } from "../network/network.ts";
+import { meetingUs } from "./contacts.ts";
+import { type DataFacts, isLaterDisk } from "./data-facts.ts";
+import { areOneHistory } from "./history-tree.ts";
+
+/** No card or message travels longer. */
+const travelMaxUs = 12_000_000;
+
+/** Returns the machines that have had a directory of another history while this member could hear of it. */
+function rivalsOf(node: SimNode, nodes: readonly SimNode[]): SimNode[] {
+  const isRival = ({ owner, last, applied }: DataFacts): boolean =>
+    owner !== undefined &&
+    (owner.clusterId !== node.data.owner?.clusterId ||
+      !areOneHistory(applied, node.data.applied) ||
+      // Raft would repair such logs, but after a loss two leaders may have written them in one term.
+      (last?.origin.lossReason !== undefined && !areOneHistory(last, node.data.last)) ||
+      (last?.origin.lossReason !== undefined && !last.contains(node.data.applied ?? last)));
+  return nodes.filter(
+    ({ data, formerData }) =>
+      isRival(data) || formerData.some((former) => former.untilUs > node.bootUs - travelMaxUs && isRival(former.data)),
+  );
+}
+
+/** Whether faults have given the member a reason to stay out of its cluster. */
+function mayGiveWay(node: SimNode, member: Member, nodes: readonly SimNode[], network: Network): boolean {
+  const { data } = node;
+  if (data.hasGivenWay || isLaterDisk(data)) return true;
+  if (data.last?.origin.wasForced === true && !data.isForced) return true;
+  const rivals = rivalsOf(node, nodes);
+  if (rivals.length === 0) return data.rollback !== undefined && node.formerData.some((old) => isLaterDisk(old.data));
+  if (data.owner?.isFirstOfId !== true || data.last?.origin.lossReason !== undefined) return true;
+  const voters = member.machine.membership.list().filter(({ isLearner }) => !isLearner);
+  const lost = voters.filter(({ peerUrls }) => rivals.some((rival) => network.hostAt(peerUrls) === rival));
+  // A member that has no entry of a leader yet can take any cluster with its ID for its own.
+  return lost.length > voters.length / 2 || (data.applied?.term ?? 0) <= 1;
+}
+
+/** A member has stopped because of another disk or history. */
+export function checkStop(node: SimNode, member: Member, nodes: readonly SimNode[], network: Network): void {
+  const hasReason = mayGiveWay(node, member, nodes, network);
+  check(hasReason, "I22", () => `${node.name} stops, although it has its own disk and no history outweighs its own`);
+  node.data.hasGivenWay = true;
+}
+
+/** `--rejoin` discards a directory. */
+export function checkDiscard({ name, data }: SimNode): void {
+  check((data.applied?.revision ?? 1) <= 1, "I22", () => `${name} discards a directory with writes of clients`);
+}
+
+/** A member says that it is fenced. */
+export function checkFence(node: SimNode, member: Member, nodes: readonly SimNode[], network: Network): void {
+  if (node.data.rollback !== undefined || node.data.hasGivenWay) return;
+  const hasReason = mayGiveWay(node, member, nodes, network);
+  check(hasReason, "I22", () => `${node.name} is fenced, although it has all its data: ${member.identity.fence}`);
+  node.data.hasGivenWay = true;
+}
+
+/**
+ * Checks the members that go on after all faults have ended.
+ *
+ * @param serving leaders with a quorum.
+ */
+export function checkNobodyMustStop(serving: readonly SimNode[], nodes: readonly SimNode[], network: Network): void {
+  const steady = nodes.filter(({ isUp, listeningUs }) => isUp && listeningUs < network.scheduler.nowUs - meetingUs);
+  const calls = ({ member }: SimNode, other: SimNode): boolean =>
+    other.member !== undefined &&
+    network.hostAt(member?.machine.membership.get(other.member.id)?.peerUrls ?? []) === other;
+  for (const node of steady.filter((one) => serving.includes(one))) {
+    for (const other of steady) {
+      const { member, name } = node;
+      const caller = other.member;
+      if (member === undefined || caller === undefined || other === node) continue;
+      const { membership } = member.machine;
+      const isRemoved = caller.clusterId === member.clusterId && caller.machine.membership.isRemoved(member.id);
+      const isForcedOut = isRemoved && other.data.isForced && !node.data.isForced && calls(node, other);
+      const hasOneOrigin = other.data.last?.origin === node.data.last?.origin;
+      check(!isForcedOut || !hasOneOrigin, "I22", () => `${name} still serves after ${other.name} has forced it out`);
+      const isStranger = membership.get(caller.id) === undefined && !membership.isRemoved(caller.id);
+      const knewIt = other.data.met.has(`${caller.clusterId.toString(16)} ${member.id.toString(16)}`);
+      const isLost = caller.clusterId !== member.clusterId && isStranger && knewIt && calls(other, node);
+      check(!isLost, "I22", () => `${name} still serves, although ${other.name} knows another disk for it`);
+    }
+  }
+}

@@ -1,0 +1,189 @@
+import { hexId, type LogIndex, type MemberId, type Term } from "@quorate/base";
+import type { Member } from "@quorate/member";
+import { type Message, MessageType } from "@quorate/raft";
+import { entryHash } from "../invariants/global-log.ts";
+import { check } from "../invariants/violation.ts";
+import type { SimNode } from "../machine/node.ts";
+import type { Network } from "../network/network.ts";
+import { Contacts } from "./contacts.ts";
+import type { Owner } from "./data-facts.ts";
+import { checkFence } from "./giving-way.ts";
+import { areOneHistory, Origin, type Position, type Step } from "./history-tree.ts";
+import { type LossWorld, UnknowableLosses } from "./unknowable-losses.ts";
+
+/** What a running member has received. */
+interface Received {
+  /** By ID and term of a leader: the name of its machine as long as all its messages were of another history. */
+  readonly leaders: Map<string, string | undefined>;
+  /** By index and term. */
+  readonly snapshots: Map<string, Step>;
+}
+
+const emptyHash = entryHash(0, new Uint8Array(0));
+const isOfLeader = ({ type }: Message): boolean =>
+  type === MessageType.app || type === MessageType.heartbeat || type === MessageType.snap;
+
+/**
+ * Follows the history of each data directory, and checks what holds however many histories there are.
+ *
+ * - I20: two histories never serve as one cluster.
+ * - I21: a history forks only after a loss that is intended or unknowable.
+ */
+export class Histories implements LossWorld {
+  readonly nodes: readonly SimNode[];
+  readonly contacts: Contacts;
+  /** In the order of their creation. */
+  readonly origins: Map<string, Origin> = new Map();
+  /** Why there may be more than one history. Then the checks that assume a single log have ended. */
+  splitReason: string | undefined;
+  readonly #network: Network;
+  readonly #note: (text: string) => void;
+  readonly #losses: UnknowableLosses = new UnknowableLosses(this);
+  readonly #received: Map<SimNode, Received> = new Map();
+  /** The member of each directory that has run, with the origin of a restored one. */
+  readonly #owners: { readonly id: MemberId; readonly key: string; readonly origin: Origin | undefined }[] = [];
+  /** Entries with data by their hash. No two leaders create the same one. */
+  readonly #written: Map<number, Step> = new Map();
+
+  constructor(network: Network, nodes: readonly SimNode[], turnUs: number, note: (text: string) => void) {
+    this.nodes = nodes;
+    this.contacts = new Contacts(network, nodes, turnUs);
+    this.#network = network;
+    this.#note = note;
+  }
+
+  nowUs(): number {
+    return this.#network.scheduler.nowUs;
+  }
+
+  origin(name: string, start?: Position): Origin {
+    const origin = this.origins.get(name) ?? new Origin(name, start);
+    this.origins.set(name, origin);
+    return origin;
+  }
+
+  /** A directory without entries counts as one of the cluster that began with its ID. */
+  originOf({ data }: SimNode): Origin {
+    return data.last?.origin ?? this.origin(`flags of ${data.owner?.clusterId.toString(16)}`);
+  }
+
+  /** Another history may begin now. */
+  split(reason: string): void {
+    if (this.splitReason === undefined) this.#note(`there may be several histories from now on: ${reason}`);
+    this.splitReason ??= reason;
+  }
+
+  allowLoss(origin: Origin, reason: string): void {
+    if (origin.lossReason === undefined) this.#note(`committed entries may be lost: ${reason}`);
+    origin.lossReason ??= reason;
+    this.splitReason ??= reason;
+  }
+
+  onBoot(node: SimNode, member: Member): void {
+    const { data } = node;
+    data.owner ??= this.#newOwner(node, member);
+    data.isForced ||= member.options.forceNewCluster === true;
+    const { snapshotIndex, entries } = member.storage.initial;
+    let last = snapshotIndex > 0 ? data.last?.at(snapshotIndex) : undefined;
+    for (const { type, term, data: bytes } of entries) {
+      last = (last ?? this.originOf(node).root).next(term, entryHash(type, bytes));
+    }
+    data.last = last;
+    data.applied = undefined;
+    this.#received.set(node, { leaders: new Map(), snapshots: new Map() });
+    this.#losses.onBoot(node, member);
+    this.afterEvent(node);
+  }
+
+  #newOwner({ data }: SimNode, { id, clusterId }: Member): Owner {
+    const key = `${clusterId.toString(16)} ${hexId(id)}`;
+    const origin = data.last?.origin;
+    const sameId = this.#owners.filter((other) => other.id === id);
+    const earlier = sameId.filter((other) => other.key === key);
+    // An empty directory may get the entries of any origin.
+    const isLater = earlier.some((other) => origin === undefined || other.origin === origin);
+    this.#owners.push({ id, key, origin });
+    return { id, clusterId, key, disk: earlier.length + 1, isFirstOfId: sameId.length === 0, isLater };
+  }
+
+  onDown(node: SimNode): void {
+    this.#received.delete(node);
+  }
+
+  /** A member writes an entry. What a start writes is read when the start is complete. */
+  onEntry(node: SimNode, { index, term }: Position, hash: number): void {
+    if (!this.#received.has(node)) return;
+    this.#losses.noticeLeader(node);
+    const { data, name } = node;
+    const step = (data.last ?? this.originOf(node).root).at(index - 1).next(term, hash);
+    this.#moveLog(node, step);
+    if (hash === emptyHash || term === 1) return;
+    const first = this.#written.get(hash);
+    if (first?.index !== index || first.term !== term) this.#written.set(hash, step);
+    else check(first === step, "I20", () => `${name} appends entry ${index} of term ${term} to another history`);
+  }
+
+  /** A member writes that its log starts after a snapshot. */
+  onSnapshot(node: SimNode, index: LogIndex, term: Term): void {
+    const step = this.#received.get(node)?.snapshots.get(`${index} ${term}`);
+    if (step !== undefined) this.#moveLog(node, step);
+  }
+
+  #moveLog({ data, name }: SimNode, last: Step): void {
+    const { applied } = data;
+    data.last = last;
+    if (applied === undefined) return;
+    check(last.contains(applied), "I20", () => `${name} replaces its committed entry ${applied.index}`);
+  }
+
+  onSend(node: SimNode, message: Message, receiver: SimNode | undefined): void {
+    this.#losses.onSend(node, message, receiver);
+    const { type, to, term, reject } = message;
+    if (type !== MessageType.heartbeatResp && (type !== MessageType.appResp || reject)) return;
+    const leader = this.#received.get(node)?.leaders.get(`${to} ${term}`);
+    check(leader === undefined, "I20", () => `${node.name} follows ${leader}, which leads another history`);
+  }
+
+  /** Returns what to do when the message arrives. */
+  onDeparture(node: SimNode, message: Message, receiver: SimNode): (() => void) | undefined {
+    if (!isOfLeader(message)) return undefined;
+    const { applied, last } = node.data;
+    return () => {
+      const received = this.#received.get(receiver);
+      if (received === undefined) return;
+      const key = `${message.from} ${message.term}`;
+      if (areOneHistory(applied, receiver.data.applied)) received.leaders.set(key, undefined);
+      else if (!received.leaders.has(key)) received.leaders.set(key, node.name);
+      const metadata = message.snapshot?.metadata;
+      if (metadata === undefined || last === undefined) return;
+      received.snapshots.set(`${metadata.index} ${metadata.term}`, last.at(metadata.index));
+    };
+  }
+
+  afterEvent(node: SimNode): void {
+    const { member, data, name } = node;
+    if (member === undefined) return;
+    this.#losses.noticeLeader(node);
+    if (member.identity.fencedCount > 0) checkFence(node, member, this.nodes, this.#network);
+    if (member.applied === (data.applied?.index ?? 0) || data.last === undefined) return;
+    const applied = data.last.at(member.applied);
+    data.applied = applied;
+    if (member.isLeader) this.#losses.promise(node, member.term, applied);
+    const { origin } = applied;
+    for (let step = applied; !step.isApplied && step.parent !== undefined; step = step.parent) {
+      const { parent, index } = step;
+      step.isApplied = true;
+      parent.appliedChild ??= step;
+      const isKept = parent.appliedChild === step || origin.lossReason !== undefined;
+      check(isKept, "I21", () => `${name} applies entry ${index}, where another entry was committed`);
+    }
+    if (applied.index > origin.applied.index) origin.applied = applied;
+    const { revision } = member.machine.store;
+    applied.revision ??= revision;
+    check(
+      applied.revision === revision,
+      "I20",
+      () => `${name} is at revision ${revision} after entry ${applied.index}, and its history at ${applied.revision}`,
+    );
+  }
+}

@@ -1,0 +1,90 @@
+import type { LogIndex, Term } from "@quorate/base";
+
+/** The end of a log. */
+export interface Position {
+  readonly term: Term;
+  readonly index: LogIndex;
+}
+
+export const isBehind = (a: Position, b: Position): boolean =>
+  a.term < b.term || (a.term === b.term && a.index < b.index);
+
+/** The start of histories: the flags of a new cluster, or a backup with the flags of its restore. */
+export class Origin {
+  readonly name: string;
+  readonly root: Step;
+  /** The highest entry that any member has applied. */
+  applied: Step;
+  /** Why committed entries of this origin may be lost. Undefined: all must be kept. */
+  lossReason: string | undefined;
+  /** A member has begun a start with `--force-new-cluster`. */
+  wasForced = false;
+
+  /** @param start the last entry of a restored log. */
+  constructor(name: string, start: Position = { term: 0, index: 0 }) {
+    this.name = name;
+    this.root = new Step(this, undefined, start, 0);
+    this.applied = this.root;
+  }
+}
+
+/**
+ * An entry together with everything before it. The steps of an origin form a tree, and each log is a path in it. So
+ * two entries with the same index and term are different steps if they belong to different histories.
+ *
+ * ```
+ *   root ─ 1 ─ 2 ─ 3 ─ 4 ─ 5 ─ 6       m1, which was down
+ *                    └ 4 ─ 5           m2 and m3, after both were wiped
+ * ```
+ */
+export class Step implements Position {
+  readonly origin: Origin;
+  readonly parent: Step | undefined;
+  readonly term: Term;
+  readonly index: LogIndex;
+  readonly hash: number;
+  /** The first child that a member has applied. */
+  appliedChild: Step | undefined;
+  /** Whether any member has applied it. */
+  isApplied: boolean;
+  /** The revision of the store after it, once a member has shown it. */
+  revision: number | undefined;
+  readonly #children: Step[] = [];
+
+  constructor(origin: Origin, parent: Step | undefined, { term, index }: Position, hash: number) {
+    this.origin = origin;
+    this.parent = parent;
+    this.term = term;
+    this.index = index;
+    this.hash = hash;
+    this.isApplied = parent === undefined;
+  }
+
+  /** Returns the step for the next entry. */
+  next(term: Term, hash: number): Step {
+    for (const child of this.#children) if (child.term === term && child.hash === hash) return child;
+    const child = new Step(this.origin, this, { term, index: this.index + 1 }, hash);
+    this.#children.push(child);
+    return child;
+  }
+
+  /** Returns the last step of this path that is not above `index`, or else the root. */
+  at(index: LogIndex): Step {
+    return ancestorAt(this, index);
+  }
+
+  /** Whether `other` is on the path to this step. */
+  contains(other: Step): boolean {
+    return this.at(other.index) === other;
+  }
+}
+
+function ancestorAt(from: Step, index: LogIndex): Step {
+  let step = from;
+  while (step.index > index && step.parent !== undefined) step = step.parent;
+  return step;
+}
+
+/** Whether one path continues the other. An empty log fits every history. */
+export const areOneHistory = (a: Step | undefined, b: Step | undefined): boolean =>
+  a === undefined || b === undefined || a.contains(b) || b.contains(a);

@@ -1,0 +1,63 @@
+import type { IdentityAnswer } from "@quorate/member";
+import { EventKind, type SimProcess } from "../time/scheduler.ts";
+import type { Host } from "./host.ts";
+import type { Network } from "./network.ts";
+
+/** A request to `/quorate/identity`. */
+export interface IdentityCall {
+  readonly from: Host;
+  readonly process: SimProcess;
+  readonly urls: readonly string[];
+  readonly body: string;
+  readonly timeoutMs: number;
+}
+
+/** Sends the request over a new connection. A paused process accepts the connection, and answers when it resumes. */
+export function post(
+  network: Network,
+  { from, process, urls, body, timeoutMs }: IdentityCall,
+): Promise<IdentityAnswer> {
+  const { scheduler } = network;
+  return new Promise((resolve) => {
+    let isOpen = false;
+    const timeout = scheduler.after(timeoutMs * 1000, EventKind.query, process, () =>
+      resolve({ kind: "silent", error: "timeout", isOpen }),
+    );
+    const host = network.hostAt(urls);
+    if (host === undefined) return;
+    const there = network.link(from, host);
+    const back = network.link(host, from);
+    const respond = (answer: IdentityAnswer): void => {
+      if (back.cut) return;
+      scheduler.after(network.travelUs(back), EventKind.query, process, () => {
+        timeout.cancelled = true;
+        resolve(answer);
+      });
+    };
+    const broken = (): void => respond({ kind: "silent", error: "the connection was closed", isOpen });
+    if (there.cut || back.cut || (host.powerLost && host.process === undefined)) return;
+    const { member, process: listener } = host;
+    if (member === undefined) {
+      respond({ kind: "closed" });
+      return;
+    }
+    isOpen = true;
+    const caller = from.member;
+    // A real member also dials for its Raft streams all the time, and is told of its removal there.
+    if (caller?.clusterId === member.clusterId && member.machine.membership.isRemoved(caller.id)) {
+      scheduler.after(network.travelUs(there) + network.travelUs(back), EventKind.message, process, () =>
+        from.member?.reportRemoved(),
+      );
+    }
+    scheduler.after(network.travelUs(there), EventKind.query, listener, () => {
+      if (there.cut) return;
+      if (host.member !== member) broken();
+      else if (network.hidesIdentities) respond({ kind: "foreign" });
+      else {
+        member
+          .answerIdentity(body)
+          .then((text) => (text === undefined ? broken() : respond({ kind: "answer", body: text })), broken);
+      }
+    });
+  });
+}
