@@ -130,6 +130,27 @@ describe("member status", { timeout: 120_000 }, () => {
     expect(await statusWith([address], both)).toMatchObject({ voters: 2, quorum: 2 });
   });
 
+  test.skipIf(realBinary("etcdctl-3.6") === undefined)(
+    "a member that is not ready reports its status, and takes no writes away from etcdctl",
+    async () => {
+      const cluster = await startInZones("a");
+      const pending = await cluster.join();
+      const wrongUrl = `http://127.0.0.1:${await freePort()}`;
+      const [first] = cluster.members as Three;
+      await ctlOk(["member", "add", "m2", `--peer-urls=${wrongUrl}`], { program, endpoints: [first.clientUrl] });
+      pending.flags = pending.flags.map((flag) =>
+        flag.startsWith("--listen-peer") ? flag : flag.replace(pending.peerUrl, wrongUrl),
+      );
+      pending.start();
+      const { members } = await statusWith([pending.clientUrl], { m1: "healthy", m2: "healthy" });
+      expect(members.find(({ name }) => name === "m2")?.role).toBe("pending-voter");
+      expect(await textAt(pending.clientUrl)).toContain(`listen there: \`quoratectl --endpoints ${first.clientUrl} `);
+      expect((await fetch(`${pending.clientUrl}/readyz`)).status).toBe(503);
+      const endpoints = [pending.clientUrl, first.clientUrl];
+      for (let i = 0; i < 8; i++) await ctlOk(["put", "k", "v"], { program: "etcdctl-3.6", endpoints });
+    },
+  );
+
   test("a waiting copy and a wiped member are fenced in the status, the metrics and the health", async () => {
     const cluster = await startInZones("abc");
     const [m1, m2, m3] = cluster.members as Three;

@@ -12,6 +12,7 @@ import {
   ServerCluster,
   serverCommand,
   type ServerMember,
+  waitFor,
 } from "../support/index.ts";
 import { listedBy } from "./support/members.ts";
 
@@ -305,7 +306,9 @@ describe("the start of a server", () => {
       await alone.process.waitForOutput(/serving metrics/);
       for (const url of [alone.clientUrl, `http://127.0.0.1:${client}`]) {
         const health = (): Promise<Response> => fetch(`${url}/health`, { signal: AbortSignal.timeout(300) });
-        if (program === "quorate") expect((await waitFor("the client port to open", health)).status).toBe(503);
+        // The client URL serves only gRPC here.
+        const saysWhy = program === "quorate" && url !== alone.clientUrl;
+        if (saysWhy) expect((await waitFor("the HTTP port to open", health)).status).toBe(503);
         else await expect(health()).rejects.toThrow();
       }
       const answer = async (path: string): Promise<[number, string]> => {

@@ -1,5 +1,5 @@
 /** What `member status` tells an operator to do next. */
-import { type ClusterStatusResponse, layoutWarnings, type MemberHealth } from "@quorate/api";
+import { type ClusterStatusResponse, layoutWarnings, type MemberHealth, shellWord } from "@quorate/api";
 import { hexId } from "@quorate/base";
 
 /** How the tool was called. Advised commands connect in the same way. */
@@ -13,9 +13,6 @@ export const shown = (text: string): string =>
   text.replace(/\p{Cc}/gu, (character) => `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`);
 
 export const nameOf = ({ name, id }: MemberHealth): string => shown(name) || hexId(id);
-
-const shellWord = (word: string): string =>
-  /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 
 const isWorkingVoter = ({ role, state }: MemberHealth): boolean => role === "voter" && state === "healthy";
 
@@ -55,7 +52,10 @@ function stepsFor(member: MemberHealth, start: string | undefined): string[] {
     case "catching-up":
       return ["Wait. If its lag does not shrink, check its disk and its network."];
     default:
-      if (member.role === "pending-voter") return ["Wait. The leader gives it the vote when it has caught up."];
+      if (member.role === "pending-voter") {
+        const wait = `The leader gives it the vote when it has caught up and answers at ${urls}.`;
+        return [wait, ...change("remove", "If it does not listen there")];
+      }
       return member.role === "learner" ? change("promote", "To give it a vote") : [];
   }
 }
@@ -63,6 +63,9 @@ function stepsFor(member: MemberHealth, start: string | undefined): string[] {
 function withoutQuorum({ members, quorum }: ClusterStatusResponse): string[] {
   const lacking = quorum - members.filter(isWorkingVoter).length;
   if (members.length === 0) return ["This member knows no members yet. Ask another endpoint."];
+  if (members.every(({ state }) => state === "healthy" || state === "unstarted") && lacking > 0) {
+    return [`Next: start ${lacking} of the missing voters. If they run already, check their peer URLs and their logs.`];
+  }
   if (lacking <= 0) {
     return ["Enough voters run, but they elect no leader. Check the network between their peer URLs, and their logs."];
   }

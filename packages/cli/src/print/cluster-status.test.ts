@@ -1,0 +1,52 @@
+import {
+  type ClusterStatusResponse,
+  countVoters,
+  type MemberHealth,
+  newClusterStatusResponse,
+  newMemberHealth,
+} from "@quorate/api";
+import { toClusterId, toMemberId } from "@quorate/base";
+import { expect, test } from "vitest";
+import { statusJson, statusText } from "./cluster-status.ts";
+
+function statusOf(hasQuorum: boolean, ...changes: Partial<MemberHealth>[]): ClusterStatusResponse {
+  const members = changes.map((change, at) => ({
+    ...newMemberHealth(),
+    id: toMemberId(BigInt(0xa1 + at)),
+    name: `m${at + 1}`,
+    role: "voter",
+    state: "healthy",
+    ...change,
+  }));
+  const header = { clusterId: toClusterId(0xc1n), memberId: toMemberId(0xa1n), revision: 0, raftTerm: 2 };
+  const leader = toMemberId(hasQuorum ? 0xa1n : 0n);
+  return { ...newClusterStatusResponse(), header, leader, members, ...countVoters(members, hasQuorum) };
+}
+
+const invocation = { isBoxed: false, endpoints: ["h:1"], options: ["--cacert", "my ca.pem"] };
+
+test("member status -w json has the documented fields, with IDs in hexadecimal", () => {
+  expect(JSON.parse(statusJson(statusOf(true, { zone: "a" }, {}, {})))).toMatchObject({
+    clusterId: "c1",
+    leader: "a1",
+    hasQuorum: true,
+    voters: 3,
+    quorum: 2,
+    canLose: { members: 1, zones: 1 },
+    members: [{ id: "a1", name: "m1", role: "voter", zone: "a", state: "healthy", lagEntries: 0 }, {}, {}],
+  });
+});
+
+test("member status quotes the words of a command, and escapes control characters in names", () => {
+  const text = statusText(statusOf(true, {}, {}, { name: "m\u001b3", state: "unreachable" }), invocation);
+  expect(text).toContain("Missing: m\\x1b3.");
+  expect(text).toContain("`quoratectl --endpoints h:1 --cacert 'my ca.pem' member remove a3`");
+});
+
+test("without a quorum, member status advises no removal, and no forced cluster for members that never started", () => {
+  const textFor = (state: string): string => statusText(statusOf(false, {}, { state }, { state }), invocation);
+  expect(textFor("unreachable")).toMatch(/NO QUORUM.*Missing: m2, m3\..*bring back 1 .*--force-new-cluster/s);
+  expect(textFor("unreachable")).not.toContain("member remove");
+  expect(textFor("unstarted")).toContain("Next: start 1 of the missing voters.");
+  expect(textFor("unstarted")).not.toContain("--force-new-cluster");
+});
