@@ -233,6 +233,11 @@ export class RawNode {
     if (progress !== undefined && progress.match > 0) progress.probeAfter(progress.match);
   }
 
+  /** Lets a leader send its next heartbeats now. */
+  hurryHeartbeat(): void {
+    if (this.#raft.role === "leader") this.#raft.readHeartbeatDue = true;
+  }
+
   /** Lets a follower forget its leader, so that it votes before the election timeout. */
   forgetLeader(): void {
     this.#report(MessageType.forgetLeader, this.#raft.id, false);

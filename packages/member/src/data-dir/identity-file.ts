@@ -11,7 +11,7 @@
 import {
   crc32cUpdate,
   type Disk,
-  DiskError,
+  errorText,
   hexId,
   type LogIndex,
   type MemberId,
@@ -145,14 +145,13 @@ export class IdentityFile {
     const found = findRecord(options, ports, facts);
     const record = withFlags(options, ports, found.record, facts.isBlank && found.isNew);
     const file = new IdentityFile(options, disk, facts.walDir, record);
-    try {
-      await file.save({});
-    } catch (error) {
-      // An operator must be able to start a member on a full disk, in order to defragment it.
-      const isUnchanged = !found.isNew && record.copy === undefined && record.floor === found.record.floor;
-      if (!isUnchanged || !(error instanceof DiskError) || error.code !== "ENOSPC") throw error;
-      logger.log("warn", "cannot renew the identity file", { error: error.message });
-    }
+    const saved = file.save({});
+    if (found.isNew || record.copy !== undefined || record !== found.record) await saved;
+    // A start does not wait for this, and it must work on a full disk too.
+    else
+      saved.catch((error: unknown) =>
+        logger.log("warn", "cannot renew the identity file", { error: errorText(error) }),
+      );
     return file;
   }
 

@@ -111,6 +111,7 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     const { loss } = identity.record;
     const unapplied = initial.entries.filter(({ index }) => index > initial.applied);
     if (options.rejoin === true && loss?.isDiscarded === true && !holdsClientWrite(machine, unapplied)) {
+      await identity.settled();
       await closeAll(state, opened);
       await discardDirectory(options, ports);
       return await openStorage(options, ports, make, loss.contacts);

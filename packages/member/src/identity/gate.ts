@@ -69,8 +69,7 @@ export class Gate {
     const { node } = this.#context;
     const cardTerm = peer.card?.term ?? 0;
     if (!isFromLeader(message)) {
-      // The card arrives while the vote is being synced.
-      if (message.type === MessageType.vote && cardTerm < term) this.#meetings.want(peer.id);
+      if (message.type === MessageType.vote && cardTerm < term) this.#onCandidate(message, peer);
       return "pass";
     }
     // Raft only tells the sender of the newer term.
@@ -89,6 +88,13 @@ export class Gate {
     peer.followedTerm = term;
     this.#followed = { term, id: peer.id };
     return "pass";
+  }
+
+  /** A card of the candidate's present log is enough. Otherwise a new one arrives while the vote is being synced. */
+  #onCandidate({ term, index, logTerm }: Message, peer: Acquaintance): void {
+    const { card } = peer;
+    if (card?.lastIndex === index && card.lastTerm === logTerm) peer.card = { ...card, term, lead: noMember };
+    else this.#meetings.want(peer.id);
   }
 
   /** Tells whether the term had another leader. Their logs do not differ yet, but they will. */

@@ -248,7 +248,11 @@ export class Identity {
 
   /** Called when all ports of a member are closed. */
   onGone(id: MemberId): void {
+    const { lead, localId } = this.#context;
     this.#fence.onGone(id);
+    // The voters with lower IDs campaign first. Their cards arrive before that.
+    if (id === lead)
+      for (const other of this.#meetings.urls.keys()) if (other !== id && other < localId) this.#meetings.want(other);
   }
 
   onTick(): void {

@@ -179,6 +179,9 @@ export class Meetings {
       this.#noteAcknowledgements();
       // The new process may have an older log than the last one acknowledged.
       node.forgetProgress(card.id);
+      // It serves clients only after it has heard its leader.
+      node.hurryHeartbeat();
+      this.#context.schedule();
       this.#byBadge.delete(peer.badge);
       peer.endProcess(nowMs);
       this.#byBadge.set(card.badge, peer);
