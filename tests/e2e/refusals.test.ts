@@ -1,6 +1,6 @@
 /** Takes the commands out of the explanations of refusals, runs them in a shell, and repeats the refused command. */
-import { rmSync } from "node:fs";
-import { Client } from "@quorate/client";
+import { renameSync } from "node:fs";
+import { AlarmAction, AlarmType, Client } from "@quorate/client";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import {
   ctl,
@@ -112,6 +112,23 @@ describe.skipIf(process.platform === "win32")("refusals of three members", () =>
     expect(await refusal(at(clientUrl, `compaction ${kept}`), compacted)).toContain("Nothing is left to compact");
   });
 
+  test("the steps advised for the alarm CORRUPT keep the data of the accused member, and end the refusals", async () => {
+    const [odd] = others as [ServerMember];
+    await withClient(odd.clientUrl, async (client) => {
+      const memberId = (await client.status()).header?.memberId;
+      await client.alarm({ action: AlarmAction.ACTIVATE, alarm: AlarmType.CORRUPT, ...(memberId && { memberId }) });
+    });
+    const text = await refusal(at(first.clientUrl, "put k v"), "corrupt cluster");
+    expect(text).toMatch(/the data of m2 .* Move its data directory away and keep it/);
+    await odd.stop();
+    renameSync(odd.dataDir, `${odd.dataDir}.kept`);
+    odd.flags.push(/Start that member with `(.*?)`/.exec(text)?.[1] ?? "");
+    await odd.start().waitForOutput(/ready to serve client requests/, 60_000);
+    await follow(text);
+    await cluster.ready();
+    expect(await passes(at(odd.clientUrl, "put k v"))).toBe("OK\n");
+  }, 120_000);
+
   test("the commands advised for a full database make it accept writes again, also the second time", async () => {
     const [{ clientUrl }] = await followers();
     for (const endpoint of [clientUrl, proxy]) {
@@ -222,13 +239,13 @@ describe.skipIf(process.platform === "win32")("refusals of three members", () =>
 });
 
 test.skipIf(process.platform === "win32")(
-  "a timeout names a wiped member as fenced, and passes when the advised one starts",
+  "a timeout names a restored copy as fenced, and passes when the advised one starts",
   async () => {
     const cluster = await ServerCluster.start(scope, { program: "quorate", flags });
-    const [first, wiped, down] = cluster.members as [ServerMember, ServerMember, ServerMember];
-    await Promise.all([wiped.kill(), down.kill()]);
-    rmSync(wiped.dataDir, { recursive: true });
-    wiped.start();
+    const [first, copy, down] = cluster.members as [ServerMember, ServerMember, ServerMember];
+    await Promise.all([copy.kill(), down.kill()]);
+    copy.flags.push("--restored");
+    copy.start();
     const text = await waitFor("an explanation with the fenced member", async () => {
       const { stderr } = await at(first.clientUrl, "--command-timeout=2s put k v");
       return /m2 \(\w+\) is fenced/.test(stderr) ? stderr : undefined;
