@@ -1,0 +1,147 @@
+/**
+ * The machines of the runbooks in docs/operations, on this one. `10.0.X.Y` becomes `127.0.X.Y`, the ports become free
+ * ones, and each machine has its own `/etc/quorate` and `/var/lib/quorate`. This file plays the part of systemd.
+ */
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { delimiter, dirname, join } from "node:path";
+import { expect } from "vitest";
+import {
+  freePorts,
+  type Outcome,
+  ownBinary,
+  type Program,
+  repositoryRoot,
+  runProgram,
+  type Scope,
+  waitFor,
+} from "../../support/index.ts";
+
+/** Returns the shell blocks below a heading of a page in docs/operations, or all of them. */
+export function blocksOf(page: string, heading?: string): string[] {
+  const document = readFileSync(join(repositoryRoot, "docs/operations", page), "utf8").replaceAll("\r\n", "\n");
+  const section =
+    heading === undefined ? document : document.split(/^## /m).find((text) => text.startsWith(`${heading}\n`));
+  const blocks = [...(section ?? "").matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block = ""]) => block);
+  expect(blocks.length, `${page} ${heading ?? ""}`).toBeGreaterThan(0);
+  return blocks;
+}
+
+/** Returns the settings of m1 that docs/operations.md shows. */
+function documentedSettings(): string {
+  const document = readFileSync(join(repositoryRoot, "docs/operations.md"), "utf8").replaceAll("\r\n", "\n");
+  return /^# \/etc\/quorate\/member\.env\n(.*?)^```$/ms.exec(document)?.[1] ?? "";
+}
+
+/** Rewrites text about m1 for another member. Lists of all members stay. */
+export const forMember = (text: string, name: string): string =>
+  text.replaceAll(/^(?!.*\bm2=|.*10\.0\.\d\.2:).*$/gm, (line) =>
+    line.replaceAll(/\bm1\b/g, name).replaceAll(/(10\.0\.\d)\.1\b/g, `$1.${name.slice(1)}`),
+  );
+
+export const names: readonly string[] = ["m1", "m2", "m3"];
+
+export class Machines {
+  readonly #scope: Scope;
+  readonly #folder: string;
+  readonly #ports: readonly number[];
+  readonly #processes: Map<string, Program> = new Map();
+  /** The `export` lines so far, as in the shell of an operator. */
+  #exports = "export ETCDCTL_ENDPOINTS=http://10.0.0.1:2379,http://10.0.0.2:2379,http://10.0.0.3:2379\n";
+
+  private constructor(scope: Scope, ports: readonly number[]) {
+    this.#scope = scope;
+    this.#ports = ports;
+    this.#folder = scope.dir("runbook");
+    mkdirSync(join(this.#folder, "backups"));
+  }
+
+  /** Starts m1, m2 and m3 with the settings of docs/operations.md, and waits until they are healthy. */
+  static async start(scope: Scope): Promise<Machines> {
+    const machines = new Machines(scope, await freePorts(2));
+    for (const name of names) {
+      mkdirSync(machines.translate("/etc/quorate", name), { recursive: true });
+      mkdirSync(machines.translate("/var/lib/quorate", name));
+      const settings = `${forMember(documentedSettings(), name)}ETCD_HEARTBEAT_INTERVAL=50\nETCD_ELECTION_TIMEOUT=500\n`;
+      writeFileSync(machines.translate("/etc/quorate/member.env", name), machines.translate(settings, name));
+    }
+    await machines.onEach("systemctl start quorate");
+    await machines.healthy();
+    return machines;
+  }
+
+  translate(text: string, name = "m1"): string {
+    return text
+      .replaceAll(/\b10(\\?\.0\\?\.\d\\?\.)/g, "127$1")
+      .replaceAll(/:23(79|80)\b/g, (_, end) => `:${this.#ports[end === "79" ? 0 : 1]}`)
+      .replaceAll("/var/backups/quorate", join(this.#folder, "backups"))
+      .replaceAll("/var/lib/quorate", join(this.#folder, name, "lib"))
+      .replaceAll("/etc/quorate", join(this.#folder, name, "etc"));
+  }
+
+  /** The current process of a member, or the last one. */
+  process(name: string): Program {
+    const process = this.#processes.get(name);
+    if (process === undefined) throw new Error(`${name} was never started`);
+    return process;
+  }
+
+  /** Runs a block on a machine, as a user would. Each command must succeed. Returns the output. */
+  async run(block: string, name = "m1"): Promise<string> {
+    let output = "";
+    for (const [i, part] of block.split(/^systemctl (\w+) quorate\b.*$/m).entries()) {
+      if (i % 2 === 1) await this.#systemctl(part, name);
+      else if (part.trim() !== "") {
+        const { code, stdout, stderr } = await this.attempt(part, name);
+        expect(code, `${part}\n${stderr}${stdout}`).toBe(0);
+        output += stdout;
+      }
+    }
+    return output;
+  }
+
+  /** Runs a block about m1 for one member after the other. */
+  async onEach(block: string, members: readonly string[] = names): Promise<void> {
+    for (const name of members) await this.run(forMember(block, name), name);
+  }
+
+  /** Runs commands that may fail. */
+  attempt(commands: string, name = "m1"): Promise<Outcome> {
+    if (commands.includes("systemctl")) throw new Error(`cannot play systemd in: ${commands}`);
+    const script = this.translate(`set -e\n${this.#exports}${commands}`, name);
+    this.#exports += (commands.match(/^export .*\n/gm) ?? []).join("");
+    const path = [dirname(ownBinary("quorate")), process.env["PATH"]].join(delimiter);
+    return runProgram("sh", ["-c", script], { env: { PATH: path }, cwd: this.#folder });
+  }
+
+  async #systemctl(verb: string, name: string): Promise<void> {
+    expect(["start", "stop", "restart"]).toContain(verb);
+    const last = this.#processes.get(name);
+    if (verb !== "start") await last?.stop();
+    if (verb === "stop" || (last !== undefined && last.exit === undefined)) return;
+    const settings = readFileSync(this.translate("/etc/quorate/member.env", name), "utf8");
+    const env = Object.fromEntries(
+      [...settings.matchAll(/^(\w+)="?(.*?)"?$/gm)].map(([, key = "", value = ""]) => [key, value]),
+    );
+    this.#processes.set(name, this.#scope.spawn({ name, command: ownBinary("quorate"), args: [], env }));
+  }
+
+  /** Waits until exactly these members are healthy voters, and returns the output of `member status`. */
+  async healthy(members: readonly string[] = names): Promise<void> {
+    const expected = members.map((name) => `${name} voter healthy`).join(", ");
+    await waitFor(
+      expected,
+      async () => {
+        const { stdout, stderr } = await this.attempt("quoratectl member status -w json");
+        if (stdout === "") throw new Error(stderr);
+        const status = JSON.parse(stdout) as { hasQuorum: boolean; members: Record<string, string>[] };
+        const found = status.members.map(({ name, role, state }) => `${name} ${role} ${state}`).sort();
+        if (!status.hasQuorum || found.join(", ") !== expected) throw new Error(stdout);
+        return true;
+      },
+      { timeoutMs: 30_000, intervalMs: 100 },
+    ).catch((error: unknown) => {
+      const logs = [...this.#processes.values()].map((one) => `${one.name}:\n${one.tail(8)}`);
+      throw new Error([String(error), ...logs].join("\n"), { cause: error });
+    });
+  }
+}

@@ -1,0 +1,65 @@
+/** Follows docs/operations/upgrade.md with the release b358a180, which knows neither zones nor identities. */
+import { afterAll, describe, expect, test } from "vitest";
+import { Writers } from "../e2e/support/writers.ts";
+import { assignZones, expectAgreement, quickElections, swapProgram } from "../interop/etcd/mixed-states.ts";
+import { allKeys, haveCtl, putMany, shortLog, transferLeadership } from "../interop/etcd/support.ts";
+import { Scope, ServerCluster, type ServerMember, type ServerProgram, waitFor } from "../support/index.ts";
+import { buildRelease, hasRelease } from "./program.ts";
+
+const scope = new Scope();
+afterAll(() => scope.close());
+
+const release = "b358a180";
+
+/** Replaces the program of each member under writes, and checks the cluster after each one. */
+async function roll(
+  cluster: ServerCluster,
+  order: readonly ServerMember[],
+  program: ServerProgram,
+  end: "stop" | "kill",
+): Promise<void> {
+  for (const member of order) {
+    const prefix = `load/${String(performance.now())}/`;
+    const writers = new Writers(cluster.endpoints, prefix, 3, 5);
+    try {
+      await waitFor("writes before the restart", () => writers.count > 10);
+      await swapProgram(member, program, end);
+      const count = writers.count;
+      await waitFor("writes after the restart", () => writers.count > count + 20);
+    } finally {
+      await writers.stop();
+    }
+    await expectAgreement(cluster);
+    for (const asked of cluster.members) expect(writers.missingFrom(await allKeys(asked, prefix))).toEqual([]);
+  }
+}
+
+describe.skipIf(!haveCtl || !hasRelease(release))(`a cluster of ${release}`, () => {
+  test(`a rolling upgrade from ${release}, back and up again loses no write and fences no member`, async () => {
+    const old = await buildRelease(scope, release);
+    const cluster = await ServerCluster.start(scope, {
+      program: old,
+      flags: [...quickElections, ...shortLog("quorate")],
+    });
+    const [m1, m2, m3] = cluster.members as [ServerMember, ServerMember, ServerMember];
+    await transferLeadership(cluster, m3);
+    assignZones(cluster, "first");
+    await roll(cluster, [m1, m2, m3], "quorate", "stop");
+    await roll(cluster, [m3, m1, m2], old, "stop");
+
+    // Each directory now has a stale bucket with the first zones, and the old leader sends its own in a snapshot.
+    assignZones(cluster, "second");
+    await roll(cluster, [m1], "quorate", "kill");
+    // After it has sent a snapshot, a leader keeps its log for a while, or until a restart.
+    await swapProgram(m3, old, "stop");
+    await transferLeadership(cluster, m3);
+    await m2.kill();
+    await putMany(m3, "without-m2/", 300);
+    m2.program = "quorate";
+    m2.start();
+    await m2.process.waitForOutput(/applied snapshot/);
+    await m2.ready();
+    await expectAgreement(cluster);
+    await roll(cluster, [m3], "quorate", "kill");
+  }, 180_000);
+});
