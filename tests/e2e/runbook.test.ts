@@ -1,18 +1,7 @@
-/** Executes the commands of docs/operations/backup-and-restore.md, from a backup to a restored cluster. */
-import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { delimiter, dirname, join } from "node:path";
+/** Executes the commands of the runbooks in docs/operations that bring data back. */
 import { afterEach, describe, expect, test } from "vitest";
-import {
-  ctlOk,
-  type Outcome,
-  ownBinary,
-  realBinary,
-  repositoryRoot,
-  runProgram,
-  Scope,
-  ServerCluster,
-  type ServerMember,
-} from "../support/index.ts";
+import { Scope } from "../support/index.ts";
+import { blocksOf, canPlayMachines, Machines, names } from "./support/machines.ts";
 
 let scope = new Scope();
 afterEach(async () => {
@@ -20,99 +9,131 @@ afterEach(async () => {
   scope = new Scope();
 });
 
-const document = readFileSync(join(repositoryRoot, "docs/operations/backup-and-restore.md"), "utf8");
-
-/** Returns the shell blocks below a heading. */
-function blocksOf(heading: string): string[] {
-  const section = document.split(/^## /m).find((text) => text.startsWith(`${heading}\n`)) ?? "";
-  const blocks = [...section.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block = ""]) => block);
-  expect(blocks.length, heading).toBeGreaterThan(0);
-  return blocks;
-}
-
-/** The machines of the document on this one. */
-class Machines {
-  readonly #cluster: ServerCluster;
-  readonly #folder = scope.dir("runbook");
-
-  constructor(cluster: ServerCluster) {
-    this.#cluster = cluster;
-    mkdirSync(join(this.#folder, "backups"));
-    for (const member of cluster.members) this.moveTo(member, member.name);
-  }
-
-  /** Gives a member the data directory that the document names. */
-  moveTo(member: ServerMember, name: string): void {
-    const dataDir = `--data-dir=${join(this.#folder, "lib", name)}`;
-    member.flags = member.flags.map((flag) => (flag.startsWith("--data-dir=") ? dataDir : flag));
-  }
-
-  translate(text: string): string {
-    let own = text
-      .replaceAll("/var/backups/quorate", join(this.#folder, "backups"))
-      .replaceAll("/var/lib/quorate", join(this.#folder, "lib"));
-    for (const [i, { clientUrl, peerUrl }] of this.#cluster.members.entries()) {
-      own = own.replaceAll(`http://10.0.0.${i + 1}:2379`, clientUrl).replaceAll(`http://10.0.0.${i + 1}:2380`, peerUrl);
-    }
-    return own;
-  }
-
-  /** Runs a block as a script, as a user would. */
-  async run(block: string): Promise<Outcome> {
-    const script = join(this.#folder, "script");
-    writeFileSync(script, `set -e\n${this.translate(block)}`);
-    chmodSync(script, 0o700);
-    const path = [dirname(ownBinary("quorate")), process.env["PATH"]].join(delimiter);
-    const outcome = await runProgram("sh", [script], { env: { PATH: path } });
-    expect([outcome.code, outcome.stderr], block).toEqual([0, ""]);
-    return outcome;
-  }
-}
-
 const lines = (text: string): string[] => text.trim().split("\n");
+const stop = "systemctl stop quorate";
+const start = "systemctl start quorate";
 
-describe.skipIf(realBinary("etcdctl-3.4") === undefined)("the runbook for backups", () => {
-  test("its commands save a backup, restore a cluster, and continue with one member", async () => {
-    const cluster = await ServerCluster.create(scope, { program: "quorate" });
-    const machines = new Machines(cluster);
-    cluster.startAll();
-    await cluster.ready();
-    const { endpoints } = cluster;
-    await ctlOk(["put", "a", "before the backup"], { endpoints });
+async function wipe(machines: Machines, name: string): Promise<void> {
+  await machines.process(name).kill();
+  await machines.run(`rm -r /var/lib/quorate/${name}`, name);
+}
 
-    const [save = ""] = blocksOf("Save a backup");
-    expect((await machines.run(save)).stdout).toMatch(/^Snapshot saved at .*today\.db\n/);
-    const [script = ""] = blocksOf("Scheduled backups");
-    expect((await machines.run(script)).stdout).toMatch(/^Snapshot saved at .*\d-\d\dZ\.db\n/);
-    await cluster.stop();
+describe.skipIf(!canPlayMachines)("the runbooks", () => {
+  test("the runbook for backups saves a backup and restores a cluster", async () => {
+    const page = "backup-and-restore.md";
+    const machines = await Machines.start(scope);
+    await machines.run("quoratectl put a 'before the backup'");
+    await machines.expectValue("a", "before the backup", ["m1"]);
 
-    const [plan = "", check = ""] = blocksOf("Restore a cluster");
-    const printed = lines((await machines.run(plan)).stdout).filter((line) => line.startsWith("  quorateutl "));
+    const [save = ""] = blocksOf(page, "Save a backup");
+    expect(await machines.run(save)).toMatch(/^Snapshot saved at .*today\.db\n/);
+    const [script = ""] = blocksOf(page, "Scheduled backups");
+    expect(await machines.run(script)).toMatch(/^Snapshot saved at .*\d-\d\dZ\.db\n/);
+    await machines.run("quoratectl put a 'after the backup'");
+    await Promise.all(names.map((name) => machines.run(stop, name)));
+
+    const [plan = "", check = ""] = blocksOf(page, "Restore a cluster");
+    const printed = lines(await machines.run(plan)).filter((line) => line.startsWith("  quorateutl "));
     expect(printed).toHaveLength(3);
-    const restore = printed.map((line, i) => `${line} --data-dir /var/lib/quorate/new-m${i + 1}`).join("\n");
-    const restored = lines((await machines.run(restore)).stdout).filter((line) => line.startsWith("Cluster "));
-    expect([restored.length, new Set(restored).size]).toEqual([3, 1]);
-    for (const member of cluster.members) machines.moveTo(member, `new-${member.name}`);
-    cluster.startAll();
-    await cluster.ready();
-    expect((await machines.run(check)).stdout).toContain("IS LEADER");
-    expect(await ctlOk(["get", "a"], { endpoints })).toBe("a\nbefore the backup\n");
-    await Promise.all(cluster.members.map((member) => member.kill()));
-
-    // The old members still have their data directories, so the document's `m1` is one of them.
-    const [newest = "", force = "", grow = ""] = blocksOf("Continue with one member");
-    expect((await machines.run(newest)).stdout).toMatch(/ entry term=\d+ index=\d+ /);
-    const [command, ...args] = machines.translate(force).trim().split(" ");
-    expect(command).toBe("quorate");
-    const forced = scope.spawn({ name: "forced", command: ownBinary("quorate"), args });
-    const [first] = cluster.members as [ServerMember];
-    const alone = { endpoints: [first.clientUrl] };
-    await expect.poll(() => ctlOk(["get", "a"], alone).catch(() => ""), { timeout: 20_000 }).toContain("before");
-    expect((await machines.run(grow)).stdout).toMatch(/Member +[0-9a-f]+ added as learner to cluster/);
-    await forced.stop();
-
-    for (const block of blocksOf("Restore without a backup")) {
-      expect((await machines.run(block)).stdout).toContain("It can start this new cluster");
+    const clusters = new Set<string | undefined>();
+    for (const [i, name] of names.entries()) {
+      const said = await machines.run(`${printed[i]} --data-dir /var/lib/quorate/new`, name);
+      clusters.add(lines(said).find((line) => line.startsWith("Cluster ")));
+      await machines.run(`echo ETCD_DATA_DIR=/var/lib/quorate/new >> /etc/quorate/member.env\n${start}`, name);
     }
+    expect([...clusters]).toEqual([expect.any(String)]);
+    await machines.healthy();
+    expect(await machines.run(check)).toContain("IS LEADER");
+    await machines.expectValue("a", "before the backup");
+
+    for (const block of blocksOf(page, "Restore without a backup")) {
+      expect(await machines.run(block)).toContain("It can start this new cluster");
+    }
+  });
+
+  test("the runbook for a lost disk brings a wiped member back, also a second time and under another name", async () => {
+    const page = "lost-disk.md";
+    const machines = await Machines.start(scope);
+    await machines.run("quoratectl put a kept");
+
+    await wipe(machines, "m3");
+    await machines.run(start, "m3");
+    await machines.expectQuoted(page, "m3", /the cluster knows another disk for this member|its data is lost/);
+    const [replace = ""] = blocksOf(page, "Replace the member");
+    // The second time, the directory is intact, as after a CORRUPT alarm.
+    for (let round = 0; round < 2; round++) {
+      const before = await machines.run("quoratectl member list");
+      await machines.run(replace, "m3");
+      await machines.process("m3").waitForOutput(/ready to serve client requests/);
+      await machines.healthy();
+      expect(await machines.run("quoratectl member list")).not.toBe(before);
+      await machines.expectValue("a", "kept");
+    }
+    expect(await machines.run("ls /var/lib/quorate/m3.*/member/snap/db", "m3")).not.toBe("");
+
+    await wipe(machines, "m3");
+    const [remove = "", add = ""] = lines(blocksOf(page, "Without `--rejoin`")[0] ?? "");
+    await machines.runWhenConnected(remove);
+    await machines.runWhenConnected(`${add} > added`);
+    await machines.run(`grep ^ETCD_ added >> /etc/quorate/member.env\n${start}`, "m3");
+    await machines.healthy(["m1", "m2", "m4"]);
+    await machines.expectValue("a", "kept");
+  });
+
+  test("the runbook for a restored machine keeps a write that the copy has forgotten, and can end the wait", async () => {
+    const page = "restored-machine.md";
+    const machines = await Machines.start(scope);
+    await machines.run(`${stop}\ncp -a /var/lib/quorate/m2 /var/lib/quorate/older\n${start}`, "m2");
+    await machines.healthy();
+    await machines.run(stop, "m3");
+    await machines.run("ETCDCTL_ENDPOINTS=10.0.0.1:2379 quoratectl --command-timeout=20s get a");
+    await machines.run("ETCDCTL_ENDPOINTS=10.0.0.1:2379 quoratectl put a acknowledged");
+    await Promise.all(["m1", "m2"].map((name) => machines.process(name).kill()));
+    // As with the snapshot of a volume, the files stay the same ones. Only the log and the database get their old content.
+    await machines.run("cd /var/lib/quorate/older\nfor f in member/snap/db member/wal/*.wal; do cat $f > ../m2/$f; done", "m2");
+
+    const [restored = ""] = blocksOf(page, "Start the copy");
+    await machines.run(restored, "m2");
+    await machines.run(start, "m3");
+    await machines.expectQuoted(page, "m2", /this member is fenced, and waits for other members/);
+    expect(machines.process("m2").output).toMatch(/started with --restored","awaited":"m1 /);
+    await machines.run(start, "m1");
+    await machines.expectQuoted(page, "m2", /this member is no longer fenced/);
+    await machines.healthy();
+    await machines.expectValue("a", "acknowledged");
+
+    await machines.process("m1").kill();
+    await machines.run(restored, "m2");
+    await machines.expectQuoted(page, "m2", /this member is fenced, and waits for other members/);
+    await machines.run(blocksOf(page, "If the awaited members are lost")[0] ?? "", "m2");
+    await machines.process("m2").waitForOutput(/ready to serve client requests/);
+    await machines.expectValue("a", "acknowledged", ["m2", "m3"]);
+    expect(await machines.run("cat /etc/quorate/member.env", "m2")).not.toMatch(/RESTORED|TRUST/);
+  });
+
+  test("the runbook for a lost quorum continues with one member, and grows the cluster again", async () => {
+    const page = "lost-quorum.md";
+    const machines = await Machines.start(scope);
+    await machines.run("quoratectl put a kept");
+    await machines.expectValue("a", "kept");
+    await wipe(machines, "m2");
+    await machines.process("m3").kill();
+
+    const [status = "", newest = "", force = "", add = ""] = blocksOf(page);
+    await expect.poll(() => machines.run(status), { timeout: 20_000 }).toMatch(/no quorum.*m2/is);
+    expect(await machines.run(newest)).toMatch(/ entry term=\d+ index=\d+ /);
+    await machines.run(force);
+    await machines.healthy(["m1"]);
+
+    await machines.run(start, "m3");
+    expect((await machines.process("m3").waitForExit()).code).toBe(80);
+
+    await machines.run(add, "m2");
+    await machines.healthy(["m1", "m2"]);
+    await machines.runWhenConnected(add.replaceAll("m2", "m3").replace("0.2:2380", "0.3:2380"), "m3");
+    await machines.healthy();
+    await machines.run("systemctl restart quorate", "m1");
+    await machines.healthy();
+    await machines.expectValue("a", "kept");
   });
 });

@@ -1,0 +1,69 @@
+/** Executes the commands of the runbooks in docs/operations that change the URLs of members. */
+import { Certificates } from "@quorate/platform/testing";
+import { afterEach, describe, expect, test } from "vitest";
+import { Scope } from "../support/index.ts";
+import { blocksOf, canPlayMachines, forMember, Machines, names } from "./support/machines.ts";
+
+let scope = new Scope();
+afterEach(async () => {
+  await scope.close();
+  scope = new Scope();
+});
+
+/** Open connections survive a wrong URL. Only a restart of all members shows that the stored URLs work. */
+async function expectAfterRestart(machines: Machines, peerUrlOfM1: string): Promise<void> {
+  await Promise.all(names.map((name) => machines.process(name).kill()));
+  await machines.onEach("systemctl start quorate");
+  await machines.healthy();
+  const list = await machines.run("quoratectl member list");
+  for (const name of names) expect(list).toContain(`${name}, ${machines.translate(forMember(peerUrlOfM1, name))}, `);
+  await machines.run("quoratectl put a after");
+}
+
+describe.skipIf(!canPlayMachines)("the runbooks", () => {
+  test("the runbook for new addresses moves one member, and then all others at once", async () => {
+    const page = "new-addresses.md";
+    const machines = await Machines.start(scope);
+    await machines.run("quoratectl put a kept");
+    const [one = "", all = "", finish = ""] = blocksOf(page);
+    await machines.run(one, "m3");
+    await machines.healthy();
+    expect(await machines.run("quoratectl member list")).toContain(machines.translate("m3, http://10.0.1.3:2380"));
+
+    await Promise.all(names.map((name) => machines.process(name).kill()));
+    await machines.onEach(all);
+    await machines.run(`${/^export .*$/m.exec(finish)?.[0]}\n`);
+    await machines.healthy();
+    await expect.poll(() => machines.run("quoratectl member list"), { timeout: 20_000 }).not.toContain("127.0.0.");
+    await machines.onEach(finish);
+    await expectAfterRestart(machines, "http://10.0.1.1:2380");
+    expect(await machines.run("quoratectl get a --rev=2")).toBe("a\nkept\n");
+  });
+
+  test("the runbook for TLS moves clients and members to https, and the cluster serves after each step", async () => {
+    const machines = await Machines.start(scope);
+    const certificates = new Certificates();
+    scope.defer(() => certificates.remove());
+    certificates.authority("ca");
+    for (const name of names) {
+      // On one machine, all connections come from 127.0.0.1.
+      certificates.certificate("member", { commonName: name, names: `IP:127.0.0.${name.slice(1)},IP:127.0.0.1` });
+      await machines.run(`cd '${certificates.folder}'\ncp ca.pem member.pem member.key /etc/quorate`, name);
+    }
+    const round = async (block: string): Promise<void> => {
+      for (const name of names) {
+        await machines.onEach(block, [name]);
+        await machines.healthy();
+        await machines.run(`quoratectl put a ${name}`);
+      }
+    };
+
+    const [certify = "", clients = "", members = ""] = blocksOf("move-to-tls.md");
+    await round(certify);
+    await machines.run(clients);
+    await round(members);
+    await expectAfterRestart(machines, "https://10.0.0.1:2380");
+    const plain = machines.translate("http://10.0.0.1:2379/version");
+    expect(await fetch(plain, { signal: AbortSignal.timeout(5_000) }).then(({ ok }) => ok, () => false)).toBe(false);
+  });
+});
