@@ -64,6 +64,11 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
     await round(members);
     await expectAfterRestart(machines, "https://10.0.0.1:2380");
     const plain = machines.translate("http://10.0.0.1:2379/version");
-    expect(await fetch(plain, { signal: AbortSignal.timeout(5_000) }).then(({ ok }) => ok, () => false)).toBe(false);
+    expect(
+      await fetch(plain, { signal: AbortSignal.timeout(5_000) }).then(
+        ({ ok }) => ok,
+        () => false,
+      ),
+    ).toBe(false);
   });
 });

@@ -90,7 +90,10 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
     await machines.run("ETCDCTL_ENDPOINTS=10.0.0.1:2379 quoratectl put a acknowledged");
     await Promise.all(["m1", "m2"].map((name) => machines.process(name).kill()));
     // As with the snapshot of a volume, the files stay the same ones. Only the log and the database get their old content.
-    await machines.run("cd /var/lib/quorate/older\nfor f in member/snap/db member/wal/*.wal; do cat $f > ../m2/$f; done", "m2");
+    await machines.run(
+      "cd /var/lib/quorate/older\nfor f in member/snap/db member/wal/*.wal; do cat $f > ../m2/$f; done",
+      "m2",
+    );
 
     const [restored = ""] = blocksOf(page, "Start the copy");
     await machines.run(restored, "m2");

@@ -1,6 +1,13 @@
 /** Checks for clusters in which only some members keep Quorate's own state. */
 import { expect } from "vitest";
-import { ctlOk, ownBinary, type ServerCluster, type ServerMember, type ServerProgram, waitFor } from "../../support/index.ts";
+import {
+  ctlOk,
+  ownBinary,
+  type ServerCluster,
+  type ServerMember,
+  type ServerProgram,
+  waitFor,
+} from "../../support/index.ts";
 import { hashes } from "./support.ts";
 
 export const quickElections: readonly string[] = ["--heartbeat-interval=50", "--election-timeout=500"];
