@@ -185,6 +185,8 @@ export class Meetings {
       this.#byBadge.delete(peer.badge);
       peer.endProcess(nowMs);
       this.#byBadge.set(card.badge, peer);
+      // A call from the time when its machine was off ends only by its timeout. The next one must not wait for that.
+      if (askedMs === undefined) peer.asking = "no";
     }
     const newest = peer.card !== undefined && peer.card.serial > card.serial ? peer.card : card;
     peer.card = newest;
