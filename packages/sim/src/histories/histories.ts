@@ -163,7 +163,7 @@ export class Histories implements LossWorld {
   afterEvent(node: SimNode): void {
     const { member, data, name } = node;
     if (member === undefined) return;
-    this.#losses.noticeLeader(node);
+    if (member.isLeader) this.#losses.noticeLeader(node);
     if (member.identity.fencedCount > 0) checkFence(node, member, this.nodes, this.#network);
     if (member.applied === (data.applied?.index ?? 0) || data.last === undefined) return;
     const applied = data.last.at(member.applied);

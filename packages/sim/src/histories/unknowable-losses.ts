@@ -1,4 +1,4 @@
-import type { MemberId, Term } from "@quorate/base";
+import { type MemberId, noMember, type Term } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { type Message, MessageType } from "@quorate/raft";
 import type { SimNode } from "../machine/node.ts";
@@ -138,7 +138,7 @@ export class UnknowableLosses {
   noticeLeader(node: SimNode): void {
     const { member } = node;
     if (member === undefined || this.#leads.get(member) === member.term) return;
-    if (!member.isLeader && member.machine.membership.confState().voters.length !== 1) return;
+    if (!member.isLeader && member.lead !== noMember) return;
     const { role, term, config } = member.raftStatus();
     if (role !== "leader") return;
     this.#leads.set(member, term);
