@@ -319,7 +319,9 @@ export class PeerHandler {
     if (peer === undefined) {
       this.#noteSender(request, id);
       const isDuplicate = id === host.memberId;
-      refusals.refusedStream(request.headersDistinct, id, isDuplicate ? "duplicate" : "unknown");
+      // A new member calls itself while it applies old entries, if its predecessor had the same URL.
+      const isItself = host.badge !== undefined && headerOf(request.headersDistinct, badgeHeader) === host.badge;
+      if (!isItself) refusals.refusedStream(request.headersDistinct, id, isDuplicate ? "duplicate" : "unknown");
       return refuse(404, senderNotFound);
     }
     if (headerOf(request.headersDistinct, raftTo) !== hexId(host.memberId)) {

@@ -30,6 +30,7 @@ async function join(
       return answer.says;
     },
     versions: () => Promise.resolve({ server: "3.6.14", cluster: "3.6.0" }),
+    identity: () => Promise.resolve({ kind: "closed" }),
     sameUrls: ([a], [b]) => Promise.resolve(a === b ? { same: true } : { same: false, reason: `${a} is not ${b}` }),
     promote: () => Promise.reject(new Error("unexpected promotion")),
     lease: () => Promise.reject(new Error("unexpected lease request")),

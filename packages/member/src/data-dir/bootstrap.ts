@@ -10,6 +10,7 @@ import {
 } from "@quorate/base";
 import { ConfChangeType, EntryType, type Entry, encodeConfChange, type HardState, newEntry } from "@quorate/raft";
 import { changeContext, compareMinor, type MemberRecord, parseVersion, understands } from "@quorate/state";
+import { toJson } from "../identity/card.ts";
 import { clusterIdFor, memberIdFor } from "../ids.ts";
 import { areAttributesTooLong, arePeerUrlsTooLong } from "../membership/member-data.ts";
 import type { ClusterDirectory, MemberOptions, MemberPorts, RemoteCluster, RemoteMember } from "../options.ts";
@@ -162,10 +163,21 @@ async function checkNotBootstrapped(
   const others = members.filter((member) => member.id !== self.id);
   const lists = await Promise.allSettled(others.map(({ peerUrls }) => ports.directory.members(peerUrls, 1000)));
   // In a new cluster, the other members may not run yet.
-  for (const list of lists) if (list.status === "fulfilled") checkUnknown(list.value, self);
+  for (const list of lists) if (list.status === "fulfilled") await checkUnknown(list.value, self, ports);
 }
 
-function checkUnknown(remote: RemoteCluster, self: MemberRecord): void {
+/** Lets `member status` say why this member does not run. */
+async function tellOfEmptyStart(
+  { clusterId, members }: RemoteCluster,
+  id: MemberId,
+  ports: MemberPorts,
+): Promise<void> {
+  const request = toJson({ emptyStart: { clusterId, id } });
+  const others = members.filter((member) => member.id !== id);
+  await Promise.all(others.map(({ peerUrls }) => ports.directory.identity(peerUrls, request, 1000)));
+}
+
+async function checkUnknown(remote: RemoteCluster, self: MemberRecord, ports: MemberPorts): Promise<void> {
   // After 'member add', the ID also depends on the time, and the name is unknown.
   const added = remote.members.find(
     ({ id, name, peerUrls }) => id !== self.id && name === "" && peerUrls.some((url) => self.peerUrls.includes(url)),
@@ -176,10 +188,14 @@ function checkUnknown(remote: RemoteCluster, self: MemberRecord): void {
         "--initial-cluster-state=existing",
     );
   }
-  const known = remote.members.find((member) => member.id === self.id);
+  // A member that has replaced one of the first ones has their URLs, but another ID.
+  const known = remote.members.find(
+    ({ id, peerUrls }) => id === self.id || peerUrls.some((url) => self.peerUrls.includes(url)),
+  );
   if (known !== undefined && known.clientUrls.length > 0) {
+    await tellOfEmptyStart(remote, known.id, ports);
     throw new BootError(
-      `member ${hexId(self.id)} has already been bootstrapped: it is part of the running cluster, but --data-dir ` +
+      `member ${hexId(known.id)} has already been bootstrapped: it is part of the running cluster, but --data-dir ` +
         "has no log; if its data is lost, start with --rejoin, or remove it with 'member remove' and add it again",
     );
   }
@@ -283,6 +299,7 @@ async function planJoin(options: MemberOptions, ports: MemberPorts): Promise<Boo
   // The first members of a cluster have their names before they start.
   const isAwaited = self.clientUrls.length === 0 && self.id === memberIdFor(self.peerUrls, options.initialClusterToken);
   if (isStarted({ remote, self }) && !isAwaited) {
+    await tellOfEmptyStart(remote, self.id, ports);
     throw new BootError(
       `member ${hexId(self.id)} already started in this cluster; its data is lost: --data-dir has no log; ` +
         `start with --rejoin, or remove it with 'member remove ${hexId(self.id)}' and add it again`,

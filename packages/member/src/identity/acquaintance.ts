@@ -13,6 +13,8 @@ export class Acquaintance {
   conflict: Conflict | undefined;
   /** It runs etcd or an earlier release, which have no cards. */
   isForeign = false;
+  /** Its last start was refused, because its data directory is empty. */
+  hasStartedEmpty = false;
   /** Whether its disk is known durably, so that its messages may count. */
   isStored = false;
   /** Whether the last exchange of cards has succeeded. */
@@ -45,7 +47,7 @@ export class Acquaintance {
 
   /** Tells whether Raft must not count it now. */
   get isFenced(): boolean {
-    return this.conflict !== undefined || this.card?.fence !== undefined;
+    return this.hasStartedEmpty || this.conflict !== undefined || this.card?.fence !== undefined;
   }
 
   /**

@@ -21,6 +21,13 @@ const calls: Readonly<Record<string, Call>> = {
       return { floor: confirmNewDisk(context, id) };
     };
   },
+  emptyStart: (request, { context }) => {
+    const [clusterId, id] = [request.id("clusterId") as bigint, request.id("id")];
+    return () => {
+      if (clusterId === context.clusterId) context.identity.onEmptyStart(id);
+      return {};
+    };
+  },
   find: (request, { replacement }) => {
     const applicant = readApplicant(request);
     return () => replacement.find(applicant);

@@ -278,3 +278,20 @@ test("one of the first members that never ran can join with --initial-cluster-st
   await cluster.settle(member.whenReady());
   expect(member.isLearner).toBe(false);
 });
+
+test("a member that has replaced another one and is wiped refuses its start, and the others know why", async () => {
+  const { cluster, wipe, leader, a } = await started();
+  wipe(a);
+  cluster.node(a).overrides = { rejoin: true };
+  const successor = await cluster.boot(a);
+  await cluster.settle(successor.whenReady());
+  await cluster.clock.advance(500);
+  const node = cluster.node(a);
+  wipe(a);
+  await expect(cluster.boot(a)).rejects.toThrow(`member ${successor.id.toString(16)} has already been bootstrapped`);
+  const seen = () => cluster.node(leader).running.identity.peer(successor.id);
+  expect(seen()).toMatchObject({ standing: "fenced", reason: expect.stringContaining("empty data directory") });
+  cluster.nodes.set(a, node);
+  await cluster.boot(a);
+  await cluster.clock.until(() => seen().standing === "trusted");
+});

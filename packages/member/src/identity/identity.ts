@@ -3,6 +3,7 @@ import type { Message } from "@quorate/raft";
 import type { CoreContext } from "../core-context.ts";
 import type { Acquaintance } from "./acquaintance.ts";
 import { Adoption } from "./adoption.ts";
+import { labelsOf } from "./advice.ts";
 import { type Card, isEmpty } from "./card.ts";
 import { Gate, type HeldMessage, type Passage } from "./gate.ts";
 import type { GuardedLink } from "./guarded-link.ts";
@@ -32,7 +33,8 @@ export interface IdentityListener {
   onGivingWay(reason: GivingWay): void;
 }
 
-function reasonOf({ card, conflict }: Acquaintance): string | undefined {
+function reasonOf({ card, conflict, hasStartedEmpty }: Acquaintance): string | undefined {
+  if (hasStartedEmpty) return "its data is lost: it has tried to start with an empty data directory";
   if (card === undefined || conflict === undefined) return card?.fence;
   if (conflict.isOtherDiskLost && (isEmpty(card) || conflict.isRelated)) {
     return "its data is lost: the cluster knows another disk for it";
@@ -140,7 +142,14 @@ export class Identity {
     const { card, startsMs } = peer;
     const standing = peer.isFenced ? "fenced" : card !== undefined ? "trusted" : peer.isForeign ? "foreign" : "unknown";
     const heardMs = peer.wasHeard ? this.#context.clock.nowMs() : peer.heardMs;
-    return { standing, reason: reasonOf(peer), hasConflict: peer.conflict !== undefined, card, heardMs, startsMs };
+    return {
+      standing,
+      reason: reasonOf(peer),
+      hasConflict: peer.conflict !== undefined || peer.hasStartedEmpty,
+      card,
+      heardMs,
+      startsMs,
+    };
   }
 
   /** Exchanges cards with a member over a new connection. Another member may answer at its URLs. */
@@ -240,6 +249,18 @@ export class Identity {
   #onConflict(peer: Acquaintance): void {
     this.#link.blocked = new Set([...this.#link.blocked, peer.id]);
     this.#standoff.onConflict(peer);
+  }
+
+  /** Called when a process has refused to start as the member `id`, because its directory is empty. */
+  onEmptyStart(id: MemberId): void {
+    const peer = this.#meetings.find(id);
+    // Otherwise the member runs, and the process was a second one.
+    if (peer === undefined || peer.hasStartedEmpty || this.#link.transport.activeSince(id) > 0) return;
+    peer.hasStartedEmpty = true;
+    this.#context.logger.log("warn", "a member has lost its data, and has refused to start", {
+      member: labelsOf(this.#context, [id]),
+      advice: "start it with its old data directory, or with --rejoin while the other members have a quorum",
+    });
   }
 
   onLeadChanged(lead: MemberId): void {

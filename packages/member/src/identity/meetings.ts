@@ -141,6 +141,7 @@ export class Meetings {
     this.#byBadge.delete(peer.badge);
     peer.endProcess();
     peer.isForeign = true;
+    peer.hasStartedEmpty = false;
     peer.answeredMs = clock.nowMs();
   }
 
@@ -191,6 +192,7 @@ export class Meetings {
     const newest = peer.card !== undefined && peer.card.serial > card.serial ? peer.card : card;
     peer.card = newest;
     peer.isForeign = false;
+    peer.hasStartedEmpty = false;
     peer.isReachable = true;
     peer.heardMs = nowMs;
     peer.answeredMs = nowMs;
