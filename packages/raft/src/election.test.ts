@@ -25,6 +25,14 @@ describe("leader election (§3.4)", () => {
     expect(raw.term).toBe(2);
   });
 
+  test("a member that may not campaign forgets a silent leader, so that it can vote for another one", () => {
+    const { raw } = new Cluster([1, 2, 3], { allowsVote: () => false }).node(1);
+    raw.step(newMessage(MessageType.heartbeat, member(1), member(2), 5));
+    expect(raw.lead).toBe(member(2));
+    for (let i = 0; i < 20; i++) raw.tick();
+    expect([raw.role, raw.lead]).toEqual(["follower", 0n]);
+  });
+
   test("a member votes for only one candidate per term, but can repeat this vote", () => {
     const cluster = new Cluster([1, 2, 3], { preVote: false });
     const { raw } = cluster.node(1);
