@@ -3,7 +3,7 @@ import type { Member } from "@quorate/member";
 import { type Message, MessageType } from "@quorate/raft";
 import type { SimNode } from "../machine/node.ts";
 import { type Contacts, meetingUs } from "./contacts.ts";
-import { isLaterDisk, knowsAnotherDisk } from "./data-facts.ts";
+import { type DataFacts, isLaterDisk, knowsAnotherDisk } from "./data-facts.ts";
 import { isBehind, type Origin, type Position } from "./history-tree.ts";
 
 /** The highest term in which a member has voted or followed, and the highest entry that it has acknowledged. */
@@ -17,6 +17,8 @@ interface Forgetful {
   readonly promised: Promised;
   /** Members that had all of it when the process started. */
   readonly informed: readonly SimNode[];
+  /** Directories that had its entries and had reached its term at that time. */
+  readonly holders: readonly DataFacts[];
 }
 
 /** A request for votes. */
@@ -74,7 +76,12 @@ export class UnknowableLosses {
       const last = data.last ?? emptyLog;
       return data.rollback === undefined && last.term >= promised.term && !isBehind(last, promised.entry);
     });
-    this.#forgetful.set(member, { promised, informed });
+    const holders = this.#world.nodes
+      .filter(
+        ({ log, data }) => log.writtenState.term >= promised.term && !isBehind(data.last ?? emptyLog, promised.entry),
+      )
+      .map(({ data }) => data);
+    this.#forgetful.set(member, { promised, informed, holders });
   }
 
   /** Returns the other machines whose directory belongs to one of these members. */
@@ -175,9 +182,7 @@ export class UnknowableLosses {
       theirs.rollback === "silent" || (isLaterDisk(theirs) && !knowsAnotherDisk(data, theirs));
     const misleading = others.find(misleads);
     if (misleading !== undefined) return `${name} is a copy, and cannot know that ${misleading.name} has lost data too`;
-    const { term, entry } = forgetful.promised;
-    const hasAll = (other: SimNode): boolean =>
-      other.log.writtenState.term >= term && !isBehind(other.data.last ?? emptyLog, entry);
+    const hasAll = (other: SimNode): boolean => forgetful.holders.includes(other.data);
     return others.some(hasAll) ? undefined : `${name} is a copy, and no other voter has what it has lost`;
   }
 }
