@@ -96,16 +96,17 @@ export class FlagComparison {
 
   async #compareAddresses(self: MemberRecord): Promise<void> {
     const { directory, localId, membership, options } = this.#context;
-    // `AddressChange` acts on the differences, and says what it cannot do.
-    if (options.addressesChanged === true) return;
     const differ = async (a: readonly string[], b: readonly string[]): Promise<boolean> =>
       a.join() !== b.join() && !(await directory.sameUrls(a, b)).same;
+    const advertised = options.advertisePeerUrls;
+    // `AddressChange` acts on a list that fits this member, and says what it cannot do.
+    const listed = options.initialCluster.get(options.name) ?? [];
+    if (options.addressesChanged === true && !(await differ(advertised, listed))) return;
     const moved: MemberRecord[] = [];
     for (const member of membership.list()) {
       const urls = options.initialCluster.get(member.name);
       if (member.id !== localId && urls !== undefined && (await differ(urls, member.peerUrls))) moved.push(member);
     }
-    const advertised = options.advertisePeerUrls;
     const all = "start each member with the new --initial-cluster and --addresses-changed";
     if (advertised.join() !== defaultPeerUrl && (await differ(advertised, self.peerUrls))) {
       const update = command(viewOf(this.#context), "update", self, `--peer-urls=${advertised.join()}`);

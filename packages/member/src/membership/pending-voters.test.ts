@@ -105,6 +105,19 @@ test("a pending voter that dies after its start gets no vote until it returns", 
   expect(votersAt(leader)).toBe(2);
 });
 
+test("a pending voter that runs and is connected gets no vote until it answers at its listed URL", async () => {
+  const { cluster, leader, lines, add } = await start(1);
+  const id = await add("m2");
+  const second = await cluster.boot("m2", "existing");
+  await cluster.settle(second.publisher.whenPublished());
+  Object.assign(cluster.node("m2"), { url: "http://elsewhere:2380" });
+  await cluster.clock.advance(10_000);
+  expect(votersAt(leader)).toBe(1);
+  expect(lines.map((line) => line["reason"]).join()).toContain("does not answer at its peer URLs");
+  await cluster.settle(leader.changes.update(id, ["http://elsewhere:2380"]));
+  await cluster.settle(second.whenReady());
+});
+
 test("a learner is never promoted by itself", async () => {
   const { cluster, leader } = await start(1);
   cluster.nodes.set("m2", new Node("m2"));

@@ -27,7 +27,7 @@ const lagEntriesMax = 5000;
 const lagMsMax = ({ electionMs }: Timing): number => Math.max(1000, electionMs);
 
 /** A first connection counts soon, so that a join is fast. A member that keeps crashing must last longer each time. */
-export const stableMs = (reconnections: number, { heartbeatMs }: Timing): number =>
+const stableMs = (reconnections: number, { heartbeatMs }: Timing): number =>
   Math.min(healthyAfterMs, 2 * heartbeatMs * 4 ** reconnections);
 
 /** Returns why a member is not ready, as the end of a sentence about it. Undefined if it is ready. */

@@ -18,6 +18,8 @@ export interface ReconfigurationView extends Contact {
   readonly members: readonly MemberRecord[];
   /** The learners that are pending voters. */
   readonly pending?: readonly MemberId[];
+  /** The members that run, but do not count. */
+  readonly fenced?: readonly MemberId[];
   /** With infinity, a connection of any age is healthy. */
   readonly nowMs: number;
   /** Returns the time since which a peer is reachable, or 0 if it is not. */
@@ -26,12 +28,13 @@ export interface ReconfigurationView extends Contact {
 
 /** Returns what this member knows about the cluster now. */
 export function viewOf(context: MemberContext, nowMs: number = context.clock.nowMs()): ReconfigurationView {
-  const { localId, link, membership, options, storage } = context;
+  const { identity, localId, link, membership, options, storage } = context;
   const members = membership.list();
   return {
     local: localId,
     members,
     pending: members.map(({ id }) => id).filter((id) => isPendingVoter(storage.machine, id)),
+    fenced: members.map(({ id }) => id).filter((id) => identity.peer(id).standing === "fenced"),
     endpoint: options.advertiseClientUrls[0],
     nowMs,
     activeSince: (id) => link.activeSince(id),
@@ -55,11 +58,14 @@ function isConnected(view: ReconfigurationView, id: MemberId): boolean {
 /** Returns what to do about voters that do not run. Without a quorum, they cannot be removed. */
 export function adviceForMissing(view: ReconfigurationView, missing: readonly MemberRecord[]): string {
   const all = voters(view.members);
+  const fenced = missing.filter(({ id }) => view.fenced?.includes(id) === true);
   const [them, are] = missing.length === 1 ? ["it", "it is"] : ["them", "they are"];
+  const start =
+    fenced.length === 0 ? `Start ${them}` : `Fenced: ${labels(fenced)}; the log there says why. Repair ${them}`;
   if (all.filter(({ id }) => isReachable(view, id)).length < quorumOf(all.length)) {
-    return `Start ${them}: without a quorum, the members cannot change. ${command(view, "status")} shows who is missing.`;
+    return `${start}: without a quorum, the members cannot change. ${command(view, "status")} shows who is missing.`;
   }
-  return `Start ${them}, or if ${are} gone for good, run ${removals(view, missing)}. Then try again.`;
+  return `${start}, or if ${are} gone for good, run ${removals(view, missing)}. Then try again.`;
 }
 
 function notEnoughStarted(

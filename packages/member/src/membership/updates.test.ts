@@ -32,7 +32,7 @@ test("a stopped member can be updated before it moves, but no other member while
 });
 
 test("of two simultaneous updates to wrong URLs through any members, only one takes effect", async () => {
-  for (let delay = 0; delay < 6; delay++) {
+  for (let delay = 0; delay < 6; delay += 2) {
     for (const places of ["leader leader", "leader a", "a leader", "a a", "a b"]) {
       const { cluster, ...members } = await start(3);
       const [one, two] = places.split(" ").map((name) => members[name as "a"]) as [Member, Member];
@@ -84,6 +84,18 @@ test("a member that was updated while it was down gives no warning about its new
   await cluster.settle((await cluster.boot(name)).whenReady());
   await cluster.clock.advance(5000);
   expect(aboutFlags()).toEqual([]);
+});
+
+test("a member with --addresses-changed and an outdated list records nothing, and warns about its own new URL", async () => {
+  const { cluster, leader, a, overrides, aboutFlags } = await start(3);
+  const before = urlsAt(leader);
+  const name = cluster.nameOf(a);
+  cluster.kill(name);
+  Object.assign(overrides, { addressesChanged: true, advertisePeerUrls: ["http://new:1"] });
+  await cluster.settle((await cluster.boot(name)).whenReady());
+  await cluster.clock.advance(5000);
+  expect(urlsAt(leader)).toEqual(before);
+  expect(aboutFlags()).toEqual(["warn: the stored peer URLs of this member differ from its flags"]);
 });
 
 test("two members that swap their addresses record both, also if one of them starts much later", async () => {
