@@ -295,3 +295,25 @@ test("a member that has replaced another one and is wiped refuses its start, and
   await cluster.boot(a);
   await cluster.clock.until(() => seen().standing === "trusted");
 });
+
+test("a voter that lacks a write which only a learner has says why it is not elected, and --trust-copy overrides it", async () => {
+  const { cluster, lines, put, leader } = await started(1);
+  cluster.nodes.set("m2", new Node("m2"));
+  await cluster.settle(cluster.node(leader).running.changes.add([cluster.node("m2").url], true));
+  await cluster.settle((await cluster.boot("m2", "existing")).whenReady());
+  await cluster.clock.advance(500);
+  const rollBack = imageOf(cluster.node(leader).disk);
+  await put("acknowledged");
+  await cluster.clock.advance(500);
+  cluster.kill(leader);
+  await rollBack();
+  await cluster.boot(leader);
+  await cluster.clock.advance(20_000);
+  expect(cluster.leader()).toBeUndefined();
+  expect(lines.join()).toMatch(/votes for no log without them.*--force-new-cluster.*--trust-copy/);
+  cluster.kill(leader);
+  cluster.node(leader).overrides = { trustCopy: true };
+  await cluster.boot(leader);
+  await put("accepted");
+  await cluster.clock.until(() => cluster.node("m2").stopped?.kind === "conflict");
+});

@@ -8,7 +8,7 @@ import { type Card, isEmpty } from "./card.ts";
 import { Gate, type HeldMessage, type Passage } from "./gate.ts";
 import type { GuardedLink } from "./guarded-link.ts";
 import { type Greeting, Meetings } from "./meetings.ts";
-import { OwnCard } from "./own-card.ts";
+import { hasPublished, OwnCard } from "./own-card.ts";
 import { OwnFence } from "./own-fence.ts";
 import { RejoinWatch } from "./rejoin-watch.ts";
 import { type GivingWay, Standoff } from "./standoff.ts";
@@ -48,7 +48,7 @@ function reasonOf({ card, conflict, hasStartedEmpty }: Acquaintance): string | u
  *
  * ```
  *   applying ── the entries that were committed at the start are applied ─▶ asking
- *   asking ──── each voter has answered or failed to, or an election timeout has passed ─▶ running
+ *   asking ──── each member has answered or failed to, or an election timeout has passed ─▶ running
  * ```
  *
  * Until then, messages are held. A directory that has never run does not wait for answers.
@@ -221,9 +221,11 @@ export class Identity {
   }
 
   #hasAsked(): boolean {
-    const { localId, membership } = this.#context;
+    const { localId, membership, storage } = this.#context;
     const isTried = (id: MemberId): boolean => id === localId || this.#meetings.find(id)?.wasTried === true;
-    return this.#wasBlank || membership.confState().voters.every(isTried);
+    // A learner that has run may be a voter by now, if this directory is old.
+    const asked = membership.list().filter(({ id, isLearner }) => !isLearner || hasPublished(storage.machine, id));
+    return this.#wasBlank || asked.every(({ id }) => isTried(id));
   }
 
   #run(): void {

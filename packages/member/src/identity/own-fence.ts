@@ -1,4 +1,4 @@
-import { hexId, type MemberId, type Random, type Term } from "@quorate/base";
+import { hexId, type MemberId, noMember, type Random, type Term } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import type { CoreContext } from "../core-context.ts";
 import type { DiskRecord, Floor, Position } from "../data-dir/identity-file.ts";
@@ -38,6 +38,7 @@ export class OwnFence {
   #wasFenced = false;
   #requestedMs = Number.NEGATIVE_INFINITY;
   #warnAtMs: number;
+  #floorWarnAtMs: number = Number.POSITIVE_INFINITY;
 
   constructor(
     context: CoreContext,
@@ -117,6 +118,8 @@ export class OwnFence {
     }
     this.#copy?.onReport(card);
     if (!isFirst || this.#hadLeader || (wasBlank && this.#copy === undefined)) return;
+    // A learner cannot be elected, so its entries would block the election that the operator has asked for.
+    if (options.trustCopy === true && !card.voters.includes(card.id)) return;
     this.#floor.onReport(card, clock.nowMs() + reportElections * options.electionMs);
     node.raiseTerm(card.term);
     this.#context.schedule();
@@ -140,7 +143,7 @@ export class OwnFence {
     if (this.isUp && !this.#wasFenced) this.count += 1;
     this.#wasFenced = this.isUp;
     const copy = this.#copy;
-    if (copy === undefined) return;
+    if (copy === undefined) return this.#warnOfFloor();
     const own = this.#own.for();
     const awaited = [...copy.awaited(own, this.#excused()), ...this.#awaitedLearners(own, copy)];
     const floor = copy.reportedFloor(own);
@@ -156,6 +159,33 @@ export class OwnFence {
         "start these members, because they may hold writes that this copy lacks; if you know that the copy is complete, " +
         "or accept the loss, start this member once with --trust-copy",
     });
+  }
+
+  /** Says why this member votes for nobody, if the member with the log that it needs cannot be elected. */
+  #warnOfFloor(): void {
+    const { clock, lead, logger, node, options } = this.#context;
+    const isBlocked =
+      lead === noMember &&
+      !this.isUp &&
+      !this.allowsLog({ term: node.termAt(node.lastIndex) ?? 0, index: node.lastIndex });
+    if (!isBlocked) this.#floorWarnAtMs = Number.POSITIVE_INFINITY;
+    else
+      this.#floorWarnAtMs = Math.min(
+        this.#floorWarnAtMs,
+        clock.nowMs() + warnMs + reportElections * options.electionMs,
+      );
+    if (clock.nowMs() < this.#floorWarnAtMs) return;
+    this.#floorWarnAtMs = Number.POSITIVE_INFINITY;
+    logger.log(
+      "warn",
+      "this member lacks entries that another member has reported, and votes for no log without them",
+      {
+        "last-index": node.lastIndex,
+        advice:
+          "start the missing voters; if only a learner has these entries, stop all members and start that one with " +
+          "--force-new-cluster; if you accept their loss, start this member once with --trust-copy",
+      },
+    );
   }
 
   /** The learners of a single voter may have become voters after the copy was made. */
