@@ -25,6 +25,8 @@ const indexedNames: ReadonlySet<string> = new Set([
 ]);
 /** Credentials. They are sent as "never indexed", so that proxies do not put them into their tables either. */
 const neverIndexedNames: ReadonlySet<string> = new Set(["authorization", "token", "cookie", "set-cookie"]);
+/** Each error has hundreds of bytes in this field. Huffman coding would cost much time, and saves little on Base64. */
+const plainName = "grpc-status-details-bin";
 /** Larger fields would evict too many others. */
 const indexedSizeMax = 512;
 const entryOverheadBytes = 32;
@@ -80,6 +82,12 @@ export class HpackEncoder {
 
   #field(name: string, value: string): void {
     this.#ensureRoom((name.length + value.length) * 4 + 32);
+    if (name === plainName) {
+      this.#integer(0x00, 4, 0);
+      this.#plain(name);
+      this.#plain(value);
+      return;
+    }
     const key = `${name}\0${value}`;
     const index = staticFieldIndex.get(key) ?? this.#dynamicIndex(key);
     if (index !== undefined) {
@@ -134,6 +142,11 @@ export class HpackEncoder {
       rest >>>= 7;
     }
     this.#out[this.#at++] = rest;
+  }
+
+  #plain(text: string): void {
+    this.#integer(0, 7, text.length);
+    this.#at += this.#out.write(text, this.#at, "latin1");
   }
 
   #string(text: string): void {

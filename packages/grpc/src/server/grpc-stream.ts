@@ -323,7 +323,9 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
     }
     fields.push("grpc-status", String(code), "grpc-message", encodeGrpcMessage(message));
     if (details?.statusDetails !== undefined) {
-      fields.push("grpc-status-details-bin", Buffer.from(details.statusDetails).toString("base64").replace(/=+$/, ""));
+      const bytes = details.statusDetails;
+      const padded = Buffer.from(bytes).toString("base64");
+      fields.push("grpc-status-details-bin", padded.slice(0, Math.ceil((bytes.length * 4) / 3)));
     }
     if (this.#trailers !== undefined) fields.push(...this.#trailers.pairs());
     if (details?.trailers !== undefined) fields.push(...details.trailers.pairs());
