@@ -113,7 +113,10 @@ export class Standoff {
   }
 
   #review(own: Card): void {
-    const { lead, localId, storage } = this.#context;
+    const { link, localId, storage } = this.#context;
+    // A learner never forgets its leader by itself.
+    const isLed = this.#context.lead === localId || link.activeSince(this.#context.lead) > 0;
+    const lead = isLed ? this.#context.lead : noMember;
     const isFenced = storage.identity.record.loss?.isFenced === true;
     const voters = own.voters.length > 0 ? own.voters : [localId, ...this.#meetings.urls.keys()];
     // A member that has stopped is still worth a warning, but it decides nothing.
