@@ -104,7 +104,7 @@ describe("leases", () => {
     await cluster.clock.advance(4800);
     const deposed = leaderOf(cluster);
     cluster.isolate(cluster.nameOf(deposed));
-    await cluster.clock.until(() => leaderOf(cluster) !== deposed && leaderOf(cluster).lessor.isPrimary);
+    await cluster.clock.until(() => cluster.leader() !== deposed && cluster.leader()?.lessor.isPrimary === true);
     expect(await cluster.settle(leaderOf(cluster).leases.keepAlive(id))).toBe(5);
     cluster.heal();
     await cluster.clock.advance(4500);
