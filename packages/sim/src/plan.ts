@@ -146,6 +146,8 @@ export interface Plan {
   readonly faults: readonly FaultKind[];
   /** Whether there are faults after which an operator must repair the cluster. */
   readonly hasDisasters: boolean;
+  /** Whether all members have `--rejoin` from their first start on. */
+  readonly rejoin: boolean;
   readonly faultGapUs: number;
   /** Of 1,000 faults, this many always hit the leader. */
   readonly leaderPermille: number;
@@ -246,6 +248,7 @@ export function drawPlan(request: SeedRunRequest): Plan {
     operatorGapUs: random.pick([1_000_000, 3_000_000, 8_000_000]),
     faults: request.kinds ?? (random.chance(50) ? [] : half(request.seed, "fault", ordinaryFaults)),
     hasDisasters: false,
+    rejoin: new RandomStream(request.seed, "plan rejoin").chance(300),
     faultGapUs: random.pick([300_000, 1_000_000, 3_000_000]),
     leaderPermille: 350,
     latencyUs: random.pick([50, 300, 2_000, 20_000]),

@@ -1,7 +1,7 @@
 import type { LogLevel } from "@quorate/base";
 import type { Member, MemberOptions } from "@quorate/member";
 import type { Message } from "@quorate/raft";
-import { checkDiscard, checkStop } from "./histories/giving-way.ts";
+import { checkDiscard, checkMeeting, checkStop } from "./histories/giving-way.ts";
 import { Histories } from "./histories/histories.ts";
 import { InvariantChecks } from "./invariants/invariant-checks.ts";
 import { RandomStream } from "./time/random-stream.ts";
@@ -80,7 +80,9 @@ export class World implements NodeWorld, NodeWatcher {
     this.checks = new InvariantChecks(this.globalLog, this.model, plan.operators.includes("joint"));
     this.#supervisor = new RandomStream(plan.seed, "supervisor");
     this.histories = new Histories(this.network, this.nodes, plan.turnUs, (text) => this.note(text));
-    if (plan.hasDisasters) this.histories.contacts.start();
+    if (plan.hasDisasters) {
+      this.histories.contacts.start((node, other) => this.guard(() => checkMeeting(node, other, this.network)));
+    }
     this.network.watcher = {
       onSend: (from, message, to) => this.#onSend(from as SimNode, message, to as SimNode | undefined),
     };

@@ -42,6 +42,11 @@ function keepAway(context: FaultContext, nodes: readonly SimNode[], us: number):
     return;
   }
   const rest = world.nodes.filter((node) => !nodes.includes(node));
+  cutApart(context, nodes, rest, us);
+}
+
+function cutApart(context: FaultContext, nodes: readonly SimNode[], rest: readonly SimNode[], us: number): void {
+  const { world } = context;
   const links = nodes.flatMap((a) => rest.flatMap((b) => [world.network.link(a, b), world.network.link(b, a)]));
   for (const link of links) link.setCut(true);
   later(context, us, () => links.forEach((link) => link.setCut(false)));
@@ -49,7 +54,7 @@ function keepAway(context: FaultContext, nodes: readonly SimNode[], us: number):
 
 /**
  * Runs `strike` after a time. A loss of data does most harm in this order, so half of all disasters follow it: some
- * members miss writes, the victims lose them, and the members that still have them stay away.
+ * members miss writes, the victims lose them, and the members that still have them stay away, or reach only the victims.
  */
 function disaster(context: FaultContext, victims: readonly SimNode[], strike: () => void): InjectedFault {
   const { random } = context;
@@ -60,7 +65,12 @@ function disaster(context: FaultContext, victims: readonly SimNode[], strike: ()
   const lagging = others.splice(random.below(Math.max(1, others.length - laggingCount + 1)), laggingCount);
   keepAway(context, lagging, beforeUs);
   later(context, beforeUs, () => {
-    if (isAimed && random.chance(750)) keepAway(context, others, random.between(2_000_000, 9_000_000));
+    const afterUs = random.between(2_000_000, 9_000_000);
+    if (isAimed && random.chance(550)) keepAway(context, others, afterUs);
+    else if (isAimed && random.chance(700)) {
+      context.world.note(`${namesOf(others)} cut off from ${namesOf(lagging)} for ${afterUs / 1000} ms`);
+      cutApart(context, others, lagging, afterUs);
+    }
     strike();
   });
   return { text: `${namesOf(victims)} in ${beforeUs / 1000} ms` };
@@ -70,7 +80,7 @@ const wipe: FaultAction = (context) => {
   const { random, world, operators } = context;
   const victims = victimsOf(context);
   const flags = random.pick(["same", "same", "new", "new", "existing", "alone", "replaced"] as const);
-  const rejoin = random.chance(400);
+  const rejoin = random.chance(250) || world.plan.rejoin;
   return disaster(context, victims, () => {
     for (const node of victims) {
       const id = node.data.owner?.id;

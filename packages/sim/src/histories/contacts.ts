@@ -23,34 +23,39 @@ export class Contacts {
     this.#turnUs = turnUs;
   }
 
-  start(): void {
+  /** @param onMeeting called again and again for two members that have reached each other's machines for a while. */
+  start(onMeeting: (node: SimNode, other: SimNode) => void): void {
     this.#network.scheduler.after(sampleUs, EventKind.script, undefined, () => {
-      this.#sample();
-      this.start();
+      this.#sample(onMeeting);
+      this.start(onMeeting);
     });
   }
 
-  #sample(): void {
-    const { nowUs } = this.#network.scheduler;
+  #sample(onMeeting: (node: SimNode, other: SimNode) => void): void {
+    const sinceUs = this.#network.scheduler.nowUs - meetingUs;
     const running = this.#nodes.filter(({ isAlive }) => isAlive);
     for (const node of running) {
       for (const other of running) {
-        if (other === node || !this.reachesSince(node, other, nowUs - meetingUs)) continue;
+        if (other === node || !this.#isCalmSince(node, other, sinceUs) || node.listeningUs > sinceUs) continue;
+        onMeeting(node, other);
         const { owner } = other.data;
-        if (owner === undefined || node.listeningUs > nowUs - meetingUs || node.data.met.has(owner.key)) continue;
-        // A member that cannot write its disk learns nothing for good, so faults of disks count too.
-        node.data.met.set(owner.key, owner.disk);
+        if (owner === undefined || node.data.met.has(owner.key)) continue;
+        if (this.#lists(node, other) && this.#lists(other, node)) node.data.met.set(owner.key, owner.disk);
       }
     }
   }
 
   /** Whether `other` has run and has been reachable for `node` without any fault from `sinceUs` until now. */
   reachesSince(node: SimNode, other: SimNode, sinceUs: number): boolean {
-    const there = this.#network.link(node, other);
-    const back = this.#network.link(other, node);
-    const faultUs = Math.max(this.#nodeFaultUs(node), this.#nodeFaultUs(other));
-    if (Math.max(faultUs, this.#linkFaultUs(there), this.#linkFaultUs(back)) + sampleUs > sinceUs) return false;
-    return other.listeningUs <= sinceUs && this.#lists(node, other) && this.#lists(other, node);
+    return this.#isCalmSince(node, other, sinceUs) && this.#lists(node, other) && this.#lists(other, node);
+  }
+
+  /** A member that cannot write its disk learns nothing for good, so faults of disks count too. */
+  #isCalmSince(node: SimNode, other: SimNode, sinceUs: number): boolean {
+    const there = this.#linkFaultUs(this.#network.link(node, other));
+    const back = this.#linkFaultUs(this.#network.link(other, node));
+    const faultUs = Math.max(this.#nodeFaultUs(node), this.#nodeFaultUs(other), there, back);
+    return faultUs + sampleUs <= sinceUs && other.listeningUs <= sinceUs;
   }
 
   /** Whether both run, and `node` has the member of `other` in its list, at a URL where that one listens. */

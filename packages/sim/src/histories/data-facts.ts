@@ -1,4 +1,4 @@
-import type { ClusterId, MemberId } from "@quorate/base";
+import { type ClusterId, hexId, type MemberId } from "@quorate/base";
 import type { Step } from "./history-tree.ts";
 
 /** What the simulator knows about a data directory. A copy of the directory has a copy of these facts. */
@@ -11,8 +11,8 @@ export interface DataFacts {
   applied: Step | undefined;
   /** The directory was replaced by an earlier state. `copy`: its member can know this. `silent`: it cannot. */
   rollback: "copy" | "silent" | undefined;
-  /** A start with `--force-new-cluster` has succeeded on it. */
-  isForced: boolean;
+  /** The members that `--force-new-cluster` has removed on it. */
+  forcedOut: readonly MemberId[];
   /** Its member was fenced or has stopped because of another disk or history, and had a reason. */
   hasGivenWay: boolean;
   /** The disk of each other member at the first contact, by {@link Owner.key}. */
@@ -33,13 +33,15 @@ export interface Owner {
   readonly isLater: boolean;
 }
 
+export const ownerKey = (clusterId: ClusterId, id: MemberId): string => `${hexId(clusterId)} ${hexId(id)}`;
+
 /** @param start the last entry of a restored log. */
 export const newData = (start?: Step): DataFacts => ({
   owner: undefined,
   last: start,
   applied: start,
   rollback: undefined,
-  isForced: false,
+  forcedOut: [],
   hasGivenWay: false,
   met: new Map(),
 });

@@ -3,8 +3,7 @@ import type { Member } from "@quorate/member";
 import { check } from "../invariants/violation.ts";
 import type { SimNode } from "../machine/node.ts";
 import type { Network } from "../network/network.ts";
-import { meetingUs } from "./contacts.ts";
-import { type DataFacts, isLaterDisk } from "./data-facts.ts";
+import { type DataFacts, isLaterDisk, ownerKey } from "./data-facts.ts";
 import { areOneHistory } from "./history-tree.ts";
 
 /** No card or message travels longer. */
@@ -29,7 +28,7 @@ function rivalsOf(node: SimNode, nodes: readonly SimNode[]): SimNode[] {
 function mayGiveWay(node: SimNode, member: Member, nodes: readonly SimNode[], network: Network): boolean {
   const { data } = node;
   if (data.hasGivenWay || isLaterDisk(data)) return true;
-  if (data.last?.origin.wasForced === true && !data.isForced) return true;
+  if (data.last?.origin.wasForced === true && data.forcedOut.length === 0) return true;
   const rivals = rivalsOf(node, nodes);
   if (rivals.length === 0) return data.rollback !== undefined && node.formerData.some((old) => isLaterDisk(old.data));
   if (data.owner?.isFirstOfId !== true || data.last?.origin.lossReason !== undefined) return true;
@@ -59,30 +58,26 @@ export function checkFence(node: SimNode, member: Member, nodes: readonly SimNod
   node.data.hasGivenWay = true;
 }
 
-/**
- * Checks the members that go on after all faults have ended.
- *
- * @param serving leaders with a quorum.
- */
-export function checkNobodyMustStop(serving: readonly SimNode[], nodes: readonly SimNode[], network: Network): void {
-  const steady = nodes.filter(({ isUp, listeningUs }) => isUp && listeningUs < network.scheduler.nowUs - meetingUs);
-  const calls = ({ member }: SimNode, other: SimNode): boolean =>
-    other.member !== undefined &&
-    network.hostAt(member?.machine.membership.get(other.member.id)?.peerUrls ?? []) === other;
-  for (const node of steady.filter((one) => serving.includes(one))) {
-    for (const other of steady) {
-      const { member, name } = node;
-      const caller = other.member;
-      if (member === undefined || caller === undefined || other === node) continue;
-      const { membership } = member.machine;
-      const isRemoved = caller.clusterId === member.clusterId && caller.machine.membership.isRemoved(member.id);
-      const isForcedOut = isRemoved && other.data.isForced && !node.data.isForced && calls(node, other);
-      const hasOneOrigin = other.data.last?.origin === node.data.last?.origin;
-      check(!isForcedOut || !hasOneOrigin, "I22", () => `${name} still serves after ${other.name} has forced it out`);
-      const isStranger = membership.get(caller.id) === undefined && !membership.isRemoved(caller.id);
-      const knewIt = other.data.met.has(`${caller.clusterId.toString(16)} ${member.id.toString(16)}`);
-      const isLost = caller.clusterId !== member.clusterId && isStranger && knewIt && calls(other, node);
-      check(!isLost, "I22", () => `${name} still serves, although ${other.name} knows another disk for it`);
-    }
+/** Checks that a member has stopped after it has met a cluster to which it must give way. */
+export function checkMeeting(node: SimNode, other: SimNode, network: Network): void {
+  const { member, name } = node;
+  const theirs = other.member;
+  if (member === undefined || theirs === undefined) return;
+  const calls = (from: Member, to: Member, host: SimNode): boolean =>
+    network.hostAt(from.machine.membership.get(to.id)?.peerUrls ?? []) === host;
+  if (theirs.clusterId === member.clusterId) {
+    // With `--rejoin` it may first look for a successor. Of two forced members, one is enough.
+    const isExempt = member.options.rejoin === true || node.data.forcedOut.length > 0;
+    const isForcedOut = other.data.forcedOut.includes(member.id) && other.data.last?.origin === node.data.last?.origin;
+    const goesOn = isForcedOut && !isExempt && calls(member, theirs, other);
+    check(!goesOn, "I22", () => `${name} goes on after ${other.name} has forced it out`);
+    return;
   }
+  const { membership } = member.machine;
+  const isStranger = membership.get(theirs.id) === undefined && !membership.isRemoved(theirs.id);
+  const knewIt = other.data.met.has(ownerKey(theirs.clusterId, member.id));
+  const hasPublished = (theirs.machine.membership.get(member.id)?.clientUrls.length ?? 0) > 0;
+  const waitsToRejoin = member.options.rejoin === true && member.machine.store.revision === 1;
+  const isLost = isStranger && knewIt && hasPublished && !waitsToRejoin && calls(theirs, member, node);
+  check(!isLost, "I22", () => `${name} goes on, although ${other.name} knows another disk for it`);
 }

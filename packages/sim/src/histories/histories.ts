@@ -1,12 +1,12 @@
-import { hexId, type LogIndex, type MemberId, type Term } from "@quorate/base";
+import { type LogIndex, type MemberId, type Term } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import { type Message, MessageType } from "@quorate/raft";
+import { ConfChangeType, decodeConfChange, EntryType, type Message, MessageType } from "@quorate/raft";
 import { entryHash } from "../invariants/global-log.ts";
 import { check } from "../invariants/violation.ts";
 import type { SimNode } from "../machine/node.ts";
 import type { Network } from "../network/network.ts";
 import { Contacts } from "./contacts.ts";
-import type { Owner } from "./data-facts.ts";
+import { type Owner, ownerKey } from "./data-facts.ts";
 import { checkFence } from "./giving-way.ts";
 import { areOneHistory, Origin, type Position, type Step } from "./history-tree.ts";
 import { type LossWorld, UnknowableLosses } from "./unknowable-losses.ts";
@@ -22,6 +22,15 @@ interface Received {
 const emptyHash = entryHash(0, new Uint8Array(0));
 const isOfLeader = ({ type }: Message): boolean =>
   type === MessageType.app || type === MessageType.heartbeat || type === MessageType.snap;
+
+/** Returns the members that a forced start has removed. Its entries have no request, and so no ID. */
+function forcedRemovals({ storage }: Member): MemberId[] {
+  return storage.initial.entries
+    .filter(({ type, data }) => type === EntryType.confChange && data.length > 0)
+    .map(({ data }) => decodeConfChange(data))
+    .filter(({ id, type }) => id === 0n && type === ConfChangeType.removeNode)
+    .map(({ nodeId }) => nodeId);
+}
 
 /**
  * Follows the history of each data directory, and checks what holds however many histories there are.
@@ -82,7 +91,7 @@ export class Histories implements LossWorld {
   onBoot(node: SimNode, member: Member): void {
     const { data } = node;
     data.owner ??= this.#newOwner(node, member);
-    data.isForced ||= member.options.forceNewCluster === true;
+    if (member.options.forceNewCluster === true) data.forcedOut = [...data.forcedOut, ...forcedRemovals(member)];
     const { snapshotIndex, entries } = member.storage.initial;
     let last = snapshotIndex > 0 ? data.last?.at(snapshotIndex) : undefined;
     for (const { type, term, data: bytes } of entries) {
@@ -96,7 +105,7 @@ export class Histories implements LossWorld {
   }
 
   #newOwner({ data }: SimNode, { id, clusterId }: Member): Owner {
-    const key = `${clusterId.toString(16)} ${hexId(id)}`;
+    const key = ownerKey(clusterId, id);
     const origin = data.last?.origin;
     const sameId = this.#owners.filter((other) => other.id === id);
     const earlier = sameId.filter((other) => other.key === key);

@@ -201,6 +201,7 @@ export class SimNode implements Host {
       txnOpsMax: 128,
       learnersMax: plan.learnersMax,
       memberAddPolicy: plan.memberAddPolicy,
+      rejoin: plan.rejoin,
       leaseCheckpoints: plan.leaseCheckpointMs > 0,
       leaseCheckpointMs: plan.leaseCheckpointMs,
       keysAtOnce: plan.keysAtOnce,

@@ -2,7 +2,6 @@ import { hexId, type MemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import type { MemberRecord } from "@quorate/state";
 import { isLaterDisk } from "../histories/data-facts.ts";
-import { checkNobodyMustStop } from "../histories/giving-way.ts";
 import { areOneHistory, isBehind } from "../histories/history-tree.ts";
 import { check } from "../invariants/violation.ts";
 import type { SimNode } from "../machine/node.ts";
@@ -78,10 +77,8 @@ export class Recovery {
   #round(): void {
     const { scheduler, plan } = this.#world;
     const elapsedUs = scheduler.nowUs - this.#startedUs;
-    const leaders = this.#servingLeaders();
-    const [leader] = leaders;
+    const [leader] = this.#servingLeaders();
     const mayAct = elapsedUs >= patienceUs;
-    if (mayAct) checkNobodyMustStop(leaders, this.#world.nodes, this.#world.network);
     let open = ["no leader"];
     if (leader?.member === undefined) this.#withoutLeader();
     else {

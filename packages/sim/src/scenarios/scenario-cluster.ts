@@ -63,6 +63,7 @@ export class ScenarioCluster implements Steppable {
     const quietPlan: Partial<Plan> = {
       operators: [],
       memberAddPolicy: "learner-first",
+      rejoin: false,
       driftPpm: 0,
       turnUs: 20,
       turnJitterUs: Math.min(drawn.turnJitterUs, 500),
