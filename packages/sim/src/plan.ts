@@ -67,6 +67,9 @@ const disasters = [
   "lyingSync",
 ] as const;
 
+/** Only few orders of events show the effect of these, so they are drawn more often. */
+const frequentDisasters = ["wipe", "wipe", "olderCopy", "olderCopy", "rollBack", "force", "force"] as const;
+
 export type FaultKind = (typeof ordinaryFaults)[number] | (typeof disasters)[number];
 export const faultKinds: readonly FaultKind[] = [...ordinaryFaults, ...disasters];
 
@@ -193,7 +196,7 @@ function withDisasters(plan: Plan, { kinds }: SeedRunRequest): Plan | undefined 
   const random = new RandomStream(plan.seed, "plan disasters");
   const isDrawn = random.chance(500);
   if (!(kinds?.some((kind) => disasters.some((one) => one === kind)) ?? isDrawn)) return undefined;
-  const weighted: readonly FaultKind[] = [...disasters, "wipe", "wipe", "olderCopy", "olderCopy", "rollBack"];
+  const weighted: readonly FaultKind[] = [...disasters, ...frequentDisasters];
   const drawn = Array.from({ length: random.pick([1, 1, 2, 3, 6]) }, () => random.pick(weighted));
   const ordinary = Array.from({ length: random.pick([0, 1, 2, 4]) * drawn.length }, () => random.pick(ordinaryFaults));
   return {
