@@ -67,7 +67,7 @@ function disaster(context: FaultContext, victims: readonly SimNode[], strike: ()
   later(context, beforeUs, () => {
     const afterUs = random.between(2_000_000, 9_000_000);
     if (isAimed && random.chance(550)) keepAway(context, others, afterUs);
-    else if (isAimed && random.chance(700)) {
+    else if (lagging.length > 0 && others.length > 0 && random.chance(700)) {
       context.world.note(`${namesOf(others)} cut off from ${namesOf(lagging)} for ${afterUs / 1000} ms`);
       cutApart(context, others, lagging, afterUs);
     }

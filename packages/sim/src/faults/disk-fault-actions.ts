@@ -21,7 +21,7 @@ const logDirectory = "/data/member/wal/";
 
 /** Damages written data. The next start must report the damage, unless it has no effect. */
 function corruptUntilRepaired({ victim, random, world }: FaultContext, kind: Corruption): InjectedFault | undefined {
-  if (victim.mayForget || victim.isDamaged) return undefined;
+  if (victim.mayForget || victim.data.isDamaged) return undefined;
   const mode = world.drawCrashMode(random);
   if (random.chance(500)) victim.losePower(mode);
   else victim.kill();
@@ -31,7 +31,7 @@ function corruptUntilRepaired({ victim, random, world }: FaultContext, kind: Cor
   // A misplaced sector can look like a torn write: its length field can reach to the end of the file, which was
   // never written. The member then cuts off the rest of its log. So this fault can lose acknowledged data.
   if (kind === corruptions.sector) victim.mayForget = true;
-  victim.isDamaged = true;
+  victim.data.isDamaged = true;
   const { starts, data } = victim;
   // After a disaster, an operator replaces members that cannot start.
   const isRepaired = !world.plan.hasDisasters || random.chance(700);
@@ -48,7 +48,7 @@ function corruptUntilRepaired({ victim, random, world }: FaultContext, kind: Cor
       world.note(`the disk of ${victim.name} is put right`);
       victim.kill();
       victim.disk.restore(image);
-      victim.isDamaged = false;
+      victim.data.isDamaged = false;
       world.superviseLater(victim, true);
     },
   };

@@ -11,6 +11,8 @@ export interface DataFacts {
   applied: Step | undefined;
   /** The directory was replaced by an earlier state. `copy`: its member can know this. `silent`: it cannot. */
   rollback: "copy" | "silent" | undefined;
+  /** It has data that was never written, and no start has succeeded since. */
+  isDamaged: boolean;
   /** The members that `--force-new-cluster` has removed on it. */
   forcedOut: readonly MemberId[];
   /** Its member was fenced or has stopped because of another disk or history, and had a reason. */
@@ -41,6 +43,7 @@ export const newData = (start?: Step): DataFacts => ({
   last: start,
   applied: start,
   rollback: undefined,
+  isDamaged: false,
   forcedOut: [],
   hasGivenWay: false,
   met: new Map(),

@@ -82,8 +82,6 @@ export class SimNode implements Host {
   isRetired = false;
   /** A fault of the disk may take acknowledged data, and the next start shows whether it has. */
   mayForget = false;
-  /** The disk has data that was never written, and no start has succeeded since. */
-  isDamaged = false;
   /** Number of successful starts. */
   starts = 0;
   /** When the last process began. */
@@ -262,7 +260,7 @@ export class SimNode implements Host {
     this.starts += 1;
     this.durableAtStart = missing === undefined ? this.log.durableState : initial.hardState;
     this.log.reopen(initial, this.#logIsDurable());
-    this.isDamaged = false;
+    this.data.isDamaged = false;
     this.mayForget &&= this.disk.faults.dropsSyncs || this.disk.droppedSyncs > 0;
     this.nextStart = {};
     const link = new NodeLink(network, this, process);
@@ -402,7 +400,6 @@ export class SimNode implements Host {
 
   wipe(): void {
     this.replaceDisk(undefined);
-    this.isDamaged = false;
   }
 
   /** Restores an earlier copy of the disk. @param flags for the next start. */

@@ -190,7 +190,7 @@ export class Recovery {
     if (data.owner?.id !== id || data.owner.clusterId !== leader.data.owner?.clusterId) return false;
     if (node.isRetired || !areOneHistory(data.applied, leader.data.applied)) return false;
     // It has lost data, and says so.
-    if (node.downReason === "refused" && (node.isDamaged || node.mayForget)) return false;
+    if (node.downReason === "refused" && (data.isDamaged || node.mayForget)) return false;
     if (node === leader || (member?.lead === leader.member?.id && member?.publisher.isPublished === true)) return true;
     return !isLaterDisk(data) && !node.hasConflict;
   }

@@ -11,8 +11,8 @@ export function whyLeaderIsDue(world: World): string | undefined {
   const { histories, nodes, plan } = world;
   const [origin] = histories.origins.values();
   if (origin === undefined || origin.lossReason !== undefined) return undefined;
-  const hasAllData = ({ formerData, isDamaged, mayForget, isRetired }: SimNode): boolean =>
-    formerData.length === 0 && !isDamaged && !mayForget && !isRetired;
+  const hasAllData = ({ formerData, data, mayForget, isRetired }: SimNode): boolean =>
+    formerData.length === 0 && !data.isDamaged && !mayForget && !isRetired;
   // Only an immediate addition may make a member that does not exist a voter.
   if (nodes.every(hasAllData) && plan.memberAddPolicy === "learner-first") {
     return "no disk has lost data, and the cluster has judged all changes of members";
