@@ -58,8 +58,9 @@ export async function restoredImage(
     },
     ports,
   );
-  // Backups with the same keys are the same origin. An empty one is a first start, which `wipe` covers.
-  const content = await hashOfFile(backupPath, 0, ports);
+  // Backups with the same keys are the same origin. An empty one is a first start, which `wipe` covers. Before its first
+  // commit, a database has nothing that could be hashed.
+  const content = await hashOfFile(backupPath, 0, ports).catch(() => "empty");
   if (typeof content === "string" || content.revision <= 1) return undefined;
   const { revision, hash, compactRevision } = content;
   disk.remove(backupPath);

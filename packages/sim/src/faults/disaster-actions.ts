@@ -53,20 +53,22 @@ function cutApart(context: FaultContext, nodes: readonly SimNode[], rest: readon
 }
 
 /**
- * Runs `strike` after a time. A loss of data does most harm in this order, so half of all disasters follow it: some
+ * Runs `strike` after a time. A loss of data does most harm in this order, so most disasters follow it: some
  * members miss writes, the victims lose them, and the members that still have them stay away, or reach only the victims.
  */
 function disaster(context: FaultContext, victims: readonly SimNode[], strike: () => void): InjectedFault {
   const { random } = context;
-  const beforeUs = Math.min(context.durationUs, 4_000_000);
   const others = usedNodes(context).filter((node) => !victims.includes(node));
-  const isAimed = random.chance(500);
-  const laggingCount = isAimed ? Math.floor((others.length + victims.length - 1) / 2) : 0;
-  const lagging = others.splice(random.below(Math.max(1, others.length - laggingCount + 1)), laggingCount);
+  const isAimed = random.chance(700);
+  const beforeUs = isAimed ? random.between(1_500_000, 4_000_000) : Math.min(context.durationUs, 4_000_000);
+  // The others still have a quorum, and so have these together with the victims, if that is possible.
+  const count = others.length + victims.length;
+  const laggingCount = isAimed ? Math.min(Math.floor((count - 1) / 2), Math.floor(count / 2) + 1 - victims.length) : 0;
+  const lagging = others.splice(random.below(Math.max(1, others.length - laggingCount + 1)), Math.max(0, laggingCount));
   keepAway(context, lagging, beforeUs);
   later(context, beforeUs, () => {
     const afterUs = random.between(2_000_000, 9_000_000);
-    if (isAimed && random.chance(550)) keepAway(context, others, afterUs);
+    if (isAimed && random.chance(650)) keepAway(context, others, afterUs);
     else if (lagging.length > 0 && others.length > 0 && random.chance(700)) {
       context.world.note(`${namesOf(others)} cut off from ${namesOf(lagging)} for ${afterUs / 1000} ms`);
       cutApart(context, others, lagging, afterUs);

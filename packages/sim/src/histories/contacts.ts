@@ -2,11 +2,19 @@ import type { SimNode } from "../machine/node.ts";
 import type { Link } from "../network/link.ts";
 import type { Network } from "../network/network.ts";
 import { EventKind } from "../time/scheduler.ts";
+import { type DataFacts, isLaterDisk } from "./data-facts.ts";
+import { areOneHistory } from "./history-tree.ts";
 
 /** No fault of a link is shorter. */
 const sampleUs = 100_000;
 /** Two members have met when they could reach each other for this time. */
 export const meetingUs = 3_000_000;
+
+/** A member remembers only the disks from which it takes messages. */
+function mayTrust(a: DataFacts, b: DataFacts): boolean {
+  const isAccepted = (data: DataFacts): boolean => !isLaterDisk(data) || (data.applied?.term ?? 0) > 1;
+  return isAccepted(a) && isAccepted(b) && areOneHistory(a.applied, b.applied);
+}
 
 /** Finds out which members can reach each other, from the faults alone. It does not look at what members do. */
 export class Contacts {
@@ -39,7 +47,7 @@ export class Contacts {
         if (other === node || !this.#isCalmSince(node, other, sinceUs) || node.listeningUs > sinceUs) continue;
         onMeeting(node, other);
         const { owner } = other.data;
-        if (owner === undefined || node.data.met.has(owner.key)) continue;
+        if (owner === undefined || node.data.met.has(owner.key) || !mayTrust(node.data, other.data)) continue;
         if (this.#lists(node, other) && this.#lists(other, node)) node.data.met.set(owner.key, owner.disk);
       }
     }

@@ -172,12 +172,14 @@ export class Histories implements LossWorld {
   afterEvent(node: SimNode): void {
     const { member, data, name } = node;
     if (member === undefined) return;
-    if (member.isLeader) this.#losses.noticeLeader(node);
+    if (member.isLeader) {
+      this.#losses.noticeLeader(node);
+      this.#losses.onCommit(node, member);
+    }
     if (member.identity.fencedCount > 0) checkFence(node, member, this.nodes, this.#network);
     if (member.applied === (data.applied?.index ?? 0) || data.last === undefined) return;
     const applied = data.last.at(member.applied);
     data.applied = applied;
-    if (member.isLeader) this.#losses.promise(node, member.term, applied);
     const { origin } = applied;
     for (let step = applied; !step.isApplied && step.parent !== undefined; step = step.parent) {
       const { parent, index } = step;

@@ -1,4 +1,4 @@
-import { type MemberId, noMember, type Term } from "@quorate/base";
+import { type LogIndex, type MemberId, noMember, type Term } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { type Message, MessageType } from "@quorate/raft";
 import type { SimNode } from "../machine/node.ts";
@@ -57,6 +57,7 @@ export class UnknowableLosses {
   readonly #promised: Map<string, Promised> = new Map();
   readonly #forgetful: WeakMap<Member, Forgetful> = new WeakMap();
   readonly #campaigns: Map<string, Campaign> = new Map();
+  readonly #commits: WeakMap<Member, LogIndex> = new WeakMap();
   readonly #leads: WeakMap<Member, Term> = new WeakMap();
 
   constructor(world: LossWorld) {
@@ -93,8 +94,15 @@ export class UnknowableLosses {
     });
   }
 
-  /** A member relies on an entry, or on a term. */
-  promise(node: SimNode, term: Term, entry: Position = emptyLog): void {
+  /** A leader counts its own log for a commit. */
+  onCommit(node: SimNode, member: Member): void {
+    if (this.#commits.get(member) === member.committed) return;
+    this.#commits.set(member, member.committed);
+    this.#promise(node, member.term, node.data.last?.at(member.committed));
+  }
+
+  /** Others rely on a term of the member, or on an entry. */
+  #promise(node: SimNode, term: Term, entry: Position = emptyLog): void {
     const key = this.#keyOf(node);
     const old = this.#promised.get(key) ?? { term: 0, entry: emptyLog };
     if (term <= old.term && !isBehind(old.entry, entry)) return;
@@ -111,10 +119,10 @@ export class UnknowableLosses {
       if (!this.#campaigns.has(key)) this.#campaigns.set(key, { node, last, votes: new Map() });
     } else if (type === MessageType.voteResp && !reject) {
       this.#onVote(node, message, this.#campaigns.get(`${receiver?.name} ${receiver?.boots} ${term}`));
-      this.promise(node, term);
+      this.#promise(node, term);
     } else if ((type === MessageType.appResp && !reject) || type === MessageType.heartbeatResp) {
       if (receiver !== undefined) this.#onFollow(node, term, receiver);
-      this.promise(node, term, type === MessageType.appResp ? node.data.last?.at(message.index) : undefined);
+      this.#promise(node, term, type === MessageType.appResp ? node.data.last?.at(message.index) : undefined);
     }
   }
 
@@ -154,7 +162,7 @@ export class UnknowableLosses {
     const breaks = this.#breaksPromise(node, term, campaign?.last ?? node.data.last ?? emptyLog);
     const own = breaks ? this.#whyUnknowable(node) : undefined;
     if (!breaks || own !== undefined) votes.set(member.id, own);
-    this.promise(node, term);
+    this.#promise(node, term);
     const counted = config.voters.filter((id) => votes.has(id));
     const reason = counted.map((id) => votes.get(id)).find((text) => text !== undefined);
     if (reason === undefined || counted.length <= config.voters.length / 2) return;
