@@ -58,7 +58,7 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
 
     await wipe(machines, "m3");
     await machines.run(start, "m3");
-    await machines.expectQuoted(page, "m3", /the cluster knows another disk for this member|its data is lost/);
+    await machines.expectQuoted(page, "m3", /knows another disk for this member|its data is lost/);
     const [replace = ""] = blocksOf(page, "Replace the member");
     // The second time, the directory is intact, as after a CORRUPT alarm.
     for (let round = 0; round < 2; round++) {
