@@ -11,6 +11,8 @@ export interface DataFacts {
   applied: Step | undefined;
   /** The directory was replaced by an earlier state. `copy`: its member can know this. `silent`: it cannot. */
   rollback: "copy" | "silent" | undefined;
+  /** It is a copy of a directory that has run, its member can know this, and no start has succeeded since. */
+  isNewCopy: boolean;
   /** It has data that was never written, and no start has succeeded since. */
   isDamaged: boolean;
   /** The members that `--force-new-cluster` has removed on it. */
@@ -43,6 +45,7 @@ export const newData = (start?: Step): DataFacts => ({
   last: start,
   applied: start,
   rollback: undefined,
+  isNewCopy: false,
   isDamaged: false,
   forcedOut: [],
   hasGivenWay: false,

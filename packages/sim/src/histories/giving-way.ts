@@ -50,6 +50,13 @@ export function checkDiscard({ name, data }: SimNode): void {
   check((data.applied?.revision ?? 1) <= 1, "I22", () => `${name} discards a directory with writes of clients`);
 }
 
+/** A member starts. A copy must wait until it is safe, unless the operator forces it. */
+export function checkStart({ name, data }: SimNode, member: Member): void {
+  const mustWait = data.isNewCopy && data.last?.origin.wasForced !== true;
+  data.isNewCopy = false;
+  check(!mustWait || member.identity.fence !== undefined, "I22", () => `${name} is a copy, and starts without a fence`);
+}
+
 /** A member says that it is fenced. */
 export function checkFence(node: SimNode, member: Member, nodes: readonly SimNode[], network: Network): void {
   if (node.data.rollback !== undefined || node.data.hasGivenWay) return;

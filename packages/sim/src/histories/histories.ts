@@ -7,7 +7,7 @@ import type { SimNode } from "../machine/node.ts";
 import type { Network } from "../network/network.ts";
 import { Contacts } from "./contacts.ts";
 import { type Owner, ownerKey } from "./data-facts.ts";
-import { checkFence } from "./giving-way.ts";
+import { checkFence, checkStart } from "./giving-way.ts";
 import { areOneHistory, Origin, type Position, type Step } from "./history-tree.ts";
 import { type LossWorld, UnknowableLosses } from "./unknowable-losses.ts";
 
@@ -101,6 +101,7 @@ export class Histories implements LossWorld {
     data.applied = undefined;
     this.#received.set(node, { leaders: new Map(), snapshots: new Map() });
     this.#losses.onBoot(node, member);
+    checkStart(node, member);
     this.afterEvent(node);
   }
 

@@ -406,6 +406,7 @@ export class SimNode implements Host {
   rollBack(image: DiskImage, kind: "files" | "blocks", flags: Partial<MemberOptions> = {}): void {
     this.replaceDisk(image, kind);
     this.data.rollback = kind === "files" || flags.restored === true ? "copy" : "silent";
+    this.data.isNewCopy = this.data.rollback === "copy" && this.data.owner !== undefined;
     this.nextStart = { ...flags };
   }
 
