@@ -253,10 +253,8 @@ export class World implements NodeWorld, NodeWatcher {
 
   onBooting(node: SimNode, options: MemberOptions): void {
     const { name, data } = node;
-    if (data.owner !== undefined && options.forceNewCluster === true) {
-      const origin = this.histories.originOf(node);
-      origin.wasForced = true;
-      this.histories.allowLoss(origin, `${name} starts with --force-new-cluster`);
+    if (options.forceNewCluster === true) {
+      this.histories.onForce(node);
     } else if (data.owner === undefined && options.initialClusterState === "new") {
       if (urlsOf(options.initialCluster) !== this.#founders)
         this.histories.split(`${name} has the flags of another cluster`);

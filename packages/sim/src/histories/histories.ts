@@ -88,10 +88,23 @@ export class Histories implements LossWorld {
     this.splitReason ??= reason;
   }
 
+  /** A start with `--force-new-cluster` begins or is complete. Before its first start, a directory may have no origin. */
+  onForce(node: SimNode): void {
+    const reason = `${node.name} starts with --force-new-cluster`;
+    if (node.data.owner !== undefined || node.data.last !== undefined) {
+      const origin = this.originOf(node);
+      origin.wasForced = true;
+      this.allowLoss(origin, reason);
+    } else this.split(reason);
+  }
+
   onBoot(node: SimNode, member: Member): void {
     const { data } = node;
     data.owner ??= this.#newOwner(node, member);
-    if (member.options.forceNewCluster === true) data.forcedOut = [...data.forcedOut, ...forcedRemovals(member)];
+    if (member.options.forceNewCluster === true) {
+      this.onForce(node);
+      data.forcedOut = [...data.forcedOut, ...forcedRemovals(member)];
+    }
     const { snapshotIndex, entries } = member.storage.initial;
     let last = snapshotIndex > 0 ? data.last?.at(snapshotIndex) : undefined;
     for (const { type, term, data: bytes } of entries) {
