@@ -210,8 +210,9 @@ export class Recovery {
     }
     const cluster = this.#world.clusterAsSeenBy(member);
     const { initialCluster } = node;
-    const keepsFlags =
-      name !== "" && JSON.stringify([...initialCluster.cluster].sort()) === JSON.stringify([...cluster].sort());
+    const isListed = ([other, urls]: readonly [string, readonly string[]]): boolean =>
+      initialCluster.cluster.get(other)?.join() === urls.join();
+    const keepsFlags = name !== "" && initialCluster.cluster.size === cluster.size && [...cluster].every(isListed);
     this.#world.note(`recovery: ${node.name} starts without its directory, with --rejoin`);
     node.wipe();
     node.initialCluster = keepsFlags ? initialCluster : { state: "existing", cluster };
