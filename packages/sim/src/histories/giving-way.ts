@@ -33,7 +33,9 @@ function mayGiveWay(node: SimNode, member: Member, nodes: readonly SimNode[], ne
   if (rivals.length === 0) return data.rollback !== undefined && node.formerData.some((old) => isLaterDisk(old.data));
   if (data.owner?.isFirstOfId !== true || data.last?.origin.lossReason !== undefined) return true;
   const voters = member.machine.membership.list().filter(({ isLearner }) => !isLearner);
-  const lost = voters.filter(({ peerUrls }) => rivals.some((rival) => network.hostAt(peerUrls) === rival));
+  const lost = voters.filter(({ id, peerUrls }) =>
+    rivals.some((rival) => rival.data.owner?.id === id || network.hostAt(peerUrls) === rival),
+  );
   // A member that has no entry of a leader yet can take any cluster with its ID for its own.
   return lost.length > voters.length / 2 || (data.applied?.term ?? 0) <= 1;
 }
