@@ -62,9 +62,8 @@ describe("messages between members", () => {
     const count = 90_008;
     await b.host.until(() => b.host.received.flatMap(({ entries }) => entries).length === count);
     const { received } = b.host;
-    expect(received.flatMap(({ entries }) => entries.map(({ index }) => index))).toEqual(
-      Array.from({ length: count }, (_, i) => i + 1),
-    );
+    // A deep comparison of so many numbers could block the loop until the streams time out.
+    expect(received.flatMap(({ entries }) => entries).findIndex(({ index }, i) => index !== i + 1)).toBe(-1);
     expect(Math.max(...received.map(({ entries }) => entries.length))).toBe(entriesPerPart);
     a.transport.send([messageWith({ type: MessageType.app, from: a.host.memberId, to: b.host.memberId, term: 3 })]);
     await b.host.until(() => b.host.received.at(-1)?.entries.length === 0);
