@@ -52,6 +52,7 @@ const unreachable = (): Promise<never> => Promise.reject(new Error("no member an
 const noDirectory: ClusterDirectory = {
   members: unreachable,
   versions: () => Promise.resolve(undefined),
+  identity: () => Promise.resolve({ kind: "closed" }),
   sameUrls: (a, b) => Promise.resolve(a.join() === b.join() ? { same: true } : { same: false, reason: "other texts" }),
   promote: unreachable,
   lease: unreachable,

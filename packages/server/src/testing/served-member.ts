@@ -139,6 +139,7 @@ export class TestStream {
 const alone: ClusterDirectory = {
   members: () => Promise.reject(new Error("nobody answers")),
   versions: () => Promise.resolve(undefined),
+  identity: () => Promise.resolve({ kind: "closed" }),
   sameUrls: () => Promise.resolve({ same: true }),
   promote: () => Promise.reject(new Error("nobody answers")),
   lease: () => Promise.reject(new Error("nobody answers")),
