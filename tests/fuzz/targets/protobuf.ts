@@ -27,6 +27,8 @@ function codecsOf(module: object): Codec[] {
 
 const codecs: readonly Codec[] = [api, api.leasepb, api.membershippb, api.authpb]
   .flatMap(codecsOf)
+  // This pair is not generated, and has no message of its own.
+  .filter(({ name }) => name !== "StatusDetails")
   .toSorted((a, b) => (a.name < b.name ? -1 : 1));
 
 /** Returns a message with a value in every field. */
