@@ -3,6 +3,7 @@ import { hexId, type MemberId } from "@quorate/base";
 import { ctlAdvice, memberText } from "./advice.ts";
 import type { Explained } from "./errors.ts";
 import type { MemberHealth } from "./gen/quorate.gen.ts";
+import { quorumOf } from "./tolerance.ts";
 
 /** Tells whether the vote of a member is missing. A member that is behind, or restarts often, still votes. */
 export function isMissing({ state }: MemberHealth): boolean {
@@ -30,7 +31,7 @@ export function explainQuorum(
 ): (Explained & { readonly explanation: string }) | undefined {
   const voters = members.filter(({ role }) => role === "voter");
   const missing = voters.filter(isMissing);
-  const quorum = Math.floor(voters.length / 2) + 1;
+  const quorum = quorumOf(voters.length);
   const reached = voters.length - missing.length;
   if (reached >= quorum || missing.length === 0) return undefined;
   const startable = missing.filter(({ state }) => state !== "fenced");

@@ -5,7 +5,7 @@ import type { Storage } from "./data-dir/index.ts";
 import type { RequestIds } from "./ids.ts";
 import type { ClusterDirectory, MemberObserver, MemberOptions, PeerLink } from "./options.ts";
 
-/** What all parts of one member share, except the identity, which needs this itself. */
+/** The `MemberContext` without the identity. The identity is created from this. */
 export interface CoreContext {
   readonly localId: MemberId;
   readonly clusterId: ClusterId;

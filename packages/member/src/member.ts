@@ -16,7 +16,6 @@ import { WatchHub } from "@quorate/watch";
 import type { AttributePublisher } from "./membership/attribute-publisher.ts";
 import type { MembershipChanges } from "./membership/changes.ts";
 import { isPendingVoter } from "./membership/pending-voters.ts";
-import type { Readiness } from "./membership/readiness.ts";
 import type { Storage } from "./data-dir/index.ts";
 import type { EarlyElection } from "./early-election.ts";
 import type { FeatureCheck } from "./membership/feature-check.ts";
@@ -46,8 +45,6 @@ export class Member {
   readonly clusterId: ClusterId;
   readonly options: MemberOptions;
   readonly changes: MembershipChanges;
-  /** Tells the leader whether a member is ready for a vote. */
-  readonly readiness: Pick<Readiness, "whyNotReady">;
   /** Publishes this member's name and client URLs. */
   readonly publisher: AttributePublisher;
   /** Finds out whether all members support a kind of entry. */
@@ -100,7 +97,6 @@ export class Member {
     this.#incoming = new IncomingMessages(parts, storage, options);
     this.requestTimeoutMs = parts.context.requestTimeoutMs;
     this.changes = parts.changeRequests;
-    this.readiness = parts.promoter.readiness;
     this.identity = parts.context.identity;
     this.publisher = parts.publisher;
     this.features = parts.requests.features;

@@ -23,7 +23,7 @@ export function campaignIfAllowed(raft: Raft, kind: Campaign): void {
     raft.note("warn", "is unpromotable and can not campaign");
   } else if (raft.config.allowsVote?.(raft.term + 1, raft.log.lastIndex, raft.log.lastTerm) === false) {
     raft.note("debug", "may not vote for itself");
-    // The timeout starts again. That must not renew the lease of a silent leader, which keeps it from voting for others.
+    // The election timeout starts again. The node forgets its silent leader, or it would refuse to vote for others.
     if (kind !== "transfer") raft.lead = noMember;
   } else if (raft.log.hasUnappliedConfChange()) {
     // It would count votes with an outdated configuration.

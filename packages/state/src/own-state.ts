@@ -17,6 +17,9 @@ import type { Table } from "./ports.ts";
 
 export const ownBucketName = "quorate";
 
+/** Access to the bucket. Its three keys are never deleted. */
+export type OwnTable = Pick<Table, "get" | "put">;
+
 /** A row. An empty value deletes it. */
 export interface OwnRow {
   readonly key: string;
@@ -79,7 +82,7 @@ export class OwnState {
   readonly askers: Set<string> = new Set();
   readonly #rows: Map<string, Required<OwnRow>> = new Map();
   readonly #isRemoved: (hex: string) => boolean;
-  #place: { readonly table: Table; readonly cluster: string } | undefined;
+  #place: { readonly table: OwnTable; readonly cluster: string } | undefined;
   #wantsCopy = false;
   #areRowsChanged = false;
   #stamp = "";
@@ -90,7 +93,7 @@ export class OwnState {
   }
 
   /** Reads the bucket. @returns false if it is missing or stale. There are no rows then, and the caller must set the lineage. */
-  open(table: Table, clusterId: ClusterId, stamp: OwnStamp): boolean {
+  open(table: OwnTable, clusterId: ClusterId, stamp: OwnStamp): boolean {
     this.#place = { table, cluster: hexId(clusterId) };
     const text = (key: Uint8Array): string => utf8Decode(table.get(key) ?? new Uint8Array(0));
     this.#stamp = text(keys.stamp);

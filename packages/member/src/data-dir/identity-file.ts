@@ -221,7 +221,7 @@ function findRecord(
       return now !== undefined && now !== files[name];
     });
     if (replaced.length === 0) return { record, isNew: false };
-    // Otherwise the file is left over, and a restored backup was moved next to it.
+    // The original file with a blank log is no copy, but a restored backup in the old directory. That is a new disk.
     if (!isBlank || replaced.includes("self")) return { record: { ...record, copy: copied }, isNew: false };
   }
   // Only the log and the database were copied.

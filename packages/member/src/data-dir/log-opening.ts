@@ -141,7 +141,7 @@ export async function reopenLog(
   // Only a log whose first entries were never synced has no term.
   const isUnfinished = snapshot === undefined && hardState.term === 0;
   if (isUnfinished && entries.length === 0 && options.rejoin === true) {
-    // An earlier start has joined, whatever the flags say.
+    // The first start may have joined a cluster, even with `--initial-cluster-state new`. Then it must not found one now.
     const plan = await planRejoin(options, ports, []).catch(() => undefined);
     const isFounder = memberId === memberIdFor(options.advertisePeerUrls, options.initialClusterToken);
     const remotes = plan?.kind === "join" && plan.memberId === memberId ? plan.remotes : undefined;

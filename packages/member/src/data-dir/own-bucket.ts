@@ -2,7 +2,7 @@
 import type { Backend } from "@quorate/backend";
 import { type ClusterId, crc32cUpdate, emptyBytes, utf8Encode } from "@quorate/base";
 import type { InitialState } from "@quorate/raft";
-import { Lineage, ownBucketName, type Span, type Table } from "@quorate/state";
+import { Lineage, ownBucketName, type OwnTable, type Span } from "@quorate/state";
 import type { State } from "./database.ts";
 
 /** What is known about the entries that a database contains. Its own row `term` is not enough: etcd 3.4 leaves it old. */
@@ -15,7 +15,7 @@ interface KnownLog extends Pick<InitialState, "snapshotIndex" | "snapshotTerm" |
 const comparedRows = 100;
 
 /** The first write creates the bucket. */
-function ownTableOf({ batch }: Backend): Table {
+function ownTableOf({ batch }: Backend): OwnTable {
   const name = utf8Encode(ownBucketName);
   return {
     get: (key) => {
@@ -23,8 +23,6 @@ function ownTableOf({ batch }: Backend): Table {
       return bucket === undefined ? undefined : batch.get(bucket, key);
     },
     put: (key, value) => batch.put(batch.createBucket(name), key, value),
-    delete: () => undefined,
-    range: () => undefined,
   };
 }
 

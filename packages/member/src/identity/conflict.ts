@@ -23,7 +23,7 @@ function hasLostDisk(member: Card, witness: Card, relation: Relation): boolean {
   const { about } = witness;
   if (about === undefined) return false;
   if (about.disk === undefined) return about.isPublished && isBlank(member);
-  // The witness lags behind, and has met only an intruder.
+  // The cluster has confirmed this disk. The witness lags behind, and remembers another process that used the same ID.
   if (member.isConfirmed && relation.kind === "related") return false;
   return about.disk.name !== member.disk.name && about.disk.generation >= member.disk.generation;
 }

@@ -25,7 +25,7 @@ export class CopyWait {
     new DataView(this.#readContext.buffer).setBigUint64(0, nonce);
   }
 
-  /** Returns the request that lets the sender of a leader's message prove itself. */
+  /** Returns a read index request for the sender of a message. Only a current leader can answer it. */
   requestFor({ from }: Message): Message {
     const request = newMessage(MessageType.readIndex, from, this.#localId, 0);
     request.entries = [newEntry(EntryType.normal, 0, 0, this.#readContext)];
@@ -58,9 +58,10 @@ export class CopyWait {
   }
 
   /**
-   * Of an even number of voters, half of them is enough: they meet each quorum. Copies and empty directories do not count for
-   * that. Of an odd number, that many voters can elect a leader themselves. Their reports alone would not do, because a
-   * leader out of reach could still complete a quorum with a forgotten acknowledgement.
+   * With an even number of voters, reports from half of them are enough, because each quorum contains one of them.
+   * Copies and empty directories do not count for that half. With an odd number, all other voters must report.
+   * Otherwise an unreachable leader could complete a quorum with an acknowledgement that this member has forgotten.
+   * The wait also ends if a majority runs, because that majority elects a leader.
    */
   #missing(voters: readonly MemberId[], excused: ReadonlySet<MemberId>): MemberId[] {
     const others = voters.filter((id) => id !== this.#localId);

@@ -33,7 +33,7 @@ export class OwnFence {
   #copy: CopyWait | undefined;
   /** The end of the fence is being written to the disk. */
   #isLifting = false;
-  /** Whether this member has had a leader since its start. Later reports are no news. */
+  /** Whether this member has had a leader since its start. After that, reports do not raise the floor. */
   #hadLeader = false;
   #wasFenced = false;
   #requestedMs = Number.NEGATIVE_INFINITY;

@@ -1,18 +1,12 @@
 /** Decides whether a new voter starts as a pending voter, or votes at once as in etcd. */
+import { quorumOf } from "@quorate/api";
 import { type MemberId, noMember } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
 import { command, idsOf, labels, type Refusal } from "./advice.ts";
 import { noLearnerPlace } from "./change-refusals.ts";
 import { removedMembersMax } from "./membership-entries.ts";
 import { supports } from "./profiles.ts";
-import {
-  adviceForMissing,
-  isReachable,
-  quorumOf,
-  type ReconfigurationView,
-  viewOf,
-  voters,
-} from "./reconfiguration.ts";
+import { adviceForMissing, isReachable, type ReconfigurationView, viewOf, voters } from "./reconfiguration.ts";
 
 /** Returns why no pending voter can be added. @param leaving a member that will be removed before. */
 export function checkPending(context: MemberContext, leaving: MemberId = noMember): Refusal | undefined {

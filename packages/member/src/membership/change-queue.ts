@@ -157,7 +157,7 @@ export class ChangeQueue {
   /** @param copies proposals of the change whose fate is unknown. */
   #refuseFirst(first: PendingChange, refusal: Refusal, copies: number): void {
     const { lead, storage } = this.#context;
-    // A leader with a profile appends no update that was judged for other members.
+    // A leader that has published a profile drops an update if the members have changed since its check.
     const isFinal = refusal.reason === "MEMBERS_CHANGED" && profileOf(storage.machine, lead) !== undefined;
     this.#failFirst(first, copies <= 0 || isFinal ? refusal : asUnknown(refusal));
   }

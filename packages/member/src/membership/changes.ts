@@ -42,12 +42,12 @@ type Role = "voter" | "pending-voter" | "learner";
 export class MembershipChanges {
   readonly #queue: ChangeQueue;
   readonly #context: MemberContext;
-  readonly #requests: Pick<Requests, "linearizable">;
+  readonly #requests: Pick<Requests, "whenLinearizable">;
   readonly #log: LogLimit;
   /** Number of requests that wait for other members outside the queue. */
   #waiting = 0;
 
-  constructor(context: MemberContext, queue: ChangeQueue, requests: Pick<Requests, "linearizable">) {
+  constructor(context: MemberContext, queue: ChangeQueue, requests: Pick<Requests, "whenLinearizable">) {
     this.#context = context;
     this.#requests = requests;
     this.#log = new LogLimit(context.logger, context.clock);
@@ -72,7 +72,7 @@ export class MembershipChanges {
     }
   }
 
-  /** Adds a pending voter, whatever the policy. Refuses if `whyNoPending` has a reason. */
+  /** Adds a pending voter. Ignores `--member-add-policy`. Refuses if `whyNoPending` returns a reason. */
   async addPending(urls: readonly string[], signal?: Signal): Promise<MemberRecord> {
     const peerUrls = this.#checkUrls(urls);
     refuse(checkRemovedCount(this.#context.membership.removedCount) ?? this.whyNoPending());
@@ -146,7 +146,7 @@ export class MembershipChanges {
     const { clock } = this.#context;
     const deadlineMs = clock.nowMs() + promotionWaitMs;
     await this.#counted(async () => {
-      await new Promise<void>((ready, fail) => this.#requests.linearizable({ ready, fail }));
+      await this.#requests.whenLinearizable();
       while (this.#isPromotionNear() && clock.nowMs() < deadlineMs) await this.#pause(20, signal);
     });
   }

@@ -6,7 +6,7 @@ import type { Requests } from "../requests.ts";
 import { profileRow } from "./profiles.ts";
 
 /**
- * Keeps the state that etcd does not have complete. A member loses it when it runs as etcd, or gets a snapshot from etcd.
+ * Restores the rows of the bucket `quorate`. A member loses them when it runs as etcd, or gets a snapshot from etcd.
  * It then publishes its own rows again, and the other members send theirs.
  */
 export class OwnStateKeeper {

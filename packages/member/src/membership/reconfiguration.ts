@@ -1,3 +1,4 @@
+import { quorumOf } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
@@ -41,7 +42,6 @@ export function viewOf(context: MemberContext, nowMs: number = context.clock.now
   };
 }
 
-export const quorumOf = (count: number): number => Math.floor(count / 2) + 1;
 export const voters = (members: readonly MemberRecord[]): MemberRecord[] =>
   members.filter((member) => !member.isLearner);
 const started = (members: readonly MemberRecord[]): MemberRecord[] => members.filter((member) => member.name !== "");

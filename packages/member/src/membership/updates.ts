@@ -2,13 +2,14 @@
  * Judges a change of peer URLs. Open connections survive a wrong URL, so the damage would show only at a later restart.
  * Therefore each voter is called over a new connection.
  */
+import { quorumOf } from "@quorate/api";
 import { crc32cUpdate, hexId, type MemberId, utf8Encode } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { probe } from "./address-probe.ts";
 import { command, idsOf, label, type Refusal, urlsText } from "./advice.ts";
 import { urlHolder } from "./change-refusals.ts";
-import { quorumOf, viewOf, voters } from "./reconfiguration.ts";
+import { viewOf, voters } from "./reconfiguration.ts";
 
 export type UpdateVerdict =
   /** The member answers at its new URLs. That never weakens the cluster, and may be the first step of a repair. */

@@ -14,7 +14,7 @@ const promotionPollMs = 10;
 
 /** Gives pending voters their votes when they are ready. It keeps no state that another leader would need. */
 export class VoterPromoter {
-  readonly readiness: Readiness;
+  readonly #readiness: Readiness;
   readonly #context: MemberContext;
   readonly #changes: Pick<MembershipChanges, "promote" | "promoteIf">;
   readonly #repeats: RepeatFilter;
@@ -26,7 +26,7 @@ export class VoterPromoter {
     this.#context = context;
     this.#changes = changes;
     this.#repeats = new RepeatFilter(() => context.clock.nowMs());
-    this.readiness = new Readiness(context);
+    this.#readiness = new Readiness(context);
   }
 
   stop(): void {
@@ -46,7 +46,7 @@ export class VoterPromoter {
   onTick(): void {
     if (this.#isStopped) return;
     const { clock, membership, storage } = this.#context;
-    this.readiness.onTick();
+    this.#readiness.onTick();
     for (const id of this.#waiting.keys()) if (!isPendingVoter(storage.machine, id)) this.#waiting.delete(id);
     for (const member of membership.list()) {
       if (!isPendingVoter(storage.machine, member.id)) continue;
@@ -78,13 +78,13 @@ export class VoterPromoter {
   async #attempt(member: MemberRecord): Promise<string | undefined> {
     if (!this.#isLeader) return await this.#askLeader(member);
     const { id } = member;
-    const before = this.readiness.whyNotReady(id);
+    const before = this.#readiness.whyNotReady(id);
     if (before !== undefined) return before;
     // An open connection can belong to a frozen process, or to one that listens at another URL.
     const answer = await probe(this.#context, id, member.peerUrls);
     if (!answer.answers) return `does not answer at its peer URLs (${answer.why})`;
-    const obstacle = this.readiness.whyNotReady(id, answer.card?.applied);
-    if (obstacle === undefined) await this.#changes.promoteIf(id, () => this.readiness.whyNotReady(id));
+    const obstacle = this.#readiness.whyNotReady(id, answer.card?.applied);
+    if (obstacle === undefined) await this.#changes.promoteIf(id, () => this.#readiness.whyNotReady(id));
     return obstacle;
   }
 
