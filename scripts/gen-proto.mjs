@@ -41,6 +41,7 @@ const identities = {
   ClusterID: "ClusterId",
   "Member.ID": "MemberId",
   "MemberHealth.ID": "MemberId",
+  "MemberEdit.ID": "MemberId",
   "MemberRemoveRequest.ID": "MemberId",
   "MemberUpdateRequest.ID": "MemberId",
   "MemberPromoteRequest.ID": "MemberId",

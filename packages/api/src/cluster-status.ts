@@ -1,26 +1,30 @@
 /** The parts of `ClusterStatusResponse` that servers and clients compute alike. */
-import type { MemberId } from "@quorate/base";
 import type { ClusterStatusResponse, MemberHealth } from "./gen/quorate.gen.ts";
 import { isLopsided, quorumOf, toleranceOf, type Voter, zoneSizes } from "./tolerance.ts";
 
 export type MemberRole = "voter" | "pending-voter" | "learner";
 export type MemberState = "healthy" | "catching-up" | "unstarted" | "unreachable" | "crash-looping" | "fenced";
 
+/** Returns the voters: one list, or the new and the old half of a joint configuration. */
+export function halvesOf<Row extends Pick<MemberHealth, "role" | "half">>(members: readonly Row[]): Row[][] {
+  const voters = members.filter(({ role }) => role === "voter");
+  if (!voters.some(({ half }) => half === "incoming" || half === "outgoing")) return [voters];
+  return [voters.filter(({ half }) => half !== "outgoing"), voters.filter(({ half }) => half !== "incoming")];
+}
+
 /**
  * Counts the voters, and computes what the cluster can lose.
  *
  * @param hasQuorum voters that catch up can complete a quorum, so the states alone do not tell this.
- * @param outgoing the old half of a joint configuration.
  */
 export function countVoters(
   members: readonly MemberHealth[],
   hasQuorum: boolean,
-  outgoing: readonly MemberId[] = [],
 ): Pick<ClusterStatusResponse, "hasQuorum" | "voters" | "quorum" | "canLose"> {
   const toVoter = ({ zone, state }: MemberHealth): Voter => ({ zone, isHealthy: hasQuorum && state === "healthy" });
-  const voters = members.filter(({ role }) => role === "voter").map(toVoter);
-  const old = members.filter(({ id }) => outgoing.includes(id)).map(toVoter);
-  return { hasQuorum, voters: voters.length, quorum: quorumOf(voters.length), canLose: toleranceOf([voters, old]) };
+  const sets = halvesOf(members).map((half) => half.map(toVoter));
+  const voters = sets[0]?.length ?? 0;
+  return { hasQuorum, voters, quorum: quorumOf(voters), canLose: toleranceOf(sets) };
 }
 
 /** A weakness of the configuration that exists also while all voters are healthy. */
@@ -29,8 +33,8 @@ export interface LayoutWarning {
   readonly advice: string;
 }
 
-export function layoutWarnings(members: readonly Pick<MemberHealth, "role" | "zone">[]): LayoutWarning[] {
-  const voters = members.filter(({ role }) => role === "voter");
+export function layoutWarnings(members: readonly Pick<MemberHealth, "role" | "zone" | "half">[]): LayoutWarning[] {
+  const [voters = []] = halvesOf(members);
   const count = voters.length;
   const warnings: LayoutWarning[] = [];
   if (count > 0 && count % 2 === 0) {

@@ -98,6 +98,11 @@ export const errorTable = {
   unknownMethod: [2, "etcdserver: unknown method"],
   responseTooLarge: [8, "grpc: trying to send message larger than max"],
   timeoutLeaderTransfer: [2, "etcdserver: request timed out, leader transfer took too long"],
+  // Only `quoratepb.Membership` returns these.
+  badEdits: [3, "quorate: the change of members is invalid"],
+  changeRefused: [9, "quorate: the change of members is refused"],
+  operationRunning: [9, "quorate: another change of members is running"],
+  operationNotFound: [5, "quorate: operation not found"],
 } as const;
 
 /** The code of an expected error. */

@@ -81,4 +81,8 @@ export const defaultExplanations: Readonly<Record<KvErrorCode, string>> = {
   responseTooLarge:
     "The keys and values in the response of a transaction or deletion are too large. If the request also has writes, they were applied. Use smaller ranges or a limit.",
   timeoutLeaderTransfer: "The other member did not become the leader in time. Check that it runs, and retry.",
+  badEdits: "An edit is malformed, or contradicts another one. Correct it, and retry.",
+  changeRefused: "The change does not fit the present cluster. Plan it again.",
+  operationRunning: "One operation runs at a time. Wait for its end, or cancel it.",
+  operationNotFound: "The cluster knows no such operation. Take the ID from the history.",
 };

@@ -1,6 +1,7 @@
 /** Names the members that are missing for a quorum. Members and clients use the same words. */
 import { hexId, type MemberId } from "@quorate/base";
 import { ctlAdvice, memberText } from "./advice.ts";
+import { halvesOf } from "./cluster-status.ts";
 import type { Explained } from "./errors.ts";
 import type { MemberHealth } from "./gen/quorate.gen.ts";
 import { quorumOf } from "./tolerance.ts";
@@ -29,7 +30,9 @@ export function explainQuorum(
   observer: MemberId,
   endpoints: readonly string[],
 ): (Explained & { readonly explanation: string }) | undefined {
-  const voters = members.filter(({ role }) => role === "voter");
+  const lacksQuorum = (half: readonly MemberHealth[]): boolean =>
+    half.length - half.filter(isMissing).length < quorumOf(half.length);
+  const voters = halvesOf(members).find(lacksQuorum) ?? [];
   const missing = voters.filter(isMissing);
   const quorum = quorumOf(voters.length);
   const reached = voters.length - missing.length;

@@ -23,6 +23,15 @@ export const specificReasons = [
   "TOO_MANY_CHANGES",
   "TOO_MANY_REMOVED_MEMBERS",
   "UPDATE_TAKES_QUORUM",
+  // Operations.
+  "DEMOTION_UNSUPPORTED",
+  "LOWERS_TOLERANCE",
+  "NAME_TAKEN",
+  "OPERATION_ID_REUSED",
+  "OPERATIONS_UNSUPPORTED",
+  "PEER_URL_UNREACHABLE",
+  "PLAN_TAKES_QUORUM",
+  "TOO_LATE_TO_CANCEL",
 ] as const;
 
 /** `noSpace` as `NO_SPACE`. */

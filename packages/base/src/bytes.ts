@@ -176,6 +176,11 @@ export function toHex(bytes: Uint8Array): string {
   return text;
 }
 
+/** Decodes the result of `toHex`. */
+export function fromHex(text: string): Uint8Array {
+  return Uint8Array.from({ length: text.length >> 1 }, (_, at) => Number.parseInt(text.slice(2 * at, 2 * at + 2), 16));
+}
+
 /**
  * Returns a string with one character for each byte. Such strings have the same order as the bytes, can be keys of a
  * `Map`, and need much less memory than a `Uint8Array`.

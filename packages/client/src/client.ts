@@ -83,6 +83,7 @@ import { copyBytes, type LeaseId, type MemberId } from "@quorate/base";
 import { Caller, type CallerOptions, type RequestOptions } from "./caller.ts";
 import { readClusterStatus } from "./cluster-status.ts";
 import { type KeepAliveOptions, keepAlive, renew } from "./keep-alive.ts";
+import { Membership } from "./membership/membership.ts";
 import { Outage, outageTimeoutMs } from "./outage.ts";
 import { expectManyListeners, throwIfAborted } from "./signals.ts";
 import { receiveSnapshot } from "./snapshot.ts";
@@ -105,12 +106,15 @@ function isReadOnly(txn: Partial<TxnRequest>): boolean {
  * when the caller's signal fires.
  */
 export class Client {
+  /** Plans and executes changes of members. */
+  readonly membership: Membership;
   readonly #caller: Caller;
   readonly #watches: WatchStream;
 
   /** @param options or a `Caller`, to share its connections. */
   constructor(options: CallerOptions | Caller) {
     this.#caller = options instanceof Caller ? options : new Caller(options);
+    this.membership = new Membership(this.#caller);
     this.#watches = new WatchStream(this.#caller);
     const outage = new Outage(
       () => this.clusterStatus({ timeoutMs: outageTimeoutMs }),

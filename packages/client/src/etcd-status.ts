@@ -42,7 +42,7 @@ const missingGuarantees: readonly string[] = [
 ];
 
 /** Returns `from`, which may lead through a port mapping, and the client URLs of these members. */
-function addressesOf(from: Endpoint, members: readonly Pick<Member, "clientUrls">[]): Endpoint[] {
+export function addressesOf(from: Endpoint, members: readonly Pick<Member, "clientUrls">[]): Endpoint[] {
   const listed = members
     .flatMap(({ clientUrls }) => clientUrls)
     .flatMap((url) => {

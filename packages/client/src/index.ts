@@ -5,7 +5,9 @@ export {
   type AlarmRequest,
   type AlarmResponse,
   AlarmType,
+  type ApplyRequest,
   type CanLose,
+  type CatchUp,
   type ClusterStatusResponse,
   type CompactionRequest,
   type CompactionResponse,
@@ -39,6 +41,7 @@ export {
   type LeaseTimeToLiveResponse,
   type Member,
   type MemberAddResponse,
+  type MemberEdit,
   type MemberHealth,
   type MemberListResponse,
   type MemberPromoteResponse,
@@ -51,6 +54,9 @@ export {
   newRangeRequest,
   newRequestOp,
   newTxnRequest,
+  type Operation,
+  type Plan,
+  type PlanStep,
   ProtoError,
   protocol,
   type PutRequest,
@@ -100,9 +106,10 @@ export {
 export { Client, prefixEnd } from "./client.ts";
 export { readClusterStatus } from "./cluster-status.ts";
 export { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
-export { ClientError, codeOfMessage, explanationIn, failureOf } from "./errors.ts";
+export { ClientError, codeOfMessage, explanationIn, failureOf, isTemporary } from "./errors.ts";
 export { grpcConnect, type NodeTlsOptions, toNodeTls } from "./grpc-transport.ts";
 export type { KeepAliveOptions } from "./keep-alive.ts";
+export { type ChangeRequest, type Edit, isUnsupported, Membership } from "./membership/membership.ts";
 export type { Repeat } from "./repeating.ts";
 export type {
   CallOptions,

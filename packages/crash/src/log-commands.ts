@@ -17,8 +17,15 @@ import {
   newPutRequest,
 } from "@quorate/api";
 import { emptyBytes, type MemberId, toLeaseId, utf8Encode } from "@quorate/base";
-import { ConfChangeType, encodeConfChange, EntryType } from "@quorate/raft";
-import { changeContext, encodeRaftRequest, type MemberRecord, RequestKind } from "@quorate/state";
+import { ConfChangeType, encodeConfChange, encodeConfChangeV2, EntryType } from "@quorate/raft";
+import {
+  changeContext,
+  encodeRaftRequest,
+  type JointChange,
+  type MemberRecord,
+  RequestKind,
+  toRaftChange,
+} from "@quorate/state";
 
 export type Command =
   /** The first entry of a leader has no content. */
@@ -41,11 +48,14 @@ export type Command =
   | { readonly kind: "add"; readonly member: MemberId; readonly url: string; readonly learner: boolean }
   | { readonly kind: "promote"; readonly member: MemberId }
   | { readonly kind: "update"; readonly member: MemberId; readonly url: string }
-  | { readonly kind: "remove"; readonly member: MemberId };
+  | { readonly kind: "remove"; readonly member: MemberId }
+  | { readonly kind: "joint"; readonly change: JointChange };
 
 /** Encodes a command as type and data of an entry. `serial` is the unique ID of the request. */
 export function entryOf(command: Command, serial: number): { readonly type: EntryType; readonly data: Uint8Array } {
   if (command.kind === "empty") return { type: EntryType.normal, data: emptyBytes };
+  if (command.kind === "joint")
+    return { type: EntryType.confChangeV2, data: encodeConfChangeV2(toRaftChange(command.change)) };
   const change = changeOf(command);
   if (change !== undefined) {
     const { type, nodeId, context } = change;

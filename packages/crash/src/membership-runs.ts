@@ -3,7 +3,7 @@ import type { Command } from "./log-commands.ts";
 import type { MemberHarness } from "./member-harness.ts";
 import type { Run } from "./recorder.ts";
 import { prepared, put, text } from "./run-steps.ts";
-import { fourth, fourthUrl, self } from "./setting.ts";
+import { fourth, fourthUrl, self, third } from "./setting.ts";
 
 /** Commits entries while the member is disconnected. */
 async function missed(harness: MemberHarness): Promise<void> {
@@ -81,6 +81,40 @@ export const membership: Run = {
     await harness.elect(5);
     await harness.replicate(put("c"), { kind: "remove", member: self });
     await harness.clock.advance(1500);
+    await harness.stop();
+  },
+};
+
+export const jointChange: Run = {
+  name: "joint-change",
+  scenarios: "D17 M41",
+  about: "one joint change replaces a member, and a second one demotes this member and reaches it in a snapshot",
+  setting: { backendBatchMs: 3, snapshotCount: 5 },
+  prepare: prepared,
+  act: async (harness) => {
+    const { reference } = harness;
+    const leave: Command = { kind: "joint", change: { kind: "leave", isForced: false } };
+    const member = { id: fourth, peerUrls: [fourthUrl], isLearner: true, name: "", clientUrls: [] };
+    await harness.boot();
+    await harness.elect(3);
+    await harness.replicate({ kind: "joint", change: { kind: "learner", member } }, put("a"));
+    await harness.clock.advance(4);
+    await harness.replicate({
+      kind: "joint",
+      change: { kind: "enter", promoted: [fourth], demoted: [], removed: [third] },
+    });
+    await harness.replicate(...Array.from({ length: 6 }, (_, i): Command => put(`joint${i}`, text(200, i))));
+    await harness.clock.advance(5);
+    await harness.replicate(leave, put("b"));
+    await harness.clock.advance(5);
+    harness.add(
+      { kind: "joint", change: { kind: "enter", promoted: [], demoted: [self], removed: [] } },
+      put("missed"),
+    );
+    await reference.commit(reference.leaderLogs.lastIndex);
+    await harness.sendSnapshot(await reference.snapshot());
+    await harness.replicate(leave, put("end"));
+    await harness.clock.advance(5);
     await harness.stop();
   },
 };

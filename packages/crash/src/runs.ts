@@ -5,7 +5,7 @@ import type { Run } from "./recorder.ts";
 import type { MemberHarness } from "./member-harness.ts";
 import { DiskImage } from "./disk-image.ts";
 import { RecordingDisk } from "./recording-disk.ts";
-import { join, lostState, membership, snapshotInstall } from "./membership-runs.ts";
+import { join, jointChange, lostState, membership, snapshotInstall } from "./membership-runs.ts";
 import { prepared, put, start, text } from "./run-steps.ts";
 import { self, third } from "./setting.ts";
 
@@ -242,6 +242,7 @@ export const runs: readonly Run[] = [
   snapshotInstall,
   join,
   membership,
+  jointChange,
   lostState,
 ];
 

@@ -1,5 +1,6 @@
 import { crc32cUpdate, emptyBytes, hexId, toHex, utf8Encode } from "@quorate/base";
 import type { Storage } from "@quorate/member";
+import { describeConfiguration, fromConfState } from "@quorate/raft";
 import { memberJson } from "@quorate/state";
 import type { VirtualClock } from "@quorate/base/testing";
 
@@ -36,7 +37,8 @@ export async function stateFacts(storage: Storage, clock: VirtualClock): Promise
 function membersOf({ machine }: Storage): string {
   const { membership } = machine;
   const list = membership.list().map(memberJson);
-  return `${list.join()} without ${membership.removed().map(hexId).join()}`;
+  const configuration = describeConfiguration(fromConfState(membership.confState()));
+  return `${list.join()} without ${membership.removed().map(hexId).join()}, ${configuration}`;
 }
 
 const everything = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };

@@ -1,22 +1,12 @@
 import { KvError } from "@quorate/api";
-import {
-  CorruptError,
-  Fifo,
-  invariant,
-  type LogFields,
-  type LogIndex,
-  TurnBudget,
-  type Term,
-  LogLimit,
-} from "@quorate/base";
-import { type ConfChangeV2, decodeConfChangeV2, EntryType, type Entry } from "@quorate/raft";
+import { CorruptError, Fifo, invariant, type LogIndex, TurnBudget, type Term } from "@quorate/base";
+import { EntryType, type Entry } from "@quorate/raft";
 import { type LongChange, type Outcome, parseRaftRequest, type RaftRequest, type StateMachine } from "@quorate/state";
 import { ApplyTimes } from "./apply-times.ts";
+import { ChangeApplier } from "./membership/change-applier.ts";
 import type { ChangeQueue } from "./membership/change-queue.ts";
 import type { MemberContext } from "./context.ts";
 import type { Effect } from "./effects.ts";
-import { forcedKey } from "./identity/own-card.ts";
-import { parseConfChange, toMembershipChange } from "./membership/membership-entries.ts";
 import type { Waiter } from "./pending-proposals.ts";
 import type { Requests } from "./requests.ts";
 
@@ -52,8 +42,7 @@ const noEffects: readonly Effect[] = [];
  */
 export class Applier {
   readonly #context: MemberContext;
-  /** Clients can cause any number of refused changes of members. */
-  readonly #rejections: LogLimit;
+  readonly #changes: ChangeApplier;
   readonly #waiters: OutcomeWaiters;
   /** The current batch of entries, and the position of the next one. */
   #queue: readonly Entry[] = [];
@@ -78,7 +67,7 @@ export class Applier {
     const { clock, observer, storage } = context;
     this.#context = context;
     this.#waiters = waiters;
-    this.#rejections = new LogLimit(context.logger, context.clock);
+    this.#changes = new ChangeApplier(context, waiters.changes);
     this.#machine = storage.machine;
     this.#applied = storage.initial.applied;
     this.#reported = this.#applied;
@@ -310,46 +299,10 @@ export class Applier {
   }
 
   #applyChange(entry: Entry): void {
-    const v1 = entry.type === EntryType.confChange;
-    if (!v1) {
-      this.#applyJoint(entry, decodeConfChangeV2(entry.data));
-      return;
+    const { index } = entry;
+    for (const change of this.#changes.apply(this.#machine, entry)) {
+      this.#effects.push({ kind: "membersChanged", index, change });
     }
-    const change = parseConfChange(entry.data);
-    const parsed = toMembershipChange(entry.index, change);
-    const { node } = this.#context;
-    const impossible = node.confChangeFault(change);
-    const refused = this.#machine.membership.validate(parsed) ?? (impossible === undefined ? undefined : "unhealthy");
-    if (refused !== undefined) {
-      this.#rejectChange(entry, { "node-id": change.nodeId.toString(16), reason: impossible ?? refused });
-      this.#waiters.changes.take(change.id)?.settle({ refused });
-      return;
-    }
-    const confState = node.applyConfChange(change);
-    const effect = this.#machine.applyMembership(entry.index, entry.term, parsed, confState);
-    // Only `--force-new-cluster` removes members without the ID of a request, in etcd too.
-    if (effect?.kind === "removed" && change.id === 0n) {
-      this.#machine.own.put(forcedKey(effect.id), String(entry.index), entry.index);
-    }
-    if (effect !== undefined) this.#effects.push({ kind: "membersChanged", index: entry.index, change: effect });
-    this.#waiters.changes.take(change.id)?.settle({ refused: undefined });
-  }
-
-  /** Advances the state without the change of members in `entry`. */
-  #rejectChange(entry: Entry, fields: LogFields): void {
-    const { node } = this.#context;
-    this.#rejections.log("warn", "rejected a membership change", { index: entry.index, ...fields });
-    this.#machine.applyMembership(entry.index, entry.term, undefined, node.applyConfChange("none"));
-  }
-
-  /** Applies a joint configuration change. It changes only Raft's configuration, not the list of members. */
-  #applyJoint(entry: Entry, change: ConfChangeV2): void {
-    const impossible = this.#context.node.confChangeFault(change);
-    if (impossible !== undefined) {
-      this.#rejectChange(entry, { reason: impossible });
-      return;
-    }
-    const confState = this.#context.node.applyConfChange(change);
-    this.#machine.applyMembership(entry.index, entry.term, undefined, confState);
+    if (entry.type === EntryType.confChangeV2) this.#effects.push({ kind: "jointEntryApplied", index });
   }
 }

@@ -11,5 +11,7 @@ export type Effect =
   | { readonly kind: "leaderEntryApplied"; readonly term: Term }
   /** The entry at `index` changed the members. */
   | { readonly kind: "membersChanged"; readonly index: LogIndex; readonly change: MembershipEffect }
+  /** The entry at `index` is one that etcd cannot read. */
+  | { readonly kind: "jointEntryApplied"; readonly index: LogIndex }
   /** A received snapshot replaced the state. It may contain proposals up to the serial number `lastIncluded`. */
   | { readonly kind: "stateReplaced"; readonly lastIncluded: number };

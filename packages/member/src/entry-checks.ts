@@ -96,8 +96,8 @@ function* entryFault({ type, data }: Entry, isProposal: boolean, context: EntryC
     return yield* requestFault(parseRaftRequest(data, requestFieldsMax), context);
   }
   if (type === EntryType.confChange) return membershipFault(data);
-  // Members never send such changes. Some would take away the quorum, and etcd ends after any of them.
-  return context.channel === "posted" ? "joint changes of members are not supported" : undefined;
+  // Only the leader writes such entries, after it has checked that no member runs etcd.
+  return isProposal || context.channel === "posted" ? "joint changes of members come only from the leader" : undefined;
 }
 
 function* requestFault(request: RaftRequest, { txnOpsMax, alarms }: EntryContext): Steps<string | undefined> {

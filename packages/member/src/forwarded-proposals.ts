@@ -56,9 +56,10 @@ export class ForwardedProposals {
     const { isTransferring, role, lastIndex, applied } = this.#node;
     if (!isTransferring) {
       if (role !== "leader") return false;
-      return (
-        lastIndex - applied > unappliedMax || !message.entries.every((entry) => this.#isAllowed(entry, message.from))
-      );
+      if (lastIndex - applied > unappliedMax) return true;
+      if (!message.entries.every((entry) => this.#isAllowed(entry, message.from))) return true;
+      // The removal of this leader starts a transfer.
+      if (!this.#node.isTransferring) return false;
     }
     const bytes = messageBytes + entryMemory(message.entries);
     if (this.#bytes + bytes > heldBytesMax) return true;

@@ -24,11 +24,13 @@ export { clusterIdFor, memberIdFor } from "./ids.ts";
 export { leasePaths } from "./lease-paths.ts";
 export { checkedPeerUrls } from "./membership/member-data.ts";
 export { asRequested, isPendingVoter } from "./membership/pending-voters.ts";
-export { profileOf } from "./membership/profiles.ts";
+export { unreachable, whyUnreachable } from "./operations/peer-check.ts";
+export { profileOf, zoneOf } from "./membership/profiles.ts";
 export { Member, type StopReason } from "./member.ts";
 export type {
   ClusterDirectory,
   IdentityAnswer,
+  Joiner,
   LeaseAnswer,
   MemberObserver,
   MemberOptions,

@@ -22,6 +22,8 @@ export class Leadership {
   #nextSlowHandOverMs = 0;
   /** The member to which this leader last tried to hand over because of its slow disk. */
   #slowTarget: MemberId = noMember;
+  /** The last member that was asked to take over from a leader that leaves, and the earliest time of the next attempt. */
+  #heir: { readonly id: MemberId; readonly nextMs: number } = { id: noMember, nextMs: 0 };
 
   constructor(context: MemberContext) {
     this.#context = context;
@@ -29,6 +31,7 @@ export class Leadership {
 
   onLeadChanged(lead: MemberId): void {
     this.#slowTarget = noMember;
+    this.#heir = { id: noMember, nextMs: 0 };
     for (const waiter of [...this.#waiters]) waiter.onLead(lead);
   }
 
@@ -59,6 +62,43 @@ export class Leadership {
     const member = this.#context.membership.get(target);
     if (member === undefined || member.isLearner) throw new KvError("badLeaderTransferee");
     await this.#transfer(target, signal);
+  }
+
+  /**
+   * Asks a connected voter to take over from the leader, which is about to lose its vote. Writes wait during an attempt, so
+   * a failed one is followed by a pause. A follower knows no positions, and proposes itself first.
+   *
+   * @returns the voter, or undefined if no attempt starts.
+   */
+  beginSuccession(mayLead: (id: MemberId) => boolean = () => true): MemberId | undefined {
+    const { clock, lead, link, localId, logger, membership, node, options } = this.#context;
+    if (clock.nowMs() < this.#heir.nextMs || node.isTransferring) return undefined;
+    const { progress } = node.status();
+    const rank = (id: MemberId): number =>
+      id === this.#heir.id ? -1 : (progress.find((one) => one.id === id)?.match ?? Number(id === localId));
+    const [heir] = membership
+      .confState()
+      .voters.filter((id) => id !== lead && (id === localId || link.activeSince(id) > 0) && mayLead(id))
+      .sort((a, b) => rank(b) - rank(a));
+    if (heir === undefined) return undefined;
+    this.#heir = { id: heir, nextMs: clock.nowMs() + 2 * options.electionMs };
+    logger.log("info", "leadership transfer starting, because the leader leaves", {
+      "current-leader-member-id": hexId(lead),
+      "transferee-member-id": hexId(heir),
+    });
+    node.transferLeader(heir);
+    this.#context.schedule();
+    return heir;
+  }
+
+  /** Resolves when another member than `leader` leads, or when the attempt has failed. Never rejects. */
+  async moveFrom(leader: MemberId): Promise<void> {
+    const { clock, options } = this.#context;
+    if (this.beginSuccession() === undefined) return;
+    const endMs = clock.nowMs() + handOverElections * options.electionMs;
+    while ([leader, noMember].includes(this.#context.lead) && clock.nowMs() < endMs && this.#stopped === undefined) {
+      await new Promise<void>((resolve) => clock.startTimer(handOverCheckMs, resolve));
+    }
   }
 
   #transfer(target: MemberId, signal: Signal | undefined): Promise<void> {

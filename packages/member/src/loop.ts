@@ -14,6 +14,7 @@ import type { LeaderMonitor } from "./leader-monitor.ts";
 import type { Leadership } from "./leadership.ts";
 import type { Lessor } from "./lessor.ts";
 import type { LogWriter } from "./log-writer.ts";
+import type { OperationDriver } from "./operations/driver.ts";
 import type { PeerUpdater } from "./membership/peer-updater.ts";
 import type { Requests } from "./requests.ts";
 import type { SelfRemoval } from "./membership/self-removal.ts";
@@ -34,6 +35,7 @@ export interface LoopParts {
   readonly leaders: LeaderMonitor;
   readonly leadership: Leadership;
   readonly lessor: Lessor;
+  readonly driver: OperationDriver;
   readonly peers: PeerUpdater;
   readonly selfRemoval: SelfRemoval;
 }
@@ -82,7 +84,7 @@ export class Loop {
 
   constructor(parts: LoopParts) {
     this.#parts = parts;
-    const changes = new ForwardedChanges(parts.context, parts.changes, parts.requests);
+    const changes = new ForwardedChanges(parts.context, parts.changes, parts.requests, parts.leadership);
     const { node, clock, requestTimeoutMs } = parts.context;
     this.#forwarded = new ForwardedProposals(node, clock, requestTimeoutMs, (entry, from) =>
       changes.allows(entry, from),
@@ -191,6 +193,9 @@ export class Loop {
         if (effect.change.kind !== "removed" || effect.change.id !== localId) return;
         selfRemoval.begin(effect.index <= storage.initial.hardState.commit);
         return;
+      case "jointEntryApplied":
+        this.#parts.snapshots.jointGuard.onApplied(effect.index);
+        return;
       case "applied":
         node.onApplied(effect.index);
         context.identity.onApplied(effect.index);
@@ -198,6 +203,7 @@ export class Loop {
         requests.reads.onApplied(effect.index);
         storage.startCompaction();
         this.#parts.snapshots.onApplied(effect.index);
+        this.#parts.driver.onApplied();
         return;
       case "stateReplaced":
         peers.replacePeers();
@@ -257,6 +263,7 @@ export class Loop {
       if (requests.reads.wantsToAsk) this.schedule();
     }
     const output = delayVotes(ready);
+    this.#parts.snapshots.jointGuard.onAppended(ready.entries);
     this.#send(output.messages);
     if (ready.snapshot !== undefined) {
       this.#startInstall(output, ready.snapshot);
@@ -287,7 +294,8 @@ export class Loop {
    */
   #outgoing(messages: readonly Message[]): readonly Message[] {
     const { membership } = this.#parts.context;
-    let isPlain = true;
+    const { snapshots } = this.#parts;
+    let isPlain = !snapshots.jointGuard.isActive;
     for (const message of messages) {
       if (message.type === MessageType.snap || membership.isRemoved(message.to)) isPlain = false;
     }
@@ -295,10 +303,18 @@ export class Loop {
     const left: Message[] = [];
     for (const message of messages) {
       if (membership.isRemoved(message.to)) continue;
-      if (message.type === MessageType.snap) this.#parts.snapshots.send(message);
-      else left.push(message);
+      if (message.type === MessageType.snap) snapshots.send(message);
+      else if (snapshots.jointGuard.allows(message)) left.push(message);
+      else this.#withhold(message);
     }
     return left;
+  }
+
+  #withhold({ to }: Message): void {
+    const { context, snapshots } = this.#parts;
+    context.node.reportUnreachable(to);
+    // Otherwise its card is still on its way.
+    if (context.identity.peer(to).standing !== "unknown") snapshots.dropJointEntries();
   }
 
   #startInstall(ready: Ready, snapshot: Snapshot): void {

@@ -26,6 +26,8 @@ import type { Leadership } from "./leadership.ts";
 import { IncomingMessages, type Refusal } from "./incoming-messages.ts";
 import type { LeaseRequests } from "./lease-requests.ts";
 import type { Lessor } from "./lessor.ts";
+import type { Operations } from "./operations/operations.ts";
+import { checkPeer } from "./operations/peer-check.ts";
 import type { MemberOptions, MemberPorts, PeerLink } from "./options.ts";
 import { MemberParts } from "./parts.ts";
 import type { Waiter } from "./pending-proposals.ts";
@@ -45,6 +47,7 @@ export class Member {
   readonly clusterId: ClusterId;
   readonly options: MemberOptions;
   readonly changes: MembershipChanges;
+  readonly operations: Operations;
   /** Publishes this member's name and client URLs. */
   readonly publisher: AttributePublisher;
   /** Finds out whether all members support a kind of entry. */
@@ -66,6 +69,8 @@ export class Member {
   readonly #incoming: IncomingMessages;
   /** Called after a removal, when this member stops serving clients. It still runs until the others know about it. */
   onRetired: (() => void) | undefined;
+  /** Called before a removal by a joint change. The member stays until the result resolves, or for an election timeout. */
+  onLeaving: (() => Promise<void>) | undefined;
   readonly #onStop: (reason: StopReason) => void;
   #ticker: Timer | undefined;
   #stopped = false;
@@ -89,6 +94,7 @@ export class Member {
     this.watches = new WatchHub(storage.changes, ports.clock, (error) => this.#fatal(error));
     const parts = new MemberParts(options, ports, storage, link, {
       onRetired: () => this.#retire(),
+      onLeaving: async () => await this.onLeaving?.(),
       onDone: (known) => this.#stopItself({ kind: "removed", known }),
       onFatal: (error) => this.#fatal(error),
       onGivingWay: (reason) => this.#stopItself(reason),
@@ -97,6 +103,7 @@ export class Member {
     this.#incoming = new IncomingMessages(parts, storage, options);
     this.requestTimeoutMs = parts.context.requestTimeoutMs;
     this.changes = parts.changeRequests;
+    this.operations = parts.operations;
     this.identity = parts.context.identity;
     this.publisher = parts.publisher;
     this.features = parts.requests.features;
@@ -226,7 +233,9 @@ export class Member {
       loop.tick();
       requests.expire();
       changes.proposeNext();
+      this.#parts.readiness.onTick();
       this.#parts.promoter.onTick();
+      this.#parts.driver.advance();
       this.#parts.addressChange.onTick(this.publisher.isPublished);
       this.#parts.flagComparison.onTick(this.publisher.isPublished);
       if (this.publisher.isPublished) this.#parts.ownState.onTick();
@@ -267,6 +276,11 @@ export class Member {
   /** The same, but a large message is checked in several turns. Only then the result is a promise. */
   receive(message: Message, channel: MessageChannel, badge?: string): Refusal | Promise<Refusal> {
     return this.#incoming.receive(message, channel, badge);
+  }
+
+  /** Rejects with a `KvError` unless the running members reach a machine that answers with `token`. */
+  checkPeer(urls: readonly string[], token: string): Promise<void> {
+    return checkPeer(this.#parts.context, urls, token);
   }
 
   /** Answers `/quorate/identity`. Undefined if the request is malformed. */
@@ -354,6 +368,7 @@ export class Member {
     this.#parts.requests.stop(stopped);
     this.#parts.changes.stop(stopped);
     this.#parts.promoter.stop();
+    this.#parts.driver.stop();
     this.#parts.addressChange.stop();
     this.leadership.stop(stopped);
   }

@@ -84,6 +84,15 @@ export interface MemberPorts {
   readonly logger: Logger;
   readonly directory: ClusterDirectory;
   readonly observer?: MemberObserver;
+  readonly joiner?: Joiner;
+}
+
+/** `quorate join`: the identity and the members come from the cluster, not from `initialCluster`. */
+export interface Joiner {
+  /** Makes this machine a member. Called only without a log. Rejects with a `BootError`. */
+  admit(): Promise<RemoteCluster & { readonly memberId: MemberId }>;
+  /** Returns the members, for a log that has no entries yet. */
+  members(): Promise<readonly RemoteMember[]>;
 }
 
 /** Receives measurements for metrics. */

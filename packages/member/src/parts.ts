@@ -20,11 +20,15 @@ import { LeaseRequests } from "./lease-requests.ts";
 import { Lessor } from "./lessor.ts";
 import { LogWriter } from "./log-writer.ts";
 import { Loop, type LoopParts } from "./loop.ts";
+import { OperationDriver } from "./operations/driver.ts";
+import { LeaderLog } from "./operations/leader-log.ts";
+import { Operations } from "./operations/operations.ts";
 import type { MemberOptions, MemberPorts, PeerLink } from "./options.ts";
 import { OwnStateKeeper } from "./membership/own-state-keeper.ts";
 import { PeerUpdater } from "./membership/peer-updater.ts";
 import { ProposalErrors } from "./proposal-errors.ts";
 import { raftConfig } from "./raft-config.ts";
+import { Readiness } from "./membership/readiness.ts";
 import { Requests } from "./requests.ts";
 import { SelfRemoval, type SelfRemovalListener } from "./membership/self-removal.ts";
 import { VoterPromoter } from "./membership/voter-promoter.ts";
@@ -33,6 +37,8 @@ import { Snapshots } from "./snapshots.ts";
 /** Callbacks of the parts to their member. */
 export interface PartsListener extends SelfRemovalListener {
   onFatal(error: unknown): void;
+  /** The member is about to be removed. Resolves when it has no open requests of clients. */
+  onLeaving(): Promise<void>;
   onGivingWay(reason: GivingWay): void;
 }
 
@@ -42,7 +48,11 @@ export class MemberParts implements LoopParts {
   readonly requests: Requests;
   readonly changes: ChangeQueue;
   readonly changeRequests: MembershipChanges;
+  readonly listener: PartsListener;
+  readonly readiness: Readiness;
   readonly promoter: VoterPromoter;
+  readonly driver: OperationDriver;
+  readonly operations: Operations;
   readonly addressChange: AddressChange;
   readonly flagComparison: FlagComparison;
   readonly replacement: Replacement;
@@ -88,15 +98,21 @@ export class MemberParts implements LoopParts {
       },
     );
     this.context = context;
+    this.listener = listener;
+    this.leadership = new Leadership(context);
+    this.readiness = new Readiness(context);
     this.leaders = new LeaderMonitor(context);
     this.requests = new Requests(context, new ProposalErrors(context, this.leaders), () => this.applier.applied);
     this.changes = new ChangeQueue(context);
-    this.changeRequests = new MembershipChanges(context, this.changes, this.requests);
+    this.changeRequests = new MembershipChanges(context, this.changes, this.requests, this.leadership);
     this.replacement = new Replacement(context, this.changeRequests, this.requests);
-    this.promoter = new VoterPromoter(context, this.changeRequests);
+    this.promoter = new VoterPromoter(context, this.changeRequests, this.readiness);
     this.applier = new Applier(context, this);
     this.snapshots = new Snapshots(context, this.applier, this.requests.proposals);
-    this.leadership = new Leadership(context);
+    const log = new LeaderLog(context, this.applier, this.requests);
+    this.driver = new OperationDriver(context, log, this.readiness, this.leadership);
+    const { driver, readiness, snapshots } = this;
+    this.operations = new Operations(context, { driver, log, readiness, snapshots }, this.requests);
     this.earlyElection = new EarlyElection(context);
     this.firstElection = new FirstElection(
       context,

@@ -110,6 +110,13 @@ export class Requests {
     });
   }
 
+  /** Returns the data of an entry that only sets rows. Nobody waits for its outcome. */
+  ownEntry(rows: readonly OwnRow[]): Uint8Array {
+    const { ids } = this.#context;
+    const origin = { origin: ids.origin, serial: ids.nextSerial(), ...anonymous };
+    return withOwnChange(encodeRaftRequest(RequestKind.range, emptyBytes, origin), encodeOwnChange({ rows }));
+  }
+
   /** Proposes a change in the format of etcd 3.4: a value at a path of the v2 store. */
   proposeV2(path: string, val: string, waiter: Waiter<Outcome>): void {
     const { ids } = this.#context;

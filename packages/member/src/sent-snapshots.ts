@@ -8,7 +8,13 @@ const neededMs = 30_000;
  */
 const retryMs = 1000;
 
+export interface SendProgress {
+  done: number;
+  readonly total: number;
+}
+
 interface SentSnapshot {
+  progress?: SendProgress;
   readonly to: MemberId;
   readonly index: LogIndex;
   /** Infinity while it is being sent. */
@@ -33,6 +39,20 @@ export class SentSnapshots {
     // The receiver does not need the entries after its previous snapshot any more.
     this.#snapshots = this.#snapshots.filter((sent) => sent.to !== to || isSending(sent));
     this.#snapshots.push({ to, index, neededUntilMs: Number.POSITIVE_INFINITY });
+  }
+
+  /** Passes on the chunks of a database, and counts their bytes. */
+  *count(to: MemberId, total: number, chunks: Iterable<Uint8Array>): Iterable<Uint8Array> {
+    const progress = { done: 0, total };
+    for (const sent of this.#snapshots) if (sent.to === to && isSending(sent)) sent.progress = progress;
+    for (const chunk of chunks) {
+      progress.done += chunk.length;
+      yield chunk;
+    }
+  }
+
+  progressOf(to: MemberId): SendProgress | undefined {
+    return this.#snapshots.find((sent) => sent.to === to && isSending(sent))?.progress;
   }
 
   /** Called when a snapshot was sent or has failed. */

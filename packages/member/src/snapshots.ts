@@ -14,8 +14,9 @@ import { clusterVersionText, compareMinor, encodeV2Store, newestClusterVersion, 
 import type { Applier } from "./applier.ts";
 import type { MemberContext } from "./context.ts";
 import { firstWithoutV2Requests, isProvisional } from "./membership/member-versions.ts";
+import { JointGuard } from "./membership/joint-guard.ts";
 import type { Requests } from "./requests.ts";
-import { SentSnapshots } from "./sent-snapshots.ts";
+import { type SendProgress, SentSnapshots } from "./sent-snapshots.ts";
 
 const logBytesMaxDefault = 1024 * 1024 * 1024;
 /** Maximum number of snapshots that are sent at the same time. */
@@ -65,6 +66,7 @@ class ReceivedSnapshots {
  * installs received ones.
  */
 export class Snapshots {
+  readonly jointGuard: JointGuard;
   readonly #context: MemberContext;
   readonly #applier: Applier;
   readonly #proposals: Pick<Requests["proposals"], "lastProposed">;
@@ -89,6 +91,7 @@ export class Snapshots {
     this.#context = context;
     this.#applier = applier;
     this.#proposals = proposals;
+    this.jointGuard = new JointGuard(context);
     this.#sendLog = new LogLimit(context.logger, context.clock);
     this.#lastIndex = context.storage.initial.snapshotIndex;
     const { downgrade, membership } = context.storage.machine;
@@ -100,7 +103,8 @@ export class Snapshots {
   /** Returns a snapshot for a follower. `send` adds the database later. */
   forFollower(to: MemberId): Snapshot | undefined {
     if (this.#sent.sending >= sendsMax || this.#applier.applied === 0) return undefined;
-    if (this.#sent.hasJustFailed(to, this.#context.clock.nowMs())) return undefined;
+    if (this.#sent.hasJustFailed(to, this.#context.clock.nowMs()) || !this.jointGuard.allowsSnapshot(to))
+      return undefined;
     return { data: emptyBytes, metadata: this.#metadata() };
   }
 
@@ -114,7 +118,11 @@ export class Snapshots {
   /** Called after each turn that applied entries. Saves a snapshot if it is time. */
   onApplied(index: LogIndex): void {
     const { options, clock, logger } = this.#context;
-    const isDue = index - this.#lastIndex > options.snapshotCount || this.#hasLargeEntries() || this.#isLogOutdated();
+    const isDue =
+      index - this.#lastIndex > options.snapshotCount ||
+      this.#hasLargeEntries() ||
+      this.hasJointEntries ||
+      this.#isLogOutdated();
     if (this.#saving !== undefined || !isDue) return;
     if (clock.nowMs() < this.#saveFromMs) return;
     this.#saving = this.#save(index).then(
@@ -131,6 +139,23 @@ export class Snapshots {
     );
     // The error was logged, and the next attempt follows later. A broken disk stops the member at its next write.
     this.#saving.catch(() => undefined);
+  }
+
+  /** Whether a start would read a joint entry, although a snapshot could prevent this. */
+  get hasJointEntries(): boolean {
+    return this.jointGuard.wantedSnapshot > this.#lastIndex;
+  }
+
+  /** Removes the joint entries from memory, so that a member that cannot read them gets a snapshot. */
+  dropJointEntries(): void {
+    const { wantedSnapshot } = this.jointGuard;
+    const { node } = this.#context;
+    if (!this.hasJointEntries && wantedSnapshot >= node.firstIndex) node.compact(wantedSnapshot);
+  }
+
+  /** Returns the sent and the total bytes of the database that is on its way to a member. */
+  progressOf(to: MemberId): SendProgress | undefined {
+    return this.#sent.progressOf(to);
   }
 
   get #logBytesMax(): number {
@@ -233,15 +258,15 @@ export class Snapshots {
       const { backend } = storage;
       await backend.commit();
       if (backend !== storage.backend) throw new AbortError("the state was replaced by a snapshot of another leader");
+      if (!this.jointGuard.allowsSnapshot(message.to)) throw new AbortError("the configuration has become joint");
       const database = backend.snapshot();
+      const chunks = (): Iterable<Uint8Array> =>
+        this.#sent.count(message.to, database.size, database.chunks(sendChunkBytes));
       const snapshot: Snapshot = {
         data: encodeV2Store(storage.machine.membership),
         metadata: this.#metadata(),
       };
-      link.sendSnapshot(
-        { ...message, snapshot },
-        { size: database.size, chunks: () => database.chunks(sendChunkBytes), close: () => database.close() },
-      );
+      link.sendSnapshot({ ...message, snapshot }, { size: database.size, chunks, close: () => database.close() });
     } finally {
       this.#applier.resume();
       this.#context.schedule();
@@ -285,6 +310,9 @@ export class Snapshots {
   /** Removes old files from time to time. */
   onTick(): void {
     const { clock, logger, storage } = this.#context;
+    // Another snapshot was being saved when the joint entry was applied.
+    if (this.hasJointEntries && this.#context.node.pendingSnapshotIndex === 0 && !this.#applier.isInEntry)
+      this.onApplied(this.#applier.applied);
     if (this.#purging !== undefined || clock.nowMs() < this.#nextPurgeMs) return;
     this.#nextPurgeMs = clock.nowMs() + purgeIntervalMs;
     this.#purging = storage.purge(this.#purgedSegments).then(

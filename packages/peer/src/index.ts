@@ -1,3 +1,4 @@
+export { listenAsApplicant } from "./applicant.ts";
 export type { PeerTraffic } from "./context.ts";
 export type { DialSettings } from "./dialer.ts";
 export { type PeerAnswer, type PeerBinaryAnswer, type PeerHost, statusPath } from "./host.ts";

@@ -21,6 +21,7 @@ const writes: readonly string[] = [
   ClusterMethods.memberRemove,
   ClusterMethods.memberUpdate,
   ClusterMethods.memberPromote,
+  MembershipMethods.cancel,
   MaintenanceMethods.alarm,
   MaintenanceMethods.defragment,
   MaintenanceMethods.moveLeader,
@@ -34,6 +35,11 @@ const reads: readonly string[] = [
   MaintenanceMethods.status,
   MaintenanceMethods.hash,
   MaintenanceMethods.hashKV,
+  MembershipMethods.plan,
+  // Its ID makes it safe to repeat.
+  MembershipMethods.apply,
+  MembershipMethods.history,
+  MembershipMethods.checkPeer,
 ];
 
 /** Registers the methods that the proxy forwards without changes, or almost so. */
@@ -43,7 +49,7 @@ export function registerForwarded(server: GrpcServer, context: ProxyContext): vo
   for (const path of leaseWrites) unary(server, context, path, (call) => forward(context, call, { repeat: "write" }));
   for (const path of writes) register(path, "write");
   for (const path of reads) register(path, "read");
-  for (const path of [MaintenanceMethods.snapshot, HealthMethods.watch]) {
+  for (const path of [MaintenanceMethods.snapshot, HealthMethods.watch, MembershipMethods.watch]) {
     server.stream(path, (stream) => forwardStream(context, stream));
   }
   // The proxy computes the answer for etcd, because its clients get another member list and may not reach the members.

@@ -26,7 +26,7 @@ export interface RaftConfig {
   readonly disableProposalForwarding?: boolean;
   /** A leader steps down as soon as it has applied its own removal. */
   readonly stepDownOnRemoval: boolean;
-  /** A refused vote contains the commit index. etcd's library neither sends nor reads this. */
+  /** A request for a vote and its refusal contain the commit index. etcd's library neither sends nor reads this. */
   readonly tellsCommitToCandidates?: boolean;
   /** Asked before each vote and pre-vote for a log that ends at `lastIndex`, also before this member's own. */
   readonly allowsVote?: (term: Term, lastIndex: LogIndex, lastTerm: Term) => boolean;

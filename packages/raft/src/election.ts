@@ -64,6 +64,10 @@ function campaign(raft: Raft, kind: Campaign): void {
     message.index = lastIndex;
     message.logTerm = lastTerm;
     message.context = kind === "transfer" ? transferContext : emptyBytes;
+    if (raft.config.tellsCommitToCandidates === true) {
+      message.commit = raft.log.committed;
+      message.rejectHint = raft.log.term(raft.log.committed) ?? 0;
+    }
     const position = `[logterm: ${lastTerm}, index: ${lastIndex}]`;
     raft.note("info", `${position} sent ${messageTypeName(request)} request to ${hexId(id)} at term ${raft.term}`);
     raft.send(message);
@@ -95,9 +99,15 @@ function describeVote(raft: Raft, verb: string, message: Message): string {
 /**
  * Answers a vote request with the current or a higher term.
  *
- * Learners vote too, because the candidate may have a newer configuration in which this member is a voter.
+ * Learners vote too, because the candidate may have a newer configuration in which this member is a voter. A learner with
+ * the longest log refuses all candidates, so it must learn of its promotion from them. The request has the commit index for
+ * this, and its term in `rejectHint`.
  */
 export function onVoteRequest(raft: Raft, message: Message): void {
+  if (raft.config.tellsCommitToCandidates === true && raft.isLearner && raft.role === "follower") {
+    const { commit, rejectHint } = message;
+    if (commit > raft.log.committed && raft.log.matchTerm(commit, rejectHint)) raft.log.commitTo(commit);
+  }
   const isPreVote = message.type === MessageType.preVote;
   const canVote =
     raft.vote === message.from ||

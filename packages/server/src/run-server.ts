@@ -2,6 +2,7 @@ import { errorText } from "@quorate/base";
 import { BootError, type StopReason } from "@quorate/member";
 import { decodeText, LogOutputs, NodeDisk, notifyReady, readBytes, ZapLogger } from "@quorate/platform";
 import { findMember, type FlagProblem, loadServerConfig, type ServerConfig, versionText } from "./flags/index.ts";
+import type { Joining } from "./joining.ts";
 import { hasLog } from "./member-options.ts";
 import { QuorateServer } from "./server.ts";
 import { startFields } from "./start-line.ts";
@@ -40,11 +41,18 @@ function fileProblem(path: string): string | undefined {
  * @param args the command line without the program's name.
  * @returns the exit code. After a signal, the process ends with that signal instead.
  */
-export async function runServer(args: readonly string[], env: Environment): Promise<number> {
+export async function runServer(args: readonly string[], env: Environment, joining?: Joining): Promise<number> {
   // The YAML library takes time to load, so it is loaded only when needed.
   const namesFile = [...Object.keys(env), ...args].some((word) => /config.file/i.test(word));
   const parseYaml = namesFile ? (await import("./flags/yaml.ts")).parseYaml : undefined;
-  const command = loadServerConfig(args, { variables: env, readFile, fileProblem, findMember, parseYaml });
+  const command = loadServerConfig(args, {
+    variables: env,
+    readFile,
+    fileProblem,
+    findMember,
+    parseYaml,
+    completeFlags: joining?.completeFlags,
+  });
   switch (command.kind) {
     case "version":
       process.stdout.write(
@@ -70,7 +78,7 @@ export async function runServer(args: readonly string[], env: Environment): Prom
       }
       logger.log("info", "Running: ", { args: ["quorate", ...args] });
       for (const notice of command.notices) logger.log(notice.level, notice.message, notice.fields);
-      return await serve(command.config, logger, env);
+      return await serve(command.config, logger, env, joining);
     }
   }
 }
@@ -94,15 +102,25 @@ const signals = ["SIGTERM", "SIGINT"] as const;
 /** etcd ignores these signals. Without a handler, Node would open a debugger on the first and exit on the second. */
 const signalsWithoutMeaning = ["SIGUSR1", "SIGUSR2"] as const;
 
-async function serve(config: ServerConfig, logger: ZapLogger, env: Environment): Promise<number> {
+async function serve(
+  config: ServerConfig,
+  logger: ZapLogger,
+  env: Environment,
+  joining: Joining | undefined,
+): Promise<number> {
   for (;;) {
-    const end = await serveOnce(config, logger, env);
+    const end = await serveOnce(config, logger, env, joining);
     if (end !== "again") return end;
   }
 }
 
 /** Returns the exit code, or `again` if the member must start again as a new one. */
-async function serveOnce(config: ServerConfig, logger: ZapLogger, env: Environment): Promise<number | "again"> {
+async function serveOnce(
+  config: ServerConfig,
+  logger: ZapLogger,
+  env: Environment,
+  joining: Joining | undefined,
+): Promise<number | "again"> {
   let stopped: (end: number | "again") => void = () => undefined;
   const exit = new Promise<number | "again">((resolve) => {
     stopped = resolve;
@@ -110,9 +128,14 @@ async function serveOnce(config: ServerConfig, logger: ZapLogger, env: Environme
   let server: QuorateServer;
   try {
     logger.log("info", "starting an etcd server", startFields(config, hasLog(config, new NodeDisk())));
-    server = await QuorateServer.start(config, logger, (reason) => {
-      stopped(reason.kind === "rejoin" ? "again" : report(logger, reason));
-    });
+    server = await QuorateServer.start(
+      config,
+      logger,
+      (reason) => {
+        stopped(reason.kind === "rejoin" ? "again" : report(logger, reason));
+      },
+      joining,
+    );
   } catch (error) {
     logger.log("fatal", "discovery failed", { error: errorText(error) });
     if (!(error instanceof BootError) && error instanceof Error && error.stack !== undefined && isBug(error)) {

@@ -6,14 +6,16 @@ import {
   type MemberPorts,
   type StopReason,
   Storage,
+  whyUnreachable,
 } from "@quorate/member";
-import { type DialSettings, PeerTransport } from "@quorate/peer";
+import { type DialSettings, listenAsApplicant, PeerTransport } from "@quorate/peer";
 import { NodeClock, NodeDisk, NodeRandom, peerConnectionsMax, type ZapLogger } from "@quorate/platform";
 import { ClientListeners } from "./client-listeners.ts";
 import { logClusterVersion } from "./cluster-version-log.ts";
 import { createDirectory } from "./directory.ts";
 import { etcdVersion, type ServerConfig } from "./flags/index.ts";
 import { Router } from "./http/router.ts";
+import type { Joining } from "./joining.ts";
 import { checkAddresses } from "./listen-addresses.ts";
 import { localAddress, logLocalAddress } from "./local-address.ts";
 import { hasLog, memberOptions } from "./member-options.ts";
@@ -127,6 +129,10 @@ export class QuorateServer {
       this.#status.stop();
       this.#listeners.close(removedGraceMs).catch((error: unknown) => onStop({ kind: "fatal", error }));
     };
+    this.member.onLeaving = () => {
+      this.#isRetired = true;
+      return this.#listeners.close(this.member.requestTimeoutMs);
+    };
     this.#streams = this.#register(ports, onStop);
     logClusterVersion(this.member, logger);
   }
@@ -167,6 +173,7 @@ export class QuorateServer {
     config: ServerConfig,
     logger: ZapLogger,
     onStop: (reason: StopReason) => void,
+    joining?: Joining,
   ): Promise<QuorateServer> {
     await checkAddresses(config);
     const tls = await openTlsPolicies(config, logger);
@@ -189,7 +196,14 @@ export class QuorateServer {
     warnOfMode(config.dataDir, ports.disk, logger);
     const options = memberOptions(config, ports.disk);
     const isNew = !hasLog(config, ports.disk);
-    const storage = await Storage.open(options, { ...ports, logger });
+    const listenUrls = config.listenPeerUrls.map((url) => url.text);
+    const joiner = joining?.joiner({
+      config,
+      logger,
+      listen: (token) => listenAsApplicant(listenUrls, token, { clock, logger, tls: tls.peer }),
+      whyUnreachable: (token) => whyUnreachable(ports.directory, options.advertisePeerUrls, token),
+    });
+    const storage = await Storage.open(options, { ...ports, logger, ...(joiner && { joiner }) });
     try {
       await checkRunsOnce(config, storage, dial, clock);
       await defragmentAtStart(storage, logger, config.bootstrapDefragThresholdMegabytes);

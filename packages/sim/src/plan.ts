@@ -210,8 +210,6 @@ function withDisasters(plan: Plan, { kinds }: SeedRunRequest): Plan | undefined 
     operations: [...plan.operations, "put", "put", "get"],
     watchClients: 0,
     leaseClients: 0,
-    // Joint changes bypass the checks that keep the quorum.
-    operators: plan.operators.filter((kind) => kind !== "joint"),
   };
 }
 

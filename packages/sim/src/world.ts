@@ -77,7 +77,7 @@ export class World implements NodeWorld, NodeWatcher {
       plan.latencyUs,
       plan.latencyJitterUs,
     );
-    this.checks = new InvariantChecks(this.globalLog, this.model, plan.operators.includes("joint"));
+    this.checks = new InvariantChecks(this.globalLog, this.model);
     this.#supervisor = new RandomStream(plan.seed, "supervisor");
     this.histories = new Histories(this.network, this.nodes, plan.turnUs, (text) => this.note(text));
     if (plan.hasDisasters) {

@@ -1,6 +1,7 @@
 export * from "./alarms.ts";
 export * from "./announcement.ts";
 export * from "./downgrade.ts";
+export * from "./joint-change.ts";
 export * from "./kv.ts";
 export * from "./kv-checks.ts";
 export * from "./leases.ts";

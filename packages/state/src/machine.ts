@@ -18,6 +18,7 @@ import type { ConfState } from "@quorate/raft";
 import { announcementOf } from "./announcement.ts";
 import { Alarms } from "./alarms.ts";
 import { Downgrade } from "./downgrade.ts";
+import type { JointChange } from "./joint-change.ts";
 import { KvMachine } from "./kv.ts";
 import { leaseCost, putCost, txnCost } from "./kv-checks.ts";
 import { decodeCommittedTxn, txnBytesAtOnce } from "./large-txn.ts";
@@ -315,7 +316,7 @@ export class StateMachine {
   /**
    * Applies a change of members after Raft has applied it.
    *
-   * @param change undefined if it was refused, or if it changes only Raft's configuration.
+   * @param change undefined if it was refused.
    */
   applyMembership(
     index: LogIndex,
@@ -324,13 +325,26 @@ export class StateMachine {
     confState: ConfState,
   ): MembershipEffect | undefined {
     const effect = change === undefined ? undefined : this.membership.apply(change);
-    if (effect?.kind === "removed") this.own.onRemoved(effect.id);
-    else if (effect?.kind === "promoted") this.own.put(memberKey(pendingKind, effect.member.id), "", index);
-    else if (effect?.kind === "added" && change?.member?.marks?.isPending === true) {
+    if (effect !== undefined) this.#updateOwnRows(effect, index);
+    if (effect?.kind === "added" && change?.member?.marks?.isPending === true) {
       this.own.put(memberKey(pendingKind, effect.member.id), "voter", index);
     }
     this.appliedState.setConfState(confState);
     this.appliedState.advance(index, term);
     return effect;
+  }
+
+  /** Applies a change that `Membership.allowsJoint` has accepted. */
+  applyJoint(index: LogIndex, term: Term, change: JointChange): MembershipEffect[] {
+    const effects = this.membership.applyJoint(change);
+    for (const effect of effects) this.#updateOwnRows(effect, index);
+    this.appliedState.setConfState(this.membership.confState());
+    this.appliedState.advance(index, term);
+    return effects;
+  }
+
+  #updateOwnRows(effect: MembershipEffect, index: LogIndex): void {
+    if (effect.kind === "removed") this.own.onRemoved(effect.id);
+    else if (effect.kind === "promoted") this.own.put(memberKey(pendingKind, effect.member.id), "", index);
   }
 }

@@ -46,6 +46,14 @@ export interface ChangeMarks {
   readonly isPending?: boolean;
   /** A checksum of the members for which an update was judged. */
   readonly judgedFor?: number;
+  /** For the history: who has asked for the change, and when, in Unix time. */
+  readonly by?: string;
+  readonly atMs?: number;
+  /** The change is a step of an operation, which has its own place in the history. */
+  readonly isStep?: boolean;
+  /** See `joint-change.ts`. */
+  readonly requestId?: string;
+  readonly isForced?: boolean;
 }
 
 /**
@@ -85,7 +93,17 @@ export function changeContext(member: MemberRecord, promote = false): Uint8Array
   return utf8Encode(memberJson(member));
 }
 
-/** Encodes the JSON of a log entry that adds or updates `member`, with marks. */
-export function markedContext(member: MemberRecord, marks: ChangeMarks): Uint8Array {
-  return utf8Encode(`${memberJson(member).slice(0, -1)},"quorate":${JSON.stringify(marks)}}`);
+/** Adds marks to the result of `changeContext`, or to the empty context of a removal. */
+export function withMarks(context: Uint8Array, marks: ChangeMarks): Uint8Array {
+  const start = context.length === 0 ? "{" : `${utf8Decode(context).slice(0, -1)},`;
+  return utf8Encode(`${start}"quorate":${JSON.stringify(marks)}}`);
+}
+
+/** Returns the marks in the context of a change. Entries of etcd have none. */
+export function marksIn(context: Uint8Array): ChangeMarks {
+  try {
+    return parseMemberJson(context).marks ?? {};
+  } catch {
+    return {};
+  }
 }

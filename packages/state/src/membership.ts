@@ -11,6 +11,7 @@ import {
   utf8Encode,
 } from "@quorate/base";
 import { ConfChangeType, type ConfState } from "@quorate/raft";
+import type { JointChange, VoterChanges } from "./joint-change.ts";
 import { type MemberRecord, memberJson, type ParsedMember, parseMemberJson } from "./member-record.ts";
 import type { Tables } from "./ports.ts";
 import { eachRow } from "./table-rows.ts";
@@ -27,6 +28,7 @@ export interface MembershipChange {
 export type MembershipEffect =
   | { readonly kind: "added"; readonly member: MemberRecord }
   | { readonly kind: "promoted"; readonly member: MemberRecord }
+  | { readonly kind: "demoted"; readonly member: MemberRecord }
   | { readonly kind: "updated"; readonly member: MemberRecord }
   | { readonly kind: "removed"; readonly id: MemberId };
 
@@ -39,6 +41,8 @@ const keyOf = (id: MemberId): Uint8Array => utf8Encode(hexId(id));
  * `cluster`.
  *
  * All members check changes when they apply them. They use only this state, so all of them get the same result.
+ *
+ * In a joint configuration, the voters of both halves are recorded as voters.
  */
 export class Membership {
   readonly #tables: Tables;
@@ -46,6 +50,7 @@ export class Membership {
   readonly #removed: Set<MemberId> = new Set();
   readonly learnersMax: number;
   #clusterVersion: string;
+  #joint: VoterChanges | undefined;
 
   /**
    * Call `load` before the first use if the buckets may have members.
@@ -113,6 +118,7 @@ export class Membership {
   validate(change: MembershipChange): KvErrorCode | undefined {
     const { nodeId, member } = change;
     if (this.#removed.has(nodeId)) return "memberNotFound";
+    if (this.#joint !== undefined) return "unhealthy";
     const current = this.#members.get(nodeId);
     switch (change.type) {
       case ConfChangeType.addNode:
@@ -150,13 +156,7 @@ export class Membership {
 
   /** Applies a change that `validate` has accepted. */
   apply(change: MembershipChange): MembershipEffect {
-    if (change.type === ConfChangeType.removeNode) {
-      this.#members.delete(change.nodeId);
-      this.#removed.add(change.nodeId);
-      this.#tables.members.delete(keyOf(change.nodeId));
-      this.#tables.members_removed.put(keyOf(change.nodeId), removedMark);
-      return { kind: "removed", id: change.nodeId };
-    }
+    if (change.type === ConfChangeType.removeNode) return this.#remove(change.nodeId);
     const { member } = change;
     invariant(member !== undefined, "a change of members has no member data");
     const current = this.#members.get(change.nodeId);
@@ -170,6 +170,81 @@ export class Membership {
     }
     const isLearner = change.type === ConfChangeType.addLearnerNode;
     return { kind: "added", member: this.#save({ ...member.record, id: change.nodeId, isLearner }) };
+  }
+
+  #remove(id: MemberId): MembershipEffect {
+    this.#members.delete(id);
+    this.#removed.add(id);
+    this.#tables.members.delete(keyOf(id));
+    this.#tables.members_removed.put(keyOf(id), removedMark);
+    return { kind: "removed", id };
+  }
+
+  /** How the new half of a joint configuration differs from the old one. Undefined if the configuration is not joint. */
+  get joint(): VoterChanges | undefined {
+    return this.#joint;
+  }
+
+  /** Returns `incoming` or `outgoing` for a voter of only one half of a joint configuration. Otherwise it is empty. */
+  halfOf(id: MemberId): "incoming" | "outgoing" | "" {
+    if (this.#joint === undefined) return "";
+    const { promoted, demoted, removed } = this.#joint;
+    if (promoted.includes(id)) return "incoming";
+    return demoted.includes(id) || removed.includes(id) ? "outgoing" : "";
+  }
+
+  /** Tells whether a change fits the current members. */
+  allowsJoint(change: JointChange): boolean {
+    if (change.kind === "leave" || this.#joint !== undefined)
+      return change.kind === "leave" && this.#joint !== undefined;
+    if (change.kind === "learner") {
+      const { id, peerUrls } = change.member;
+      return id !== 0n && !this.#members.has(id) && !this.#removed.has(id) && !this.#urlTaken(peerUrls, undefined);
+    }
+    const { promoted } = change;
+    const losing = [...change.demoted, ...change.removed];
+    return (
+      new Set([...promoted, ...losing]).size === promoted.length + losing.length &&
+      promoted.every((id) => this.#members.get(id)?.isLearner === true) &&
+      losing.every((id) => this.#members.get(id)?.isLearner === false) &&
+      this.#members.size - this.#learners() + promoted.length > losing.length
+    );
+  }
+
+  /** Applies a change that `allowsJoint` has accepted. */
+  applyJoint(change: JointChange): MembershipEffect[] {
+    if (change.kind === "learner") return [{ kind: "added", member: this.#save(change.member) }];
+    const setRole = (kind: "promoted" | "demoted", id: MemberId): MembershipEffect => {
+      const member = this.#members.get(id);
+      invariant(member !== undefined, "a member of a joint change is unknown", () => ({ id }));
+      return { kind, member: this.#save({ ...member, isLearner: kind === "demoted" }) };
+    };
+    const left = this.#joint;
+    this.#joint = change.kind === "enter" ? change : undefined;
+    if (change.kind === "enter") return change.promoted.map((id) => setRole("promoted", id));
+    if (left === undefined || change.isForced) return [];
+    return [...left.demoted.map((id) => setRole("demoted", id)), ...left.removed.map((id) => this.#remove(id))];
+  }
+
+  /**
+   * Takes the halves of a joint configuration, which the buckets of the members do not have.
+   *
+   * @returns false if `stored` does not fit the members. The configuration is not joint then.
+   */
+  adoptConfState(stored: ConfState): boolean {
+    this.#joint = undefined;
+    const { voters, votersOutgoing, learners, learnersNext } = stored;
+    const recorded = this.confState();
+    const isSame = (a: readonly MemberId[], b: readonly MemberId[]): boolean =>
+      [...new Set(a)].sort(compareIds).join() === b.join();
+    if (!isSame([...voters, ...votersOutgoing], recorded.voters) || !isSame(learners, recorded.learners)) return false;
+    if (votersOutgoing.length === 0) return true;
+    this.#joint = {
+      promoted: voters.filter((id) => !votersOutgoing.includes(id)),
+      demoted: learnersNext,
+      removed: votersOutgoing.filter((id) => !voters.includes(id) && !learnersNext.includes(id)),
+    };
+    return true;
   }
 
   /** Sets the published attributes of a member. Ignores an unknown member. */
@@ -219,14 +294,22 @@ export class Membership {
     for (const id of this.#removed) this.#tables.members_removed.delete(keyOf(id));
     this.#members.clear();
     this.#removed.clear();
+    this.#joint = undefined;
     for (const member of members) this.#save(member);
   }
 
-  /** Returns the Raft configuration with these members. All members except learners are voters. */
+  /** Returns the Raft configuration with these members. */
   confState(): ConfState {
     const voters: MemberId[] = [];
     const learners: MemberId[] = [];
     for (const member of this.list()) (member.isLearner ? learners : voters).push(member.id);
-    return { voters, learners, votersOutgoing: [], learnersNext: [], autoLeave: false };
+    if (this.#joint === undefined) return { voters, learners, votersOutgoing: [], learnersNext: [], autoLeave: false };
+    return {
+      voters: voters.filter((id) => this.halfOf(id) !== "outgoing"),
+      learners,
+      votersOutgoing: voters.filter((id) => this.halfOf(id) !== "incoming"),
+      learnersNext: [...this.#joint.demoted].sort(compareIds),
+      autoLeave: false,
+    };
   }
 }

@@ -80,6 +80,8 @@ export class OwnState {
   lineage: Lineage = new Lineage();
   /** The members that have asked for a copy of the rows, hexadecimal. The member that sends one clears this. */
   readonly askers: Set<string> = new Set();
+  /** Grows with each row that is set. Readers that decode rows keep their result until then. */
+  changes = 0;
   readonly #rows: Map<string, Required<OwnRow>> = new Map();
   readonly #isRemoved: (hex: string) => boolean;
   #place: { readonly table: OwnTable; readonly cluster: string } | undefined;
@@ -152,6 +154,7 @@ export class OwnState {
     if (rank <= (this.#rows.get(key)?.rank ?? -1) || (slash >= 0 && this.#isRemoved(key.slice(slash + 1)))) return;
     this.#rows.set(key, { key, value, rank });
     this.#areRowsChanged = true;
+    this.changes += 1;
   }
 
   /** Applies an encoded `OwnChange` of the entry at `index`. */

@@ -128,6 +128,7 @@ export interface MemberHealth {
   peerUrls: string[];
   clientUrls: string[];
   isForeign: boolean;
+  half: string;
 }
 
 /** Returns a `MemberHealth` with every field at its default. */
@@ -146,11 +147,16 @@ export function newMemberHealth(): MemberHealth {
     peerUrls: [],
     clientUrls: [],
     isForeign: false,
+    half: "",
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberHealth(w: Writer, m: Partial<MemberHealth>): void {
+  if (m.half !== undefined && m.half.length > 0) {
+    w.string(m.half);
+    w.uvarint(114);
+  }
   if (m.isForeign === true) {
     w.bool(m.isForeign);
     w.uvarint(104);
@@ -262,11 +268,14 @@ export function readMemberHealth(r: Reader, end: number): MemberHealth {
       case 104:
         m.isForeign = r.bool();
         break;
+      case 114:
+        m.half = r.string();
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14]);
     }
     fields += 1;
-    if (fields > 11) r.countExtraField();
+    if (fields > 12) r.countExtraField();
   }
   r.expectEnd(end);
   return m;
@@ -421,7 +430,1057 @@ export function decodeClusterStatusResponse(bytes: Uint8Array): ClusterStatusRes
   }
 }
 
+/** `quoratepb.MemberEdit` */
+export interface MemberEdit {
+  action: string;
+  member: string;
+  peerUrls: string[];
+  zone: string;
+  id: MemberId;
+}
+
+/** Returns a `MemberEdit` with every field at its default. */
+export function newMemberEdit(): MemberEdit {
+  return {
+    action: "",
+    member: "",
+    peerUrls: [],
+    zone: "",
+    id: 0n as MemberId,
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeMemberEdit(w: Writer, m: Partial<MemberEdit>): void {
+  if (m.id !== undefined && m.id !== 0n) {
+    w.bigVarint(m.id);
+    w.uvarint(40);
+  }
+  if (m.zone !== undefined && m.zone.length > 0) {
+    w.string(m.zone);
+    w.uvarint(34);
+  }
+  if (m.peerUrls !== undefined) {
+    for (let i = m.peerUrls.length - 1; i >= 0; i--) {
+      w.string(m.peerUrls[i] as string);
+      w.uvarint(26);
+    }
+  }
+  if (m.member !== undefined && m.member.length > 0) {
+    w.string(m.member);
+    w.uvarint(18);
+  }
+  if (m.action !== undefined && m.action.length > 0) {
+    w.string(m.action);
+    w.uvarint(10);
+  }
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeMemberEdit(m: Partial<MemberEdit>): Uint8Array {
+  const w = startWriter();
+  writeMemberEdit(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readMemberEdit(r: Reader, end: number): MemberEdit {
+  const m = newMemberEdit();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.action = r.string();
+        break;
+      case 18:
+        m.member = r.string();
+        break;
+      case 26:
+        m.peerUrls.push(r.string());
+        continue;
+      case 34:
+        m.zone = r.string();
+        break;
+      case 40:
+        m.id = r.bigUint64() as MemberId;
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5]);
+    }
+    fields += 1;
+    if (fields > 4) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeMemberEdit(bytes: Uint8Array): MemberEdit {
+  const r = startReader(bytes);
+  try {
+    return readMemberEdit(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.PlanStep` */
+export interface PlanStep {
+  action: string;
+  description: string;
+  voters: string[];
+  outgoing: string[];
+  canLose: CanLose | undefined;
+  mustBeUp: string[];
+  reversible: boolean;
+}
+
+/** Returns a `PlanStep` with every field at its default. */
+export function newPlanStep(): PlanStep {
+  return {
+    action: "",
+    description: "",
+    voters: [],
+    outgoing: [],
+    canLose: undefined,
+    mustBeUp: [],
+    reversible: false,
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writePlanStep(w: Writer, m: Partial<PlanStep>): void {
+  if (m.reversible === true) {
+    w.bool(m.reversible);
+    w.uvarint(56);
+  }
+  if (m.mustBeUp !== undefined) {
+    for (let i = m.mustBeUp.length - 1; i >= 0; i--) {
+      w.string(m.mustBeUp[i] as string);
+      w.uvarint(50);
+    }
+  }
+  if (m.canLose !== undefined) {
+    const end = w.mark();
+    writeCanLose(w, m.canLose);
+    w.uvarint(end - w.mark());
+    w.uvarint(42);
+  }
+  if (m.outgoing !== undefined) {
+    for (let i = m.outgoing.length - 1; i >= 0; i--) {
+      w.string(m.outgoing[i] as string);
+      w.uvarint(34);
+    }
+  }
+  if (m.voters !== undefined) {
+    for (let i = m.voters.length - 1; i >= 0; i--) {
+      w.string(m.voters[i] as string);
+      w.uvarint(26);
+    }
+  }
+  if (m.description !== undefined && m.description.length > 0) {
+    w.string(m.description);
+    w.uvarint(18);
+  }
+  if (m.action !== undefined && m.action.length > 0) {
+    w.string(m.action);
+    w.uvarint(10);
+  }
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodePlanStep(m: Partial<PlanStep>): Uint8Array {
+  const w = startWriter();
+  writePlanStep(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readPlanStep(r: Reader, end: number): PlanStep {
+  const m = newPlanStep();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.action = r.string();
+        break;
+      case 18:
+        m.description = r.string();
+        break;
+      case 26:
+        m.voters.push(r.string());
+        continue;
+      case 34:
+        m.outgoing.push(r.string());
+        continue;
+      case 42:
+        m.canLose = readCanLose(r, r.lengthEnd());
+        break;
+      case 50:
+        m.mustBeUp.push(r.string());
+        continue;
+      case 56:
+        m.reversible = r.bool();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7]);
+    }
+    fields += 1;
+    if (fields > 4) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodePlanStep(bytes: Uint8Array): PlanStep {
+  const r = startReader(bytes);
+  try {
+    return readPlanStep(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.Plan` */
+export interface Plan {
+  edits: MemberEdit[];
+  before: PlanStep | undefined;
+  steps: PlanStep[];
+  after: PlanStep | undefined;
+  configuration: string;
+  isSingleSteps: boolean;
+  missingGuarantees: string[];
+}
+
+/** Returns a `Plan` with every field at its default. */
+export function newPlan(): Plan {
+  return {
+    edits: [],
+    before: undefined,
+    steps: [],
+    after: undefined,
+    configuration: "",
+    isSingleSteps: false,
+    missingGuarantees: [],
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writePlan(w: Writer, m: Partial<Plan>): void {
+  if (m.missingGuarantees !== undefined) {
+    for (let i = m.missingGuarantees.length - 1; i >= 0; i--) {
+      w.string(m.missingGuarantees[i] as string);
+      w.uvarint(58);
+    }
+  }
+  if (m.isSingleSteps === true) {
+    w.bool(m.isSingleSteps);
+    w.uvarint(48);
+  }
+  if (m.configuration !== undefined && m.configuration.length > 0) {
+    w.string(m.configuration);
+    w.uvarint(42);
+  }
+  if (m.after !== undefined) {
+    const end = w.mark();
+    writePlanStep(w, m.after);
+    w.uvarint(end - w.mark());
+    w.uvarint(34);
+  }
+  if (m.steps !== undefined) {
+    for (let i = m.steps.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writePlanStep(w, m.steps[i] as PlanStep);
+      w.uvarint(end - w.mark());
+      w.uvarint(26);
+    }
+  }
+  if (m.before !== undefined) {
+    const end = w.mark();
+    writePlanStep(w, m.before);
+    w.uvarint(end - w.mark());
+    w.uvarint(18);
+  }
+  if (m.edits !== undefined) {
+    for (let i = m.edits.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeMemberEdit(w, m.edits[i] as MemberEdit);
+      w.uvarint(end - w.mark());
+      w.uvarint(10);
+    }
+  }
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodePlan(m: Partial<Plan>): Uint8Array {
+  const w = startWriter();
+  writePlan(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readPlan(r: Reader, end: number): Plan {
+  const m = newPlan();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.edits.push(readMemberEdit(r, r.lengthEnd()));
+        continue;
+      case 18:
+        m.before = readPlanStep(r, r.lengthEnd());
+        break;
+      case 26:
+        m.steps.push(readPlanStep(r, r.lengthEnd()));
+        continue;
+      case 34:
+        m.after = readPlanStep(r, r.lengthEnd());
+        break;
+      case 42:
+        m.configuration = r.string();
+        break;
+      case 48:
+        m.isSingleSteps = r.bool();
+        break;
+      case 58:
+        m.missingGuarantees.push(r.string());
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7]);
+    }
+    fields += 1;
+    if (fields > 4) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodePlan(bytes: Uint8Array): Plan {
+  const r = startReader(bytes);
+  try {
+    return readPlan(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.PlanRequest` */
+export interface PlanRequest {
+  edits: MemberEdit[];
+}
+
+/** Returns a `PlanRequest` with every field at its default. */
+export function newPlanRequest(): PlanRequest {
+  return {
+    edits: [],
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writePlanRequest(w: Writer, m: Partial<PlanRequest>): void {
+  if (m.edits !== undefined) {
+    for (let i = m.edits.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeMemberEdit(w, m.edits[i] as MemberEdit);
+      w.uvarint(end - w.mark());
+      w.uvarint(10);
+    }
+  }
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodePlanRequest(m: Partial<PlanRequest>): Uint8Array {
+  const w = startWriter();
+  writePlanRequest(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readPlanRequest(r: Reader, end: number): PlanRequest {
+  const m = newPlanRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.edits.push(readMemberEdit(r, r.lengthEnd()));
+        continue;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodePlanRequest(bytes: Uint8Array): PlanRequest {
+  const r = startReader(bytes);
+  try {
+    return readPlanRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.ApplyRequest` */
+export interface ApplyRequest {
+  edits: MemberEdit[];
+  id: string;
+  configuration: string;
+  allowLowerTolerance: boolean;
+  waitTimeoutMs: number;
+  requestedBy: string;
+}
+
+/** Returns a `ApplyRequest` with every field at its default. */
+export function newApplyRequest(): ApplyRequest {
+  return {
+    edits: [],
+    id: "",
+    configuration: "",
+    allowLowerTolerance: false,
+    waitTimeoutMs: 0,
+    requestedBy: "",
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeApplyRequest(w: Writer, m: Partial<ApplyRequest>): void {
+  if (m.requestedBy !== undefined && m.requestedBy.length > 0) {
+    w.string(m.requestedBy);
+    w.uvarint(50);
+  }
+  if (m.waitTimeoutMs !== undefined && m.waitTimeoutMs !== 0) {
+    w.varint(m.waitTimeoutMs);
+    w.uvarint(40);
+  }
+  if (m.allowLowerTolerance === true) {
+    w.bool(m.allowLowerTolerance);
+    w.uvarint(32);
+  }
+  if (m.configuration !== undefined && m.configuration.length > 0) {
+    w.string(m.configuration);
+    w.uvarint(26);
+  }
+  if (m.id !== undefined && m.id.length > 0) {
+    w.string(m.id);
+    w.uvarint(18);
+  }
+  if (m.edits !== undefined) {
+    for (let i = m.edits.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeMemberEdit(w, m.edits[i] as MemberEdit);
+      w.uvarint(end - w.mark());
+      w.uvarint(10);
+    }
+  }
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeApplyRequest(m: Partial<ApplyRequest>): Uint8Array {
+  const w = startWriter();
+  writeApplyRequest(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readApplyRequest(r: Reader, end: number): ApplyRequest {
+  const m = newApplyRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.edits.push(readMemberEdit(r, r.lengthEnd()));
+        continue;
+      case 18:
+        m.id = r.string();
+        break;
+      case 26:
+        m.configuration = r.string();
+        break;
+      case 32:
+        m.allowLowerTolerance = r.bool();
+        break;
+      case 40:
+        m.waitTimeoutMs = r.uint64();
+        break;
+      case 50:
+        m.requestedBy = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6]);
+    }
+    fields += 1;
+    if (fields > 5) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeApplyRequest(bytes: Uint8Array): ApplyRequest {
+  const r = startReader(bytes);
+  try {
+    return readApplyRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.OperationRequest` */
+export interface OperationRequest {
+  id: string;
+}
+
+/** Returns a `OperationRequest` with every field at its default. */
+export function newOperationRequest(): OperationRequest {
+  return {
+    id: "",
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeOperationRequest(w: Writer, m: Partial<OperationRequest>): void {
+  if (m.id !== undefined && m.id.length > 0) {
+    w.string(m.id);
+    w.uvarint(10);
+  }
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeOperationRequest(m: Partial<OperationRequest>): Uint8Array {
+  const w = startWriter();
+  writeOperationRequest(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readOperationRequest(r: Reader, end: number): OperationRequest {
+  const m = newOperationRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.id = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeOperationRequest(bytes: Uint8Array): OperationRequest {
+  const r = startReader(bytes);
+  try {
+    return readOperationRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.CatchUp` */
+export interface CatchUp {
+  member: string;
+  unit: string;
+  done: number;
+  total: number;
+}
+
+/** Returns a `CatchUp` with every field at its default. */
+export function newCatchUp(): CatchUp {
+  return {
+    member: "",
+    unit: "",
+    done: 0,
+    total: 0,
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeCatchUp(w: Writer, m: Partial<CatchUp>): void {
+  if (m.total !== undefined && m.total !== 0) {
+    w.varint(m.total);
+    w.uvarint(32);
+  }
+  if (m.done !== undefined && m.done !== 0) {
+    w.varint(m.done);
+    w.uvarint(24);
+  }
+  if (m.unit !== undefined && m.unit.length > 0) {
+    w.string(m.unit);
+    w.uvarint(18);
+  }
+  if (m.member !== undefined && m.member.length > 0) {
+    w.string(m.member);
+    w.uvarint(10);
+  }
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeCatchUp(m: Partial<CatchUp>): Uint8Array {
+  const w = startWriter();
+  writeCatchUp(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readCatchUp(r: Reader, end: number): CatchUp {
+  const m = newCatchUp();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.member = r.string();
+        break;
+      case 18:
+        m.unit = r.string();
+        break;
+      case 24:
+        m.done = r.uint64();
+        break;
+      case 32:
+        m.total = r.uint64();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4]);
+    }
+    fields += 1;
+    if (fields > 4) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeCatchUp(bytes: Uint8Array): CatchUp {
+  const r = startReader(bytes);
+  try {
+    return readCatchUp(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.Operation` */
+export interface Operation {
+  id: string;
+  state: string;
+  reason: string;
+  plan: Plan | undefined;
+  requestedBy: string;
+  startedAtMs: number;
+  endedAtMs: number;
+  index: number;
+  allowLowerTolerance: boolean;
+  waitTimeoutMs: number;
+  ending: string;
+  stepsDone: number;
+  waitingFor: string;
+  catchUps: CatchUp[];
+}
+
+/** Returns a `Operation` with every field at its default. */
+export function newOperation(): Operation {
+  return {
+    id: "",
+    state: "",
+    reason: "",
+    plan: undefined,
+    requestedBy: "",
+    startedAtMs: 0,
+    endedAtMs: 0,
+    index: 0,
+    allowLowerTolerance: false,
+    waitTimeoutMs: 0,
+    ending: "",
+    stepsDone: 0,
+    waitingFor: "",
+    catchUps: [],
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeOperation(w: Writer, m: Partial<Operation>): void {
+  if (m.catchUps !== undefined) {
+    for (let i = m.catchUps.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeCatchUp(w, m.catchUps[i] as CatchUp);
+      w.uvarint(end - w.mark());
+      w.uvarint(114);
+    }
+  }
+  if (m.waitingFor !== undefined && m.waitingFor.length > 0) {
+    w.string(m.waitingFor);
+    w.uvarint(106);
+  }
+  if (m.stepsDone !== undefined && m.stepsDone !== 0) {
+    w.varint(m.stepsDone);
+    w.uvarint(96);
+  }
+  if (m.ending !== undefined && m.ending.length > 0) {
+    w.string(m.ending);
+    w.uvarint(90);
+  }
+  if (m.waitTimeoutMs !== undefined && m.waitTimeoutMs !== 0) {
+    w.varint(m.waitTimeoutMs);
+    w.uvarint(80);
+  }
+  if (m.allowLowerTolerance === true) {
+    w.bool(m.allowLowerTolerance);
+    w.uvarint(72);
+  }
+  if (m.index !== undefined && m.index !== 0) {
+    w.varint(m.index);
+    w.uvarint(64);
+  }
+  if (m.endedAtMs !== undefined && m.endedAtMs !== 0) {
+    w.varint(m.endedAtMs);
+    w.uvarint(56);
+  }
+  if (m.startedAtMs !== undefined && m.startedAtMs !== 0) {
+    w.varint(m.startedAtMs);
+    w.uvarint(48);
+  }
+  if (m.requestedBy !== undefined && m.requestedBy.length > 0) {
+    w.string(m.requestedBy);
+    w.uvarint(42);
+  }
+  if (m.plan !== undefined) {
+    const end = w.mark();
+    writePlan(w, m.plan);
+    w.uvarint(end - w.mark());
+    w.uvarint(34);
+  }
+  if (m.reason !== undefined && m.reason.length > 0) {
+    w.string(m.reason);
+    w.uvarint(26);
+  }
+  if (m.state !== undefined && m.state.length > 0) {
+    w.string(m.state);
+    w.uvarint(18);
+  }
+  if (m.id !== undefined && m.id.length > 0) {
+    w.string(m.id);
+    w.uvarint(10);
+  }
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeOperation(m: Partial<Operation>): Uint8Array {
+  const w = startWriter();
+  writeOperation(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readOperation(r: Reader, end: number): Operation {
+  const m = newOperation();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.id = r.string();
+        break;
+      case 18:
+        m.state = r.string();
+        break;
+      case 26:
+        m.reason = r.string();
+        break;
+      case 34:
+        m.plan = readPlan(r, r.lengthEnd());
+        break;
+      case 42:
+        m.requestedBy = r.string();
+        break;
+      case 48:
+        m.startedAtMs = r.uint64();
+        break;
+      case 56:
+        m.endedAtMs = r.uint64();
+        break;
+      case 64:
+        m.index = r.uint64();
+        break;
+      case 72:
+        m.allowLowerTolerance = r.bool();
+        break;
+      case 80:
+        m.waitTimeoutMs = r.uint64();
+        break;
+      case 90:
+        m.ending = r.string();
+        break;
+      case 96:
+        m.stepsDone = r.uint32();
+        break;
+      case 106:
+        m.waitingFor = r.string();
+        break;
+      case 114:
+        m.catchUps.push(readCatchUp(r, r.lengthEnd()));
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14]);
+    }
+    fields += 1;
+    if (fields > 13) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeOperation(bytes: Uint8Array): Operation {
+  const r = startReader(bytes);
+  try {
+    return readOperation(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.HistoryRequest` */
+export interface HistoryRequest {
+}
+
+/** Returns a `HistoryRequest` with every field at its default. */
+export function newHistoryRequest(): HistoryRequest {
+  return {};
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeHistoryRequest(_w: Writer, _m: Partial<HistoryRequest>): void {
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeHistoryRequest(m: Partial<HistoryRequest>): Uint8Array {
+  const w = startWriter();
+  writeHistoryRequest(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readHistoryRequest(r: Reader, end: number): HistoryRequest {
+  const m = newHistoryRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    r.skip(tag);
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeHistoryRequest(bytes: Uint8Array): HistoryRequest {
+  const r = startReader(bytes);
+  try {
+    return readHistoryRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.HistoryResponse` */
+export interface HistoryResponse {
+  operations: Operation[];
+}
+
+/** Returns a `HistoryResponse` with every field at its default. */
+export function newHistoryResponse(): HistoryResponse {
+  return {
+    operations: [],
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeHistoryResponse(w: Writer, m: Partial<HistoryResponse>): void {
+  if (m.operations !== undefined) {
+    for (let i = m.operations.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeOperation(w, m.operations[i] as Operation);
+      w.uvarint(end - w.mark());
+      w.uvarint(10);
+    }
+  }
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeHistoryResponse(m: Partial<HistoryResponse>): Uint8Array {
+  const w = startWriter();
+  writeHistoryResponse(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readHistoryResponse(r: Reader, end: number): HistoryResponse {
+  const m = newHistoryResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.operations.push(readOperation(r, r.lengthEnd()));
+        continue;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeHistoryResponse(bytes: Uint8Array): HistoryResponse {
+  const r = startReader(bytes);
+  try {
+    return readHistoryResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.CheckPeerRequest` */
+export interface CheckPeerRequest {
+  peerUrls: string[];
+  token: string;
+}
+
+/** Returns a `CheckPeerRequest` with every field at its default. */
+export function newCheckPeerRequest(): CheckPeerRequest {
+  return {
+    peerUrls: [],
+    token: "",
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeCheckPeerRequest(w: Writer, m: Partial<CheckPeerRequest>): void {
+  if (m.token !== undefined && m.token.length > 0) {
+    w.string(m.token);
+    w.uvarint(18);
+  }
+  if (m.peerUrls !== undefined) {
+    for (let i = m.peerUrls.length - 1; i >= 0; i--) {
+      w.string(m.peerUrls[i] as string);
+      w.uvarint(10);
+    }
+  }
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeCheckPeerRequest(m: Partial<CheckPeerRequest>): Uint8Array {
+  const w = startWriter();
+  writeCheckPeerRequest(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readCheckPeerRequest(r: Reader, end: number): CheckPeerRequest {
+  const m = newCheckPeerRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.peerUrls.push(r.string());
+        continue;
+      case 18:
+        m.token = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeCheckPeerRequest(bytes: Uint8Array): CheckPeerRequest {
+  const r = startReader(bytes);
+  try {
+    return readCheckPeerRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.CheckPeerResponse` */
+export interface CheckPeerResponse {
+}
+
+/** Returns a `CheckPeerResponse` with every field at its default. */
+export function newCheckPeerResponse(): CheckPeerResponse {
+  return {};
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeCheckPeerResponse(_w: Writer, _m: Partial<CheckPeerResponse>): void {
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeCheckPeerResponse(m: Partial<CheckPeerResponse>): Uint8Array {
+  const w = startWriter();
+  writeCheckPeerResponse(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readCheckPeerResponse(r: Reader, end: number): CheckPeerResponse {
+  const m = newCheckPeerResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    r.skip(tag);
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeCheckPeerResponse(bytes: Uint8Array): CheckPeerResponse {
+  const r = startReader(bytes);
+  try {
+    return readCheckPeerResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
 /** Full method names of `quoratepb.Membership`. */
 export const MembershipMethods = {
   status: "/quoratepb.Membership/Status",
+  plan: "/quoratepb.Membership/Plan",
+  apply: "/quoratepb.Membership/Apply",
+  watch: "/quoratepb.Membership/Watch",
+  cancel: "/quoratepb.Membership/Cancel",
+  history: "/quoratepb.Membership/History",
+  checkPeer: "/quoratepb.Membership/CheckPeer",
 } as const;

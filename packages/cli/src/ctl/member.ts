@@ -14,6 +14,7 @@ import { goQuote } from "../print/go-text.ts";
 import type { CtlCommand } from "./command.ts";
 import type { Context } from "./context.ts";
 import { isSerializable } from "./kv-requests.ts";
+import { memberChangeCommands } from "./member-change.ts";
 import { findMemberId } from "./member-name.ts";
 import { memberStatus } from "./member-status.ts";
 
@@ -144,4 +145,12 @@ const list: CtlCommand = {
   },
 };
 
-export const memberCommands: readonly CtlCommand[] = [add, remove, update, promote, list, memberStatus];
+export const memberCommands: readonly CtlCommand[] = [
+  add,
+  remove,
+  update,
+  promote,
+  list,
+  memberStatus,
+  ...memberChangeCommands,
+];

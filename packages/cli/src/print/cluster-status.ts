@@ -1,8 +1,8 @@
 /** The output of `member status`. */
-import type { ClusterStatusResponse, MemberHealth } from "@quorate/api";
+import { type ClusterStatusResponse, halvesOf, type MemberHealth, quorumOf } from "@quorate/api";
 import { hexId, noMember } from "@quorate/base";
 import { adviceOn, type Invocation, nameOf, shown } from "./status-advice.ts";
-import { asciiTable } from "./table.ts";
+import { asciiTable, columns } from "./table.ts";
 
 export function statusJson(status: ClusterStatusResponse): string {
   const { header, leader, hasQuorum, voters, quorum, canLose, missingGuarantees } = status;
@@ -10,6 +10,7 @@ export function statusJson(status: ClusterStatusResponse): string {
     id: hexId(member.id),
     name: member.name,
     role: member.role,
+    ...(member.half !== "" && { half: member.half }),
     zone: member.zone,
     state: member.state,
     lagEntries: member.lagEntries,
@@ -44,10 +45,11 @@ function agoText(ms: number): string {
 const header = ["NAME", "ID", "ROLE", "ZONE", "STATE", "LAG", "LAST CONTACT", "RECONNECTIONS"];
 
 function rowOf(member: MemberHealth, { leader }: ClusterStatusResponse): string[] {
+  const notes = [member.id === leader ? "leader" : "", member.half].filter((note) => note !== "");
   return [
     shown(member.name) || "-",
     hexId(member.id),
-    member.id === leader ? `${member.role} (leader)` : member.role,
+    notes.length === 0 ? member.role : `${member.role} (${notes.join(", ")})`,
     shown(member.zone) || "-",
     member.state,
     member.isLagUnknown ? "unknown" : String(member.lagEntries),
@@ -56,17 +58,18 @@ function rowOf(member: MemberHealth, { leader }: ClusterStatusResponse): string[
   ];
 }
 
-function columns(rows: readonly (readonly string[])[]): string {
-  const widths = header.map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)));
-  const line = (row: readonly string[]): string => row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join("  ");
-  return rows.map((row) => `${line(row).trimEnd()}\n`).join("");
-}
-
 const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? "" : "s"}`;
 
 function verdict({ members, hasQuorum, leader, voters, quorum, canLose }: ClusterStatusResponse): string[] {
   const ill = members.filter(({ role, state }) => role === "voter" && state !== "healthy");
-  const count = `Healthy voters: ${voters - ill.length} of ${voters}. Needed: ${quorum}.`;
+  const [, old] = halvesOf(members);
+  const healthy = (half: readonly MemberHealth[]): string =>
+    `${half.filter(({ state }) => state === "healthy").length} of ${half.length}`;
+  const inOld =
+    old === undefined
+      ? ""
+      : ` The configuration is joint, and also needs ${quorumOf(old.length)} of the old voters. Healthy: ${healthy(old)}.`;
+  const count = `Healthy voters: ${voters - ill.filter(({ half }) => half !== "outgoing").length} of ${voters}. Needed: ${quorum}.${inOld}`;
   const missing = ill.filter(({ state }) => state !== "catching-up").map(nameOf);
   const missingLine = missing.length === 0 ? [] : [`Missing: ${missing.join(", ")}.`];
   if (!hasQuorum) return [`NO QUORUM: the cluster cannot write. ${count}`, ...missingLine];

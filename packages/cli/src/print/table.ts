@@ -73,3 +73,10 @@ export function asciiTable(header: readonly string[], rows: readonly (readonly s
   }
   return text + rule;
 }
+
+/** Returns rows as plain columns, aligned to the left. */
+export function columns(rows: readonly (readonly string[])[]): string {
+  const widths = (rows[0] ?? []).map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)));
+  const line = (row: readonly string[]): string => row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join("  ");
+  return rows.map((row) => `${line(row).trimEnd()}\n`).join("");
+}

@@ -10,7 +10,7 @@ import {
 } from "@quorate/base";
 import { ConfChangeType, EntryType, type Entry, encodeConfChange, type HardState, newEntry } from "@quorate/raft";
 import { changeContext, compareMinor, type MemberRecord, parseVersion, understands } from "@quorate/state";
-import { toJson } from "../identity/card.ts";
+import { Fields, toJson } from "../identity/card.ts";
 import { clusterIdFor, memberIdFor } from "../ids.ts";
 import { areAttributesTooLong, arePeerUrlsTooLong } from "../membership/member-data.ts";
 import type { ClusterDirectory, MemberOptions, MemberPorts, RemoteCluster, RemoteMember } from "../options.ts";
@@ -286,6 +286,7 @@ export async function findRemotes(
   memberId: MemberId,
 ): Promise<readonly RemoteMember[]> {
   try {
+    if (ports.joiner !== undefined) return (await ports.joiner.members()).filter(({ id }) => id !== memberId);
     const { remote, self } = await findCluster(options, ports);
     return self.id === memberId ? remote.members.filter(({ id }) => id !== memberId) : [];
   } catch (error) {
@@ -307,7 +308,7 @@ async function planJoin(options: MemberOptions, ports: MemberPorts): Promise<Boo
   }
   await checkVersions(options, ports, remote, self.id);
   const learners = remote.members.filter((member) => member.isLearner).length;
-  if (learners > options.learnersMax) {
+  if (learners > options.learnersMax && !(await hasSameLearnersMax(options, ports, remote, self.id))) {
     throw new BootError(`the cluster has ${learners} learners, more than --max-learners=${options.learnersMax}`);
   }
   return {
@@ -316,6 +317,23 @@ async function planJoin(options: MemberOptions, ports: MemberPorts): Promise<Boo
     clusterId: toClusterId(remote.clusterId),
     remotes: remote.members.filter((member) => member.id !== self.id),
   };
+}
+
+/** An operation adds learners above the limit. That does no harm to a member with the limit of the others. */
+async function hasSameLearnersMax(
+  options: MemberOptions,
+  ports: MemberPorts,
+  remote: RemoteCluster,
+  self: MemberId,
+): Promise<boolean> {
+  const others = remote.members.filter(({ id }) => id !== self);
+  const answers = await Promise.all(
+    others.map(({ peerUrls }) => ports.directory.identity(peerUrls, toJson({ limits: {} }), 1000)),
+  );
+  return answers.some(
+    (answer) =>
+      answer.kind === "answer" && Fields.parse(answer.body, (f) => f.count("learnersMax")) === options.learnersMax,
+  );
 }
 
 /** Finds the entry of `--initial-cluster` for each member of the cluster. Returns the member that is this one. */

@@ -220,5 +220,6 @@ export async function adoptSnapshot(
   const v2 = await runInTurns(clock, decodeMs, decodeV2StoreInParts(data));
   if (v2 !== undefined) machine.membership.replaceUnlessEqual(v2.members, v2.removed, v2.clusterVersion);
   if (machine.appliedState.index < index) machine.appliedState.advance(index, term);
+  machine.membership.adoptConfState(confState);
   machine.appliedState.setConfState(confState);
 }

@@ -1,7 +1,7 @@
 /** `--force-new-cluster`: one member goes on alone when more than half of the members are lost. */
 import { hexId, type LogIndex } from "@quorate/base";
-import { ConfChangeType, EntryType, type Entry, encodeConfChange, newEntry } from "@quorate/raft";
-import { changeContext, type MemberRecord, type Membership, type StateMachine } from "@quorate/state";
+import { ConfChangeType, EntryType, type Entry, encodeConfChange, encodeConfChangeV2, newEntry } from "@quorate/raft";
+import { changeContext, type MemberRecord, type Membership, type StateMachine, toRaftChange } from "@quorate/state";
 import type { MemberOptions, MemberPorts } from "../options.ts";
 import { BootError } from "./bootstrap.ts";
 import { isKnownAsLost } from "./identity-file.ts";
@@ -32,7 +32,12 @@ export async function forgetForcedCluster({ dataDir }: MemberOptions, { disk }: 
 /** Returns the members after all entries of the log. */
 function finalMembership({ entries }: OpenedLog, { appliedState, membership }: StateMachine): Membership {
   return replayMembership(
-    { members: membership.list(), removed: membership.removed(), clusterVersion: membership.clusterVersion },
+    {
+      members: membership.list(),
+      removed: membership.removed(),
+      clusterVersion: membership.clusterVersion,
+      confState: membership.confState(),
+    },
     entries.filter(({ index }) => index > appliedState.index),
     membership.learnersMax,
   );
@@ -72,7 +77,11 @@ async function checkOthersAreGone(
 }
 
 /** Returns the changes that leave only this member, as a voter. */
-function changesFor(self: MemberRecord, others: readonly MemberRecord[]): Uint8Array[] {
+function changesFor(
+  self: MemberRecord,
+  others: readonly MemberRecord[],
+  isJoint: boolean,
+): Pick<Entry, "type" | "data">[] {
   const promotion = { type: ConfChangeType.addNode, nodeId: self.id, context: changeContext(self, true) };
   const removals = others.map(({ id }) => ({
     type: ConfChangeType.removeNode,
@@ -80,7 +89,14 @@ function changesFor(self: MemberRecord, others: readonly MemberRecord[]): Uint8A
     context: new Uint8Array(0),
   }));
   const changes = self.isLearner ? [promotion, ...removals] : removals;
-  return changes.map((change) => encodeConfChange({ id: 0n, ...change }));
+  const leave = {
+    type: EntryType.confChangeV2,
+    data: encodeConfChangeV2(toRaftChange({ kind: "leave", isForced: true })),
+  };
+  return [
+    ...(isJoint ? [leave] : []),
+    ...changes.map((change) => ({ type: EntryType.confChange, data: encodeConfChange({ id: 0n, ...change }) })),
+  ];
 }
 
 /** Says what this member has, so that the operator can choose the one with the newest entries. */
@@ -131,7 +147,7 @@ export async function forceNewCluster(
     );
   }
   const others = members.list().filter(({ id }) => id !== memberId);
-  const changes = changesFor(self, others);
+  const changes = changesFor(self, others, members.joint !== undefined);
   if (changes.length === 0) {
     // The process may have ended before it created this file.
     await rememberForcedCluster(options, ports);
@@ -151,7 +167,7 @@ export async function forceNewCluster(
   // In a term of their own, these entries cannot be mistaken for those of the old cluster. A torn write can lose the hard
   // state after the last entry.
   const term = Math.max(hardState.term, last?.term ?? 0) + 1;
-  const added: Entry[] = changes.map((data, i) => newEntry(EntryType.confChange, term, lastIndex + 1 + i, data));
+  const added: Entry[] = changes.map(({ type, data }, i) => newEntry(type, term, lastIndex + 1 + i, data));
   const committed = { term, vote: memberId, commit: lastIndex + added.length };
   wal.append(committed, added);
   await wal.sync();

@@ -1,8 +1,17 @@
 import { decodeMetadata, encodeMetadata } from "@quorate/api";
-import { type ClusterId, type Disk, DiskError, equalBytes, hexId, LongStep, type MemberId } from "@quorate/base";
+import {
+  type ClusterId,
+  type Disk,
+  DiskError,
+  equalBytes,
+  hexId,
+  LongStep,
+  type MemberId,
+  toClusterId,
+} from "@quorate/base";
 import type { Entry, HardState, Snapshot } from "@quorate/raft";
 import { Snapshotter, validSnapshots, Wal, type WalOptions } from "@quorate/wal";
-import { BootError, findRemotes, initialLog, planBootstrap } from "./bootstrap.ts";
+import { BootError, type BootstrapPlan, findRemotes, initialLog, planBootstrap } from "./bootstrap.ts";
 import { memberIdFor } from "../ids.ts";
 import type { Loss } from "./identity-file.ts";
 import { planRejoin } from "./rejoin.ts";
@@ -71,6 +80,24 @@ function walOptions(options: MemberOptions, { logger, clock, observer }: MemberP
   };
 }
 
+async function planStart(
+  options: MemberOptions,
+  ports: MemberPorts,
+  contacts: Loss["contacts"],
+): Promise<BootstrapPlan> {
+  if (ports.joiner !== undefined) {
+    const { clusterId, memberId, members } = await ports.joiner.admit();
+    return {
+      kind: "join",
+      memberId,
+      clusterId: toClusterId(clusterId),
+      remotes: members.filter(({ id }) => id !== memberId),
+    };
+  }
+  const rejoined = options.rejoin === true ? await planRejoin(options, ports, contacts) : undefined;
+  return rejoined ?? (await planBootstrap(options, ports));
+}
+
 /** @param contacts see `planRejoin`. */
 export async function createLog(
   options: MemberOptions,
@@ -84,8 +111,7 @@ export async function createLog(
       `${needsData} is for a copy of a member's data, but --data-dir ${options.dataDir} has none; check the path, or remove the flag`,
     );
   }
-  const rejoined = options.rejoin === true ? await planRejoin(options, ports, contacts) : undefined;
-  const plan = rejoined ?? (await planBootstrap(options, ports));
+  const plan = await planStart(options, ports, contacts);
   const { memberId, clusterId } = plan;
   ports.logger.log("info", "starting local member", {
     "local-member-id": hexId(memberId),

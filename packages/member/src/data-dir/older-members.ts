@@ -1,5 +1,12 @@
 import type { LogIndex, MemberId } from "@quorate/base";
-import { ConfChangeType, type Entry, EntryType, type Snapshot } from "@quorate/raft";
+import {
+  ConfChangeType,
+  type ConfState,
+  decodeConfChangeV2,
+  type Entry,
+  EntryType,
+  type Snapshot,
+} from "@quorate/raft";
 import {
   announcementOf,
   decodeV2Store,
@@ -10,6 +17,7 @@ import {
   type StateMachine,
   type Table,
   type Tables,
+  toJointChange,
 } from "@quorate/state";
 import { parseMembershipChange } from "../membership/membership-entries.ts";
 
@@ -34,6 +42,7 @@ interface MembershipStart {
   readonly members: readonly MemberRecord[];
   readonly removed: readonly MemberId[];
   readonly clusterVersion: string;
+  readonly confState: ConfState | undefined;
 }
 
 /**
@@ -55,18 +64,19 @@ export function alignOlderMembers(
   const start = snapshot === undefined ? nobody : decodeV2Store(snapshot.data);
   if (start === undefined) return;
   const known = entries.filter(({ index }) => index <= appliedState.index);
-  const past = replayMembership(start, known, learnersMax);
+  const past = replayMembership({ ...start, confState: snapshot?.metadata.confState }, known, learnersMax);
   membership.replaceUnlessEqual(past.list(), past.removed(), past.clusterVersion);
 }
 
 /** Returns the members after `entries`, without a change of the database. */
 export function replayMembership(
-  { members, removed, clusterVersion }: MembershipStart,
+  { members, removed, clusterVersion, confState }: MembershipStart,
   entries: readonly Entry[],
   learnersMax: number,
 ): Membership {
   const past = new Membership(noTables, learnersMax);
   past.replaceUnlessEqual(members, removed, clusterVersion);
+  if (confState !== undefined) past.adoptConfState(confState);
   for (const entry of entries) replay(past, entry.index, entry);
   return past;
 }
@@ -84,7 +94,12 @@ function replay(members: Membership, index: LogIndex, entry: Entry): void {
     if (members.validate(change) === undefined && !removesLastVoter(members, change)) members.apply(change);
     return;
   }
-  if (entry.type !== EntryType.normal || entry.data.length === 0) return;
+  if (entry.type === EntryType.confChangeV2) {
+    const change = toJointChange(decodeConfChangeV2(entry.data));
+    if (change !== undefined && members.allowsJoint(change)) members.applyJoint(change);
+    return;
+  }
+  if (entry.data.length === 0) return;
   const announcement = announcementOf(parseRaftRequest(entry.data));
   if (announcement?.kind === "attributes") {
     members.setAttributes(announcement.id, announcement.name, announcement.clientUrls);

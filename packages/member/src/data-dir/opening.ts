@@ -1,15 +1,15 @@
 import { BackendLockedError } from "@quorate/backend";
 import {
   type ClusterId,
-  compareIds,
   CorruptError,
   type Disk,
   DiskError,
   hexId,
+  type Logger,
   type MemberId,
   type Term,
 } from "@quorate/base";
-import type { ConfState, InitialState, Snapshot } from "@quorate/raft";
+import { type ConfState, describeConfiguration, fromConfState, type InitialState, type Snapshot } from "@quorate/raft";
 import { parseVersion, StateMachine, understands, UnsupportedEntryError } from "@quorate/state";
 import { Snapshotter, Wal, WalError } from "@quorate/wal";
 import { BootError } from "./bootstrap.ts";
@@ -94,6 +94,7 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     state = await reconcile(files, opened, state);
     const { machine } = state;
     alignOlderMembers(machine, opened.snapshot, opened.entries, options.learnersMax);
+    adoptStoredConfState(opened, machine, logger);
     checkOwner(options, opened, machine);
     checkClusterVersion(options, machine);
     if (options.forceNewCluster === true) {
@@ -207,26 +208,32 @@ function initialState(opened: OpenedLog, machine: StateMachine): { initial: Init
   const applied = Math.max(snapshotIndex, appliedState.index);
   const fromDatabase = appliedState.index >= snapshotIndex && appliedState.index > 0;
   const empty: ConfState = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
-  const confState = fromDatabase
-    ? confStateOf(appliedState.confState, membership.confState())
-    : (snapshot?.metadata.confState ?? empty);
-  // After a restore from a backup, the stored configuration is the one of the old cluster.
-  if (appliedState.confState !== undefined && fromDatabase && confState !== appliedState.confState) {
-    appliedState.setConfState(confState);
-  }
+  const confState = fromDatabase ? membership.confState() : (snapshot?.metadata.confState ?? empty);
   const entry = entries.find(({ index }) => index === applied);
   const appliedTerm = entry?.term ?? (applied === snapshotIndex ? snapshotTerm : appliedState.term);
   return { initial: { hardState, confState, snapshotIndex, snapshotTerm, entries, applied }, appliedTerm };
 }
 
-/** Returns the stored configuration, or the one of `members` if it has other members, as after a restore. */
-function confStateOf(stored: ConfState | undefined, members: ConfState): ConfState {
-  if (stored === undefined) return members;
-  const all = (state: ConfState): string =>
-    [...new Set([...state.voters, ...state.learners, ...state.votersOutgoing, ...state.learnersNext])]
-      .sort(compareIds)
-      .join();
-  return all(stored) === all(members) ? stored : members;
+/**
+ * Completes the members by the stored configuration of Raft, which alone knows the halves of a joint one. It is outdated
+ * after etcd's tools have restored a backup, and after etcd 3.4 has changed members.
+ */
+function adoptStoredConfState(
+  { snapshot }: OpenedLog,
+  { appliedState, membership }: StateMachine,
+  logger: Logger,
+): void {
+  const stored = appliedState.confState;
+  if (stored === undefined) return;
+  const isAtSnapshot = snapshot !== undefined && snapshot.metadata.index >= appliedState.index;
+  membership.adoptConfState(isAtSnapshot ? snapshot.metadata.confState : stored);
+  const [was, is] = [stored, membership.confState()].map((state) => describeConfiguration(fromConfState(state)));
+  if (was === is) return;
+  appliedState.setConfState(membership.confState());
+  logger.log("warn", "the stored Raft configuration is outdated, as after a restore; using the list of members", {
+    stored: was,
+    used: is,
+  });
 }
 
 /** What an operator can do about a failed file operation, by the code of the operating system. */

@@ -1,5 +1,10 @@
 /** Answers `POST /quorate/identity` on the peer port. A request is a JSON object with one field, which names its kind. */
-import { KvError } from "@quorate/api";
+import { KvError, ProtoError } from "@quorate/api";
+import { fromHex } from "@quorate/base";
+import { checkedPeerUrls } from "../membership/member-data.ts";
+import { prepareToLeave } from "../operations/leaving.ts";
+import { operationCalls } from "../operations/operations.ts";
+import { whyUnreachable } from "../operations/peer-check.ts";
 import type { MemberParts } from "../parts.ts";
 import { confirmNewDisk } from "./adoption.ts";
 import { Fields, readCard, toJson } from "./card.ts";
@@ -36,6 +41,28 @@ const calls: Readonly<Record<string, Call>> = {
     const applicant = readApplicant(request);
     return () => replacement.decide(applicant);
   },
+  operation: (request, { context, operations }) => {
+    const call = operationCalls.find((name) => name === request.text("call"));
+    const message = fromHex(request.text("request"));
+    const isOwn = (request.id("clusterId") as bigint) === context.clusterId;
+    return () => (isOwn && call !== undefined ? operations.answer(call, message) : {});
+  },
+  leave: (request, { context, listener }) => {
+    const isOwn = (request.id("clusterId") as bigint) === context.clusterId && request.id("id") === context.localId;
+    return async () => {
+      if (isOwn) await prepareToLeave(context, () => listener.onLeaving());
+      return {};
+    };
+  },
+  limits:
+    (_request, { context }) =>
+    () => ({ learnersMax: context.options.learnersMax }),
+  reach: (request, { context }) => {
+    const [urls, token] = [checkedPeerUrls(request.texts("urls")), request.text("token")];
+    const isOwn = (request.id("clusterId") as bigint) === context.clusterId;
+    return async () =>
+      isOwn && urls !== undefined ? { why: await whyUnreachable(context.directory, urls, token) } : {};
+  },
 };
 
 /** Returns the body of the response. Undefined if the request is malformed. */
@@ -48,6 +75,7 @@ export async function answerIdentityCall(parts: MemberParts, body: string): Prom
     return answer === undefined ? undefined : toJson(await answer());
   } catch (error) {
     if (error instanceof KvError) return toJson({ kind: "wait", reason: error.explanation ?? error.message });
+    if (error instanceof ProtoError) return undefined;
     throw error;
   }
 }

@@ -49,6 +49,10 @@ export interface Card {
   /** The voters as applied, and after all entries of the log. */
   readonly voters: readonly MemberId[];
   readonly laterVoters: readonly MemberId[];
+  /** Whether the configuration is joint, as applied or after an entry of the log. The lists then have both halves. */
+  readonly isJoint: boolean;
+  /** See `features.ts`. Undefined for a release whose cards do not list them. */
+  readonly features: readonly string[] | undefined;
   /** Why the sender neither votes nor acknowledges. */
   readonly fence: string | undefined;
   /** Undefined if the sender does not know who is at the URL that it calls. */
@@ -182,6 +186,8 @@ export const readCard = (f: Fields): Card => ({
   spans: spansFromJson(f.raw("spans")),
   voters: f.texts("voters").map(idOf),
   laterVoters: f.texts("laterVoters").map(idOf),
+  isJoint: f.flag("isJoint"),
+  features: f.raw("features") === undefined ? undefined : f.texts("features"),
   fence: f.raw("fence") === undefined ? undefined : f.text("fence"),
   about: f.optional("about", readKnowledge),
 });

@@ -54,20 +54,23 @@ export class CopyWait {
     const cards = [own, ...this.#reports.values()];
     const newest = cards.reduce((a, b) => (b.applied > a.applied ? b : a));
     const longest = cards.reduce((a, b) => (isBehind(endOf(a), endOf(b)) ? b : a));
-    return [...new Set([newest.voters, longest.laterVoters].flatMap((voters) => this.#missing(voters, excused)))];
+    const isJoint = newest.isJoint || longest.isJoint;
+    const lists = [newest.voters, longest.laterVoters];
+    return [...new Set(lists.flatMap((voters) => this.#missing(voters, excused, isJoint)))];
   }
 
   /**
    * With an even number of voters, reports from half of them are enough, because each quorum contains one of them.
-   * Copies and empty directories do not count for that half. With an odd number, all other voters must report.
+   * Copies and empty directories do not count for that half. With an odd number, and in a joint configuration, all
+   * other voters must report.
    * Otherwise an unreachable leader could complete a quorum with an acknowledgement that this member has forgotten.
    * The wait also ends if a majority runs, because that majority elects a leader.
    */
-  #missing(voters: readonly MemberId[], excused: ReadonlySet<MemberId>): MemberId[] {
+  #missing(voters: readonly MemberId[], excused: ReadonlySet<MemberId>, isJoint: boolean): MemberId[] {
     const others = voters.filter((id) => id !== this.#localId);
     const cards = others.flatMap((id) => this.#reports.get(id) ?? []);
     const sure = cards.filter((card) => card.fence === undefined && !isEmpty(card));
-    if (voters.length % 2 === 0 && sure.length >= voters.length / 2) return [];
+    if (!isJoint && voters.length % 2 === 0 && sure.length >= voters.length / 2) return [];
     return others.filter((id) => !this.#reports.has(id) && !excused.has(id));
   }
 

@@ -1,8 +1,9 @@
 import { hexId, type LogIndex, type MemberId, parseHexId } from "@quorate/base";
-import { ConfChangeType, type Entry, EntryType } from "@quorate/raft";
+import { ConfChangeType, decodeConfChangeV2, type Entry, EntryType } from "@quorate/raft";
 import { Lineage, type StateMachine } from "@quorate/state";
 import type { CoreContext } from "../core-context.ts";
 import { type Incarnation, publishedDisk } from "../data-dir/identity-file.ts";
+import { ownFeatures } from "../membership/features.ts";
 import { parseConfChange } from "../membership/membership-entries.ts";
 import type { Card, Knowledge } from "./card.ts";
 import { isBehind } from "./vote-floor.ts";
@@ -39,6 +40,10 @@ export function peersWith(context: CoreContext, { id, disk }: Card): Record<stri
 function votersAfter(voters: readonly MemberId[], entries: readonly Entry[]): MemberId[] {
   const later = new Set(voters);
   for (const { type, data } of entries) {
+    if (type === EntryType.confChangeV2) {
+      const { changes } = decodeConfChangeV2(data);
+      for (const change of changes) if (change.type === ConfChangeType.addNode) later.add(change.nodeId);
+    }
     if (type !== EntryType.confChange || data.length === 0) continue;
     const change = parseConfChange(data);
     if (change.type === ConfChangeType.addNode) later.add(change.nodeId);
@@ -72,7 +77,7 @@ export class OwnCard {
     const entries = node.entriesAfter(Math.max(applied, base));
     for (const entry of entries) lineage.add(entry, 0);
     const last = { index: node.lastIndex, term: node.termAt(node.lastIndex) ?? 0 };
-    const { voters } = machine.membership.confState();
+    const voters = machine.membership.list().flatMap(({ id, isLearner }) => (isLearner ? [] : id));
     this.#serial += 1;
     return {
       badge: this.badge,
@@ -97,6 +102,8 @@ export class OwnCard {
       spans: lineage.spans,
       voters,
       laterVoters: votersAfter(voters, entries),
+      isJoint: machine.membership.joint !== undefined || entries.some(({ type }) => type === EntryType.confChangeV2),
+      features: ownFeatures,
       fence: this.#fence(),
       about: receiver === undefined ? undefined : this.#knowledge(receiver),
     };

@@ -2,6 +2,7 @@
 import { quorumOf } from "@quorate/api";
 import { type MemberId, noMember } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
+import { memberIdFor } from "../ids.ts";
 import { command, idsOf, labels, type Refusal } from "./advice.ts";
 import { noLearnerPlace } from "./change-refusals.ts";
 import { removedMembersMax } from "./membership-entries.ts";
@@ -46,6 +47,14 @@ export function checkKeepsQuorum(view: ReconfigurationView, obstacle: Refusal): 
       `needed, with ${need + margin} running. ${obstacle.explanation}${missing}`,
     details: { ...obstacle.details, needed: `${need}`, available: `${need + margin}` },
   };
+}
+
+/** The ID depends on the current second. The ID of a removed member can never be used again. */
+export function newMemberId({ clock, membership }: MemberContext, peerUrls: readonly string[]): MemberId {
+  for (let second = Math.floor(clock.wallMs() / 1000); ; second++) {
+    const id = memberIdFor(peerUrls, "", second);
+    if (!membership.isRemoved(id) && membership.get(id) === undefined) return id;
+  }
 }
 
 /** Each added member may be removed later, and the cluster keeps its ID for ever. */

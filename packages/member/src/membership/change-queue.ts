@@ -1,6 +1,7 @@
 import { KvError, type KvErrorCode } from "@quorate/api";
 import { AbortError, emptyBytes, noMember, type Signal } from "@quorate/base";
 import { type ConfChange, encodeConfChange } from "@quorate/raft";
+import { type ChangeMarks, withMarks } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { command, type Refusal } from "./advice.ts";
 import { appliedRefusal, toError, tooManyChanges } from "./change-refusals.ts";
@@ -15,9 +16,13 @@ export type ChangeOutcome = { readonly refused: KvErrorCode } | { readonly refus
 /** Maximum of waiting changes, and of requests that wait for other members. Above it, requests are refused. */
 export const changesMax = 64;
 
+/** The signal of a request. `by` names its client for the history. */
+export type ChangeSignal = Signal & { readonly by?: string };
+
 /** A change that a caller wants. */
 export interface WantedChange extends Pick<ConfChange, "type" | "nodeId"> {
   readonly context?: Uint8Array;
+  readonly marks?: ChangeMarks;
   /** The new URLs, for the text of a refusal. */
   readonly peerUrls?: readonly string[];
   /** Checks the change against the current members. Returns the reason if it must not be made now. */
@@ -77,11 +82,13 @@ export class ChangeQueue {
   }
 
   /** Resolves when the change is applied here. Rejects with a `KvError`, or with an `AbortError` if the signal fired. */
-  async propose(wanted: WantedChange, signal: Signal | undefined): Promise<void> {
+  async propose(wanted: WantedChange, signal: ChangeSignal | undefined): Promise<void> {
     this.checkWanted(signal);
     if (this.#queue.length >= changesMax) throw toError(tooManyChanges(viewOf(this.#context), changesMax));
-    const { ids } = this.#context;
-    const { type, nodeId, context = emptyBytes, check, isInForce } = wanted;
+    const { clock, ids, options } = this.#context;
+    const { type, nodeId, check, isInForce } = wanted;
+    const marks = { ...wanted.marks, by: signal?.by ?? `member ${options.name}`, atMs: Math.floor(clock.wallMs()) };
+    const context = withMarks(wanted.context ?? emptyBytes, marks);
     const change: ConfChange = { id: ids.whole(ids.nextSerial()), type, nodeId, context };
     // The leader would drop such a proposal of another member without an answer.
     const fault = membershipFault(encodeConfChange(change));

@@ -1,11 +1,11 @@
 import { KvError } from "@quorate/api";
 import { hexId, LogLimit, type MemberId, type Signal } from "@quorate/base";
 import { ConfChangeType } from "@quorate/raft";
-import { changeContext, markedContext, type MemberRecord, parseVersion } from "@quorate/state";
+import { changeContext, type MemberRecord, parseVersion } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
-import { memberIdFor } from "../ids.ts";
+import type { Leadership } from "../leadership.ts";
 import type { Requests } from "../requests.ts";
-import { checkKeepsQuorum, checkPending, checkRemovedCount, marginAfterAddition } from "./additions.ts";
+import { checkKeepsQuorum, checkPending, checkRemovedCount, marginAfterAddition, newMemberId } from "./additions.ts";
 import type { Refusal } from "./advice.ts";
 import { type ChangeQueue, changesMax } from "./change-queue.ts";
 import {
@@ -43,11 +43,18 @@ export class MembershipChanges {
   readonly #queue: ChangeQueue;
   readonly #context: MemberContext;
   readonly #requests: Pick<Requests, "whenLinearizable">;
+  readonly #leadership: Pick<Leadership, "moveFrom">;
   readonly #log: LogLimit;
   /** Number of requests that wait for other members outside the queue. */
   #waiting = 0;
 
-  constructor(context: MemberContext, queue: ChangeQueue, requests: Pick<Requests, "whenLinearizable">) {
+  constructor(
+    context: MemberContext,
+    queue: ChangeQueue,
+    requests: Pick<Requests, "whenLinearizable">,
+    leadership: Pick<Leadership, "moveFrom">,
+  ) {
+    this.#leadership = leadership;
     this.#context = context;
     this.#requests = requests;
     this.#log = new LogLimit(context.logger, context.clock);
@@ -117,13 +124,14 @@ export class MembershipChanges {
     whyImmediate = "--member-add-policy is immediate",
   ): Promise<MemberRecord> {
     refuse(check());
-    const id = this.#newId(peerUrls);
+    const id = newMemberId(this.#context, peerUrls);
     const member: MemberRecord = { id, peerUrls, isLearner: role !== "voter", name: "", clientUrls: [] };
     const type = member.isLearner ? ConfChangeType.addLearnerNode : ConfChangeType.addNode;
-    const context = role === "pending-voter" ? markedContext(member, { isPending: true }) : changeContext(member);
+    const context = changeContext(member);
+    const marks = role === "pending-voter" ? { isPending: true } : {};
     const isInForce = (): boolean => this.#context.membership.get(id) !== undefined;
     const margin = marginAfterAddition(viewOf(this.#context));
-    await this.#queue.propose({ type, nodeId: id, context, peerUrls, check, isInForce }, signal);
+    await this.#queue.propose({ type, nodeId: id, context, marks, peerUrls, check, isInForce }, signal);
     if (role === "voter") {
       const until = margin < 0 ? "has no quorum" : `can lose ${margin} more ${margin === 1 ? "member" : "members"}`;
       this.#log.log("warn", "added a voter that does not run yet", {
@@ -172,14 +180,6 @@ export class MembershipChanges {
     return peerUrls;
   }
 
-  /** The ID depends on the current second. The ID of a removed member can never be used again. */
-  #newId(peerUrls: readonly string[]): MemberId {
-    for (let second = Math.floor(this.#context.clock.wallMs() / 1000); ; second++) {
-      const id = memberIdFor(peerUrls, "", second);
-      if (!this.#context.membership.isRemoved(id)) return id;
-    }
-  }
-
   async remove(id: MemberId, signal?: Signal): Promise<void> {
     const check = (): Refusal | undefined => {
       const view = viewOf(this.#context);
@@ -187,6 +187,7 @@ export class MembershipChanges {
     };
     if (check()?.reason === "LAST_VOTER" && this.#isPromotionNear()) await this.#catchUp(signal);
     refuse(check());
+    if (id === this.#context.lead) await this.#counted(() => this.#leadership.moveFrom(id));
     const isInForce = (): boolean => this.#context.membership.isRemoved(id);
     await this.#queue.propose({ type: ConfChangeType.removeNode, nodeId: id, check, isInForce }, signal);
   }
@@ -219,11 +220,12 @@ export class MembershipChanges {
   /** Changes peer URLs that the caller has checked. @param judgedFor see `UpdateVerdict`. */
   async recordUrls(id: MemberId, peerUrls: readonly string[], judgedFor?: number, signal?: Signal): Promise<void> {
     const member: MemberRecord = { id, peerUrls, isLearner: false, name: "", clientUrls: [] };
-    const context = judgedFor === undefined ? changeContext(member) : markedContext(member, { judgedFor });
+    const context = changeContext(member);
+    const marks = judgedFor === undefined ? {} : { judgedFor };
     const check = (): Refusal | undefined => checkUnchanged(this.#context, judgedFor);
     const isInForce = (): boolean => this.#context.membership.get(id)?.peerUrls.join() === peerUrls.join();
     await this.#queue.propose(
-      { type: ConfChangeType.updateNode, nodeId: id, context, peerUrls, check, isInForce },
+      { type: ConfChangeType.updateNode, nodeId: id, context, marks, peerUrls, check, isInForce },
       signal,
     );
   }

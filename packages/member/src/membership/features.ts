@@ -9,7 +9,7 @@ import { invariant } from "@quorate/base";
 import { compareMinor, RequestKind, type StateMachine, type Version } from "@quorate/state";
 
 /** Members announce these names to each other. Never change the meaning of one. */
-export type Feature = "downgrade" | "large-entries" | "pending-voters";
+export type Feature = "downgrade" | "large-entries" | "operations" | "pending-voters";
 
 interface FeatureRule {
   /** For the text of a refusal. */
@@ -36,6 +36,8 @@ export const features: Readonly<Record<Feature, FeatureRule>> = {
     // Clusters with a high --max-request-bytes rely on such writes, also while a member is down.
     isInUse: () => true,
   },
+  // Only the leader proposes these entries. It checks the cards of the members instead of asking them.
+  operations: { description: "joint changes of members", isImpliedBy: () => false, isInUse: () => false },
   // Every server applies these entries, but only one with this feature promotes the new member by itself.
   "pending-voters": { description: "pending voters", isImpliedBy: () => false, isInUse: () => false },
 };

@@ -1,6 +1,7 @@
 import { LogLimit, type MemberId } from "@quorate/base";
 import { type ConfChange, ConfChangeType, type Entry, EntryType } from "@quorate/raft";
 import type { MemberContext } from "../context.ts";
+import type { Leadership } from "../leadership.ts";
 import type { Requests } from "../requests.ts";
 import type { Refusal } from "./advice.ts";
 import type { ChangeQueue } from "./change-queue.ts";
@@ -15,6 +16,7 @@ export class ForwardedChanges {
   readonly #context: MemberContext;
   readonly #changes: Pick<ChangeQueue, "hasApplied">;
   readonly #requests: Pick<Requests, "proposeOwn">;
+  readonly #leadership: Pick<Leadership, "beginSuccession">;
   readonly #log: LogLimit;
   /** For each sender, its last refused change. */
   readonly #refused: Map<MemberId, { readonly id: bigint; isReporting: boolean }> = new Map();
@@ -23,7 +25,9 @@ export class ForwardedChanges {
     context: MemberContext,
     changes: Pick<ChangeQueue, "hasApplied">,
     requests: Pick<Requests, "proposeOwn">,
+    leadership: Pick<Leadership, "beginSuccession">,
   ) {
+    this.#leadership = leadership;
     this.#context = context;
     this.#changes = changes;
     this.#requests = requests;
@@ -46,12 +50,20 @@ export class ForwardedChanges {
     // The sender may have told its client already.
     if (this.#refused.get(sender)?.id === change.id) return false;
     const refusal = this.#check(change);
-    if (refusal === undefined) return true;
+    if (refusal === undefined) {
+      this.#handOverBefore(change);
+      return true;
+    }
     this.#log.log("warn", "ignored a change of members that another member has proposed", {
       reason: refusal.explanation,
     });
     this.#report(sender, change.id, refusal);
     return false;
+  }
+
+  /** A member of etcd does not move the leader before it proposes its removal. The proposal waits for the next leader. */
+  #handOverBefore({ type, nodeId }: ConfChange): void {
+    if (type === ConfChangeType.removeNode && nodeId === this.#context.localId) this.#leadership.beginSuccession();
   }
 
   #check(change: ConfChange): Refusal | undefined {

@@ -3,7 +3,12 @@ import type { MembershipEffect } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import type { RemoteMember } from "../options.ts";
 
-const effectMessages = { added: "added member", promoted: "promote member", updated: "updated member" } as const;
+const effectMessages = {
+  added: "added member",
+  promoted: "promote member",
+  demoted: "demoted member",
+  updated: "updated member",
+} as const;
 
 /** Tells the transport about the peers whenever the members change. */
 export class PeerUpdater {

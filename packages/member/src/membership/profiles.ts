@@ -26,9 +26,20 @@ export function profileOf({ own }: Pick<StateMachine, "own">, id: MemberId): Pro
   }
 }
 
+/** The row with the zone that an operation has planned for a new member. */
+export const plannedZoneKey = (id: MemberId): string => memberKey("planned-zone", id);
+
+/** Returns the zone that a member has published, or else the one that was planned for it. */
+export function zoneOf(machine: Pick<StateMachine, "own">, id: MemberId): string {
+  return profileOf(machine, id)?.zone || (machine.own.get(plannedZoneKey(id)) ?? "");
+}
+
 /** Tells whether a member has proved a feature. The proof lasts while it is down, and ends if it returns without it. */
 export function supports(context: MemberContext, id: MemberId, feature: Feature): boolean {
   if (id === context.localId) return true;
-  if (context.identity.peer(id).standing === "foreign") return false;
+  const { standing, card } = context.identity.peer(id);
+  if (standing === "foreign") return false;
+  // A member that has not published yet proves this feature with its card. Older cards list no features.
+  if (feature === "operations" && card !== undefined) return card.features?.includes(feature) === true;
   return profileOf(context.storage.machine, id)?.features.includes(feature) === true;
 }

@@ -30,12 +30,15 @@ const lagMsMax = ({ electionMs }: Timing): number => Math.max(1000, electionMs);
 const stableMs = (reconnections: number, { heartbeatMs }: Timing): number =>
   Math.min(healthyAfterMs, 2 * heartbeatMs * 4 ** reconnections);
 
+/** The only reason that ends by itself, however long it takes. */
+export const catchingUp = "is catching up";
+
 /** Returns why a member is not ready, as the end of a sentence about it. Undefined if it is ready. */
 export function whyNotReady(evidence: ReadyEvidence, timing: Timing): string | undefined {
   const { isStarted, connectedMs, reconnections, standing, lagEntries, lagMs } = evidence;
   if (standing === "fenced") return "is fenced";
   if (connectedMs === undefined) return isStarted ? "is not connected" : "has not started";
-  if (lagEntries > lagEntriesMax || lagMs > lagMsMax(timing)) return "is catching up";
+  if (lagEntries > lagEntriesMax || lagMs > lagMsMax(timing)) return catchingUp;
   if (!isStarted) return "is still starting";
   if (connectedMs < stableMs(reconnections, timing)) return "has no stable connection yet";
   return standing === "unknown" ? "has not shown the identity of its disk" : undefined;
@@ -85,6 +88,15 @@ export class Readiness {
       lagMs: this.#lagMs(reached),
     };
     return whyNotReady(evidence, options);
+  }
+
+  /** Tells whether a member counts for the quorum now. Unlike *ready*, this needs no stable connection. */
+  isHealthy(id: MemberId): boolean {
+    const { clock, identity, link, localId, node, options } = this.#context;
+    if (id === localId) return true;
+    const isHeard = clock.nowMs() - identity.peer(id).heardMs <= Math.max(1500, 1.5 * options.electionMs);
+    const match = node.status().progress.find((progress) => progress.id === id)?.match ?? 0;
+    return link.activeSince(id) > 0 && isHeard && match > 0 && this.#lagMs(match) <= lagMsMax(options);
   }
 
   #lagMs(reached: LogIndex): number {

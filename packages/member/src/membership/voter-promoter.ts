@@ -1,13 +1,14 @@
-import { KvError } from "@quorate/api";
+import { isAddition, KvError } from "@quorate/api";
 import { hexId, type MemberId, noMember, RepeatFilter } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
+import { runningOperation } from "../operations/store.ts";
 import { probe } from "./address-probe.ts";
 import { command, label } from "./advice.ts";
 import type { MembershipChanges } from "./changes.ts";
 import { isPendingVoter } from "./pending-voters.ts";
 import { supports } from "./profiles.ts";
-import { Readiness } from "./readiness.ts";
+import type { Readiness } from "./readiness.ts";
 import { healthyAfterMs, viewOf } from "./reconfiguration.ts";
 
 const promotionPollMs = 10;
@@ -22,21 +23,34 @@ export class VoterPromoter {
   readonly #waiting: Map<MemberId, { readonly sinceMs: number; nextMs: number }> = new Map();
   #isStopped = false;
 
-  constructor(context: MemberContext, changes: Pick<MembershipChanges, "promote" | "promoteIf">) {
+  constructor(context: MemberContext, changes: Pick<MembershipChanges, "promote" | "promoteIf">, readiness: Readiness) {
     this.#context = context;
     this.#changes = changes;
     this.#repeats = new RepeatFilter(() => context.clock.nowMs());
-    this.#readiness = new Readiness(context);
+    this.#readiness = readiness;
   }
 
   stop(): void {
     this.#isStopped = true;
   }
 
-  /** Resolves when this member is not a pending voter. Never resolves if it stops before. */
+  /**
+   * Resolves when this member is not a pending voter, and not the only new member of an operation. Several new members may
+   * be started one after the other, so none of them waits. Never resolves if this member stops before.
+   */
   async whenNotPending(): Promise<void> {
     const { clock, localId, storage } = this.#context;
-    while (isPendingVoter(storage.machine, localId)) {
+    const isOnlyNewcomer = (): boolean => {
+      const edits = runningOperation(storage.machine.own)?.plan?.edits ?? [];
+      const [first, second] = edits.filter(isAddition);
+      return (
+        first?.id === localId &&
+        first.action === "add" &&
+        second === undefined &&
+        this.#context.membership.get(localId)?.isLearner === true
+      );
+    };
+    while (isPendingVoter(storage.machine, localId) || isOnlyNewcomer()) {
       await new Promise<void>((resolve) => {
         if (!this.#isStopped) clock.startTimer(promotionPollMs, resolve);
       });
@@ -46,7 +60,6 @@ export class VoterPromoter {
   onTick(): void {
     if (this.#isStopped) return;
     const { clock, membership, storage } = this.#context;
-    this.#readiness.onTick();
     for (const id of this.#waiting.keys()) if (!isPendingVoter(storage.machine, id)) this.#waiting.delete(id);
     for (const member of membership.list()) {
       if (!isPendingVoter(storage.machine, member.id)) continue;

@@ -224,7 +224,8 @@ export class TestCluster {
     const badge = this.#badgeOf(from);
     this.clock.startTimer(deliveryMs, () => {
       const node = this.#target(to);
-      if (node !== undefined && this.#reaches(from, node)) node.running.step(decodeMessage(bytes), "streamed", badge);
+      if (node !== undefined && this.#reaches(from, node))
+        node.running.step(decodeMessage(bytes), "streamed", node.program.features && badge);
     });
   }
 
@@ -249,7 +250,7 @@ export class TestCluster {
           await sink.commit();
         };
         received().then(() => {
-          node.member?.step(decodeMessage(encodeMessage(message)), "streamed", badge);
+          node.member?.step(decodeMessage(encodeMessage(message)), "streamed", node.program.features && badge);
           from.member?.reportSnapshot(message.to, true);
         }, failed);
       } catch {

@@ -8,6 +8,9 @@ export const usageText = `Usage:
   quorate [flags]
     Start a member.
 
+  quorate join CLIENT_URL[,CLIENT_URL...] --name NAME [--replace OLD] [--learner] [flags]
+    Start a new member of a running cluster. With data in its directory, this is an ordinary start.
+
   quorate --version
     Print the version.
 

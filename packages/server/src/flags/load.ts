@@ -7,12 +7,25 @@ import { goQuote } from "./go-values.ts";
 import { helpText, usageText } from "./help.ts";
 import { FlagFailure, type FlagProblem, type Notice, type ServerCommand } from "./outcome.ts";
 import { configFilePath, HelpAsked, parseFlags, parseOwnVariables, parseVariables } from "./parse.ts";
-import { serverFlags, variableOf } from "./table.ts";
+import { findFlag, serverFlags, variableOf } from "./table.ts";
 import { ownFlags } from "./table-own.ts";
 import { unsupportedNotices, verifySupported } from "./unsupported.ts";
+import type { MemberUrl } from "./urls.ts";
 import { FlagValues } from "./values.ts";
 import { advertiseMissing, verify, verifyOlderNames } from "./verify.ts";
 import { type FileProblem, tlsNotices, verifyTls } from "./verify-start.ts";
+
+/** The flags from all sources, before they are checked. */
+export interface GivenFlags {
+  isGiven(name: string): boolean;
+  string(name: string): string;
+  urls(name: string): readonly MemberUrl[];
+  set(name: string, text: string): void;
+  warn(message: string): void;
+}
+
+/** Sets flags that follow from others. Returns the flag that is missing, and why, if there is one. */
+export type CompleteFlags = (flags: GivenFlags) => Pick<FlagProblem, "flag" | "message"> | undefined;
 
 /** Access to the environment of the process. */
 export interface FlagEnvironment {
@@ -23,6 +36,22 @@ export interface FlagEnvironment {
   readonly findMember: FindMember;
   /** Required if a configuration file is given. */
   readonly parseYaml: YamlParser | undefined;
+  readonly completeFlags?: CompleteFlags | undefined;
+}
+
+function complete(values: FlagValues, completeFlags: CompleteFlags, notices: Notice[]): void {
+  const problem = completeFlags({
+    isGiven: (name) => values.isGiven(name),
+    string: (name) => values.string(name),
+    urls: (name) => values.urls(name),
+    set: (name, text) => {
+      const flag = findFlag(name);
+      invariant(flag !== undefined, "a flag is unknown", () => ({ name }));
+      values.read(flag, text, `--${name}`);
+    },
+    warn: (message) => notices.push({ level: "warn", message, fields: {} }),
+  });
+  if (problem !== undefined) throw new FlagFailure({ stage: "verify", ...problem });
 }
 
 function refused(problems: readonly FlagProblem[], notices: readonly Notice[]): ServerCommand {
@@ -121,6 +150,7 @@ function load(args: readonly string[], env: FlagEnvironment, notices: Notice[]):
       }
     }
   }
+  if (env.completeFlags !== undefined) complete(used, env.completeFlags, notices);
   notices.push(...used.notices, ...keepEarlierLocation(used, env.findMember));
   const conflicts = verifyOlderNames(used);
   notices.push(...applyOlderNames(used));

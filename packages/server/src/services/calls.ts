@@ -1,4 +1,4 @@
-import { KvError, ProtoError, Status } from "@quorate/api";
+import { KvError, MembershipMethods, ProtoError, Status } from "@quorate/api";
 import { FileReplacedError, NoSpaceError } from "@quorate/backend";
 import {
   errorText,
@@ -40,6 +40,7 @@ export const requiresLeader = (call: CallBase): boolean => call.metadata.get("ha
 const learnerMethods: ReadonlySet<string> = new Set([
   "/etcdserverpb.Maintenance/Status",
   "/etcdserverpb.Maintenance/Snapshot",
+  ...Object.values(MembershipMethods),
 ]);
 
 /** Checks everything that does not need the request itself. Returns the refusal. */

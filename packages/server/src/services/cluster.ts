@@ -13,10 +13,12 @@ import {
   KvError,
   type Member as ApiMember,
 } from "@quorate/api";
+import type { CallBase } from "@quorate/grpc";
 import { asRequested, type Member } from "@quorate/member";
 import type { MemberRecord } from "@quorate/state";
 import { type CallContext, type Methods, unaryAsync } from "./calls.ts";
 import type { Headers } from "./header.ts";
+import { requesterOf } from "./membership.ts";
 import { promoteHere } from "./promotion.ts";
 
 /** Converts a member to the form of the client API. */
@@ -49,6 +51,9 @@ const short =
     return decode(bytes);
   };
 
+/** Lets the history show the client of a change. */
+const named = (signal: AbortSignal, call: CallBase): AbortSignal => Object.assign(signal, { by: requesterOf(call) });
+
 /** `etcdserverpb.Cluster`. */
 export function registerCluster(server: Methods, context: CallContext, headers: Headers): void {
   const { member } = context;
@@ -56,12 +61,18 @@ export function registerCluster(server: Methods, context: CallContext, headers: 
     header: headers.ofCluster(),
     members: apiMembers(member),
   });
-  unaryAsync(server, context, ClusterMethods.memberAdd, short(decodeMemberAddRequest), async (request, signal) => {
-    const added = await member.changes.add(request.peerUrls, request.isLearner, signal);
-    return encodeMemberAddResponse({ ...list(), member: toApiMember(added) });
-  });
-  unaryAsync(server, context, ClusterMethods.memberRemove, decodeMemberRemoveRequest, async (request, signal) => {
-    await member.changes.remove(request.id, signal);
+  unaryAsync(
+    server,
+    context,
+    ClusterMethods.memberAdd,
+    short(decodeMemberAddRequest),
+    async (request, signal, call) => {
+      const added = await member.changes.add(request.peerUrls, request.isLearner, named(signal, call));
+      return encodeMemberAddResponse({ ...list(), member: toApiMember(added) });
+    },
+  );
+  unaryAsync(server, context, ClusterMethods.memberRemove, decodeMemberRemoveRequest, async (request, signal, call) => {
+    await member.changes.remove(request.id, named(signal, call));
     return encodeMemberRemoveResponse(list());
   });
   unaryAsync(
@@ -69,16 +80,22 @@ export function registerCluster(server: Methods, context: CallContext, headers: 
     context,
     ClusterMethods.memberUpdate,
     short(decodeMemberUpdateRequest),
-    async (request, signal) => {
-      await member.changes.update(request.id, request.peerUrls, signal);
+    async (request, signal, call) => {
+      await member.changes.update(request.id, request.peerUrls, named(signal, call));
       return encodeMemberUpdateResponse(list());
     },
   );
-  unaryAsync(server, context, ClusterMethods.memberPromote, decodeMemberPromoteRequest, async (request, signal) => {
-    if (member.isLeader) await promoteHere(member, context.metrics, request.id, signal);
-    else await member.changes.promote(request.id, signal);
-    return encodeMemberPromoteResponse(list());
-  });
+  unaryAsync(
+    server,
+    context,
+    ClusterMethods.memberPromote,
+    decodeMemberPromoteRequest,
+    async (request, signal, call) => {
+      if (member.isLeader) await promoteHere(member, context.metrics, request.id, named(signal, call));
+      else await member.changes.promote(request.id, signal);
+      return encodeMemberPromoteResponse(list());
+    },
+  );
   unaryAsync(server, context, ClusterMethods.memberList, decodeMemberListRequest, async (request) => {
     if (request.linearizable) await whenLinearizable(member);
     return encodeMemberListResponse(list());

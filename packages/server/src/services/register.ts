@@ -46,7 +46,6 @@ export function registerServices(
   kv.register(server);
   member.storage.events.onQuotaExceeded = () => kv.raiseNoSpace();
   registerCluster(server, context, headers);
-  registerMembership(methods, context, status);
   const serving = new Serving();
   registerMaintenance(server, context, headers, {
     quotaBytes: config.quotaBackendBytes,
@@ -55,6 +54,7 @@ export function registerServices(
   registerDowngrade(server, context, headers);
   registerSnapshot(server, context);
   const streams = new OpenStreams(member, clock);
+  registerMembership(methods, context, status, streams);
   registerHealth(server, context, serving, streams);
   registerWatch(server, context, headers, streams, random, watchOptions(config));
   registerLease(server, context, headers, kv, streams);

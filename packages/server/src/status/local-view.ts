@@ -1,7 +1,15 @@
 /** The status of the cluster from the evidence of this member. */
-import { type ClusterStatusResponse, countVoters, hasQuorum, type MemberHealth, type MemberRole } from "@quorate/api";
+import {
+  type ClusterStatusResponse,
+  countVoters,
+  halvesOf,
+  hasQuorum,
+  isAddition,
+  type MemberHealth,
+  type MemberRole,
+} from "@quorate/api";
 import { type LogIndex, type MemberId, noMember } from "@quorate/base";
-import { isPendingVoter, type Member, profileOf, type RemoteMember } from "@quorate/member";
+import { isPendingVoter, type Member, type RemoteMember, zoneOf } from "@quorate/member";
 import type { ProgressStatus } from "@quorate/raft";
 import { type Evidence, judge } from "./health.ts";
 import { PeerRecords } from "./peer-records.ts";
@@ -108,18 +116,17 @@ export class LocalView {
     const indexes = findings.map(({ fence, index }) => (fence === undefined && leader === noMember ? (index ?? 0) : 0));
     const commitIndex = Math.max(raft.commit, ...indexes);
     const rows = members.map((one, at) => this.#row(one, findings[at] as Findings, commitIndex));
-    const counted = (ids: readonly MemberId[]) =>
-      ids.map((id) => {
+    const counted = (half: readonly MemberHealth[]) =>
+      half.map(({ id }) => {
         const found = findings[members.findIndex((one) => one.id === id)];
         return { zone: "", isHealthy: found !== undefined && found.fence === undefined && found.silence === undefined };
       });
-    const voters = rows.filter(({ role }) => role === "voter").map(({ id }) => id);
     const isLed = nowMs - this.#leaderSeenMs <= electionTimeouts * member.options.electionMs;
-    const isQuorate = isLed && hasQuorum([counted(voters), counted(raft.config.votersOutgoing)]);
+    const isQuorate = isLed && hasQuorum(halvesOf(rows).map(counted));
     return {
       header: { clusterId: member.clusterId, memberId: member.id, revision: 0, raftTerm: raft.term },
       leader: isQuorate || leader !== member.id ? leader : noMember,
-      ...countVoters(rows, isQuorate, raft.config.votersOutgoing),
+      ...countVoters(rows, isQuorate),
       members: rows,
       commitIndex,
       missingGuarantees: missingGuarantees(rows),
@@ -189,11 +196,13 @@ export class LocalView {
     const asLearner = isPendingVoter(member.machine, id) ? "pending-voter" : "learner";
     const role: MemberRole = one.isLearner ? asLearner : "voter";
     const isLed = this.leader !== noMember;
+    const planned = member.operations.running?.plan?.edits.find((edit) => edit.id === id && isAddition(edit));
     return {
       id,
-      name: one.name || (id === member.id ? member.options.name : ""),
+      name: one.name || (id === member.id ? member.options.name : (planned?.member ?? "")),
       role,
-      zone: found.zone ?? profileOf(member.machine, id)?.zone ?? one.zone ?? "",
+      half: member.machine.membership.halfOf(id),
+      zone: found.zone || zoneOf(member.machine, id) || (one.zone ?? ""),
       ...judge({
         ...found,
         // The first members have their names from the flags.

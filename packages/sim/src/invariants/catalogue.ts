@@ -28,6 +28,7 @@ export type InvariantId =
   | "I20"
   | "I21"
   | "I22"
+  | "I23"
   | "G1"
   | "G2"
   | "G3"
@@ -131,6 +132,10 @@ export const invariants: Readonly<Record<InvariantId, Invariant>> = {
   },
   I22: {
     statement: "No member is fenced or stopped by mistake. A member that must give way stops.",
+    source: "this project",
+  },
+  I23: {
+    statement: "One operation runs at a time. Each has one start and one outcome, and this outcome is true.",
     source: "this project",
   },
   G1: {

@@ -79,13 +79,13 @@ export class InvariantChecks {
   readonly #ids: Map<string, MemberId> = new Map();
   readonly #logs: Map<MemberId, MemberLog> = new Map();
 
-  constructor(globalLog: GlobalLog, model: KeyValueModel, joint: boolean) {
+  constructor(globalLog: GlobalLog, model: KeyValueModel) {
     this.#globalLog = globalLog;
     this.#model = model;
     this.#completeness = new LeaderCompleteness(globalLog);
     this.#state = new StateMachineSafety(globalLog, model);
     this.#oneChange = new OneChange(globalLog);
-    this.#agreement = new MembershipAgreement(joint);
+    this.#agreement = new MembershipAgreement();
     this.reads = new Reads(model);
     this.amnesia = new Amnesia(globalLog);
   }
@@ -311,7 +311,8 @@ export class InvariantChecks {
       view.config = member.raftStatus().config;
       // While another snapshot waits for its installation, raft is ahead of the state. The stored configuration
       // belongs to the state.
-      const stored = member.machine.appliedState.confState ?? view.config;
+      const isInstalling = member.counters().snapshotsInstalling > 0 || member.raftStatus().firstIndex > applied + 1;
+      const stored = isInstalling ? (member.machine.appliedState.confState ?? view.config) : view.config;
       this.#agreement.onConfig(name, changeIndex, membership, stored);
       view.changeIndex = changeIndex;
       this.#checkOverlap();

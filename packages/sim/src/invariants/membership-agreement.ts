@@ -22,12 +22,6 @@ const describeMembers = (membership: Membership): string =>
 export class MembershipAgreement {
   readonly #known: Map<LogIndex, string> = new Map();
   readonly #removed: Set<MemberId> = new Set();
-  /** A joint change changes votes, but not the recorded learners. */
-  readonly #joint: boolean;
-
-  constructor(joint: boolean) {
-    this.#joint = joint;
-  }
 
   /** @param changeIndex index of the last change of members that was applied. */
   onConfig(name: string, changeIndex: LogIndex, membership: Membership, config: ConfState): void {
@@ -41,13 +35,6 @@ export class MembershipAgreement {
       check(!this.#removed.has(id) || membership.removed().includes(id) === false, "I11", () => `${hexId(id)} is back`);
     }
     const implied = membership.confState();
-    if (this.#joint) {
-      const all = [...config.voters, ...config.learners, ...config.votersOutgoing, ...config.learnersNext];
-      const ids = [...new Set(all)].map(hexId).sort().join();
-      const recorded = [...implied.voters, ...implied.learners].map(hexId).sort().join();
-      check(ids === recorded, "I11", () => `${name} records the members ${recorded}, raft has ${ids}`);
-      return;
-    }
     check(
       describeConfState(implied) === describeConfState(config),
       "I11",

@@ -1,20 +1,11 @@
 import { errorText, hexId, type MemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import {
-  type ConfChangeSingle,
-  ConfChangeType,
-  encodeConfChangeV2,
-  EntryType,
-  type Message,
-  MessageType,
-  newEntry,
-  newMessage,
-} from "@quorate/raft";
 import { RandomStream } from "../time/random-stream.ts";
 import { EventKind } from "../time/scheduler.ts";
 import type { SimNode } from "../machine/node.ts";
 import type { OperatorKind } from "../plan.ts";
 import { Maintenance } from "./maintenance.ts";
+import { Reconfigurations } from "./reconfigurations.ts";
 import type { World } from "../world.ts";
 
 /** Maximum number of machines in a run. */
@@ -36,6 +27,7 @@ export class Operators {
   /** Members whose disk is lost. Operators remove them. */
   readonly #lost: Map<SimNode, MemberId> = new Map();
   readonly #maintenance: Maintenance;
+  readonly #reconfigurations: Reconfigurations;
   #removingUntilUs = 0;
   #asked = 0;
 
@@ -43,6 +35,7 @@ export class Operators {
     this.world = world;
     this.#random = new RandomStream(world.plan.seed, "operators");
     this.#maintenance = new Maintenance(world);
+    this.#reconfigurations = new Reconfigurations(world, this);
   }
 
   start(): void {
@@ -66,15 +59,14 @@ export class Operators {
     return this.#asked > this.succeeded + this.failed;
   }
 
-  /** Whether all added members run. */
+  /** Whether all added members run, and all operations have ended. */
   get settled(): boolean {
     const members = this.#mostAdvanced()?.machine.membership;
     if (members === undefined) return false;
     for (const node of this.#joining) {
       if (!node.isUp && members.list().some(({ peerUrls }) => peerUrls.includes(node.url))) return false;
     }
-    if (this.world.plan.operators.includes("joint") && this.#demoted().length > 0) return false;
-    return true;
+    return members.joint === undefined && this.#mostAdvanced()?.operations.running === undefined;
   }
 
   #later(): void {
@@ -155,7 +147,7 @@ export class Operators {
         this.#update(member);
         return;
       case "joint":
-        this.#swap();
+        this.#reconfigurations.act(member);
         return;
       case "moveLeader":
         this.#moveLeader();
@@ -163,11 +155,17 @@ export class Operators {
     }
   }
 
-  #add(member: Member, isLearner: boolean): void {
+  newMachine(): SimNode | undefined {
     const { world } = this;
-    if (world.nodes.length >= machinesMax || member.machine.membership.list().length >= 7) return;
+    if (world.nodes.length >= machinesMax) return undefined;
     const node = world.addNode(`m${world.nodes.length + 1}`, { state: "existing", cluster: new Map() });
     this.#joining.add(node);
+    return node;
+  }
+
+  #add(member: Member, isLearner: boolean): void {
+    const node = member.machine.membership.list().length >= 7 ? undefined : this.newMachine();
+    if (node === undefined) return;
     const what = isLearner ? "learner" : "voter";
     this.follow(`add ${node.name} as ${what} at ${member.options.name}`, member.changes.add([node.url], isLearner));
   }
@@ -191,37 +189,6 @@ export class Operators {
     this.follow(`move leader to ${hexId(target.id)}`, leader.leadership.moveTo(target.id));
   }
 
-  /** Returns the members that are recorded as voters but are learners in Raft's configuration. */
-  #demoted(): MemberId[] {
-    const member = this.#mostAdvanced();
-    if (member === undefined) return [];
-    const { learners } = member.raftStatus().config;
-    return learners.filter((id) => member.machine.membership.get(id)?.isLearner === false);
-  }
-
-  /** Demotes one voter, and promotes the ones that were demoted before, in one joint change. */
-  #swap(): void {
-    const leader = this.world.leader()?.member;
-    if (leader === undefined) return;
-    const back = this.#demoted();
-    const { voters } = leader.raftStatus().config;
-    const out = this.finishing || voters.length < 3 ? undefined : this.#random.pickAny(voters);
-    const changes: ConfChangeSingle[] = back.map((nodeId) => ({ type: ConfChangeType.addNode, nodeId }));
-    if (out !== undefined) changes.push({ type: ConfChangeType.addLearnerNode, nodeId: out });
-    if (changes.length > 0) this.proposeJoint(leader, changes);
-  }
-
-  /** Lets the leader propose a joint change, as if another member had forwarded it. */
-  proposeJoint(leader: Member, changes: readonly ConfChangeSingle[]): void {
-    const transition = changes.length > 1 ? this.#random.pick([0, 1] as const) : 0;
-    const data = encodeConfChangeV2({ transition, changes, context: new Uint8Array(0) });
-    const from = leader.machine.membership.list().find(({ id }) => id !== leader.id)?.id ?? leader.id;
-    const entry = newEntry(EntryType.confChangeV2, 0, 0, data);
-    const message: Message = { ...newMessage(MessageType.prop, leader.id, from, 0), entries: [entry] };
-    this.world.note(`joint change: ${changes.map(({ type, nodeId }) => `${type} ${hexId(nodeId)}`).join(", ")}`);
-    leader.step(message);
-  }
-
   /** The disk of a member is lost. Operators remove the member and add another machine. */
   replace(node: SimNode, id: MemberId): void {
     node.isRetired = true;
@@ -241,17 +208,17 @@ export class Operators {
     if (mostAdvanced === undefined) return;
     for (const node of this.#joining) this.#maybeBoot(node, mostAdvanced);
     this.#removeLost(mostAdvanced);
-    if (!this.finishing || this.#lostCount > 0) return;
-    if (this.world.plan.operators.includes("joint")) this.#swap();
   }
 
   /** Starts a new machine after its member was added, with the list of members that the most advanced member has. */
   #maybeBoot(node: SimNode, mostAdvanced: Member): void {
-    if (node.isAlive || node.starts > 0 || node.downReason === "removed") return;
+    // An operation changes the members while the machine starts, and a list that is outdated is refused.
+    const hasNoLog = node.starts === 0 || (node.downReason === "refused" && node.data.owner === undefined);
+    if (node.isAlive || !hasNoLog || node.downReason === "removed") return;
     const list = mostAdvanced.machine.membership.list();
     if (!list.some(({ peerUrls }) => peerUrls.includes(node.url))) return;
     node.initialCluster = { state: "existing", cluster: this.world.clusterAsSeenBy(mostAdvanced) };
-    node.boot();
+    if (node.starts === 0) node.boot();
   }
 
   #removeLost(mostAdvanced: Member): void {

@@ -1,3 +1,4 @@
+import type { MemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { isLaterDisk } from "../histories/data-facts.ts";
 import type { SimNode } from "../machine/node.ts";
@@ -22,16 +23,20 @@ export function whyLeaderIsDue(world: World): string | undefined {
   });
   const holder = present.find(({ data, member }) => member?.isLearner === false && data.last?.contains(origin.applied));
   if (holder?.member === undefined) return undefined;
-  const { voters } = holder.member.raftStatus().config;
+  const { config } = holder.member.raftStatus();
+  const voters = [...config.voters, ...config.votersOutgoing];
   // Members that lag behind have other lists, and each of them must find a quorum.
-  const hasQuorum = (member: Member): boolean => {
-    const listed = member.machine.membership.list().filter(({ isLearner }) => !isLearner);
-    const found = present.filter((node) =>
-      listed.some(({ id, peerUrls }) => id === node.data.owner?.id && world.network.hostAt(peerUrls) === node),
-    );
-    const intact = found.filter(({ data }) => data.rollback === undefined);
+  const hasQuorum = ({ machine: { membership } }: Member): boolean => {
+    const listed = membership.list().filter(({ isLearner }) => !isLearner);
+    const found = listed.flatMap(({ id, peerUrls }) => {
+      const node = present.find((one) => id === one.data.owner?.id && world.network.hostAt(peerUrls) === one);
+      return node === undefined ? [] : { id, isIntact: node.data.rollback === undefined };
+    });
+    const { voters: incoming, votersOutgoing } = membership.confState();
+    const isSound = (half: readonly MemberId[]): boolean =>
+      half.length === 0 || found.filter(({ id, isIntact }) => isIntact && half.includes(id)).length > half.length / 2;
     // A copy may wait for all other voters.
-    return intact.length > listed.length / 2 || found.length === listed.length;
+    return (listed.length > 0 && isSound(incoming) && isSound(votersOutgoing)) || found.length === listed.length;
   };
   const members = present.flatMap(({ member }) => (member !== undefined && voters.includes(member.id) ? [member] : []));
   return members.length > 0 && members.every(hasQuorum) ? "a quorum of the voters has its data" : undefined;

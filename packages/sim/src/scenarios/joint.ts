@@ -1,5 +1,6 @@
 /** Joint changes: M41. */
-import { type ConfChangeSingle, ConfChangeType } from "@quorate/raft";
+import { newApplyRequest, newMemberEdit } from "@quorate/api";
+import { EntryType } from "@quorate/raft";
 import { expectSameMembers } from "./expectations.ts";
 import { join } from "./join.ts";
 import type { Scenario } from "./scenario-cluster.ts";
@@ -9,7 +10,8 @@ const inJoint = (config: { readonly votersOutgoing: readonly unknown[] }): boole
 /** Changes the voters from {a, b, c} to {a, b, m4}. */
 const lostLeader: Scenario = {
   id: "M41",
-  title: "a joint change without its leader can prevent elections until the leader returns, and then completes",
+  title:
+    "a joint change completes without its leader, although the longest log belongs to a learner that does not know of it",
   members: 3,
   plan: { operators: ["joint"], latencyUs: 300, latencyJitterUs: 100 },
   run: async (cluster) => {
@@ -22,12 +24,18 @@ const lostLeader: Scenario = {
     cluster.kill(b);
     // Delays the responses of c, so that m4 has more entries before any of them is committed.
     cluster.link(c, a).delayUs = 400_000;
-    const changes: ConfChangeSingle[] = [
-      { type: ConfChangeType.addNode, nodeId: cluster.id("m4") },
-      { type: ConfChangeType.addLearnerNode, nodeId: cluster.id(c) },
+    const edits = [
+      { ...newMemberEdit(), action: "promote", member: "m4" },
+      { ...newMemberEdit(), action: "demote", member: c },
     ];
-    const index = cluster.node(a).log.last + 1;
-    cluster.operators.proposeJoint(memberA, changes);
+    const request = { ...newApplyRequest(), id: "swap", edits, allowLowerTolerance: true };
+    cluster.operators.follow("swap", memberA.operations.apply(request));
+    const { log } = cluster.node(a);
+    await cluster.until(
+      "the joint change to be proposed",
+      () => log.entryAt(log.last)?.type === EntryType.confChangeV2,
+    );
+    const index = log.last;
     await cluster.until("the change to be in all logs", () => cluster.node(c).log.last >= index && d.log.last >= index);
     cluster.cut(a, c);
     for (let i = 0; i < 3; i++) cluster.put(a, "x", String(i)).catch(() => undefined);
@@ -44,15 +52,9 @@ const lostLeader: Scenario = {
     await cluster.bootAndWait(b);
     cluster.heal();
     // The member with the longest log believes that it is a learner, and the others need its vote.
-    await cluster.wait(10_000);
-    cluster.expect(
-      cluster.leaderNow() === undefined,
-      "M41",
-      "somebody was elected after all: this needs another title",
-    );
-    await cluster.bootAndWait(a);
     await cluster.leader(10_000);
     await cluster.mustPut("after", "1");
+    await cluster.bootAndWait(a);
     await cluster.until("the joint configuration to be left", () =>
       cluster.world.runningMembers().every((member) => !inJoint(member.raftStatus().config)),
     );

@@ -1,0 +1,128 @@
+/** Checks the edits that an operator has typed against the present members. */
+import { hexId, noMember, parseHexId } from "@quorate/base";
+import { memberText, shellWord } from "../advice.ts";
+import { KvError, type KvErrorCode, type RefusalReason } from "../errors.ts";
+import type { MemberEdit } from "../gen/quorate.gen.ts";
+import { type LayoutMember, nameOrId } from "./layout.ts";
+
+export type EditAction = "add" | "add-learner" | "remove" | "promote" | "demote";
+
+const editsMax = 32;
+const urlsMax = 8;
+/** Names and zones stand in `--initial-cluster` and in `NAME=URL@ZONE`. */
+const word = /^[^\s,=@\p{C}-][^,=@\p{C}]{0,62}$/u;
+const httpUrl = /^https?:\/\/(?<host>\[[\da-f:.]+\]|[\w.-]{1,253}):(?<port>\d{1,5})$/i;
+const unixUrl = /^unixs?:\/\/[\w./:-]{1,200}$/;
+
+export const isAddition = ({ action }: MemberEdit): boolean => action === "add" || action === "add-learner";
+
+/** Returns an edit as the flag of `member apply`. */
+export function editText(edit: MemberEdit): string {
+  const { action, member, peerUrls, zone } = edit;
+  const place = peerUrls.length === 0 ? "" : `=${peerUrls.join()}${zone === "" ? "" : `@${zone}`}`;
+  return `--${action} ${shellWord(member + place)}`;
+}
+
+const quoted = (text: string): string => JSON.stringify(text.slice(0, 100)).replaceAll("`", "\\u0060");
+
+function refuse(code: KvErrorCode, explanation: string, reason?: RefusalReason, about?: LayoutMember): never {
+  throw new KvError(code, { explanation, reason, details: about === undefined ? {} : { member: hexId(about.id) } });
+}
+
+function checkUrl(url: string): void {
+  if (unixUrl.test(url)) return;
+  const { host, port } = httpUrl.exec(url)?.groups ?? {};
+  if (host === undefined || Number(port) < 1 || Number(port) > 65_535) {
+    const form = "It needs http or https, a host and a port, and has no path. Example: http://10.0.0.4:2380.";
+    refuse("memberBadUrls", `${quoted(url)} is not a peer URL. ${form}`);
+  }
+  if (host === "0.0.0.0" || host === "[::]") {
+    refuse("memberBadUrls", `Members cannot connect to ${url}. Give the address or the name of the machine.`);
+  }
+}
+
+function newMember(edit: MemberEdit): MemberEdit {
+  const rule = 'It has 1 to 63 characters, no ",", "=" or "@", and does not begin with "-".';
+  if (!word.test(edit.member)) refuse("badEdits", `${quoted(edit.member)} cannot be the name of a member. ${rule}`);
+  if (edit.zone !== "" && !word.test(edit.zone)) refuse("badEdits", `${quoted(edit.zone)} cannot be a zone. ${rule}`);
+  const peerUrls = [...new Set(edit.peerUrls)].sort();
+  if (peerUrls.length === 0 || peerUrls.length > urlsMax) {
+    refuse("memberBadUrls", `A new member needs 1 to ${urlsMax} peer URLs, as in ${edit.member}=http://10.0.0.4:2380.`);
+  }
+  for (const url of peerUrls) checkUrl(url);
+  return { ...edit, peerUrls, id: noMember };
+}
+
+/** Returns the member that a name or a hexadecimal ID means. */
+function findMember(members: readonly LayoutMember[], given: string): LayoutMember {
+  const id = parseHexId(given.replace(/^0+(?=.)/, ""));
+  const meant = members.filter((member) => member.id === id || (given !== "" && member.name === given));
+  const [found] = meant;
+  if (found === undefined) {
+    const all = members.slice(0, 9).map(memberText).join(", ");
+    refuse("memberNotFound", `No member has the name or the ID ${quoted(given)}. The members are ${all}.`);
+  }
+  if (meant.length === 1) return found;
+  return refuse("badEdits", `${quoted(given)} means ${meant.map(memberText).join(" and ")}. Give the ID instead.`);
+}
+
+function knownMember(members: readonly LayoutMember[], edit: MemberEdit): MemberEdit {
+  const { action } = edit;
+  if (action !== "remove" && action !== "promote" && action !== "demote") {
+    refuse("badEdits", `${quoted(action)} is no action. Use add, add-learner, remove, promote or demote.`);
+  }
+  const found = findMember(members, edit.member);
+  if (action === "promote" && found.role === "voter") {
+    refuse("memberNotLearner", `${memberText(found)} is a voter already. Leave this edit out.`, undefined, found);
+  }
+  if (action === "demote" && found.role !== "voter") {
+    refuse("badEdits", `${memberText(found)} has no vote to lose. Leave this edit out.`, undefined, found);
+  }
+  return { action, member: nameOrId(found), id: found.id, peerUrls: [], zone: "" };
+}
+
+function checkFree(edit: MemberEdit, staying: readonly LayoutMember[], earlier: readonly MemberEdit[]): void {
+  const sharesUrl = ({ peerUrls }: Pick<LayoutMember, "peerUrls">): boolean =>
+    peerUrls.some((url) => edit.peerUrls.includes(url));
+  const replace = (holder: LayoutMember): string => `or replace that member with --remove ${hexId(holder.id)}.`;
+  const atUrl = staying.find(sharesUrl);
+  if (atUrl !== undefined) {
+    const taken = `${memberText(atUrl)} is at ${atUrl.peerUrls.join()} already.`;
+    refuse("peerUrlExist", `${taken} Choose another URL, ${replace(atUrl)}`, undefined, atUrl);
+  }
+  const named = staying.find(({ name }) => name === edit.member);
+  if (named !== undefined) {
+    refuse(
+      "changeRefused",
+      `${memberText(named)} has this name. Choose another, ${replace(named)}`,
+      "NAME_TAKEN",
+      named,
+    );
+  }
+  if (earlier.some((other) => sharesUrl(other) || other.member === edit.member)) {
+    refuse("badEdits", `Two new members have the name or a URL of ${edit.member}. Give each its own.`);
+  }
+}
+
+/**
+ * Returns the edits with the IDs and names of their members. New members have no ID yet.
+ *
+ * @throws KvError that explains the first edit that does not fit.
+ */
+export function resolveEdits(members: readonly LayoutMember[], given: readonly MemberEdit[]): MemberEdit[] {
+  if (given.length === 0 || given.length > editsMax) {
+    refuse("badEdits", `Give 1 to ${editsMax} edits: --add, --add-learner, --remove, --promote or --demote.`);
+  }
+  const edits = given.map((edit) => (isAddition(edit) ? newMember(edit) : knownMember(members, edit)));
+  const twice = edits.find(({ id }, at) => id !== noMember && edits.findIndex((other) => other.id === id) !== at);
+  if (twice !== undefined) refuse("badEdits", `Two edits name ${quoted(twice.member)}. Give one for each member.`);
+  const actionOf = ({ id }: LayoutMember): string | undefined => edits.find((edit) => edit.id === id)?.action;
+  const staying = members.filter((member) => actionOf(member) !== "remove");
+  const additions = edits.filter(isAddition);
+  for (const [at, edit] of additions.entries()) checkFree(edit, staying, additions.slice(0, at));
+  const keepsVoter = staying.some((member) => member.role === "voter" && actionOf(member) !== "demote");
+  if (!keepsVoter && !edits.some(({ action }) => action === "add" || action === "promote")) {
+    refuse("notEnoughStarted", "No voter would be left, so the cluster would end. Keep or add one.", "LAST_VOTER");
+  }
+  return edits;
+}

@@ -1,0 +1,67 @@
+/** The members of a cluster as the planner sees them, and what such a configuration survives. */
+import { crc32cUpdate, hexId, type MemberId, utf8Encode } from "@quorate/base";
+import { halvesOf } from "../cluster-status.ts";
+import type { ClusterStatusResponse, MemberHealth, PlanStep } from "../gen/quorate.gen.ts";
+import { quorumOf, toleranceOf } from "../tolerance.ts";
+
+export interface LayoutMember extends Readonly<Pick<MemberHealth, "id" | "name" | "role" | "half" | "zone">> {
+  readonly peerUrls: readonly string[];
+  readonly isHealthy: boolean;
+}
+
+export interface Layout {
+  readonly members: readonly LayoutMember[];
+  readonly leader: MemberId;
+  /** Whether voters must change one at a time. */
+  readonly isSingleSteps: boolean;
+}
+
+/** Returns the layout of a cluster whose members cannot drive an operation. */
+export function layoutOfStatus({ members, leader }: ClusterStatusResponse): Layout {
+  // A member that restarts often still votes.
+  const isUp = ({ state }: MemberHealth): boolean => state === "healthy" || state === "crash-looping";
+  return { members: members.map((row) => ({ ...row, isHealthy: isUp(row) })), leader, isSingleSteps: true };
+}
+
+export const nameOrId = ({ name, id }: Pick<LayoutMember, "name" | "id">): string => name || hexId(id);
+
+/** Sorts `m2` before `m10`. The order does not depend on the locale, because members store the result. */
+export function namesOf(members: readonly LayoutMember[]): string[] {
+  return members.map(nameOrId).sort((a, b) => a.length - b.length || (a < b ? -1 : 1));
+}
+
+/** Describes a configuration as a step without an action. */
+export function stateOf(members: readonly LayoutMember[]): PlanStep {
+  const halves = halvesOf(members);
+  const tight = halves
+    .map((half) => half.filter(({ isHealthy }) => isHealthy))
+    .filter((up, at) => up.length <= quorumOf(halves[at]?.length ?? 0));
+  return {
+    action: "",
+    description: "",
+    voters: namesOf(halves[0] ?? []),
+    outgoing: namesOf(halves[1] ?? []),
+    canLose: toleranceOf(halves),
+    mustBeUp: namesOf([...new Set(tight.flat())]),
+    reversible: true,
+  };
+}
+
+/** Tells whether `after` survives fewer members or fewer zones than `before`. */
+export function survivesLess(after: PlanStep | undefined, before: PlanStep | undefined): boolean {
+  return (["members", "zones"] as const).some((kind) => (after?.canLose?.[kind] ?? 0) < (before?.canLose?.[kind] ?? 0));
+}
+
+/** Returns a text such as `1 member or 0 zones`. */
+export function canLoseText(state: PlanStep | undefined): string {
+  const { members = 0, zones = 0 } = state?.canLose ?? {};
+  return `${members} member${members === 1 ? "" : "s"} or ${zones} zone${zones === 1 ? "" : "s"}`;
+}
+
+/** Returns `ID:role:checksum of the URLs` for each member. */
+export function configurationOf(members: readonly LayoutMember[]): string {
+  return members
+    .map(({ id, role, peerUrls }) => `${hexId(id)}:${role}:${crc32cUpdate(0, utf8Encode(peerUrls.join()))}`)
+    .sort()
+    .join();
+}

@@ -1,0 +1,213 @@
+/** The commands member plan, apply, replace, cancel and history. */
+import { checkTolerance, type MemberEdit, type Operation, type Plan } from "@quorate/api";
+import { AbortError } from "@quorate/base";
+import { type ChangeRequest, type Client, type Edit, isUnsupported } from "@quorate/client";
+import { CommandError, Exit } from "../io.ts";
+import type { Option } from "../pflag.ts";
+import { historyText, operationJson, outcomeText, planJson, planText } from "../print/operations.ts";
+import type { CtlCommand } from "./command.ts";
+import { type Context, toCommandError } from "./context.ts";
+import { editOptions, editsOf, replacementOf } from "./member-edits.ts";
+import { joinLine, OperationView } from "./operation-view.ts";
+
+const flag = (name: string, help: string): Option => ({ name, kind: "bool", fallback: "false", help });
+
+const applyOptions: readonly Option[] = [
+  { ...flag("yes", "Do not ask"), letter: "y" },
+  { name: "id", kind: "string", fallback: "", help: "Name of the operation. A repeated name gives the first outcome" },
+  flag("no-wait", "Return when the cluster has stored the operation"),
+  flag("allow-lower-tolerance", "Allow a final configuration that survives less than the present one"),
+  {
+    name: "wait-timeout",
+    kind: "duration",
+    fallback: "10m",
+    help: "Give up and remove the new learners if a member does not run for this time",
+  },
+];
+
+type Form = "simple" | "table" | "json";
+
+function formOf({ options }: Context): Form {
+  const form = options.string("write-out");
+  if (form === "simple" || form === "table" || form === "json") return form;
+  throw new CommandError(Exit.badFeature, "unsupported output format", "Use -w simple, table or json.");
+}
+
+const printJson = (c: Context, value: object): void => c.io.out(`${JSON.stringify(value)}\n`);
+
+/** Waits for a call that only a cluster of Quorate has. */
+async function askQuorate<T>(call: Promise<T>, instead: string): Promise<T> {
+  try {
+    return await call;
+  } catch (error) {
+    if (!isUnsupported(error)) throw toCommandError(error);
+    throw new CommandError(
+      Exit.badFeature,
+      "members run etcd or an earlier release of Quorate, which store no operations",
+      instead,
+    );
+  }
+}
+
+async function confirm({ io, options }: Context): Promise<void> {
+  if (options.bool("yes")) return;
+  io.err("\nApply this plan? [y/N] ");
+  const answer = await io.readLine();
+  if (/^y(es)?$/i.test(answer?.trim() ?? "")) return;
+  io.err(answer === undefined ? "\n" : "");
+  throw new CommandError(Exit.error, "the plan was not confirmed", "Nothing was changed. Answer y, or add --yes.");
+}
+
+/** Shows the plan, and asks. Returns undefined for the ID of an earlier operation, whose edits may be done. */
+async function agreeOnPlan(
+  c: Context,
+  client: Client,
+  request: ChangeRequest,
+  print: (text: string) => void,
+): Promise<Plan | undefined> {
+  const { id = "", edits, allowLowerTolerance = false } = request;
+  if (id !== "" && (await askQuorate(client.membership.history(), "Leave out --id.")).some((one) => one.id === id))
+    return undefined;
+  const plan = await c.ask(client.membership.plan(edits));
+  print(planText(plan, formOf(c) === "table"));
+  await c.ask(Promise.resolve().then(() => checkTolerance(plan, { allowLowerTolerance })));
+  await confirm(c);
+  print("\n");
+  return plan;
+}
+
+/** Returns the last state of the operation. */
+async function follow(
+  c: Context,
+  client: Client,
+  request: ChangeRequest,
+  view: OperationView,
+): Promise<Operation | undefined> {
+  const interruption = new AbortController();
+  const stopListening = c.io.onInterrupt(() => interruption.abort());
+  const ticks = setInterval(() => view.onTick(), 500);
+  let last: Operation | undefined;
+  try {
+    for await (last of client.membership.change(request, { signal: interruption.signal })) view.show(last);
+    return last;
+  } catch (error) {
+    if (isUnsupported(error)) await askQuorate(Promise.reject(error), "Leave out --id.");
+    const failure =
+      error instanceof AbortError ? new CommandError(Exit.interrupted, "interrupted") : toCommandError(error);
+    if (last === undefined || last.id === "") throw failure;
+    const next = `Operation ${last.id} goes on in the cluster. \`quoratectl member history\` shows its state, and \`quoratectl member cancel\` ends it.`;
+    throw new CommandError(failure.exitCode, failure.message, [failure.explanation ?? [], next].flat().join("\n"));
+  } finally {
+    clearInterval(ticks);
+    stopListening();
+    view.clear();
+  }
+}
+
+function requestOf({ io, options }: Context, edits: readonly Edit[]): ChangeRequest {
+  if (options.given("id") && options.string("id") === "") throw new CommandError(Exit.badArgs, "--id is empty");
+  const waitTimeoutMs = Math.round(options.number("wait-timeout"));
+  if (waitTimeoutMs < 1) throw new CommandError(Exit.badArgs, "--wait-timeout must be positive, for example 10m");
+  return {
+    edits,
+    id: options.string("id"),
+    allowLowerTolerance: options.bool("allow-lower-tolerance"),
+    waitTimeoutMs,
+    requestedBy: io.variables["SUDO_USER"] ?? io.variables["USER"] ?? io.variables["USERNAME"] ?? "",
+  };
+}
+
+async function applyEdits(c: Context, edits: readonly Edit[]): Promise<number> {
+  const isJson = formOf(c) === "json";
+  // Standard output then has one JSON value, at the end.
+  const print = (text: string): void => (isJson ? c.io.err(text) : c.io.out(text));
+  const wanted = requestOf(c, edits);
+  const client = await c.lastingClient();
+  const plan = await agreeOnPlan(c, client, wanted, print);
+  const request = { ...wanted, configuration: plan?.configuration ?? "" };
+  const { members } = await c.ask(client.clusterStatus());
+  // The change may remove the only endpoint.
+  await client.findMembers();
+  const startLine = (edit: MemberEdit, operation: Operation): string => joinLine(edit, operation, members, c.endpoints);
+  const view = new OperationView(c.io, print, startLine);
+  const instead = "Nothing was changed. Leave out --no-wait, so that this tool takes the steps.";
+  const operation = c.options.bool("no-wait")
+    ? await askQuorate(client.membership.apply(request), instead)
+    : await follow(c, client, request, view);
+  if (operation === undefined) return Exit.error;
+  if (c.options.bool("no-wait")) view.show(operation);
+  const added = (operation.plan?.edits ?? []).filter(({ peerUrls }) => peerUrls.length > 0);
+  if (isJson)
+    printJson(c, { ...operationJson(operation), startLines: added.map((edit) => startLine(edit, operation)) });
+  if (operation.state === "failed" || operation.state === "cancelled")
+    throw new CommandError(Exit.error, outcomeText(operation));
+  if (!isJson) print(`${outcomeText(operation)}\n`);
+  return Exit.success;
+}
+
+const plan: CtlCommand = {
+  path: ["member", "plan"],
+  usage: "<edits>",
+  help: "Shows the steps of a change of members, and what the cluster survives after each; changes nothing",
+  options: editOptions,
+  async run(c) {
+    const [form, edits] = [formOf(c), editsOf(c)];
+    const made = await c.ask((await c.client()).membership.plan(edits));
+    if (form === "json") printJson(c, planJson(made));
+    else c.io.out(planText(made, form === "table"));
+    return Exit.success;
+  },
+};
+
+const apply: CtlCommand = {
+  path: ["member", "apply"],
+  usage: "<edits> [options]",
+  help: "Adds, removes, promotes and demotes members in one change: shows the plan, asks, and executes it",
+  options: [...editOptions, ...applyOptions],
+  run: async (c) => await applyEdits(c, editsOf(c)),
+};
+
+const replace: CtlCommand = {
+  path: ["member", "replace"],
+  usage: "<old name or ID> <NAME=PEER_URL[@ZONE]> [options]",
+  help: "Replaces a member by a new one in one change",
+  options: applyOptions,
+  run: async (c) => await applyEdits(c, replacementOf(c)),
+};
+
+const cancel: CtlCommand = {
+  path: ["member", "cancel"],
+  usage: "[operation ID]",
+  help: "Ends the running change of members, and removes its learners",
+  options: [],
+  async run(c) {
+    const form = formOf(c);
+    if (c.args.length > 1) throw new CommandError(Exit.badArgs, "member cancel accepts one operation ID");
+    const instead =
+      "Interrupt the `quoratectl member apply` that takes the steps, or remove its learner with `quoratectl member remove`.";
+    const operation = await askQuorate((await c.client()).membership.cancel(c.args[0]), instead);
+    if (form === "json") printJson(c, operationJson(operation));
+    else c.io.out(`${outcomeText(operation)}\n`);
+    return Exit.success;
+  },
+};
+
+const history: CtlCommand = {
+  path: ["member", "history"],
+  usage: "",
+  help: "Shows the last changes of members: when, who asked, and what the cluster could lose before and after",
+  options: [],
+  async run(c) {
+    const form = formOf(c);
+    if (c.args.length > 0) throw new CommandError(Exit.badArgs, "member history command accepts no arguments");
+    const operations = await askQuorate(
+      (await c.client()).membership.history(),
+      "If the cluster has a member of this release, ask that one.",
+    );
+    if (form === "json") printJson(c, { operations: operations.map(operationJson) });
+    else c.io.out(historyText(operations, form === "table"));
+    return Exit.success;
+  },
+};
+
+export const memberChangeCommands: readonly CtlCommand[] = [plan, apply, replace, cancel, history];

@@ -1,0 +1,120 @@
+/** Shows a running change of members: its steps, the lines that start new machines, and the catch-up of learners. */
+import { type CatchUp, isAddition, type MemberEdit, type MemberHealth, type Operation, shellWord } from "@quorate/api";
+import { noMember } from "@quorate/base";
+import type { Io } from "../io.ts";
+import { humanBytes } from "../print/go-text.ts";
+import { shown } from "../print/status-advice.ts";
+
+const barWidth = 24;
+/** Without a terminal, a wait is printed when it has lasted for this time. */
+const waitShownMs = 2000;
+
+/** Returns the line that starts a new member. @param members the present ones. */
+export function joinLine(
+  edit: MemberEdit,
+  { id, plan }: Operation,
+  members: readonly MemberHealth[],
+  endpoints: readonly string[],
+): string {
+  const isLeaving = (member: MemberHealth): boolean =>
+    plan?.edits.some((one) => one.id === member.id && one.action === "remove") === true;
+  const running = members.filter(({ role, state }) => role === "voter" && state === "healthy");
+  const staying = running.filter((member) => !isLeaving(member));
+  const urls = (staying.length > 0 ? staying : running).flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
+  return [
+    ...["quorate", "join", (urls.length > 0 ? urls : endpoints).join(), "--name", edit.member],
+    ...["--initial-advertise-peer-urls", edit.peerUrls.join()],
+    ...(edit.zone === "" ? [] : ["--zone", edit.zone]),
+    // If the tool takes the steps, it also promotes the learner.
+    ...(edit.action === "add-learner" || id === "" ? ["--learner"] : []),
+  ]
+    .map(shellWord)
+    .join(" ");
+}
+
+function timeLeftText(seconds: number): string {
+  if (!Number.isFinite(seconds)) return "";
+  return seconds < 90 ? `, ${Math.ceil(seconds)} s left` : `, ${Math.round(seconds / 60)} min left`;
+}
+
+export class OperationView {
+  readonly #io: Io;
+  readonly #print: (text: string) => void;
+  readonly #startLine: (edit: MemberEdit, operation: Operation) => string;
+  readonly #announced: Set<string> = new Set();
+  /** The first measurement of each learner and unit. */
+  readonly #firsts: Map<string, { readonly atMs: number; readonly left: number }> = new Map();
+  #steps: readonly string[] = [];
+  #printedSteps: Set<string> = new Set();
+  #waiting = { text: "", sinceMs: 0, isPrinted: true };
+  /** The number of lines at the bottom of the terminal that the next update replaces. */
+  #liveLines = 0;
+
+  constructor(io: Io, print: (text: string) => void, startLine: (edit: MemberEdit, operation: Operation) => string) {
+    this.#io = io;
+    this.#print = print;
+    this.#startLine = startLine;
+  }
+
+  show(operation: Operation): void {
+    this.clear();
+    const { plan, state, stepsDone, catchUps, waitingFor, ending } = operation;
+    if (plan === undefined) return;
+    if (plan.steps.length > 0) this.#steps = plan.steps.map(({ description }) => description);
+    const done = state === "succeeded" ? this.#steps.length : stepsDone;
+    for (const [at, text] of this.#steps.slice(0, done).entries()) {
+      if (!this.#printedSteps.has(text)) this.#print(`[${at + 1}/${this.#steps.length}] ${shown(text)}: done\n`);
+      this.#printedSteps.add(text);
+    }
+    if (state !== "running" || ending !== "") return;
+    for (const edit of plan.edits.filter((one) => isAddition(one) && one.id !== noMember)) {
+      this.#once(
+        `\nStart ${edit.member} on its machine. Add its --data-dir and your usual flags:\n\n  ${this.#startLine(edit, operation)}\n\n`,
+      );
+    }
+    if (plan.isSingleSteps && operation.id !== "")
+      for (const text of plan.missingGuarantees) this.#once(`Warning: ${shown(text)}\n`);
+    if (this.#io.isTerminal)
+      this.#draw([...catchUps.map((one) => this.#bar(one)), ...(waitingFor === "" ? [] : [`Waiting: ${waitingFor}`])]);
+    else if (waitingFor !== this.#waiting.text)
+      this.#waiting = { text: waitingFor, sinceMs: this.#io.nowMs(), isPrinted: waitingFor === "" };
+  }
+
+  /** Call this about once a second. */
+  onTick(): void {
+    const waiting = this.#waiting;
+    if (waiting.isPrinted || this.#io.nowMs() - waiting.sinceMs < waitShownMs) return;
+    waiting.isPrinted = true;
+    this.#print(`Waiting: ${shown(waiting.text)}\n`);
+  }
+
+  #once(text: string): void {
+    if (!this.#announced.has(text)) this.#print(text);
+    this.#announced.add(text);
+  }
+
+  /** The time left follows from how fast the gap closes, because the log grows meanwhile. */
+  #bar({ member, unit, done, total }: CatchUp): string {
+    const nowMs = this.#io.nowMs();
+    const left = total - done;
+    const first = this.#firsts.get(`${member} ${unit}`) ?? { atMs: nowMs, left };
+    this.#firsts.set(`${member} ${unit}`, first);
+    const perSecond = ((first.left - left) * 1000) / (nowMs - first.atMs);
+    const share = total === 0 ? 1 : Math.min(1, done / total);
+    const bar = "#".repeat(Math.floor(share * barWidth)).padEnd(barWidth, ".");
+    const amount = unit === "bytes" ? `${humanBytes(done)} of ${humanBytes(total)}` : `${done} of ${total} entries`;
+    return `${member} [${bar}] ${Math.floor(100 * share)} %  ${amount}${perSecond > 0 ? timeLeftText(left / perSecond) : ""}`;
+  }
+
+  /** A line that wraps could not be replaced, so wrapping is off meanwhile. */
+  #draw(lines: readonly string[]): void {
+    if (lines.length > 0) this.#io.err(`\x1b[?7l${lines.map((line) => `${shown(line)}\n`).join("")}\x1b[?7h`);
+    this.#liveLines = lines.length;
+  }
+
+  /** Removes the bars. */
+  clear(): void {
+    if (this.#liveLines > 0) this.#io.err(`\x1b[${this.#liveLines}A\x1b[J`);
+    this.#liveLines = 0;
+  }
+}

@@ -1,0 +1,87 @@
+/** The defaults of the URL flags of `quorate join`. They depend only on its line and on this machine, so a restart has the same. */
+import { createSocket } from "node:dgram";
+import { lookup } from "node:dns/promises";
+import { isIP } from "node:net";
+import type { Endpoint } from "@quorate/client";
+import type { CompleteFlags, GivenFlags, MemberUrl } from "@quorate/server";
+
+/** Returns the address from which this machine reaches an endpoint. Nothing is sent. Undefined if there is no route. */
+export async function localAddressTo({ host, port, unix }: Endpoint): Promise<string | undefined> {
+  const addresses = unix ? [] : await lookup(host, { all: true }).catch(() => []);
+  const target = addresses.find(({ family }) => family === 4) ?? addresses[0];
+  if (target === undefined) return undefined;
+  const socket = createSocket(target.family === 4 ? "udp4" : "udp6");
+  return await new Promise<string | undefined>((resolve) => {
+    socket.once("error", () => resolve(undefined));
+    socket.once("connect", () => resolve(socket.address().address));
+    socket.connect(port || 2379, target.address);
+  }).finally(() => socket.close());
+}
+
+const isSocketFile = ({ scheme }: MemberUrl): boolean => scheme.startsWith("unix");
+const isWildcard = ({ host }: MemberUrl): boolean => host === "0.0.0.0" || host === "::" || host === "";
+const textOf = (scheme: string, host: string, port: number): string =>
+  `${scheme}://${isIP(host) === 6 ? `[${host}]` : host}:${port}`;
+
+/** A server listens only at IP addresses. */
+const listenAt = (url: MemberUrl): string =>
+  isSocketFile(url) || url.host === "localhost" || isIP(url.host) !== 0
+    ? url.text
+    : textOf(url.scheme, "0.0.0.0", url.port);
+
+/** Completes one pair of flags. @returns false if that needs the address of this machine, which is unknown. */
+function completePair(
+  flags: GivenFlags,
+  [advertise, listen]: readonly [string, string],
+  fallback: { scheme: string; host: string | undefined; port: number },
+): boolean {
+  if (!flags.isGiven(advertise)) {
+    const { scheme, host, port } = fallback;
+    const listened = flags.isGiven(listen) ? flags.urls(listen) : [];
+    if (host === undefined && (listened.length === 0 || listened.some(isWildcard))) return false;
+    const urls = listened.map((url) => (isWildcard(url) ? textOf(url.scheme, host ?? "", url.port) : url.text));
+    flags.set(advertise, urls.length > 0 ? urls.join() : textOf(scheme, host ?? "", port));
+  }
+  if (!flags.isGiven(listen)) flags.set(listen, [...new Set(flags.urls(advertise).map(listenAt))].join());
+  return true;
+}
+
+/** @param isTls whether the cluster serves its clients with TLS. */
+export function completeFlags(
+  flags: GivenFlags,
+  localAddress: string | undefined,
+  isTls: boolean,
+): ReturnType<CompleteFlags> {
+  if (!flags.isGiven("name") || flags.string("name") === "") {
+    return {
+      flag: "--name",
+      message: "quorate join needs --name; give the new member a name that no other member has",
+    };
+  }
+  const missing = (flag: string): ReturnType<CompleteFlags> => ({
+    flag: `--${flag}`,
+    message: `cannot tell at which address the cluster reaches this machine; check the URL of the cluster, or set --${flag}`,
+  });
+  const scheme = flags.isGiven("peer-cert-file") || flags.isGiven("peer-auto-tls") ? "https" : "http";
+  if (
+    !completePair(flags, ["initial-advertise-peer-urls", "listen-peer-urls"], {
+      scheme,
+      host: localAddress,
+      port: 2380,
+    })
+  ) {
+    return missing("initial-advertise-peer-urls");
+  }
+  const peerUrls = flags.urls("initial-advertise-peer-urls");
+  const peer = peerUrls.find((url) => !isSocketFile(url));
+  const client = { scheme: isTls ? "https" : "http", host: peer?.host, port: Math.max(1, (peer?.port ?? 2380) - 1) };
+  if (!completePair(flags, ["advertise-client-urls", "listen-client-urls"], client))
+    return missing("advertise-client-urls");
+  if (!flags.isGiven("addresses-changed")) {
+    if (flags.isGiven("initial-cluster"))
+      flags.warn("quorate join ignores --initial-cluster; the members come from the cluster");
+    flags.set("initial-cluster", peerUrls.map((url) => `${flags.string("name")}=${url.text}`).join());
+  }
+  flags.set("initial-cluster-state", "existing");
+  return undefined;
+}

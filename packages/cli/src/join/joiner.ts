@@ -1,0 +1,267 @@
+/** Makes this machine a member, through the client API of the cluster. */
+import { randomBytes } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  canLoseText,
+  type ClusterStatusResponse,
+  editText,
+  isAddition,
+  KvError,
+  type MemberEdit,
+  type MemberHealth,
+  type Operation,
+  survivesLess,
+} from "@quorate/api";
+import { errorText, hexId, type MemberId, RepeatFilter } from "@quorate/base";
+import { Client, ClientError, type Edit, isTemporary, isUnsupported, type TlsOptions } from "@quorate/client";
+import { BootError, type Joiner, type RemoteMember, unreachable } from "@quorate/member";
+import { pemText, readBytes } from "@quorate/platform";
+import type { JoinParts, ServerConfig } from "@quorate/server";
+import { outcomeText } from "../print/operations.ts";
+
+export interface JoinWish {
+  readonly endpoints: readonly string[];
+  readonly replace: string | undefined;
+  readonly isLearner: boolean;
+}
+
+type Admission = Awaited<ReturnType<Joiner["admit"]>>;
+type Progress = AsyncGenerator<Operation, void, undefined>;
+
+const retryMs = 200;
+const pollMs = 20;
+const pollsMax = 10;
+/** A cluster that has answered once may be without a leader for this time. */
+const patienceMs = 30_000;
+
+function tlsOf({ clientTls }: ServerConfig, endpoints: readonly string[]): TlsOptions | undefined {
+  if (!endpoints.some((url) => /^(https|unixs):/i.test(url))) return undefined;
+  const read = (path: string): string | undefined => (path === "" ? undefined : pemText(readBytes(path)));
+  const { trustedCaFile, clientCertFile, clientKeyFile, certFile, keyFile, autoTls } = clientTls;
+  return {
+    ca: read(trustedCaFile),
+    cert: read(clientCertFile || certFile),
+    key: read(clientKeyFile || keyFile),
+    insecureSkipVerify: autoTls && trustedCaFile === "",
+  };
+}
+
+const toRemote = ({ id, name, peerUrls, clientUrls, role }: MemberHealth): RemoteMember => ({
+  id,
+  name,
+  peerUrls,
+  clientUrls,
+  isLearner: role !== "voter",
+});
+
+/** Another change of members comes first. */
+const isOthersTurn = (error: unknown): error is KvError =>
+  error instanceof KvError &&
+  (error.code === "operationRunning" || error.code === "tooManyLearners" || error.reason === "MEMBERS_CHANGED");
+
+export class ClusterJoiner implements Joiner {
+  readonly #wish: JoinWish;
+  readonly #parts: JoinParts;
+  readonly #peerUrls: readonly string[];
+  readonly #repeats: RepeatFilter = new RepeatFilter(() => performance.now());
+
+  constructor(wish: JoinWish, parts: JoinParts) {
+    this.#wish = wish;
+    this.#parts = parts;
+    this.#peerUrls = parts.config.initialAdvertisePeerUrls.map((url) => url.text).sort();
+  }
+
+  #connect(): Client {
+    const { endpoints } = this.#wish;
+    return new Client({ endpoints, tls: tlsOf(this.#parts.config, endpoints) });
+  }
+
+  async members(): Promise<readonly RemoteMember[]> {
+    const client = this.#connect();
+    try {
+      return (await client.clusterStatus()).members.map(toRemote);
+    } finally {
+      await client.close();
+    }
+  }
+
+  async admit(): Promise<Admission> {
+    const client = this.#connect();
+    try {
+      await client.clusterStatus();
+      await this.#proveReachable(client);
+      return await this.#whenAdmitted(client);
+    } catch (error) {
+      await client.close();
+      if (!(error instanceof KvError || error instanceof ClientError)) throw error;
+      const text = [error.message, error.explanation ?? [], this.#adviceOn(error) ?? []].flat().join(" - ");
+      throw new BootError(`cannot join the cluster at ${this.#wish.endpoints.join()}: ${text}`, { cause: error });
+    }
+  }
+
+  /** The explanations of the cluster name the flags of `member apply`. */
+  #adviceOn({ reason, details }: KvError | ClientError): string | undefined {
+    if (reason === "NAME_TAKEN" || reason === "PEER_URL_EXIST") {
+      return `If that member has lost its data and this one takes its place, add --replace ${details["member"]} to this line.`;
+    }
+    if (reason !== "LOWERS_TOLERANCE") return undefined;
+    const edits = this.#edits(this.#wish.replace, undefined).map((edit) =>
+      editText({ id: 0n as MemberId, zone: "", ...edit, peerUrls: "peerUrls" in edit ? [...edit.peerUrls] : [] }),
+    );
+    return `Check --zone. To go on anyway, run \`quoratectl member apply ${edits.join(" ")} --allow-lower-tolerance --no-wait\`, and then this line again.`;
+  }
+
+  async #proveReachable(client: Client): Promise<void> {
+    const token = randomBytes(16).toString("hex");
+    const listening = await this.#parts.listen(token);
+    try {
+      await client.membership.checkPeer(this.#peerUrls, token);
+    } catch (error) {
+      if (!isUnsupported(error)) throw error;
+      const why = await this.#parts.whyUnreachable(token);
+      if (why !== "") throw unreachable([`This machine cannot reach ${why}`]);
+      this.#parts.logger.log(
+        "warn",
+        "join: members of etcd cannot test the peer URL, so only this machine has done so",
+      );
+    } finally {
+      await listening.close();
+    }
+  }
+
+  async #whenAdmitted(client: Client): Promise<Admission> {
+    for (let answeredMs = performance.now(); ; await sleep(retryMs)) {
+      try {
+        return await this.#attempt(client);
+      } catch (error) {
+        if (isOthersTurn(error)) answeredMs = performance.now();
+        else if (
+          !isTemporary(error) ||
+          error.reason === "PLAN_TAKES_QUORUM" ||
+          error.reason === "LAST_VOTER" ||
+          performance.now() - answeredMs > patienceMs
+        )
+          throw error;
+        const reason = error.explanation ?? error.message;
+        if (this.#repeats.passes(reason)) this.#parts.logger.log("info", "join: waiting", { reason });
+      }
+    }
+  }
+
+  #isHere({ peerUrls }: { readonly peerUrls: readonly string[] }): boolean {
+    return peerUrls.some((url) => this.#peerUrls.includes(url));
+  }
+
+  /** @param awaited a learner that was added for this machine, and has never run. */
+  #edits(replace: string | undefined, awaited: MemberHealth | undefined): Edit[] {
+    const { name: member, zone } = this.#parts.config;
+    const { isLearner } = this.#wish;
+    const removal: Edit[] = replace === undefined ? [] : [{ action: "remove", member: replace }];
+    if (awaited === undefined)
+      return [{ action: isLearner ? "add-learner" : "add", member, peerUrls: this.#peerUrls, zone }, ...removal];
+    return awaited.role === "learner" && !isLearner
+      ? [{ action: "promote", member: hexId(awaited.id) }, ...removal]
+      : removal;
+  }
+
+  async #attempt(client: Client): Promise<Admission> {
+    const { config, logger } = this.#parts;
+    const history = await client.membership.history().catch((error: unknown) => {
+      if (isUnsupported(error)) return [];
+      throw error;
+    });
+    const running = history.find(({ state, ending }) => state === "running" && ending === "");
+    const named = running?.plan?.edits.find(
+      (edit) => isAddition(edit) && (edit.member === config.name || this.#isHere(edit)),
+    );
+    const status = await client.clusterStatus();
+    const { members } = status;
+    const hasRun = (id: MemberId): boolean =>
+      members.some((member) => member.id === id && member.clientUrls.length > 0);
+    if (running !== undefined && named !== undefined && !hasRun(named.id)) {
+      this.#checkNamed(named, running);
+      return await this.#whenAdded(client, client.membership.watch(running.id));
+    }
+    const here = members.find((member) => this.#isHere(member));
+    const awaited = here !== undefined && !hasRun(here.id) && this.#wish.replace !== hexId(here.id) ? here : undefined;
+    // This process holds the peer port, so the old member does not run there.
+    const lost = config.rejoin && here !== undefined && awaited === undefined ? hexId(here.id) : undefined;
+    const replace = lost ?? this.#wish.replace;
+    const edits = this.#edits(replace, awaited);
+    if (awaited !== undefined && (awaited.role !== "learner" || edits.length === 0)) {
+      if (replace !== undefined)
+        logger.log(
+          "warn",
+          `join: this member was added already, so --replace has no effect; remove ${replace} when this one is healthy`,
+        );
+      return admissionOf(status, awaited.id);
+    }
+    const request = {
+      edits,
+      requestedBy: `quorate join of ${config.name}`,
+      allowLowerTolerance: replace === undefined,
+    };
+    return await this.#whenAdded(client, client.membership.change(request), awaited?.id);
+  }
+
+  #checkNamed({ member, peerUrls, zone }: MemberEdit, { id }: Operation): void {
+    const { config } = this.#parts;
+    const isOtherZone = zone !== "" && config.zone !== "" && zone !== config.zone;
+    if (member === config.name && peerUrls.join() === this.#peerUrls.join() && !isOtherZone) return;
+    const flags = `--name ${member} --initial-advertise-peer-urls ${peerUrls.join()}${zone === "" ? "" : ` --zone ${zone}`}`;
+    const explanation = `Operation ${id} waits for a member with ${flags}. Start with these flags, or run \`quoratectl member cancel\`.`;
+    throw new KvError("changeRefused", { explanation });
+  }
+
+  /** Returns as soon as this machine is a learner. The operation goes on while the member starts. */
+  async #whenAdded(client: Client, progress: Progress, knownId?: MemberId): Promise<Admission> {
+    for (let isFirst = true; ; isFirst = false) {
+      const { value: operation } = await progress.next();
+      if (operation?.state !== "running")
+        throw new KvError("changeRefused", {
+          explanation: operation === undefined ? undefined : outcomeText(operation),
+        });
+      if (isFirst) this.#logPlan(operation);
+      const id = knownId ?? operation.plan?.edits.find((edit) => isAddition(edit) && this.#isHere(edit))?.id;
+      // The next message of the watch would come later than the addition.
+      for (let polls = 0; id !== undefined && id !== 0n && polls < pollsMax; polls++, await sleep(pollMs)) {
+        const status = await client.clusterStatus();
+        if (!status.members.some((member) => member.id === id)) continue;
+        this.#follow(client, progress).catch(() => undefined);
+        return admissionOf(status, id);
+      }
+    }
+  }
+
+  #logPlan({ id, plan }: Operation): void {
+    const { logger } = this.#parts;
+    const steps = plan?.steps.map((step) => `${step.description} (can lose ${canLoseText(step)})`);
+    logger.log("info", "join: the change of members starts", { "operation-id": id, steps });
+    for (const text of plan?.missingGuarantees ?? []) logger.log("warn", `join: ${text}`);
+    if (!survivesLess(plan?.after, plan?.before)) return;
+    logger.log("warn", "join: the cluster will survive less than now", {
+      before: canLoseText(plan?.before),
+      after: canLoseText(plan?.after),
+    });
+  }
+
+  async #follow(client: Client, progress: Progress): Promise<void> {
+    const { logger } = this.#parts;
+    try {
+      for await (const operation of progress) {
+        if (operation.state !== "running")
+          logger.log(operation.state === "succeeded" ? "info" : "warn", `join: ${outcomeText(operation)}`);
+      }
+    } catch (error) {
+      logger.log("warn", "join: cannot follow the change of members; see `quoratectl member status`", {
+        error: errorText(error),
+      });
+    } finally {
+      await client.close();
+    }
+  }
+}
+
+function admissionOf({ header, members }: ClusterStatusResponse, memberId: MemberId): Admission {
+  return { clusterId: header?.clusterId ?? 0n, memberId, members: members.map(toRemote) };
+}

@@ -1,0 +1,81 @@
+/** The command `quorate join`. */
+import { cleanSetting, settingItems } from "@quorate/base";
+import { type Endpoint, EndpointError, parseEndpoint } from "@quorate/client";
+import { runServer } from "@quorate/server";
+import { completeFlags, localAddressTo } from "./addresses.ts";
+import { ClusterJoiner, type JoinWish } from "./joiner.ts";
+
+const usage = `Usage: quorate join CLIENT_URL[,CLIENT_URL...] --name NAME [--replace OLD] [--learner] [flags]
+
+Starts a new member of the running cluster at CLIENT_URL. It joins as a learner, and gets its vote when it has caught up.
+With data in its directory, the same line is an ordinary start.
+
+  --name NAME      The name of the new member.
+  --replace OLD    Swap this member for OLD, a name or an ID, in one change.
+  --learner        Stay a learner.
+
+All flags of 'quorate --help' apply, such as --data-dir and --zone. The URL flags have these defaults:
+
+  --initial-advertise-peer-urls   --listen-peer-urls, or port 2380 at the address with which this machine reaches the cluster
+  --listen-peer-urls              the advertised peer URLs
+  --advertise-client-urls         --listen-client-urls, or the host of the peer URL, with its port less one
+  --listen-client-urls            the advertised client URLs
+
+For an https CLIENT_URL, it trusts --trusted-ca-file, and shows --client-cert-file or else --cert-file.
+`;
+
+class JoinUsageError extends Error {}
+
+interface JoinLine extends JoinWish {
+  readonly first: Endpoint;
+  /** The flags of the server. */
+  readonly rest: readonly string[];
+}
+
+function parseLine(args: readonly string[]): JoinLine {
+  const [urls = "", ...flags] = args;
+  const endpoints = urls.startsWith("-") ? [] : settingItems(cleanSetting(urls));
+  const [first] = endpoints.map((url) => parseEndpoint(url));
+  if (first === undefined)
+    throw new JoinUsageError("the first argument must be a client URL of the cluster, such as http://10.0.0.1:2379");
+  const rest: string[] = [];
+  let replace: string | undefined;
+  let isLearner = false;
+  for (let at = 0; at < flags.length; at++) {
+    const { name, value } =
+      /^--?(?<name>replace|learner)(?:=(?<value>.*))?$/.exec((flags[at] as string).trimEnd())?.groups ?? {};
+    if (name === undefined) rest.push(flags[at] as string);
+    else if (name === "learner") {
+      if (!["true", "false"].includes(value ?? "true")) throw new JoinUsageError("--learner is true or false");
+      isLearner = value !== "false";
+    } else {
+      const old = cleanSetting(value ?? flags[++at] ?? "");
+      if (old === "" || old.startsWith("-") || replace !== undefined)
+        throw new JoinUsageError("--replace needs the name or the ID of one member");
+      replace = old;
+    }
+  }
+  return { endpoints, first, replace, isLearner, rest };
+}
+
+/** @param args the arguments after `join`. Returns the exit code. */
+export async function runJoin(args: readonly string[]): Promise<number> {
+  if (args.some((arg) => /^--?h(elp)?$/.test(arg))) {
+    process.stdout.write(usage);
+    return 0;
+  }
+  let line: JoinLine;
+  try {
+    line = parseLine(args);
+  } catch (error) {
+    if (!(error instanceof JoinUsageError || error instanceof EndpointError)) throw error;
+    process.stderr.write(`${error.message}\n\n${usage}`);
+    return 2;
+  }
+  const hasPeerUrl = line.rest.some((arg) => /^--?initial-advertise-peer-urls/.test(arg));
+  const localAddress = hasPeerUrl ? undefined : await localAddressTo(line.first);
+  return await runServer(line.rest, process.env, {
+    completeFlags: (flags) => completeFlags(flags, localAddress, line.first.tls),
+    joiner: (parts) => new ClusterJoiner(line, parts),
+  });
+}

@@ -1,0 +1,35 @@
+/** What the leader knows about the members, in the form of the planner. */
+import { isAddition, type Layout, type LayoutMember, type MemberEdit, type Operation } from "@quorate/api";
+import type { MemberContext } from "../context.ts";
+import { supports } from "../membership/profiles.ts";
+import type { Readiness } from "../membership/readiness.ts";
+import { recordedMembers } from "./history.ts";
+
+/** Returns the members that keep the cluster from using joint entries. */
+export function lackingSupport(context: MemberContext, edits: readonly MemberEdit[]): LayoutMember[] {
+  return recordedMembers(context.storage.machine).filter(({ id, name }) => {
+    const { standing } = context.identity.peer(id);
+    // It proves its support before it receives a joint entry.
+    if (name === "" && standing === "unknown") return false;
+    const isLeaving = edits.some((edit) => edit.action === "remove" && edit.id === id);
+    return !supports(context, id, "operations") && !(isLeaving && context.link.activeSince(id) === 0);
+  });
+}
+
+export function layoutOf(
+  context: MemberContext,
+  readiness: Pick<Readiness, "isHealthy">,
+  edits: readonly MemberEdit[],
+): Layout {
+  const members = recordedMembers(context.storage.machine);
+  return {
+    members: members.map((member) => ({ ...member, isHealthy: readiness.isHealthy(member.id) })),
+    leader: context.localId,
+    isSingleSteps: lackingSupport(context, edits).length > 0,
+  };
+}
+
+/** Returns the members that an operation has added, and that have no vote yet. */
+export function ownLearners({ membership }: MemberContext, { plan }: Operation): MemberEdit[] {
+  return (plan?.edits ?? []).filter((edit) => isAddition(edit) && membership.get(edit.id)?.isLearner === true);
+}
