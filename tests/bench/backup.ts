@@ -33,7 +33,7 @@ const tool = "etcdctl-3.7";
 const keyOf = (number: number): Buffer => Buffer.from(`backup/${String(number).padStart(9, "0")}`);
 
 /** Writes values that do not repeat, so that no program can save work. */
-async function fill(client: Client, mebibytes: number): Promise<void> {
+export async function fillMebibytes(client: Client, mebibytes: number): Promise<void> {
   const count = (mebibytes * mebibyte) / valueBytes;
   let next = 0;
   const write = async (): Promise<void> => {
@@ -128,7 +128,7 @@ async function measure(server: string, mebibytes: number, sink: Sink): Promise<v
     const [member] = cluster.members as [ServerMember];
     const file = join(dir, "backup.db");
     await withClient(member.clientUrl, async (client) => {
-      await fill(client, mebibytes);
+      await fillMebibytes(client, mebibytes);
       await measureSnapshots(member, client, file, sink);
       await measureRestore(server, file, dir, sink);
       await measureDefragmentation(client, mebibytes, sink);

@@ -28,6 +28,7 @@ import {
   readGrowthOptions,
   readOptions,
   readProxyOptions,
+  readReplaceOptions,
   readSizeOptions,
   readTurnOptions,
   readValues,
@@ -39,6 +40,7 @@ import { runOwnClients } from "./own-clients/run.ts";
 import { formatMeasurements } from "./own-clients/table.ts";
 import { functionShares, readProfile } from "./profile.ts";
 import { runProxies } from "./proxy.ts";
+import { runReplace } from "./replace.ts";
 import { runSizes } from "./sizes.ts";
 import { type Cell, type FailedCell, formatTable } from "./table.ts";
 import { runTurns } from "./turns.ts";
@@ -49,6 +51,7 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   if (values["sizes"] === true) return () => runSizes(readSizeOptions(values));
   if (values["turns"] === true) return () => runTurns(readTurnOptions(values));
   if (values["backup"] === true) return () => runBackup(readBackupOptions(values));
+  if (values["replace"] === true) return () => runReplace(readReplaceOptions(values));
   if (values["proxy"] === true) return () => runProxies(readProxyOptions(values));
   if (values["costs"] === true) return () => runCosts(readCostOptions(values));
   if (values["growth"] === true) return () => runGrowth(readGrowthOptions(values));

@@ -5,6 +5,7 @@ import { serverCommand } from "../support/index.ts";
 import type { BackupOptions } from "./backup.ts";
 import type { CostOptions } from "./costs.ts";
 import type { ProxyOptions } from "./proxy.ts";
+import type { ReplaceOptions } from "./replace.ts";
 import { growthAxes, type GrowthAxis, type GrowthOptions } from "./growth.ts";
 import { type Workload, workloads } from "./load.ts";
 import { type SizeOptions, sizeParts } from "./sizes.ts";
@@ -44,6 +45,7 @@ export function readValues(): Values {
       sizes: { type: "boolean", default: false },
       turns: { type: "boolean", default: false },
       backup: { type: "boolean", default: false },
+      replace: { type: "boolean", default: false },
       proxy: { type: "boolean", default: false },
       costs: { type: "boolean", default: false },
       growth: { type: "boolean", default: false },
@@ -102,6 +104,12 @@ export function readBackupOptions(values: Values): BackupOptions {
     servers: (list(textOf(values["servers"])) ?? ["etcd-3.7", "quorate"]).filter(isInstalled),
     mebibytes: points ?? (values["quick"] === true ? [64] : [256, 1024]),
   };
+}
+
+/** Reads the options of `--replace`. `--points` is the size in MiB. */
+export function readReplaceOptions(values: Values): ReplaceOptions {
+  const { rounds, servers, mebibytes } = readBackupOptions(values);
+  return { rounds, servers, mebibytes: mebibytes[0] ?? 256 };
 }
 
 /** Reads the options of `--costs`. `--only` is a part of a request's name. */

@@ -86,6 +86,15 @@ export class ServerMember implements MemberAddress {
     return this.#process;
   }
 
+  /** Starts the process with `quorate join`, which needs no list of members. */
+  startJoining(endpoints: readonly string[], ...more: string[]): Program {
+    const kept = this.flags.filter(
+      (flag) => flag.startsWith("--") && !/^--(initial-cluster|replace|learner)/.test(flag),
+    );
+    this.flags = ["join", endpoints.join(), ...kept, ...more];
+    return this.start();
+  }
+
   /** Waits until `/health` reports that the member has a leader. Fails at once if the process ends. */
   async ready(timeoutMs = 30_000): Promise<void> {
     const ended = await waitFor(

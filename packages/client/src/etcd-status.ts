@@ -209,5 +209,6 @@ export async function statusFromEtcd(calls: StatusCalls, from: Endpoint): Promis
     members,
     commitIndex,
     missingGuarantees: [...missingGuarantees],
+    operation: "",
   };
 }

@@ -135,6 +135,17 @@ export class Machines {
     return runProgram("sh", ["-c", script], { env: { PATH: path }, cwd: this.#folder });
   }
 
+  /** Runs a line that starts a server, as the unit of a machine would. */
+  serve(line: string, name: string): Program {
+    const args = this.translate(line, name).trim().split(" ").slice(1);
+    const env = { ETCD_HEARTBEAT_INTERVAL: "50", ETCD_ELECTION_TIMEOUT: "500" };
+    // The free ports are not neighbours, as 2379 and 2380 are.
+    const client = this.translate(`--listen-client-urls=http://10.0.0.${name.slice(1)}:2379`);
+    const process = this.#scope.spawn({ name, command: ownBinary("quorate"), args: [...args, client], env });
+    this.#processes.set(name, process);
+    return process;
+  }
+
   async #systemctl(verb: string, name: string): Promise<void> {
     expect(["start", "stop", "restart"]).toContain(verb);
     const last = this.#processes.get(name);

@@ -302,6 +302,7 @@ export interface ClusterStatusResponse {
   members: MemberHealth[];
   commitIndex: number;
   missingGuarantees: string[];
+  operation: string;
 }
 
 /** Returns a `ClusterStatusResponse` with every field at its default. */
@@ -316,11 +317,16 @@ export function newClusterStatusResponse(): ClusterStatusResponse {
     members: [],
     commitIndex: 0,
     missingGuarantees: [],
+    operation: "",
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeClusterStatusResponse(w: Writer, m: Partial<ClusterStatusResponse>): void {
+  if (m.operation !== undefined && m.operation.length > 0) {
+    w.string(m.operation);
+    w.uvarint(82);
+  }
   if (m.missingGuarantees !== undefined) {
     for (let i = m.missingGuarantees.length - 1; i >= 0; i--) {
       w.string(m.missingGuarantees[i] as string);
@@ -410,11 +416,14 @@ export function readClusterStatusResponse(r: Reader, end: number): ClusterStatus
       case 74:
         m.missingGuarantees.push(r.string());
         continue;
+      case 82:
+        m.operation = r.string();
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
     }
     fields += 1;
-    if (fields > 7) r.countExtraField();
+    if (fields > 8) r.countExtraField();
   }
   r.expectEnd(end);
   return m;

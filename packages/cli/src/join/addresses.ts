@@ -74,7 +74,8 @@ export function completeFlags(
   }
   const peerUrls = flags.urls("initial-advertise-peer-urls");
   const peer = peerUrls.find((url) => !isSocketFile(url));
-  const client = { scheme: isTls ? "https" : "http", host: peer?.host, port: Math.max(1, (peer?.port ?? 2380) - 1) };
+  const peerPort = flags.urls("listen-peer-urls").find((url) => !isSocketFile(url))?.port ?? 2380;
+  const client = { scheme: isTls ? "https" : "http", host: peer?.host, port: Math.max(1, peerPort - 1) };
   if (!completePair(flags, ["advertise-client-urls", "listen-client-urls"], client))
     return missing("advertise-client-urls");
   if (!flags.isGiven("addresses-changed")) {

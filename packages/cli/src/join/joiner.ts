@@ -94,15 +94,20 @@ export class ClusterJoiner implements Joiner {
     } catch (error) {
       await client.close();
       if (!(error instanceof KvError || error instanceof ClientError)) throw error;
-      const text = [error.message, error.explanation ?? [], this.#adviceOn(error) ?? []].flat().join(" - ");
+      const advice = this.#adviceOn(error);
+      // The last sentence of these explanations names a flag of `member apply`.
+      const text =
+        advice === undefined
+          ? (error.explanation ?? error.message)
+          : `${error.explanation?.replace(/ (Choose another|If you want that).*/, "") ?? `${error.message}.`} ${advice}`;
       throw new BootError(`cannot join the cluster at ${this.#wish.endpoints.join()}: ${text}`, { cause: error });
     }
   }
 
-  /** The explanations of the cluster name the flags of `member apply`. */
   #adviceOn({ reason, details }: KvError | ClientError): string | undefined {
     if (reason === "NAME_TAKEN" || reason === "PEER_URL_EXIST") {
-      return `If that member has lost its data and this one takes its place, add --replace ${details["member"]} to this line.`;
+      const flag = reason === "NAME_TAKEN" ? "--name" : "peer URL";
+      return `Choose another ${flag}. If this machine takes the place of that member, add --replace ${details["member"] ?? "NAME"}.`;
     }
     if (reason !== "LOWERS_TOLERANCE") return undefined;
     const edits = this.#edits(this.#wish.replace, undefined).map((edit) =>

@@ -18,7 +18,7 @@ All flags of 'quorate --help' apply, such as --data-dir and --zone. The URL flag
 
   --initial-advertise-peer-urls   --listen-peer-urls, or port 2380 at the address with which this machine reaches the cluster
   --listen-peer-urls              the advertised peer URLs
-  --advertise-client-urls         --listen-client-urls, or the host of the peer URL, with its port less one
+  --advertise-client-urls         --listen-client-urls, or the host of the peer URL, at the port below the peer port
   --listen-client-urls            the advertised client URLs
 
 For an https CLIENT_URL, it trusts --trusted-ca-file, and shows --client-cert-file or else --cert-file.

@@ -31,6 +31,7 @@ export function statusJson(status: ClusterStatusResponse): string {
     members,
     answeredBy: hexId(header?.memberId ?? 0n),
     missingGuarantees,
+    ...(status.operation !== "" && { operation: status.operation }),
   })}\n`;
 }
 
@@ -93,6 +94,13 @@ export function statusText(
   const { missingGuarantees } = status;
   const paragraphs = [
     verdict({ ...status, members: sorted }),
+    ...(status.operation === ""
+      ? []
+      : [
+          [
+            `Operation ${shown(status.operation)} is running. \`quoratectl member history\` shows it, and \`quoratectl member cancel\` ends it.`,
+          ],
+        ]),
     ...adviceOn({ ...status, members: sorted }, invocation),
     ...(missingGuarantees.length === 0
       ? []

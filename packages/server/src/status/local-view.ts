@@ -130,6 +130,7 @@ export class LocalView {
       members: rows,
       commitIndex,
       missingGuarantees: missingGuarantees(rows),
+      operation: member.operations.running?.id ?? "",
     };
   }
 
