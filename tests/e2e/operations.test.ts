@@ -1,4 +1,5 @@
 import { rmSync } from "node:fs";
+import { Certificates } from "@quorate/platform/testing";
 import { afterEach, describe, expect, test } from "vitest";
 import {
   freePort,
@@ -111,6 +112,37 @@ describe("operations with real processes", () => {
     expect(await accepted(m1, "member history")).toMatch(
       /^STARTED.*\n\S+Z +\(etcd API\) +127.0.0.1 +add-learner .*succeeded\n$/,
     );
+  });
+
+  test("a machine joins a cluster that requires certificates, and one with a foreign peer certificate changes nothing", async () => {
+    const certificates = new Certificates();
+    scope.defer(() => certificates.remove());
+    for (const ca of ["ca", "other"]) {
+      certificates.authority(ca);
+      certificates.certificate(`of-${ca}`, { ca, names: "IP:127.0.0.1" });
+    }
+    const file = (name: string): string => `${certificates.folder}/${name}`;
+    const tls = (prefix: string, ca = "ca"): string[] => [
+      `--${prefix}cert-file=${file(`of-${ca}.pem`)}`,
+      `--${prefix}key-file=${file(`of-${ca}.key`)}`,
+      `--${prefix}trusted-ca-file=${file("ca.pem")}`,
+    ];
+    const cluster = await ServerCluster.create(scope, {
+      program: "quorate",
+      members: 1,
+      flags: [...tls(""), ...tls("peer-")],
+    });
+    const [m1, m2] = [cluster.members[0] as ServerMember, await cluster.join()];
+    for (const member of cluster.members)
+      member.flags = member.flags.map((flag) => flag.replaceAll("http://", "https://"));
+    await m1.start().waitForOutput(/ready to serve client requests/);
+    const endpoints = [m1.clientUrl.replace("http:", "https:")];
+    m2.startJoining(endpoints, ...tls("peer-", "other"));
+    await failsToJoin(m2, /cannot reach https.*certificate.*Nothing was changed/);
+    await m2
+      .startJoining(endpoints, "--replace=m1", ...tls("peer-"))
+      .waitForOutput(/Operation \w+ succeeded. The voters are m2\./);
+    expect((await m1.process.waitForExit()).code).toBe(80);
   });
 
   test("machines join at the same moment, a wrong peer URL changes nothing, and a wiped member replaces itself", async () => {

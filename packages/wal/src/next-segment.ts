@@ -1,5 +1,5 @@
 /** Prepares the next segment in the background, so that the log can change to it without waiting. */
-import type { Disk, DiskFile } from "@quorate/base";
+import { type Disk, DiskError, type DiskFile } from "@quorate/base";
 
 /** An empty file with allocated space and a temporary name. */
 export interface PreparedSegment {
@@ -24,6 +24,8 @@ export class NextSegment {
   readonly #onFailure: (error: unknown) => void;
   #isFailing = false;
   #callsToSkip = 0;
+  /** An error that is not the disk's. The next write of the log throws it, which stops the member. */
+  #bug: { readonly error: unknown } | undefined;
 
   /** @param onFailure called for the first failure after a success. */
   constructor(disk: Disk, directory: string, bytes: number, onFailure: (error: unknown) => void) {
@@ -35,6 +37,7 @@ export class NextSegment {
 
   /** Starts to prepare a file, unless one is ready or being prepared. */
   prepare(): void {
+    if (this.#bug !== undefined) throw this.#bug.error;
     if (this.#running !== undefined || this.#ready !== undefined) return;
     if (this.#callsToSkip > 0) {
       this.#callsToSkip -= 1;
@@ -52,6 +55,7 @@ export class NextSegment {
       (error: unknown) => {
         this.#running = undefined;
         this.#callsToSkip = callsBetweenAttempts;
+        if (!(error instanceof DiskError)) this.#bug = { error };
         if (!this.#isFailing) this.#onFailure(error);
         this.#isFailing = true;
       },

@@ -49,11 +49,19 @@ export function checkKeepsQuorum(view: ReconfigurationView, obstacle: Refusal): 
   };
 }
 
-/** The ID depends on the current second. The ID of a removed member can never be used again. */
-export function newMemberId({ clock, membership }: MemberContext, peerUrls: readonly string[]): MemberId {
+/**
+ * The ID depends on the current second. The ID of a removed member can never be used again.
+ *
+ * @param leaving members that will be removed before the addition.
+ */
+export function newMemberId(
+  { clock, membership }: MemberContext,
+  peerUrls: readonly string[],
+  leaving: readonly MemberId[] = [],
+): MemberId {
   for (let second = Math.floor(clock.wallMs() / 1000); ; second++) {
     const id = memberIdFor(peerUrls, "", second);
-    if (!membership.isRemoved(id) && membership.get(id) === undefined) return id;
+    if (!membership.isRemoved(id) && !leaving.includes(id)) return id;
   }
 }
 

@@ -28,7 +28,7 @@ import {
   learnerReadyShare,
   viewOf,
 } from "./reconfiguration.ts";
-import { checkUnchanged, judgeUpdate } from "./updates.ts";
+import { checkUnchanged, judgeUpdate, silentVoters } from "./updates.ts";
 
 /** Time for which a request waits for the promotion of a running pending voter. Tools give up after 5 s. */
 const promotionWaitMs = 3000;
@@ -73,8 +73,10 @@ export class MembershipChanges {
       try {
         return await this.#addVoter(peerUrls, signal);
       } catch (error) {
-        // Another addition has taken the place meanwhile.
-        if (!(error instanceof KvError && error.code === "tooManyLearners") || attempt === 2) throw error;
+        // Another change has come first.
+        const isOvertaken =
+          error instanceof KvError && (error.code === "tooManyLearners" || error.reason === "MEMBERS_CHANGED");
+        if (!isOvertaken || attempt === 3) throw error;
       }
     }
   }
@@ -112,8 +114,12 @@ export class MembershipChanges {
     if (isTaken()) refuse(this.#checkAdd(false));
     const obstacle = this.whyNoPending();
     if (obstacle === undefined || isTaken()) return await this.#add(peerUrls, "pending-voter", checkConnected, signal);
-    const check = (): Refusal | undefined => this.#checkAdd(false) ?? checkKeepsQuorum(viewOf(this.#context), obstacle);
-    return await this.#add(peerUrls, "voter", check, signal, obstacle.explanation);
+    const { ids: silent, judgedFor } = await this.#counted(() => silentVoters(this.#context));
+    const check = (): Refusal | undefined =>
+      this.#checkAdd(false) ??
+      checkKeepsQuorum({ ...viewOf(this.#context), silent }, obstacle) ??
+      checkUnchanged(this.#context, judgedFor);
+    return await this.#add(peerUrls, "voter", check, signal, { why: obstacle.explanation, judgedFor });
   }
 
   async #add(
@@ -121,14 +127,16 @@ export class MembershipChanges {
     role: Role,
     check: () => Refusal | undefined,
     signal: Signal | undefined,
-    whyImmediate = "--member-add-policy is immediate",
+    { why, ...judged }: { readonly why: string; readonly judgedFor?: number } = {
+      why: "--member-add-policy is immediate",
+    },
   ): Promise<MemberRecord> {
     refuse(check());
     const id = newMemberId(this.#context, peerUrls);
     const member: MemberRecord = { id, peerUrls, isLearner: role !== "voter", name: "", clientUrls: [] };
     const type = member.isLearner ? ConfChangeType.addLearnerNode : ConfChangeType.addNode;
     const context = changeContext(member);
-    const marks = role === "pending-voter" ? { isPending: true } : {};
+    const marks = role === "pending-voter" ? { isPending: true } : judged;
     const isInForce = (): boolean => this.#context.membership.get(id) !== undefined;
     const margin = marginAfterAddition(viewOf(this.#context));
     await this.#queue.propose({ type, nodeId: id, context, marks, peerUrls, check, isInForce }, signal);
@@ -137,7 +145,7 @@ export class MembershipChanges {
       this.#log.log("warn", "added a voter that does not run yet", {
         "added-peer-id": hexId(id),
         effect: `until it runs, the cluster ${until}`,
-        reason: whyImmediate,
+        reason: why,
       });
     }
     return { ...member, isLearner: role === "learner" };

@@ -68,7 +68,8 @@ export class ForwardedChanges {
 
   #check(change: ConfChange): Refusal | undefined {
     const { type, nodeId, member } = toMembershipChange(0, change);
-    if (type === ConfChangeType.updateNode) return checkUnchanged(this.#context, member?.marks?.judgedFor);
+    const outdated = checkUnchanged(this.#context, member?.marks?.judgedFor);
+    if (type === ConfChangeType.updateNode || outdated !== undefined) return outdated;
     if (!this.#context.options.strictReconfigCheck) return undefined;
     // The sender has checked for how long the members are connected.
     const view = viewOf(this.#context, Number.POSITIVE_INFINITY);

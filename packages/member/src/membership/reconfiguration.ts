@@ -21,6 +21,8 @@ export interface ReconfigurationView extends Contact {
   readonly pending?: readonly MemberId[];
   /** The members that run, but do not count. */
   readonly fenced?: readonly MemberId[];
+  /** The members that are connected, but do not answer at their listed URLs. */
+  readonly silent?: readonly MemberId[];
   /** With infinity, a connection of any age is healthy. */
   readonly nowMs: number;
   /** Returns the time since which a peer is reachable, or 0 if it is not. */
@@ -47,7 +49,7 @@ export const voters = (members: readonly MemberRecord[]): MemberRecord[] =>
 const started = (members: readonly MemberRecord[]): MemberRecord[] => members.filter((member) => member.name !== "");
 
 export const isReachable = (view: ReconfigurationView, id: MemberId): boolean =>
-  id === view.local || view.activeSince(id) > 0;
+  view.silent?.includes(id) !== true && (id === view.local || view.activeSince(id) > 0);
 
 function isConnected(view: ReconfigurationView, id: MemberId): boolean {
   if (id === view.local) return true;

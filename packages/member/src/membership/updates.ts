@@ -37,7 +37,24 @@ export function checkUnchanged(context: MemberContext, judgedFor: number | undef
   return {
     code: "unhealthy",
     reason: "MEMBERS_CHANGED",
-    explanation: `The members kept changing while this update was checked. Look at ${command(viewOf(context), "list")}, and try again.`,
+    explanation: `The members kept changing while this request was checked. Look at ${command(viewOf(context), "list")}, and try again.`,
+  };
+}
+
+/**
+ * Returns the voters that are connected, but do not answer at their listed URLs. A machine may be unable to call itself, so
+ * this member is called only if its listed URLs differ from its flags.
+ */
+export async function silentVoters(context: MemberContext): Promise<{ ids: MemberId[]; judgedFor: number }> {
+  const { link, localId, membership, options } = context;
+  const members = membership.list();
+  const asked = voters(members).filter(({ id, peerUrls }) =>
+    id === localId ? peerUrls.join() !== options.advertisePeerUrls.join() : link.activeSince(id) > 0,
+  );
+  const answers = await Promise.all(asked.map(({ id, peerUrls }) => probe(context, id, peerUrls)));
+  return {
+    ids: asked.flatMap(({ id }, at) => (answers[at]?.answers === true ? [] : id)),
+    judgedFor: checksumOf(members),
   };
 }
 

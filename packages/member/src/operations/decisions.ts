@@ -113,8 +113,9 @@ export class Decisions {
     const { clock, logger, node } = this.#context;
     const plan = this.plan(request.edits, request.configuration);
     checkTolerance(plan, request);
+    const known = plan.edits.map(({ id }) => id);
     const edits = plan.edits.map((edit) =>
-      isAddition(edit) ? { ...edit, id: newMemberId(this.#context, edit.peerUrls) } : edit,
+      isAddition(edit) ? { ...edit, id: newMemberId(this.#context, edit.peerUrls, known) } : edit,
     );
     const operation: Operation = {
       ...newOperation(),

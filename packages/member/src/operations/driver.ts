@@ -164,7 +164,8 @@ export class OperationDriver {
   #keepsPlan(operation: Operation, plan: Plan, layout: Layout): boolean {
     if (!layout.isSingleSteps) return true;
     const lacking = lackingSupport(this.#context, plan.edits);
-    const fact = `${lacking.map(nameOrId).join(", ")} cannot apply a joint change`;
+    const names = lacking.map((member) => plan.edits.find(({ id }) => id === member.id)?.member ?? nameOrId(member));
+    const fact = `${names.join(", ")} cannot apply a joint change`;
     const left = layout.members.filter(
       ({ id }) => !plan.edits.some((edit) => edit.action === "remove" && edit.id === id),
     );

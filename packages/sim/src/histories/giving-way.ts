@@ -29,6 +29,7 @@ function mayGiveWay(node: SimNode, member: Member, nodes: readonly SimNode[], ne
   const { data } = node;
   if (data.hasGivenWay || isLaterDisk(data)) return true;
   if (data.last?.origin.wasForced === true && data.forcedOut.length === 0) return true;
+  if (nodes.some((other) => other.data.forcedOut.includes(member.id))) return true;
   const rivals = rivalsOf(node, nodes);
   if (rivals.length === 0) return data.rollback !== undefined && node.formerData.some((old) => isLaterDisk(old.data));
   if (data.owner?.isFirstOfId !== true || data.last?.origin.lossReason !== undefined) return true;

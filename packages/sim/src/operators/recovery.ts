@@ -177,6 +177,13 @@ export class Recovery {
     for (const node of this.#world.nodes) {
       if (listed.has(node) || node.isRetired) continue;
       const isAway = !node.isAlive && !this.#world.mayRestart(node);
+      // An operation that fails removes its learners, and they stay out.
+      const isUndone = member.operations.stored.some(
+        ({ state, plan }) =>
+          state !== "succeeded" &&
+          plan?.edits.some(({ id }) => id === node.data.owner?.id && member.machine.membership.isRemoved(id)),
+      );
+      if (isUndone) this.#rejoining.delete(node);
       if (this.#rejoining.has(node)) open.push(`${node.name} has not rejoined (${node.startError})`);
       else if (mayAct || isAway) this.#retire(node);
       else open.push(`${node.name} is no member`);
