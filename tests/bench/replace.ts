@@ -59,23 +59,27 @@ async function replace(cluster: ServerCluster, old: ServerMember): Promise<void>
 async function writesDuring(
   cluster: ServerCluster,
   work: () => Promise<void>,
-): Promise<{ failed: number; pauseMs: number }> {
+): Promise<{ failed: number; pauseMs: number; slowestMs: number }> {
   const { endpoints } = cluster;
   const clients = endpoints.map(
     (_, at) => new Client({ endpoints: [...endpoints.slice(at), ...endpoints.slice(0, at)] }),
   );
   const value = Buffer.alloc(256, "v");
-  const result = { failed: 0, pauseMs: 0 };
+  const result = { failed: 0, pauseMs: 0, slowestMs: 0 };
+  let answeredMs = 0;
   let isMeasuring = false;
   let isOver = false;
   const calls: Promise<void>[] = [];
   const put = async (number: number): Promise<void> => {
     const sentMs = performance.now();
-    await clients[number % clients.length]?.put({ key: Buffer.from(`busy/${number % 1000}`), value }).catch(() => {
+    try {
+      await clients[number % clients.length]?.put({ key: Buffer.from(`busy/${number % 1000}`), value });
+      if (isMeasuring) result.pauseMs = Math.max(result.pauseMs, performance.now() - answeredMs);
+      answeredMs = performance.now();
+    } catch {
       result.failed += 1;
-    });
-    // The slowest put is at least as long as the longest pause.
-    if (isMeasuring) result.pauseMs = Math.max(result.pauseMs, performance.now() - sentMs);
+    }
+    if (isMeasuring) result.slowestMs = Math.max(result.slowestMs, performance.now() - sentMs);
   };
   const send = async (): Promise<void> => {
     for (const startedMs = performance.now(); !isOver; await pause(1)) {
@@ -111,12 +115,13 @@ export async function runReplace({ rounds, servers, mebibytes }: ReplaceOptions)
         console.log(`${server.padEnd(9)} ${what.padEnd(46)} ${value.toFixed(0)}`);
       };
       for (const role of ["follower", "leader"] as const) {
-        const { failed, pauseMs } = await withCluster(server, async (cluster) => {
+        const { failed, pauseMs, slowestMs } = await withCluster(server, async (cluster) => {
           const old = await memberOf(cluster, role);
           return await writesDuring(cluster, () => replace(cluster, old));
         });
         report(`replace a ${role}: failed puts`, failed);
-        report(`replace a ${role}: slowest put, ms`, pauseMs);
+        report(`replace a ${role}: longest pause of writes, ms`, pauseMs);
+        report(`replace a ${role}: slowest put, ms`, slowestMs);
         if (failed > 0 && !server.startsWith("etcd")) process.exitCode = 1;
       }
       await withCluster(server, async (cluster) => {

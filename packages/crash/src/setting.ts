@@ -114,7 +114,6 @@ export function linkTo(onSent: (message: Message) => void): PeerLink {
     addPeer: () => undefined,
     updatePeer: () => undefined,
     removePeer: () => undefined,
-    removeAllPeers: () => undefined,
     send: (messages) => {
       for (const message of messages) onSent(message);
     },

@@ -127,7 +127,6 @@ export interface PeerLink {
   addPeer(id: MemberId, urls: readonly string[]): void;
   updatePeer(id: MemberId, urls: readonly string[]): void;
   removePeer(id: MemberId): void;
-  removeAllPeers(): void;
   send(messages: readonly Message[]): void;
   sendSnapshot(message: Message, database: OutgoingDatabase): void;
   /** Returns the time since which the peer is reachable without a failure, or 0 if it is not reachable. */

@@ -30,11 +30,6 @@ export class GuardedLink implements PeerLink {
     this.transport.removePeer(id);
   }
 
-  removeAllPeers(): void {
-    this.meetings?.urls.clear();
-    this.transport.removeAllPeers();
-  }
-
   send(messages: readonly Message[]): void {
     const { blocked } = this;
     this.transport.send(blocked.size === 0 ? messages : messages.filter(({ to }) => !blocked.has(to)));

@@ -14,6 +14,8 @@ const effectMessages = {
 export class PeerUpdater {
   readonly #context: MemberContext;
   readonly #log: LogLimit;
+  /** The peers of the transport. */
+  readonly #peers: Map<MemberId, readonly string[]> = new Map();
   /** URLs at which members were found, but that the cluster has not recorded yet. */
   readonly #redirects: Map<MemberId, readonly string[]> = new Map();
 
@@ -26,14 +28,24 @@ export class PeerUpdater {
    * @param remotes members of the cluster that this member joins. It needs their messages before its log contains them.
    */
   start(remotes: readonly RemoteMember[]): void {
-    for (const { id, peerUrls } of remotes) this.#context.link.addPeer(id, peerUrls);
+    for (const { id, peerUrls } of remotes) this.#addPeer(id, peerUrls);
     this.#addPeers();
   }
 
+  #addPeer(id: MemberId, urls: readonly string[]): void {
+    if (!this.#peers.has(id)) this.#peers.set(id, urls);
+    this.#context.link.addPeer(id, urls);
+  }
+
+  #removePeer(id: MemberId): void {
+    this.#peers.delete(id);
+    this.#context.link.removePeer(id);
+  }
+
   #addPeers(): void {
-    const { link, localId } = this.#context;
+    const { localId } = this.#context;
     for (const member of this.#context.membership.list()) {
-      if (member.id !== localId) link.addPeer(member.id, this.#redirects.get(member.id) ?? member.peerUrls);
+      if (member.id !== localId) this.#addPeer(member.id, this.#redirects.get(member.id) ?? member.peerUrls);
     }
   }
 
@@ -42,25 +54,31 @@ export class PeerUpdater {
     const member = this.#context.membership.get(id);
     if (urls === undefined) this.#redirects.delete(id);
     else this.#redirects.set(id, urls);
-    if (member !== undefined) this.#context.link.updatePeer(id, urls ?? member.peerUrls);
+    if (member === undefined) return;
+    if (this.#peers.has(id)) this.#peers.set(id, urls ?? member.peerUrls);
+    this.#context.link.updatePeer(id, urls ?? member.peerUrls);
   }
 
-  /** Replaces all peers after a snapshot replaced the state. */
+  /** Called after a snapshot replaced the state. The connections to unchanged members stay. */
   replacePeers(): void {
-    this.#context.link.removeAllPeers();
+    const { membership } = this.#context;
+    for (const [id, urls] of this.#peers) {
+      const wanted = membership.get(id) && (this.#redirects.get(id) ?? membership.get(id)?.peerUrls);
+      if (wanted?.join() !== urls.join()) this.#removePeer(id);
+    }
     this.#addPeers();
   }
 
   /** Called when a change of members is applied. */
   onChange(effect: MembershipEffect): void {
-    const { link, localId, clusterId } = this.#context;
+    const { localId, clusterId } = this.#context;
     if (effect.kind === "removed") {
       this.#log.log("info", "removed member", {
         "cluster-id": hexId(clusterId),
         "local-member-id": hexId(localId),
         "removed-remote-peer-id": hexId(effect.id),
       });
-      if (effect.id !== localId) link.removePeer(effect.id);
+      if (effect.id !== localId) this.#removePeer(effect.id);
       return;
     }
     const { member } = effect;
@@ -72,7 +90,7 @@ export class PeerUpdater {
       "added-peer-is-learner": member.isLearner,
     });
     if (member.id === localId) return;
-    if (effect.kind === "added") link.addPeer(member.id, member.peerUrls);
+    if (effect.kind === "added") this.#addPeer(member.id, member.peerUrls);
     else if (effect.kind === "updated") this.redirect(member.id, undefined);
   }
 }

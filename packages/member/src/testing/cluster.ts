@@ -208,7 +208,6 @@ export class TestCluster {
       addPeer: () => undefined,
       updatePeer: () => undefined,
       removePeer: () => undefined,
-      removeAllPeers: () => undefined,
       send: (messages) => {
         for (const message of messages) this.#deliver(from, encodeMessage(message), message.to);
       },

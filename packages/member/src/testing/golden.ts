@@ -41,7 +41,6 @@ const noPeers: PeerLink = {
   addPeer: () => undefined,
   updatePeer: () => undefined,
   removePeer: () => undefined,
-  removeAllPeers: () => undefined,
   send: () => undefined,
   sendSnapshot: (_message, database) => database.close(),
   activeSince: () => 0,

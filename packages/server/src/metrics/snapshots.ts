@@ -42,7 +42,6 @@ export class SnapshotMetrics {
       addPeer: (id, urls) => link.addPeer(id, urls),
       updatePeer: (id, urls) => link.updatePeer(id, urls),
       removePeer: (id) => link.removePeer(id),
-      removeAllPeers: () => link.removeAllPeers(),
       send: (messages) => link.send(messages),
       activeSince: (id) => link.activeSince(id),
       sendSnapshot: (message, database) => this.#send(link, message, database),

@@ -149,7 +149,6 @@ const noLink: PeerLink = {
   addPeer: () => undefined,
   updatePeer: () => undefined,
   removePeer: () => undefined,
-  removeAllPeers: () => undefined,
   send: () => undefined,
   sendSnapshot: (_message, database) => database.close(),
   activeSince: () => 0,

@@ -202,10 +202,6 @@ export class NodeLink implements PeerLink {
     this.#peers.delete(id);
   }
 
-  removeAllPeers(): void {
-    this.#peers.clear();
-  }
-
   #hostOf(id: MemberId): Host | undefined {
     const urls = this.#peers.get(id) ?? this.#remotes.get(id);
     return urls === undefined ? undefined : this.#network.hostAt(urls);
