@@ -12,9 +12,10 @@ function wantsOtherMember(failure: Failure): boolean {
   return code === "noLeader" || code === "notCapable" || code === "notSupportedForLearner";
 }
 
-/** A read may always be repeated. A write may be repeated only if the server cannot have received it. */
+/** A read may always be repeated. A write may be repeated only if no server can have proposed it. */
 export function mayRepeat(failure: Failure, repeat: Repeat): boolean {
-  if (failure.unsent) return true;
+  // A voter can be demoted while it has clients.
+  if (failure.unsent || codeOfMessage(failure.message) === "notSupportedForLearner") return true;
   return repeat === "read" && (failure.status === Status.unavailable || wantsOtherMember(failure));
 }
 
