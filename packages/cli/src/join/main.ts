@@ -11,8 +11,8 @@ Starts a new member of the running cluster at CLIENT_URL. It joins as a learner,
 With data in its directory, the same line is an ordinary start.
 
   --name NAME      The name of the new member.
-  --replace OLD    Swap this member for OLD, a name or an ID, in one change.
-  --learner        Stay a learner.
+  --replace OLD    Swap this member for OLD, a name or an ID, in one change. Also QUORATE_REPLACE.
+  --learner        Stay a learner. Also QUORATE_LEARNER=true.
 
 All flags of 'quorate --help' apply, such as --data-dir and --zone. The URL flags have these defaults:
 
@@ -32,8 +32,15 @@ interface JoinLine extends JoinWish {
   readonly rest: readonly string[];
 }
 
-function parseLine(args: readonly string[]): JoinLine {
-  const [urls = "", ...flags] = args;
+function parseLine(
+  args: readonly string[],
+  { QUORATE_REPLACE = "", QUORATE_LEARNER = "" }: NodeJS.ProcessEnv,
+): JoinLine {
+  const [urls = "", ...typed] = args;
+  const ofVariables = Object.entries({ replace: QUORATE_REPLACE, learner: QUORATE_LEARNER }).flatMap(([name, value]) =>
+    cleanSetting(value) === "" ? [] : `--${name}=${cleanSetting(value)}`,
+  );
+  const flags = [...ofVariables, ...typed];
   const endpoints = urls.startsWith("-") ? [] : settingItems(cleanSetting(urls));
   const [first] = endpoints.map((url) => parseEndpoint(url));
   if (first === undefined)
@@ -66,7 +73,7 @@ export async function runJoin(args: readonly string[]): Promise<number> {
   }
   let line: JoinLine;
   try {
-    line = parseLine(args);
+    line = parseLine(args, process.env);
   } catch (error) {
     if (!(error instanceof JoinUsageError || error instanceof EndpointError)) throw error;
     process.stderr.write(`${error.message}\n\n${usage}`);
@@ -74,7 +81,8 @@ export async function runJoin(args: readonly string[]): Promise<number> {
   }
   const hasPeerUrl = line.rest.some((arg) => /^--?initial-advertise-peer-urls/.test(arg));
   const localAddress = hasPeerUrl ? undefined : await localAddressTo(line.first);
-  return await runServer(line.rest, process.env, {
+  const { QUORATE_REPLACE: _replace, QUORATE_LEARNER: _learner, ...variables } = process.env;
+  return await runServer(line.rest, variables, {
     completeFlags: (flags) => completeFlags(flags, localAddress, line.first.tls),
     joiner: (parts) => new ClusterJoiner(line, parts),
   });
