@@ -64,6 +64,26 @@ describe("operations with real processes", () => {
     await expectMembers(m4, [...others.map((member) => member.name), "m4"].join(" "));
   });
 
+  test("a client that knows only the single member keeps writing while that member is replaced", async () => {
+    const cluster = await ServerCluster.create(scope, { program: "quorate", members: 1 });
+    const [m1, m2] = [cluster.members[0] as ServerMember, await cluster.join()];
+    await m1.start().waitForOutput(/ready to serve client requests/);
+    const client = clientOf(scope, [m1]);
+    const replace = spawnCtl(scope, m1.clientUrl, `member replace m1 m2=${m2.peerUrl} --yes`);
+    await replace.waitForOutput(/quorate join/);
+    m2.startJoining([m1.clientUrl]);
+    let isWriting = true;
+    const write = async (): Promise<void> => {
+      while (isWriting) await client.put({ key });
+    };
+    const writer = Promise.allSettled([write()]);
+    await succeeds(replace);
+    await m1.process.waitForExit();
+    isWriting = false;
+    expect(await writer).toMatchObject([{ status: "fulfilled" }]);
+    await client.put({ key });
+  });
+
   test("refusals change nothing, and a cancelled operation leaves only its history, also through the proxy", async () => {
     const cluster = await startZones(scope);
     const [m1, m2] = cluster.members as Three;
@@ -157,7 +177,8 @@ describe("operations with real processes", () => {
 
     m2.startJoining([m1.clientUrl]);
     m3.startJoining([m1.clientUrl]);
-    m4.startJoining([m1.clientUrl], "--learner");
+    m4.env = { QUORATE_LEARNER: "true" };
+    m4.startJoining([m1.clientUrl]);
     await expectMembers(m1, "m1 m2 m3 m4:learner");
 
     await m3.kill();
@@ -167,7 +188,10 @@ describe("operations with real processes", () => {
     m3.startJoining([m4.clientUrl], "--replace=m3");
     await m3.ready();
     expect(await accepted(m3, "get k --print-value-only")).toBe("v\n");
+    const client = clientOf(scope, [m1, m2]);
+    await client.put({ key });
     await accepted(m4, "member apply --promote m4 --demote m1 --yes");
+    await client.put({ key });
     await expectMembers(m1, "m1:learner m2 m3 m4");
   });
 });

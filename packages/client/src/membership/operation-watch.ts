@@ -4,6 +4,7 @@ import { isTemporary } from "../errors.ts";
 import { firstOf, throwIfAborted } from "../signals.ts";
 
 const retryMs = 100;
+const searchIntervalMs = 1000;
 /** The watch fails if no member has served it for this time. */
 const patienceMs = 30_000;
 
@@ -28,7 +29,11 @@ async function* watchOnce(
   const stream = caller.stream(MembershipMethods.watch, listener, []);
   const abandoned = firstOf(caller.closing, signal);
   abandoned.signal.addEventListener("abort", () => wake(), { once: true });
+  // The operation may remove all members that this client knows.
+  const search = (): void => void caller.findMembers().catch(() => undefined);
+  const searches = setInterval(search, searchIntervalMs).unref();
   try {
+    search();
     stream.write(encodeOperationRequest({ id }));
     stream.end();
     for (;;) {
@@ -46,6 +51,7 @@ async function* watchOnce(
       }
     }
   } finally {
+    clearInterval(searches);
     abandoned.release();
     stream.cancel();
   }
@@ -62,8 +68,6 @@ export async function* watchOperation(
   for (; ; await caller.pause(retryMs, signal)) {
     try {
       if (caller.hasUser) await caller.logIn();
-      // The operation may remove the only member that this client knows.
-      caller.findMembers().catch(() => undefined);
       for await (const operation of watchOnce(caller, id, signal)) {
         id = operation.id;
         failingSinceMs = undefined;

@@ -14,6 +14,8 @@ export interface Obstacle {
 }
 
 const asking: Obstacle = { text: "the members are being asked", isProgress: false };
+/** If no voter stays, clients get this time to learn of the new ones. They read the member list every two seconds. */
+const learningMs = 3000;
 
 export class StepChecks {
   readonly #context: MemberContext;
@@ -25,6 +27,8 @@ export class StepChecks {
   #lastObstacle: Obstacle = asking;
   /** The joint configuration whose leaving members were told, and whether all have answered. */
   #told: { readonly key: string; isOver: boolean } | undefined;
+  /** When this leader first wanted to tell them. */
+  #noticed: { readonly key: string; readonly atMs: number } | undefined;
 
   constructor(context: MemberContext, readiness: Readiness, onAnswers: () => void) {
     this.#context = context;
@@ -78,10 +82,13 @@ export class StepChecks {
    * open requests would get no answer. A member that is silent for an election timeout is not awaited.
    */
   haveClientsLeft(term: Term, leaving: readonly MemberId[]): boolean {
-    const { clusterId, directory, membership, options } = this.#context;
+    const { clock, clusterId, directory, membership, options } = this.#context;
     const key = `${term} ${leaving.join()}`;
     if (this.#told?.key === key) return this.#told.isOver;
     const running = membership.list().filter(({ id }) => leaving.includes(id) && this.#readiness.isHealthy(id));
+    if (this.#noticed?.key !== key) this.#noticed = { key, atMs: clock.nowMs() };
+    const stays = membership.list().some(({ id, isLearner }) => !isLearner && membership.halfOf(id) === "");
+    if (!stays && running.length > 0 && clock.nowMs() - this.#noticed.atMs < learningMs) return false;
     const told = { key, isOver: running.length === 0 };
     this.#told = told;
     if (told.isOver) return true;
