@@ -160,6 +160,22 @@ test("without a free place, or with a voter that lacks support, the addition is 
   }
 });
 
+test("an immediate addition does not count a voter that is connected, but does not answer at its listed URL", async () => {
+  const { cluster, leader, refusalOf } = await start(3);
+  const other = cluster.up().find((member) => member !== leader) as Member;
+  await cluster.settle(leader.changes.add(["http://learner:1"], true));
+  await cluster.settle(leader.changes.recordUrls(other.id, ["http://typo:1"]));
+  await cluster.clock.advance(6000);
+  expect(await refusalOf(leader.changes.add(["http://m4:2380"], false))).toMatchObject({
+    reason: "ADDITION_TAKES_QUORUM",
+    details: { needed: "3", available: "2" },
+  });
+  await cluster.settle(leader.changes.update(other.id, other.options.advertisePeerUrls));
+  await cluster.clock.advance(6000);
+  await cluster.settle(leader.changes.add(["http://m4:2380"], false));
+  expect(votersAt(leader)).toBe(4);
+});
+
 test("the policy immediate adds a voter as etcd does, but addPending ignores the policy", async () => {
   const { cluster, leader, add } = await start(1, { memberAddPolicy: "immediate" });
   const { id } = await cluster.settle(leader.changes.addPending(["http://other:1"]));

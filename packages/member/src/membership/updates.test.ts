@@ -1,5 +1,6 @@
 import { hexId, type LogFields } from "@quorate/base";
-import { expect, test } from "vitest";
+import { RawNode } from "@quorate/raft";
+import { expect, test, vi } from "vitest";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../options.ts";
 import { TestCluster } from "../testing/cluster.ts";
@@ -56,6 +57,22 @@ test("URLs that an earlier release has accepted can be repaired one by one, alth
   for (const { id, options } of cluster.up())
     await cluster.settle(leader.changes.update(id, options.advertisePeerUrls));
   expect(urlsAt(leader)).toEqual(before);
+});
+
+test("a change that Raft finds impossible is explained, changes nothing, and can be tried again", async () => {
+  const { cluster, leader, a } = await start(3);
+  const before = urlsAt(leader);
+  const propose = vi.spyOn(RawNode.prototype, "proposeConfChange");
+  propose.mockReturnValueOnce({ kind: "accepted", replaced: "impossible" } as never);
+  await expect(cluster.settle(leader.changes.remove(a.id))).rejects.toMatchObject({
+    reason: "CHANGE_IMPOSSIBLE",
+    explanation: expect.stringContaining("member list"),
+    details: { member: hexId(a.id) },
+  });
+  propose.mockRestore();
+  expect(urlsAt(leader)).toEqual(before);
+  await cluster.settle(leader.changes.remove(a.id));
+  expect(urlsAt(leader)).toHaveLength(2);
 });
 
 test("the URL of a pending voter can be corrected, but a single voter cannot get one at which it does not answer", async () => {

@@ -27,6 +27,7 @@ const effects: readonly { readonly kinds: readonly FaultKind[]; readonly members
     members: 4,
     tells: /does not start: \/data\/member\/.* (at offset|page) \d+: [^]*is put right/,
   },
+  { kinds: ["bitFlip"], members: 5, tells: /does not start: [^]*is put right/ },
   { kinds: ["wipe"], members: 3, tells: /is wiped[^]*whose disk is gone/ },
   { kinds: ["wipe"], members: 3, tells: /is wiped; flags: \w+, --rejoin[^]*discards its directory/ },
   { kinds: ["wipe"], members: 3, tells: /is wiped; flags: alone[^]*gives way/ },
