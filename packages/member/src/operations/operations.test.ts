@@ -193,6 +193,27 @@ describe("operations", () => {
     expect((await ended(cluster)).state).toBe("succeeded");
   });
 
+  test("a member that learns of a joint configuration by a snapshot knows both halves, and leaves it with the others", async () => {
+    const overrides = { snapshotCount: 2, snapshotCatchUpEntries: 1, electionMs: 5000 };
+    const cluster = await TestCluster.start(5, { overrides });
+    await cluster.clock.advance(500);
+    const leader = cluster.leader() as Member;
+    const [leaving, lagging] = cluster.up().filter((member) => member !== leader) as [Member, Member];
+    leaving.onLeaving = () => new Promise((resolve) => cluster.clock.startTimer(4000, resolve));
+    await cluster.settle(leader.operations.apply(request([add("m6"), edit("remove", leaving.options.name)])));
+    cluster.kill(lagging.options.name);
+    await boot(cluster, "m6");
+    await cluster.clock.until(() => leader.machine.membership.joint !== undefined);
+    for (let i = 0; i < 10; i++) await cluster.settle(cluster.put(leader, "k", "v"));
+    await cluster.clock.advance(300);
+    const back = await cluster.boot(lagging.options.name);
+    await cluster.clock.until(() => back.machine.store.revision === leader.machine.store.revision);
+    expect(back.machine.membership.joint).toMatchObject({ removed: [leaving.id] });
+    expect((await ended(cluster)).state).toBe("succeeded");
+    expect(votersAt(back)).toEqual(votersAt(leader));
+    expect(votersAt(back)).toHaveLength(5);
+  });
+
   test.each(["follower", "other"] as const)(
     "--force-new-cluster leaves a joint configuration at the %s",
     async (at) => {
