@@ -123,6 +123,33 @@ test("a lease that was not renewed in time counts as ended before any timer fire
   await renewals.return();
 });
 
+test.each(["monotonic", "wall"])("each slow renewal counts from its request, by the %s clock", async (clock) => {
+  let wallMs = 1_000_000;
+  const wall = vi.spyOn(Date, "now").mockImplementation(() => wallMs);
+  try {
+    const passes = (pass: (ms: number) => void, ms: number): void => {
+      if (clock === "wall") wallMs += ms;
+      else pass(ms);
+    };
+    const { client, pass } = fakeCluster((_call, _atMs, passInCall) => {
+      passes(passInCall, 900);
+      return renewed(3);
+    });
+    let exists = (): boolean => false;
+    const renewals = client.leaseKeepAlive(id, { onRenewed: (newer) => (exists = newer) });
+    await renewals.next();
+    passes(pass, 1000);
+    await renewals.next();
+    passes(pass, 2099);
+    expect(exists()).toBe(true);
+    passes(pass, 1);
+    expect(exists()).toBe(false);
+    await renewals.return();
+  } finally {
+    wall.mockRestore();
+  }
+});
+
 test("after the machine was suspended, a lease counts as ended by the wall clock", async () => {
   const wall = vi.spyOn(Date, "now").mockReturnValue(1_000_000);
   try {

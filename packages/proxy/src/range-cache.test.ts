@@ -28,6 +28,15 @@ test("a write removes the cached answers for its keys only", () => {
   expect(cached()).toEqual(["c"]);
 });
 
+test("requests that differ in any field but `serializable` do not share an answer", () => {
+  const request = newRangeRequest();
+  const other = { boolean: true, number: 1, object: Buffer.from("x") };
+  const fields = Object.entries(request).filter(([name]) => name !== "serializable");
+  const requests = fields.map(([name, value]) => ({ ...request, [name]: other[typeof value as "number"] }));
+  const ids = [request, ...requests].map((one) => RangeCache.idOf(one, ""));
+  expect(new Set([...ids, RangeCache.idOf(request, "x")]).size).toBe(fields.length + 2);
+});
+
 test("a transaction with very many writes empties the cache without comparing each key with each write", () => {
   const { cache, cached } = cacheOf(Array.from({ length: 2000 }, (_, i) => `k${i}`));
   let comparisons = 0;

@@ -1,4 +1,6 @@
-import { EntryType, newEntry } from "@quorate/raft";
+import type { MemberId } from "@quorate/base";
+import { ConfChangeType, EntryType, encodeConfChange, newEntry } from "@quorate/raft";
+import { changeContext } from "@quorate/state";
 import { logStart, Wal } from "@quorate/wal";
 import { expect, test } from "vitest";
 import { Node, TestCluster } from "../testing/cluster.ts";
@@ -32,6 +34,34 @@ test("a forced new cluster accepts another member if a torn write had lost the t
   await cluster.clock.until(() => valueAt(added, "k") === "v");
   await cluster.settle(cluster.put(member, "k", "2"));
   expect(valueAt(member, "k")).toBe("2");
+});
+
+test.each([
+  ["addition", ConfChangeType.addNode],
+  ["addition of a learner", ConfChangeType.addLearnerNode],
+  ["removal", ConfChangeType.removeNode],
+])("a forced new cluster has a leader and one member if its log ends with an uncommitted %s", async (_what, type) => {
+  const old = await TestCluster.start(3);
+  await old.clock.advance(1000);
+  const { disk, running } = old.node("m1");
+  const nodeId = type === ConfChangeType.removeNode ? old.node("m2").running.id : (4n as MemberId);
+  await old.settle(running.stop());
+  const isLearner = type === ConfChangeType.addLearnerNode;
+  const context = changeContext({ id: nodeId, peerUrls: ["http://m4:2380"], isLearner, name: "", clientUrls: [] });
+  const change = encodeConfChange({ id: 1n, type, nodeId, context });
+  const { wal, hardState, entries } = await Wal.open(disk, "/data/member/wal", logStart);
+  wal.append(undefined, [newEntry(EntryType.confChange, hardState.term, entries.length + 1, change)]);
+  await wal.close();
+
+  for (const forceNewCluster of [true, false]) {
+    const cluster = new TestCluster({ overrides: { forceNewCluster } });
+    cluster.nodes.set("m1", new Node("m1", disk));
+    const member = await cluster.boot("m1");
+    await cluster.clock.advance(5000);
+    expect(member.machine.membership.list().map(({ id }) => id)).toEqual([member.id]);
+    await cluster.settle(cluster.put(member, "k", "v"));
+    await cluster.settle(member.stop());
+  }
 });
 
 test("a forced new cluster does not remove members that were added later, if the flag is still set", async () => {

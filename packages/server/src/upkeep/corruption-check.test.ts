@@ -113,4 +113,19 @@ describe("the check of compaction hashes", () => {
     await new CompactionCheck(cluster).check();
     expect(cluster.alarms).toEqual(expected);
   });
+
+  // The leader is member 1, and has the hash 7. 0: no answer.
+  test.each([
+    ["one against one", [8], [noMember]],
+    ["two against two", [7, 8, 8], [noMember]],
+    ["three against one", [7, 7, 8], [4n]],
+    ["two against three", [7, 8, 8, 8], [1n, 2n]],
+    ["two against one, and two that are silent", [7, 8, 0, 0], [noMember]],
+  ])("only a majority of all members decides: %s", async (_what, hashes, expected) => {
+    const peers = hashes.map((one, i) => peer(BigInt(i + 2) as MemberId, one === 0 ? undefined : hash(one)));
+    const cluster = new FakeCluster([], peers);
+    cluster.compactionHashes = compacted(30);
+    await new CompactionCheck(cluster).check();
+    expect(cluster.alarms).toEqual(expected);
+  });
 });
