@@ -1,3 +1,4 @@
+import { isAddition, type MemberEdit } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import type { MemberRecord } from "@quorate/state";
@@ -40,8 +41,8 @@ export class Recovery {
   readonly #random: RandomStream;
   /** When each leader last answered a linearizable read. */
   readonly #servedUs: Map<Member, number> = new Map();
-  /** Machines that were started with `--rejoin`. */
-  readonly #rejoining: Set<SimNode> = new Set();
+  /** Machines that were started with `--rejoin`, and the members that they stood for. */
+  readonly #rejoining: Map<SimNode, MemberId> = new Map();
   /** Members that the operator has decided to remove. */
   readonly #unwanted: Set<MemberId> = new Set();
   /** Machines that were started with `--force-new-cluster`. A directory without a member refuses this. */
@@ -178,10 +179,12 @@ export class Recovery {
       if (listed.has(node) || node.isRetired) continue;
       const isAway = !node.isAlive && !this.#world.mayRestart(node);
       // An operation that fails removes its learners, and they stay out.
+      const isOwn = (edit: MemberEdit): boolean =>
+        edit.id === node.data.owner?.id || (isAddition(edit) && edit.id === this.#rejoining.get(node));
       const isUndone = member.operations.stored.some(
         ({ state, plan }) =>
           state !== "succeeded" &&
-          plan?.edits.some(({ id }) => id === node.data.owner?.id && member.machine.membership.isRemoved(id)),
+          plan?.edits.some((edit) => isOwn(edit) && member.machine.membership.isRemoved(edit.id)),
       );
       if (isUndone) this.#rejoining.delete(node);
       if (this.#rejoining.has(node)) open.push(`${node.name} has not rejoined (${node.startError})`);
@@ -224,7 +227,7 @@ export class Recovery {
     node.wipe();
     node.initialCluster = keepsFlags ? initialCluster : { state: "existing", cluster };
     Object.assign(node.overrides, { rejoin: true });
-    this.#rejoining.add(node);
+    this.#rejoining.set(node, id);
     this.#boot(node);
   }
 
