@@ -40,6 +40,7 @@ export class TestCall {
       ownMessage: () => message,
       forgetMessage: () => undefined,
       metadata: new Metadata(),
+      peer: { address: "127.0.0.1" } as ServerCall["peer"],
       onCancel: (listener) => {
         this.#onCancel = () => listener("cancelled");
       },
