@@ -38,7 +38,7 @@ describe("storage", () => {
       await waitFor("a compaction", () =>
         client.range({ key, revision }).then(
           () => undefined,
-          (error: Error) => /has been compacted/.exec(error.message) ?? undefined,
+          (error: unknown) => /has been compacted/.exec(String(error)) ?? undefined,
         ),
       );
       const { leader, members } = await client.clusterStatus();
