@@ -211,7 +211,12 @@ export class Recovery {
   }
 
   #replace(member: Member, { id, name }: MemberRecord, node: SimNode | undefined): void {
-    if (node !== undefined && this.#rejoining.has(node)) return;
+    if (node !== undefined && this.#rejoining.has(node)) {
+      // The list had no other member, because all their URLs were wrong.
+      if (node.initialCluster.cluster.size === 1)
+        node.initialCluster = { state: "existing", cluster: this.#world.clusterAsSeenBy(member) };
+      return;
+    }
     if (node === undefined || node.isRetired || this.#random.chance(250)) this.#unwanted.add(id);
     if (node === undefined || this.#unwanted.has(id)) {
       if (node !== undefined) this.#retire(node);
