@@ -1,6 +1,11 @@
-import { describe, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { Leadership } from "../leadership.ts";
 import type { Member } from "../member.ts";
 import { TestCluster } from "../testing/cluster.ts";
+
+// A leader commits its own removal only if nobody takes over.
+beforeEach(() => void vi.spyOn(Leadership.prototype, "beginSuccession").mockReturnValue(undefined));
+afterEach(() => void vi.restoreAllMocks());
 
 interface TwoMembers {
   readonly cluster: TestCluster;
@@ -35,7 +40,7 @@ async function startWithUnnoticedRemoval(more = false): Promise<TwoMembers> {
     cluster.cut(leaderName, cluster.nameOf(other));
     cluster.put(leader, "alone", "1").catch(() => undefined);
   }
-  while (leader.committed === before) await cluster.clock.advance(1);
+  for (let ms = 0; ms < 1000 && leader.committed === before; ms++) await cluster.clock.advance(1);
   cluster.isolate(leaderName);
   await cluster.clock.advance(100);
   expect(leader.machine.membership.isRemoved(leader.id)).toBe(true);
