@@ -80,7 +80,7 @@ export class OperationView {
       this.#waiting = { text: waitingFor, sinceMs: this.#io.nowMs(), isPrinted: waitingFor === "" };
   }
 
-  /** Call this about once a second. */
+  /** Prints a long wait. Call this at least once a second. */
   onTick(): void {
     const waiting = this.#waiting;
     if (waiting.isPrinted || this.#io.nowMs() - waiting.sinceMs < waitShownMs) return;

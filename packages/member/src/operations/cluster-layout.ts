@@ -5,7 +5,7 @@ import { supports } from "../membership/profiles.ts";
 import type { Readiness } from "../membership/readiness.ts";
 import { recordedMembers } from "./history.ts";
 
-/** Returns the members that keep the cluster from using joint entries. */
+/** Returns the members that cannot apply joint entries, and so force single steps. */
 export function lackingSupport(context: MemberContext, edits: readonly MemberEdit[]): LayoutMember[] {
   return recordedMembers(context.storage.machine).filter(({ id, name }) => {
     const { standing } = context.identity.peer(id);

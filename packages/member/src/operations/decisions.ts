@@ -137,7 +137,7 @@ export class Decisions {
     });
   }
 
-  /** Lets an operation end if it has not begun to. Needs `mayDecide`. */
+  /** Cancels an operation. Does nothing if it is already ending. Needs `mayDecide`. */
   cancel(id: string): Operation {
     const { membership, storage } = this.#context;
     const operation = id === "" ? runningOperation(storage.machine.own) : findOperation(storage.machine.own, id);

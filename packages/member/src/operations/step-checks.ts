@@ -27,7 +27,7 @@ export class StepChecks {
   #lastObstacle: Obstacle = asking;
   /** The joint configuration whose leaving members were told, and whether all have answered. */
   #told: { readonly key: string; isOver: boolean } | undefined;
-  /** When this leader first wanted to tell them. */
+  /** The joint configuration for which `learningMs` runs, and the start of that time. */
   #noticed: { readonly key: string; readonly atMs: number } | undefined;
 
   constructor(context: MemberContext, readiness: Readiness, onAnswers: () => void) {
