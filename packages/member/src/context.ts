@@ -5,7 +5,7 @@ import type { CoreContext } from "./core-context.ts";
 import type { Storage } from "./data-dir/index.ts";
 import { GuardedLink } from "./identity/guarded-link.ts";
 import { Identity, type IdentityListener } from "./identity/identity.ts";
-import type { RequestIds } from "./ids.ts";
+import type { RequestIds } from "./requests/ids.ts";
 import type { ClusterDirectory, MemberObserver, MemberOptions, MemberPorts, PeerLink } from "./options.ts";
 
 /** What all parts of one member share. */

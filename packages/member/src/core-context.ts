@@ -2,7 +2,7 @@ import type { Clock, ClusterId, Logger, MemberId } from "@quorate/base";
 import type { RawNode } from "@quorate/raft";
 import type { Membership } from "@quorate/state";
 import type { Storage } from "./data-dir/index.ts";
-import type { RequestIds } from "./ids.ts";
+import type { RequestIds } from "./requests/ids.ts";
 import type { ClusterDirectory, MemberObserver, MemberOptions, PeerLink } from "./options.ts";
 
 /** The `MemberContext` without the identity. The identity is created from this. */

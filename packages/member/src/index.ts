@@ -20,8 +20,8 @@ export {
   toBootError,
 } from "./data-dir/index.ts";
 export { ownFeatures } from "./membership/features.ts";
-export { clusterIdFor, memberIdFor } from "./ids.ts";
-export { leasePaths } from "./lease-paths.ts";
+export { clusterIdFor, memberIdFor } from "./requests/ids.ts";
+export { leasePaths } from "./leases/lease-paths.ts";
 export { checkedPeerUrls } from "./membership/member-data.ts";
 export { asRequested, isPendingVoter } from "./membership/pending-voters.ts";
 export { unreachable, whyUnreachable } from "./operations/peer-check.ts";
@@ -43,6 +43,6 @@ export type {
   RemoteVersions,
   SameUrls,
 } from "./options.ts";
-export type { ReadWaiter } from "./reads.ts";
-export type { Waiter } from "./pending-proposals.ts";
-export { anonymous, type Requester } from "./requests.ts";
+export type { ReadWaiter } from "./requests/reads.ts";
+export type { Waiter } from "./requests/pending-proposals.ts";
+export { anonymous, type Requester } from "./requests/requests.ts";

@@ -17,22 +17,22 @@ import type { AttributePublisher } from "./membership/attribute-publisher.ts";
 import type { MembershipChanges } from "./membership/changes.ts";
 import { isPendingVoter } from "./membership/pending-voters.ts";
 import type { Storage } from "./data-dir/index.ts";
-import type { EarlyElection } from "./early-election.ts";
+import type { EarlyElection } from "./elections/early-election.ts";
 import type { FeatureCheck } from "./membership/feature-check.ts";
 import { answerIdentityCall } from "./identity/calls.ts";
 import type { Identity } from "./identity/identity.ts";
 import type { GivingWay } from "./identity/standoff.ts";
-import type { Leadership } from "./leadership.ts";
-import { IncomingMessages, type Refusal } from "./incoming-messages.ts";
-import type { LeaseRequests } from "./lease-requests.ts";
-import type { Lessor } from "./lessor.ts";
+import type { Leadership } from "./elections/leadership.ts";
+import { IncomingMessages, type Refusal } from "./messages/incoming-messages.ts";
+import type { LeaseRequests } from "./leases/lease-requests.ts";
+import type { Lessor } from "./leases/lessor.ts";
 import type { Operations } from "./operations/operations.ts";
 import { checkPeer } from "./operations/peer-check.ts";
 import type { MemberOptions, MemberPorts, PeerLink } from "./options.ts";
 import { MemberParts } from "./parts.ts";
-import type { Waiter } from "./pending-proposals.ts";
-import type { ReadWaiter } from "./reads.ts";
-import type { Requester } from "./requests.ts";
+import type { Waiter } from "./requests/pending-proposals.ts";
+import type { ReadWaiter } from "./requests/reads.ts";
+import type { Requester } from "./requests/requests.ts";
 
 /** Why a member stopped by itself. */
 export type StopReason =

@@ -11,7 +11,7 @@ import {
 import { ConfChangeType, EntryType, type Entry, encodeConfChange, type HardState, newEntry } from "@quorate/raft";
 import { changeContext, compareMinor, type MemberRecord, parseVersion, understands } from "@quorate/state";
 import { Fields, toJson } from "../identity/card.ts";
-import { clusterIdFor, memberIdFor } from "../ids.ts";
+import { clusterIdFor, memberIdFor } from "../requests/ids.ts";
 import { areAttributesTooLong, arePeerUrlsTooLong } from "../membership/member-data.ts";
 import type { ClusterDirectory, MemberOptions, MemberPorts, RemoteCluster, RemoteMember } from "../options.ts";
 

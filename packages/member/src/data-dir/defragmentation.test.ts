@@ -6,7 +6,7 @@ import { RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import type { Member } from "../member.ts";
 import { Node, TestCluster } from "../testing/cluster.ts";
-import { anonymous } from "../requests.ts";
+import { anonymous } from "../requests/requests.ts";
 
 /** A disk with adjustable free space and a callback before each operation. */
 class WatchedDisk extends MemoryDisk {

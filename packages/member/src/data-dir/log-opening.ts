@@ -12,7 +12,7 @@ import {
 import type { Entry, HardState, Snapshot } from "@quorate/raft";
 import { Snapshotter, validSnapshots, Wal, type WalOptions } from "@quorate/wal";
 import { BootError, type BootstrapPlan, findRemotes, initialLog, planBootstrap } from "./bootstrap.ts";
-import { memberIdFor } from "../ids.ts";
+import { memberIdFor } from "../requests/ids.ts";
 import type { Loss } from "./identity-file.ts";
 import { planRejoin } from "./rejoin.ts";
 import type { MemberOptions, MemberPorts, RemoteMember } from "../options.ts";

@@ -1,6 +1,6 @@
 import type { CoreContext } from "../core-context.ts";
 import { askFinding } from "../data-dir/rejoin.ts";
-import { memberIdFor } from "../ids.ts";
+import { memberIdFor } from "../requests/ids.ts";
 import type { Meetings } from "./meetings.ts";
 
 const pauseMs = 500;

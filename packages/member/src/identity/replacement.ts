@@ -4,7 +4,7 @@ import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import type { MembershipChanges } from "../membership/changes.ts";
 import { isPendingVoter } from "../membership/pending-voters.ts";
-import type { Requests } from "../requests.ts";
+import type { Requests } from "../requests/requests.ts";
 import { labelsOf } from "./advice.ts";
 import { hasPublished } from "./own-card.ts";
 import type { Applicant, Decision, Finding } from "./rejoin-messages.ts";

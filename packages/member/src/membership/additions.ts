@@ -2,7 +2,7 @@
 import { quorumOf } from "@quorate/api";
 import { type MemberId, noMember } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
-import { memberIdFor } from "../ids.ts";
+import { memberIdFor } from "../requests/ids.ts";
 import { command, idsOf, labels, type Refusal } from "./advice.ts";
 import { noLearnerPlace } from "./change-refusals.ts";
 import { removedMembersMax } from "./membership-entries.ts";

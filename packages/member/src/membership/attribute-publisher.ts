@@ -2,10 +2,10 @@ import { KvError, membershippb } from "@quorate/api";
 import { errorText, hexId } from "@quorate/base";
 import { goString, type Outcome, type OwnChange, RequestKind } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
-import type { Leadership } from "../leadership.ts";
+import type { Leadership } from "../elections/leadership.ts";
 import { excludesV2Requests, memberVersions, needsV2Requests } from "./member-versions.ts";
-import type { Waiter } from "../pending-proposals.ts";
-import type { Requests } from "../requests.ts";
+import type { Waiter } from "../requests/pending-proposals.ts";
+import type { Requests } from "../requests/requests.ts";
 
 const joinPollMs = 20;
 /** Pause between attempts. A proposal can fail at once, for example while a new member still applies old entries. */

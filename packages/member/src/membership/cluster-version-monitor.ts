@@ -10,8 +10,8 @@ import {
 } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { memberVersions, needsV2Requests } from "./member-versions.ts";
-import type { Waiter } from "../pending-proposals.ts";
-import { anonymous, type Requests } from "../requests.ts";
+import type { Waiter } from "../requests/pending-proposals.ts";
+import { anonymous, type Requests } from "../requests/requests.ts";
 
 const intervalMs = 4000;
 

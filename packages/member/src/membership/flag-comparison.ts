@@ -2,7 +2,7 @@ import { ctlAdvice, shellWord } from "@quorate/api";
 import { hexId, type LogLevel, noMember } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
-import { memberIdFor } from "../ids.ts";
+import { memberIdFor } from "../requests/ids.ts";
 import { command, label } from "./advice.ts";
 import { viewOf } from "./reconfiguration.ts";
 

@@ -1,8 +1,8 @@
 import { LogLimit, type MemberId } from "@quorate/base";
 import { type ConfChange, ConfChangeType, type Entry, EntryType } from "@quorate/raft";
 import type { MemberContext } from "../context.ts";
-import type { Leadership } from "../leadership.ts";
-import type { Requests } from "../requests.ts";
+import type { Leadership } from "../elections/leadership.ts";
+import type { Requests } from "../requests/requests.ts";
 import type { Refusal } from "./advice.ts";
 import type { ChangeQueue } from "./change-queue.ts";
 import { leaderRefusalRow } from "./leader-refusals.ts";

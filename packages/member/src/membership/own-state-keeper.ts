@@ -2,7 +2,7 @@ import { hexId } from "@quorate/base";
 import type { OwnChange, OwnRow } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { diskRow } from "../data-dir/identity-file.ts";
-import type { Requests } from "../requests.ts";
+import type { Requests } from "../requests/requests.ts";
 import { profileRow } from "./profiles.ts";
 
 /**

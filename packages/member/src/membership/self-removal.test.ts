@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { Leadership } from "../leadership.ts";
+import { Leadership } from "../elections/leadership.ts";
 import type { Member } from "../member.ts";
 import { TestCluster } from "../testing/cluster.ts";
 

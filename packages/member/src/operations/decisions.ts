@@ -25,7 +25,7 @@ import { badUrls, refuse, toError } from "../membership/change-refusals.ts";
 import { checkedPeerUrls } from "../membership/member-data.ts";
 import { plannedZoneKey } from "../membership/profiles.ts";
 import type { Readiness } from "../membership/readiness.ts";
-import type { Snapshots } from "../snapshots.ts";
+import type { Snapshots } from "../snapshots/snapshots.ts";
 import { lackingSupport, layoutOf } from "./cluster-layout.ts";
 import type { OperationDriver } from "./driver.ts";
 import { recordedMembers } from "./history.ts";

@@ -16,7 +16,7 @@ import {
 } from "@quorate/api";
 import { type MemberId, noMember, RepeatFilter } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
-import type { Leadership } from "../leadership.ts";
+import type { Leadership } from "../elections/leadership.ts";
 import { profileOf, supports } from "../membership/profiles.ts";
 import type { Readiness } from "../membership/readiness.ts";
 import { lackingSupport, layoutOf, ownLearners } from "./cluster-layout.ts";

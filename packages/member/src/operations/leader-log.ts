@@ -9,9 +9,9 @@ import {
   toRaftChange,
   withMarks,
 } from "@quorate/state";
-import type { Applier } from "../applier.ts";
+import type { Applier } from "../loop/applier.ts";
 import type { MemberContext } from "../context.ts";
-import type { Requests } from "../requests.ts";
+import type { Requests } from "../requests/requests.ts";
 import { operationRow } from "./store.ts";
 
 /**

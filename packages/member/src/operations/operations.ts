@@ -24,7 +24,7 @@ import type { Refusal } from "../membership/advice.ts";
 import { changesMax } from "../membership/change-queue.ts";
 import { toError } from "../membership/change-refusals.ts";
 import { supports } from "../membership/profiles.ts";
-import type { Requests } from "../requests.ts";
+import type { Requests } from "../requests/requests.ts";
 import { type DecisionParts, Decisions, unsupported } from "./decisions.ts";
 import { allOperations, findOperation, runningOperation, storedOperations } from "./store.ts";
 

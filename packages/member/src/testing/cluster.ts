@@ -7,7 +7,7 @@ import { ownFeatures } from "../membership/features.ts";
 import { Member, type StopReason } from "../member.ts";
 import type { ClusterDirectory, MemberOptions, OutgoingDatabase, PeerLink, RemoteCluster } from "../options.ts";
 import { Storage } from "../data-dir/storage.ts";
-import { anonymous } from "../requests.ts";
+import { anonymous } from "../requests/requests.ts";
 
 /** Delivery time of a message. */
 const deliveryMs = 1;

@@ -6,7 +6,7 @@ import { RequestKind } from "@quorate/state";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../options.ts";
 import { Node, TestCluster } from "./cluster.ts";
-import { anonymous } from "../requests.ts";
+import { anonymous } from "../requests/requests.ts";
 
 /** A disk with a callback before each operation and with adjustable sync times. */
 export class WatchedDisk {

@@ -1,0 +1,43 @@
+import { LogLimit, type MemberId } from "@quorate/base";
+import type { RaftConfig } from "@quorate/raft";
+import type { Membership } from "@quorate/state";
+import type { MemberOptions, MemberPorts } from "../options.ts";
+
+const mib = 1024 * 1024;
+
+/** Returns the settings of Raft. They equal those of etcd. */
+export function raftConfig(
+  options: MemberOptions,
+  id: MemberId,
+  ports: MemberPorts,
+  hooks: Required<Pick<RaftConfig, "snapshot" | "allowsVote">>,
+): RaftConfig {
+  return {
+    id,
+    electionTicks: electionTicks(options),
+    heartbeatTicks: 1,
+    random: ports.random,
+    preVote: options.preVote,
+    checkQuorum: true,
+    sizePerMessageMax: mib / 2,
+    inflightMessagesMax: 512,
+    inflightBytesMax: 256 * mib,
+    uncommittedBytesMax: 1024 * mib,
+    committedBytesPerReadyMax: 64 * mib,
+    stepDownOnRemoval: false,
+    tellsCommitToCandidates: true,
+    // Raft logs most messages about elections, which anybody can send.
+    logger: new LogLimit(ports.logger, ports.clock),
+    ...hooks,
+  };
+}
+
+/** Returns the election timeout in heartbeats. */
+export const electionTicks = (options: MemberOptions): number =>
+  Math.max(2, Math.floor(options.electionMs / options.heartbeatMs));
+
+/** Tells whether this member is the only voter. It then does not need to wait for a leader. */
+export function isOnlyVoter(membership: Membership, self: MemberId): boolean {
+  const voters = membership.list().filter((member) => !member.isLearner);
+  return voters.length === 1 && voters[0]?.id === self;
+}
