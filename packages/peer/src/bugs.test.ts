@@ -3,7 +3,7 @@ import { VirtualClock } from "@quorate/base/testing";
 import { MessageType } from "@quorate/raft";
 import { expect, test } from "vitest";
 import { Inbox } from "./inbox.ts";
-import { streamedRaiseLimit } from "./term-check.ts";
+import { streamedRaiseLimit } from "./serving/term-check.ts";
 import { FakeHost, MemoryLogger } from "./testing/fake-host.ts";
 import { messageWith } from "./testing/messages.ts";
 

@@ -1,10 +1,10 @@
 import type { Clock, Logger, MemberId, RateLimit } from "@quorate/base";
-import type { PeerActivity } from "./activity.ts";
-import type { Dialer } from "./dialer.ts";
+import type { PeerActivity } from "./dialing/activity.ts";
+import type { Dialer } from "./dialing/dialer.ts";
 import type { PeerHost } from "./host.ts";
 import type { PeerLimits } from "./limits.ts";
-import type { RefusalLog } from "./refusal-log.ts";
-import type { UrlPicker } from "./urls.ts";
+import type { RefusalLog } from "./serving/refusal-log.ts";
+import type { UrlPicker } from "./dialing/urls.ts";
 
 /** The bytes and failures of one peer since it was added. */
 export interface PeerTraffic {

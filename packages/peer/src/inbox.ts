@@ -3,7 +3,7 @@ import { type Message, MessageType } from "@quorate/raft";
 import { inBackground, rethrowBug } from "./bugs.ts";
 import type { PeerContext } from "./context.ts";
 import type { PeerHost } from "./host.ts";
-import { termFault } from "./term-check.ts";
+import { termFault } from "./serving/term-check.ts";
 
 /** Warnings about one peer are logged at most this often. */
 const logEveryMs = 1_000;

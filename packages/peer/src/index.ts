@@ -1,13 +1,13 @@
-export { listenAsApplicant } from "./applicant.ts";
+export { listenAsApplicant } from "./serving/applicant.ts";
 export type { PeerTraffic } from "./context.ts";
-export type { DialSettings } from "./dialer.ts";
+export type { DialSettings } from "./dialing/dialer.ts";
 export { type PeerAnswer, type PeerBinaryAnswer, type PeerHost, statusPath } from "./host.ts";
-export { callIdentity } from "./identity-call.ts";
+export { callIdentity } from "./queries/identity-call.ts";
 export { defaultLimits, type PeerLimits } from "./limits.ts";
-export { LeaseQueries } from "./lease-queries.ts";
-export type { Listening } from "./listener.ts";
-export type { PeerMember } from "./members-json.ts";
-export type { ProbeResult } from "./prober.ts";
+export { LeaseQueries } from "./queries/lease-queries.ts";
+export type { Listening } from "./serving/listener.ts";
+export type { PeerMember } from "./queries/members-json.ts";
+export type { ProbeResult } from "./dialing/prober.ts";
 export {
   fetchDowngradeEnabled,
   fetchHashKv,
@@ -21,7 +21,7 @@ export {
   postPromote,
   type QueryAnswer,
   type QueryOptions,
-} from "./queries.ts";
-export type { SnapshotDatabase } from "./snapshot-sender.ts";
+} from "./queries/queries.ts";
+export type { SnapshotDatabase } from "./snapshots/snapshot-sender.ts";
 export { PeerTransport, type PeerTransportOptions } from "./transport.ts";
-export { sameUrls, type UrlsEqual, type UrlsEqualOptions } from "./url-equality.ts";
+export { sameUrls, type UrlsEqual, type UrlsEqualOptions } from "./dialing/url-equality.ts";

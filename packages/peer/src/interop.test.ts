@@ -3,7 +3,7 @@ import type { TlsPolicy } from "@quorate/platform";
 import { Certificates } from "@quorate/platform/testing";
 import { type Message, MessageType, newEntry } from "@quorate/raft";
 import { afterEach, describe, expect, test } from "vitest";
-import { fetchHashKv, fetchMembers, fetchVersion, findRunning, postPromote } from "./queries.ts";
+import { fetchHashKv, fetchMembers, fetchVersion, findRunning, postPromote } from "./queries/queries.ts";
 import { streamsOf, type TestMember } from "./testing/cluster.ts";
 import { FakeHost, MemoryLogger, processClock } from "./testing/fake-host.ts";
 import { LogReader } from "./testing/follower.ts";

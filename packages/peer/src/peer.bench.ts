@@ -1,8 +1,8 @@
 import { concatBytes, toMemberId } from "@quorate/base";
 import { type Message, MessageType, newEntry } from "@quorate/raft";
-import { ChunkBuilder } from "./chunk-builder.ts";
-import { MessageDecoder, messageEncoder } from "./message-codec.ts";
-import { MsgAppDecoder, MsgAppEncoder } from "./msgapp-codec.ts";
+import { ChunkBuilder } from "./codecs/chunk-builder.ts";
+import { MessageDecoder, messageEncoder } from "./codecs/message-codec.ts";
+import { MsgAppDecoder, MsgAppEncoder } from "./codecs/msgapp-codec.ts";
 import { introduce, startMember, type TestMember, untilStreaming } from "./testing/cluster.ts";
 import { messageWith } from "./testing/messages.ts";
 

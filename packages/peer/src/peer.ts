@@ -3,10 +3,10 @@ import { hexId } from "@quorate/base";
 import { type Message, MessageType } from "@quorate/raft";
 import type { PeerContext, StreamKind } from "./context.ts";
 import { Inbox } from "./inbox.ts";
-import { Pipeline } from "./pipeline.ts";
-import { type SnapshotDatabase, SnapshotSender } from "./snapshot-sender.ts";
-import { StreamReader } from "./stream-reader.ts";
-import { StreamWriter } from "./stream-writer.ts";
+import { Pipeline } from "./dialing/pipeline.ts";
+import { type SnapshotDatabase, SnapshotSender } from "./snapshots/snapshot-sender.ts";
+import { StreamReader } from "./streams/stream-reader.ts";
+import { StreamWriter } from "./streams/stream-writer.ts";
 
 /** Warnings about dropped messages to one peer are logged at most this often. */
 const logEveryMs = 1_000;

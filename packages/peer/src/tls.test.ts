@@ -4,7 +4,7 @@ import { connect } from "node:tls";
 import { type TlsPolicy } from "@quorate/platform";
 import { Certificates } from "@quorate/platform/testing";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
-import { fetchMembers } from "./queries.ts";
+import { fetchMembers } from "./queries/queries.ts";
 import { introduce, startMember, type TestMember, untilStreaming } from "./testing/cluster.ts";
 import { MemoryLogger, processClock } from "./testing/fake-host.ts";
 import { appendsWith, messageWith } from "./testing/messages.ts";

@@ -2,20 +2,20 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Clock, hexId, type Logger, type MemberId, noMember, type RateLimit, type Timer } from "@quorate/base";
 import { HostLookups } from "@quorate/platform";
 import { type Message, MessageType } from "@quorate/raft";
-import { PeerActivity } from "./activity.ts";
+import { PeerActivity } from "./dialing/activity.ts";
 import type { PeerContext, PeerTraffic } from "./context.ts";
-import { Dialer, type DialSettings } from "./dialer.ts";
-import { PeerHandler } from "./handler.ts";
+import { Dialer, type DialSettings } from "./dialing/dialer.ts";
+import { PeerHandler } from "./serving/handler.ts";
 import type { PeerHost } from "./host.ts";
 import { defaultLimits, type PeerLimits } from "./limits.ts";
-import { type Listening, listen } from "./listener.ts";
+import { type Listening, listen } from "./serving/listener.ts";
 import { Peer } from "./peer.ts";
-import { Pipeline } from "./pipeline.ts";
-import { type ProbeResult, Prober } from "./prober.ts";
-import { RefusalLog } from "./refusal-log.ts";
-import type { SnapshotDatabase } from "./snapshot-sender.ts";
-import { streamedRaiseLimit } from "./term-check.ts";
-import { UrlPicker } from "./urls.ts";
+import { Pipeline } from "./dialing/pipeline.ts";
+import { type ProbeResult, Prober } from "./dialing/prober.ts";
+import { RefusalLog } from "./serving/refusal-log.ts";
+import type { SnapshotDatabase } from "./snapshots/snapshot-sender.ts";
+import { streamedRaiseLimit } from "./serving/term-check.ts";
+import { UrlPicker } from "./dialing/urls.ts";
 
 /**
  * The number of posts to remotes that wait for DNS. Anybody can claim to be a remote, with any host name, and Node

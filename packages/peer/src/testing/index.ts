@@ -1,17 +1,17 @@
 /** The parsers of this package, for tests of other packages. */
-export { ChunkBuilder } from "../chunk-builder.ts";
-export { ChunkedBody } from "../chunked-body.ts";
-export { PeerHandler } from "../handler.ts";
-export { hashRevisionOf } from "../hash-request.ts";
+export { ChunkBuilder } from "../codecs/chunk-builder.ts";
+export { ChunkedBody } from "../streams/chunked-body.ts";
+export { PeerHandler } from "../serving/handler.ts";
+export { hashRevisionOf } from "../queries/hash-request.ts";
 export { refusalToStep } from "../inbox.ts";
 export { defaultLimits } from "../limits.ts";
-export { parseMembers } from "../members-json.ts";
-export { MessageDecoder, messageEncoder } from "../message-codec.ts";
-export { MsgAppDecoder, MsgAppEncoder } from "../msgapp-codec.ts";
-export { RefusalLog } from "../refusal-log.ts";
-export { requestPath } from "../request-path.ts";
-export { ResponseSplitter } from "../response-splitter.ts";
-export { parseTarget } from "../urls.ts";
+export { parseMembers } from "../queries/members-json.ts";
+export { MessageDecoder, messageEncoder } from "../codecs/message-codec.ts";
+export { MsgAppDecoder, MsgAppEncoder } from "../codecs/msgapp-codec.ts";
+export { RefusalLog } from "../serving/refusal-log.ts";
+export { requestPath } from "../serving/request-path.ts";
+export { ResponseSplitter } from "../streams/response-splitter.ts";
+export { parseTarget } from "../dialing/urls.ts";
 export { parseVersion } from "../version.ts";
 export { FakeHost } from "./fake-host.ts";
 export { messageWith } from "./messages.ts";

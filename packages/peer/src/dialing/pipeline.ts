@@ -1,0 +1,111 @@
+import type { ClientRequest } from "node:http";
+import { hexId, errorText } from "@quorate/base";
+import { encodeMessage, entryMemory, type Message, MessageType } from "@quorate/raft";
+import { inBackground } from "../bugs.ts";
+import type { PeerContext } from "../context.ts";
+import type { HttpAnswer } from "./dialer.ts";
+import { clusterIdMismatch, identityHeaders, incompatibleVersion } from "../headers.ts";
+
+/** Posts single messages to a peer without a stream, or to a sender that is not a known member. */
+export class Pipeline {
+  readonly #peer: PeerContext;
+  readonly #queue: Message[] = [];
+  #queuedBytes = 0;
+  readonly #requests: Set<ClientRequest> = new Set();
+  #working = 0;
+  #stopped = false;
+
+  constructor(peer: PeerContext) {
+    this.#peer = peer;
+  }
+
+  /** The number of requests that are running. */
+  get running(): number {
+    return this.#working;
+  }
+
+  /** @returns false if the queue is full. Then the message is dropped. */
+  enqueue(message: Message): boolean {
+    if (this.#stopped) return true;
+    const { pipelineQueueMax, queuedBytesMax } = this.#peer.limits;
+    if (this.#queue.length >= pipelineQueueMax) return false;
+    const bytes = entryMemory(message.entries);
+    if (this.#queuedBytes > 0 && this.#queuedBytes + bytes > queuedBytesMax) return false;
+    this.#queue.push(message);
+    this.#queuedBytes += bytes;
+    if (this.#working < this.#peer.limits.pipelineWorkers) {
+      this.#working++;
+      inBackground(this.#work());
+    }
+    return true;
+  }
+
+  /** Drops all queued messages, and aborts requests. */
+  stop(): void {
+    this.#stopped = true;
+    this.#queue.length = 0;
+    for (const request of this.#requests) request.destroy();
+  }
+
+  async #work(): Promise<void> {
+    for (let message = this.#queue.shift(); message !== undefined; message = this.#queue.shift()) {
+      this.#queuedBytes -= entryMemory(message.entries);
+      await this.#post(message);
+    }
+    this.#working--;
+  }
+
+  async #post(message: Message): Promise<void> {
+    const { host, urls, activity, limits, peerId, dialer, traffic } = this.#peer;
+    const body = encodeMessage(message);
+    traffic.sentBytes += body.length;
+    const url = urls.pick();
+    let request: ClientRequest | undefined;
+    try {
+      if (url === undefined) throw new Error("the peer has no URL");
+      const answer = await dialer.exchange(url, "POST", "/raft", {
+        headers: { ...identityHeaders(host), "Content-Type": "application/protobuf" },
+        body,
+        timeoutMs: limits.postTimeoutMs,
+        // A repeated proposal would be applied twice. Raft ignores all other repeated messages.
+        repeatable: message.type !== MessageType.prop,
+        onRequest: (started) => {
+          if (request !== undefined) this.#requests.delete(request);
+          request = started;
+          this.#requests.add(started);
+        },
+      });
+      checkPosted(answer, this.#peer, message);
+      if (!this.#stopped) activity.activate();
+    } catch (cause) {
+      if (this.#stopped) return;
+      if (url !== undefined) urls.unreachable(url);
+      traffic.sendFailures += 1;
+      activity.deactivate(`failed to post to ${hexId(peerId)}`, errorText(cause));
+      host.reportUnreachable(peerId);
+    } finally {
+      if (request !== undefined) this.#requests.delete(request);
+    }
+  }
+}
+
+/**
+ * Checks the response to a posted message or snapshot. Logs a refusal. Status 403 of a known member means that this
+ * one was removed. Others could send it to stop this member.
+ *
+ * @throws Error unless the status is 204.
+ */
+export function checkPosted(answer: HttpAnswer, peer: PeerContext, message: Message): void {
+  if (answer.status === 204) return;
+  // Raft forwards requests of other members. Then the original sender was removed, not this member.
+  if (answer.status === 403 && message.from !== peer.host.memberId) return;
+  const text = answer.body.replace(/\n$/, "");
+  if (answer.status === 403 && peer.isMember) {
+    peer.host.onRemovedFromCluster();
+    throw new Error("the member has been permanently removed from the cluster");
+  }
+  if (answer.status !== 412) throw new Error(`unexpected http status ${answer.status} while posting: ${text}`);
+  peer.refusals.refusedBy(peer, answer.headers, text);
+  if (text === incompatibleVersion || text === clusterIdMismatch) throw new Error(text);
+  throw new Error(`unhandled error ${JSON.stringify(text)} when precondition failed`);
+}

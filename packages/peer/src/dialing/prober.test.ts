@@ -1,0 +1,37 @@
+import { afterEach, expect, test } from "vitest";
+import type { TestMember } from "../testing/cluster.ts";
+import { StartedMembers } from "../testing/started-members.ts";
+
+const scope = new StartedMembers();
+afterEach(() => scope.close());
+
+const limits = { probeIntervalMs: 5 };
+const linesOf = ({ logger }: TestMember, message: string): number =>
+  logger.lines.filter((line) => line.message === message).length;
+
+/** Waits until `a` has probed `b` successfully `count` more times. */
+async function untilProbed(a: TestMember, b: TestMember, count = 1): Promise<void> {
+  for (let i = 0; i < count; i++) {
+    const before = a.transport.probed(b.host.memberId);
+    await a.host.until(() => a.transport.probed(b.host.memberId) !== before);
+  }
+}
+
+test("a wrong clock of another member is logged once a minute, not at each probe", async () => {
+  const [a, b] = [await scope.start(0xa1n, { limits }), await scope.start(0xb2n, { dateAheadMs: 5_000 })];
+  a.transport.addPeer(b.host.memberId, [b.url]);
+  await untilProbed(a, b, 5);
+  expect(a.transport.probed(b.host.memberId)?.clockAheadMs).toBeGreaterThan(4_000);
+  expect(linesOf(a, "prober found high clock drift")).toBe(1);
+});
+
+test("a member that does not respond to probes is logged once for each outage", async () => {
+  const [a, b] = [await scope.start(0xa1n, { limits }), await scope.start(0xb2n)];
+  a.transport.addPeer(b.host.memberId, [b.url]);
+  for (let outages = 1; outages <= 2; outages++) {
+    await untilProbed(a, b);
+    a.transport.updatePeer(b.host.memberId, ["http://127.0.0.1:1"]);
+    await a.host.until(() => linesOf(a, "prober detected unhealthy status") === outages);
+    a.transport.updatePeer(b.host.memberId, [b.url]);
+  }
+});
