@@ -5,9 +5,9 @@ import type { PeerAnswer, PeerBinaryAnswer, PeerHost } from "@quorate/peer";
 import type { Message, MessageChannel } from "@quorate/raft";
 import { memberJson } from "@quorate/state";
 import type { ServerMetrics } from "./metrics/server-metrics.ts";
-import { whenLinearizable } from "./services/cluster.ts";
-import { timedHash } from "./services/maintenance.ts";
-import { promoteHere, promotionText } from "./services/promotion.ts";
+import { whenLinearizable } from "./services/members/cluster.ts";
+import { timedHash } from "./services/maintenance/maintenance.ts";
+import { promoteHere, promotionText } from "./services/members/promotion.ts";
 
 /** Gives the peer listener access to the member. The member is created after the transport, so each use looks it up. */
 export class MemberPeerHost implements PeerHost {

@@ -2,8 +2,8 @@ import { AlarmType } from "@quorate/api";
 import { errorText, noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import type { HealthCounters } from "../metrics/health.ts";
-import { whenLinearizable } from "../services/cluster.ts";
-import { alarmName } from "../services/alarms.ts";
+import { whenLinearizable } from "../services/members/cluster.ts";
+import { alarmName } from "../services/maintenance/alarms.ts";
 import type { HttpCall } from "./http-call.ts";
 import { allowMethods, sendError, sendText } from "./responses.ts";
 

@@ -25,11 +25,11 @@ import {
 } from "@quorate/base";
 import { decodeKeyValue, type KeyValue, SortOrder, SortTarget } from "@quorate/mvcc";
 import { checkTxn, RequestKind, txnCost } from "@quorate/state";
-import { type CallContext, proposed } from "./calls.ts";
+import { type CallContext, proposed } from "../calls/calls.ts";
 import { EventQueue } from "./event-queue.ts";
-import type { KvService } from "./kv.ts";
+import type { KvService } from "./kv/kv.ts";
 import { grantLease } from "./lease.ts";
-import type { OpenStreams } from "./open-streams.ts";
+import type { OpenStreams } from "../calls/open-streams.ts";
 import { endOf, newQueuePlaces, type QueuePlaces } from "./queue-places.ts";
 import { SharedReadings } from "./shared-readings.ts";
 

@@ -26,10 +26,10 @@ import {
   takeMessages,
   unaryAsync,
   unaryProposed,
-} from "./calls.ts";
-import type { Headers } from "./header.ts";
-import type { KvService } from "./kv.ts";
-import type { OpenStreams } from "./open-streams.ts";
+} from "../calls/calls.ts";
+import type { Headers } from "../calls/header.ts";
+import type { KvService } from "./kv/kv.ts";
+import type { OpenStreams } from "../calls/open-streams.ts";
 
 const noLease = 0n as LeaseId;
 /** Maximum number of renewals of one stream that wait for an answer. Then the server stops reading from the client. */

@@ -13,9 +13,9 @@ import { type ClusterDirectory, Member, type PeerLink, Storage } from "@quorate/
 import { memberOptions } from "../member-options.ts";
 import { MetricsWriter } from "../metrics/exposition.ts";
 import { ServerMetrics } from "../metrics/server-metrics.ts";
-import type { CallContext, Methods } from "../services/calls.ts";
-import type { OpenStreams } from "../services/open-streams.ts";
-import { Refusals } from "../services/refusals/refusals.ts";
+import type { CallContext, Methods } from "../calls/calls.ts";
+import type { OpenStreams } from "../calls/open-streams.ts";
+import { Refusals } from "../calls/refusals/refusals.ts";
 import { registerServices } from "../services/register.ts";
 import { StatusMonitor } from "../status/monitor.ts";
 import type { ServerConfig } from "../flags/index.ts";

@@ -6,8 +6,8 @@ import { BootError } from "@quorate/member";
 import type { DialSettings } from "@quorate/peer";
 import { RequestKind } from "@quorate/state";
 import type { ServerConfig } from "../flags/index.ts";
-import { proposed } from "../services/calls.ts";
-import { whenLinearizable } from "../services/cluster.ts";
+import { proposed } from "../calls/calls.ts";
+import { whenLinearizable } from "../services/members/cluster.ts";
 import { startAutoCompaction } from "./auto-compaction.ts";
 import {
   type CheckedCluster,

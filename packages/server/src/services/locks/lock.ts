@@ -13,10 +13,10 @@ import {
 import { copyBytes } from "@quorate/base";
 import type { CallBase, ServerCall } from "@quorate/grpc";
 import { checkDeleteRange, RequestKind } from "@quorate/state";
-import { type CallContext, type Methods, proposed, unaryAsync } from "./calls.ts";
-import { type Contest, noValue } from "./contest.ts";
-import { ContestError } from "./contest-error.ts";
-import type { Headers } from "./header.ts";
+import { type CallContext, type Methods, proposed, unaryAsync } from "../../calls/calls.ts";
+import { type Contest, noValue } from "../contest.ts";
+import { ContestError } from "../contest-error.ts";
+import type { Headers } from "../../calls/header.ts";
 
 /** Registers a method of the lock service or the election service. */
 export function contestMethod<Request>(

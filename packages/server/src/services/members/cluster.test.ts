@@ -1,6 +1,6 @@
 import { ClusterMethods, encodeMemberAddRequest } from "@quorate/api";
 import { expect, test } from "vitest";
-import { ServedMember } from "../testing/served-member.ts";
+import { ServedMember } from "../../testing/served-member.ts";
 
 test("a request for a new member with 100,000 URLs is refused before it is decoded", async () => {
   const served = await ServedMember.start();

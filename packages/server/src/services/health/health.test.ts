@@ -1,6 +1,6 @@
 import { decodeHealthCheckResponse, encodeHealthCheckRequest, HealthMethods, MaintenanceMethods } from "@quorate/api";
 import { expect, test } from "vitest";
-import { ServedMember, type TestStream } from "../testing/served-member.ts";
+import { ServedMember, type TestStream } from "../../testing/served-member.ts";
 
 const statuses = ({ answers }: TestStream): number[] =>
   answers.map((answer) => decodeHealthCheckResponse(answer).status);

@@ -1,7 +1,7 @@
 import { AlarmAction, decodeAlarmResponse, encodeAlarmRequest, MaintenanceMethods } from "@quorate/api";
 import { toMemberId } from "@quorate/base";
 import { expect, test } from "vitest";
-import { ServedMember } from "../testing/served-member.ts";
+import { ServedMember } from "../../testing/served-member.ts";
 
 test("clients cannot activate more than 1,000 alarms, because each status response lists all of them", async () => {
   const served = await ServedMember.start();

@@ -1,6 +1,6 @@
 import { DowngradeAction, encodeDowngradeRequest, MaintenanceMethods } from "@quorate/api";
 import { expect, test, vi } from "vitest";
-import { ServedMember } from "../testing/served-member.ts";
+import { ServedMember } from "../../testing/served-member.ts";
 
 test("a cluster cannot be downgraded to 3.4 or below, because its members of etcd 3.4 and 3.5 would end", async () => {
   const served = await ServedMember.start();

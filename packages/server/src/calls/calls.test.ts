@@ -6,7 +6,7 @@ import { ApplyMetrics } from "../metrics/applies.ts";
 import { RequestMetrics } from "../metrics/requests.ts";
 import { ServedMember } from "../testing/served-member.ts";
 import { type CallContext, frontRefusal } from "./calls.ts";
-import { alarmText } from "./alarms.ts";
+import { alarmText } from "../services/maintenance/alarms.ts";
 
 const range = "/etcdserverpb.KV/Range";
 

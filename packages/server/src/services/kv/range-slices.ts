@@ -4,7 +4,7 @@ import type { AnswerMemory, AnswerReservation, ServerCall } from "@quorate/grpc"
 import type { Member } from "@quorate/member";
 import type { RangeCursor } from "@quorate/mvcc";
 import { toRangeQuery } from "@quorate/state";
-import type { Headers } from "./header.ts";
+import type { Headers } from "../../calls/header.ts";
 import { encodeRows, pushVarint } from "./response-parts.ts";
 
 /** Time budget for reading in one turn, checked after this number of keys or bytes. */

@@ -1,4 +1,4 @@
-import type { ServerConfig } from "../flags/index.ts";
+import type { ServerConfig } from "../../flags/index.ts";
 
 export interface WatchOptions {
   /** Interval of progress notifications for quiet watchers. */

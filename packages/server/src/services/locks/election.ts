@@ -16,13 +16,13 @@ import {
 import { copyBytes, equalBytes, type LeaseId } from "@quorate/base";
 import type { ServerStream } from "@quorate/grpc";
 import { decodeKeyValue, encodeKeyValue, type KeyValue } from "@quorate/mvcc";
-import { type CallContext, failCall, type Methods, streamRefusal, takeOneRequest } from "./calls.ts";
-import { type Contest, createdAt, type Entry, noValue, op, putOp } from "./contest.ts";
-import type { Headers } from "./header.ts";
-import { ContestError } from "./contest-error.ts";
+import { type CallContext, failCall, type Methods, streamRefusal, takeOneRequest } from "../../calls/calls.ts";
+import { type Contest, createdAt, type Entry, noValue, op, putOp } from "../contest.ts";
+import type { Headers } from "../../calls/header.ts";
+import { ContestError } from "../contest-error.ts";
 import { contestMethod, failContest } from "./lock.ts";
-import type { OpenStreams } from "./open-streams.ts";
-import { endOf } from "./queue-places.ts";
+import type { OpenStreams } from "../../calls/open-streams.ts";
+import { endOf } from "../queue-places.ts";
 
 const noLease = 0n as LeaseId;
 

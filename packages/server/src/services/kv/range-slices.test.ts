@@ -2,7 +2,7 @@ import { decodeKeyValue, decodeRangeResponse, encodePutRequest, encodeRangeReque
 import { utf8Decode, utf8Encode } from "@quorate/base";
 import { SortOrder, SortTarget } from "@quorate/mvcc";
 import { beforeAll, expect, test, vi } from "vitest";
-import { ServedMember } from "../testing/served-member.ts";
+import { ServedMember } from "../../testing/served-member.ts";
 
 const keys = Array.from({ length: 1000 }, (_, i) => `key${1000 + i}`);
 const rangeEnd = utf8Encode("l");

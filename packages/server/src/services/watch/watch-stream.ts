@@ -8,8 +8,8 @@ import {
 import { IdMap, type Random, TurnBudget, type Timer } from "@quorate/base";
 import type { ServerStream } from "@quorate/grpc";
 import type { EventBatch, WatchChannel, Watcher, WatchRefusal, WatchSink } from "@quorate/watch";
-import type { CallContext } from "./calls.ts";
-import type { EncodedHeaders, Headers } from "./header.ts";
+import type { CallContext } from "../../calls/calls.ts";
+import type { EncodedHeaders, Headers } from "../../calls/header.ts";
 import type { TurnQueue } from "./turn-queue.ts";
 import type { WatchOptions } from "./watch-options.ts";
 

@@ -14,7 +14,7 @@ import { utf8Encode } from "@quorate/base";
 import { largestMapIn } from "@quorate/base/testing";
 import { Metadata } from "@quorate/grpc";
 import { describe, expect, test } from "vitest";
-import { ServedMember, type TestStream } from "../testing/served-member.ts";
+import { ServedMember, type TestStream } from "../../testing/served-member.ts";
 
 const key = utf8Encode("key");
 

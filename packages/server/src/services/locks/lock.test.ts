@@ -9,7 +9,7 @@ import {
 } from "@quorate/api";
 import { silentLogger, toLeaseId, utf8Encode } from "@quorate/base";
 import { expect, test, vi } from "vitest";
-import { ServedMember, TestCall } from "../testing/served-member.ts";
+import { ServedMember, TestCall } from "../../testing/served-member.ts";
 import { failContest } from "./lock.ts";
 
 test.each<[KvErrorCode, number]>([

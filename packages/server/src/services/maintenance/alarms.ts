@@ -11,8 +11,8 @@ import {
 import { noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { parseVersion, RequestKind } from "@quorate/state";
-import { type CallContext, type Methods, proposed, unaryAsync } from "./calls.ts";
-import type { Headers } from "./header.ts";
+import { type CallContext, type Methods, proposed, unaryAsync } from "../../calls/calls.ts";
+import type { Headers } from "../../calls/header.ts";
 
 /** Returns the name of an alarm type, as in `/health`. */
 export function alarmName(type: number): string {

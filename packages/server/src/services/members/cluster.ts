@@ -16,8 +16,8 @@ import {
 import type { CallBase } from "@quorate/grpc";
 import { asRequested, type Member } from "@quorate/member";
 import type { MemberRecord } from "@quorate/state";
-import { type CallContext, type Methods, unaryAsync } from "./calls.ts";
-import type { Headers } from "./header.ts";
+import { type CallContext, type Methods, unaryAsync } from "../../calls/calls.ts";
+import type { Headers } from "../../calls/header.ts";
 import { requesterOf } from "./membership.ts";
 import { promoteHere } from "./promotion.ts";
 

@@ -14,8 +14,8 @@ import {
   streamRefusal,
   takeOneRequest,
   unaryAsync,
-} from "./calls.ts";
-import type { OpenStreams } from "./open-streams.ts";
+} from "../../calls/calls.ts";
+import type { OpenStreams } from "../../calls/open-streams.ts";
 import type { Serving } from "./serving.ts";
 
 /** `HealthCheckResponse.ServingStatus`. */

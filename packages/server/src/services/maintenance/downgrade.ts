@@ -10,10 +10,10 @@ import {
 } from "@quorate/api";
 import type { Member } from "@quorate/member";
 import { clusterVersionText, isDowngradeTarget, parseVersion, RequestKind, type Version } from "@quorate/state";
-import { type CallContext, type Methods, proposed, unaryAsync } from "./calls.ts";
-import { whenLinearizable } from "./cluster.ts";
-import type { Headers } from "./header.ts";
-import { adviceHere } from "./refusals/members.ts";
+import { type CallContext, type Methods, proposed, unaryAsync } from "../../calls/calls.ts";
+import { whenLinearizable } from "../members/cluster.ts";
+import type { Headers } from "../../calls/header.ts";
+import { adviceHere } from "../../calls/refusals/members.ts";
 
 type Step = "validate" | "enable";
 

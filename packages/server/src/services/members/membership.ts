@@ -15,9 +15,9 @@ import {
 } from "@quorate/api";
 import { emptyBytes, equalBytes } from "@quorate/base";
 import type { CallBase, ServerStream } from "@quorate/grpc";
-import type { StatusMonitor } from "../status/monitor.ts";
-import { type CallContext, failCall, type Methods, streamRefusal, takeOneRequest, unaryAsync } from "./calls.ts";
-import type { OpenStreams } from "./open-streams.ts";
+import type { StatusMonitor } from "../../status/monitor.ts";
+import { type CallContext, failCall, type Methods, streamRefusal, takeOneRequest, unaryAsync } from "../../calls/calls.ts";
+import type { OpenStreams } from "../../calls/open-streams.ts";
 
 /** A watch asks the leader this often. */
 const watchMs = 100;

@@ -38,8 +38,8 @@ import {
   RequestKind,
   txnCost,
 } from "@quorate/state";
-import { type CallContext, failCall, frontRefusal, type Methods } from "./calls.ts";
-import type { Headers } from "./header.ts";
+import { type CallContext, failCall, frontRefusal, type Methods } from "../../calls/calls.ts";
+import type { Headers } from "../../calls/header.ts";
 import { sliceRange, type SlicesWorld } from "./range-slices.ts";
 import { areLarge, deleteRangeParts, isLarge, txnParts } from "./response-parts.ts";
 import { StepQueue } from "./step-queue.ts";

@@ -1,7 +1,7 @@
 import { decodeSnapshotResponse, encodePutRequest, KVMethods, MaintenanceMethods } from "@quorate/api";
 import { concatBytes, silentLogger, utf8Encode } from "@quorate/base";
 import { expect, test, vi } from "vitest";
-import { ServedMember, type TestStream } from "../testing/served-member.ts";
+import { ServedMember, type TestStream } from "../../testing/served-member.ts";
 
 /** Starts a member with a database of 3 MB. */
 async function start(): Promise<ServedMember> {

@@ -1,9 +1,9 @@
 import { decodeWatchRequest, type KvError, WatchMethods } from "@quorate/api";
 import type { Random } from "@quorate/base";
 import type { ServerStream } from "@quorate/grpc";
-import { type CallContext, failCall, type Methods, streamRefusal, takeMessages } from "./calls.ts";
-import { EncodedHeaders, type Headers } from "./header.ts";
-import type { OpenStreams } from "./open-streams.ts";
+import { type CallContext, failCall, type Methods, streamRefusal, takeMessages } from "../../calls/calls.ts";
+import { EncodedHeaders, type Headers } from "../../calls/header.ts";
+import type { OpenStreams } from "../../calls/open-streams.ts";
 import { TurnQueue } from "./turn-queue.ts";
 import type { WatchOptions } from "./watch-options.ts";
 import { WatchStream } from "./watch-stream.ts";

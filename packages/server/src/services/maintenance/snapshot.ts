@@ -3,7 +3,7 @@ import { decodeSnapshotRequest, encodeSnapshotResponse, KvError, MaintenanceMeth
 import type { BackendSnapshot } from "@quorate/backend";
 import { LogLimit, SharedTurns, type Timer, TurnBudget } from "@quorate/base";
 import type { ServerStream } from "@quorate/grpc";
-import { type CallContext, failCall, type Methods, streamRefusal, takeOneRequest } from "./calls.ts";
+import { type CallContext, failCall, type Methods, streamRefusal, takeOneRequest } from "../../calls/calls.ts";
 
 /** Size of the pieces that etcd sends. */
 const blobBytes = 32 * 1024;

@@ -16,7 +16,7 @@ import type { Member, Waiter } from "@quorate/member";
 import type { Outcome } from "@quorate/state";
 import type { CallType, RequestMetrics } from "../metrics/requests.ts";
 import { anonymous } from "@quorate/member";
-import { ContestError } from "./contest-error.ts";
+import { ContestError } from "../services/contest-error.ts";
 import type { Refusals } from "./refusals/refusals.ts";
 
 /** What all calls of clients share. */

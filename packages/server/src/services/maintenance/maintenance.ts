@@ -14,11 +14,11 @@ import {
 } from "@quorate/api";
 import { AbortError, noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import type { RequestMetrics } from "../metrics/requests.ts";
+import type { RequestMetrics } from "../../metrics/requests.ts";
 import { alarmText, registerAlarm } from "./alarms.ts";
-import { type CallContext, type Methods, unaryAsync } from "./calls.ts";
-import type { Headers } from "./header.ts";
-import type { Serving } from "./serving.ts";
+import { type CallContext, type Methods, unaryAsync } from "../../calls/calls.ts";
+import type { Headers } from "../../calls/header.ts";
+import type { Serving } from "../health/serving.ts";
 
 const int64Max = 2n ** 63n - 1n;
 

@@ -1,7 +1,7 @@
 import { KvError } from "@quorate/api";
 import { AbortError, type MemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import type { RequestMetrics } from "../metrics/requests.ts";
+import type { RequestMetrics } from "../../metrics/requests.ts";
 
 /** Returns why a learner was not promoted. The texts are those of etcd's members. */
 export function promotionText(error: unknown): string {

@@ -20,7 +20,7 @@ import {
 } from "@quorate/api";
 import { utf8Encode } from "@quorate/base";
 import { expect, test, vi } from "vitest";
-import { ServedMember, type TestCall } from "../testing/served-member.ts";
+import { ServedMember, type TestCall } from "../../testing/served-member.ts";
 
 const put = (key: string, bytes: number): Uint8Array =>
   encodePutRequest({ key: utf8Encode(key), value: new Uint8Array(bytes) });
