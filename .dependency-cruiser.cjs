@@ -10,7 +10,7 @@ const layers = [
   ["raft", "mvcc"],
   ["state", "wal", "backend", "watch"],
   ["member", "platform"],
-  ["grpc", "peer", "client"],
+  ["calls", "locks", "grpc", "peer", "client"],
   ["server", "proxy"],
   ["cli", "sim", "crash", "history"],
 ];
@@ -20,9 +20,10 @@ for (const layer of layers) {
   lower.push(...layer);
 }
 below.raft = ["base"]; // The Raft algorithm needs nothing else.
+below.calls = ["base", "api"]; // Knows no transport and no member.
 below.grpc = ["base"]; // Knows nothing about etcd.
 below.client = ["base", "api", "grpc"]; // Users install it without the server.
-below.proxy = ["base", "api", "platform", "grpc", "client"]; // Knows no member, only etcd's API.
+below.proxy = ["base", "api", "platform", "calls", "grpc", "client"]; // Knows no member, only etcd's API.
 below.history = ["base"]; // Checks recordings of any etcd.
 below.sim.push("history");
 below.crash.push("sim"); // For the model of the store.
@@ -31,11 +32,8 @@ below.crash.push("sim"); // For the model of the store.
 const core = "^packages/(base|api|raft|mvcc|state|wal|backend|watch|member)/";
 /** Files for tests and benchmarks only. */
 const testCode = "\\.(test|bench)\\.ts$|/(testing|conformance|test|testdata|fixtures)/";
-/**
- * Files that other packages may import: index.ts, helpers for tests, and two small server files (version and locks).
- */
-const entryPoints =
-  "^packages/([^/]+/(src/index\\.ts|(src/)?(testing|conformance)/.*)|server/src/(flags/version|services/contest)\\.ts)$";
+/** Files that other packages may import: index.ts, helpers for tests, and the version of the server. */
+const entryPoints = "^packages/([^/]+/(src/index\\.ts|(src/)?(testing|conformance)/.*)|server/src/flags/version\\.ts)$";
 
 /** @type {import("dependency-cruiser").IConfiguration} */
 module.exports = {
@@ -67,6 +65,13 @@ module.exports = {
       severity: "error",
       from: { path: "^(tests|scripts)/" },
       to: { path: "^packages/", pathNot: entryPoints },
+    },
+    {
+      name: "services-without-grpc",
+      comment: "handlers use the interfaces of base/src/calls.ts, so that any transport can serve them",
+      severity: "error",
+      from: { path: "^packages/server/src/(calls|services)/", pathNot: testCode },
+      to: { path: "^packages/grpc/" },
     },
     {
       name: "no-test-code",

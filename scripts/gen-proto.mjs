@@ -427,6 +427,46 @@ function generateService(type) {
   return out;
 }
 
+/** Returns the file with the kind and the codecs of each method. */
+function generateMethods() {
+  const imports = new Map(files.map((file) => [file, new Set()]));
+  const types = [];
+  const rows = [];
+  for (const service of all.filter((type) => type instanceof protobuf.Service)) {
+    for (const method of service.methodsArray) {
+      const { resolvedRequestType: request, resolvedResponseType: response } = method;
+      const path = `"/${service.fullName.slice(1)}/${method.name}"`;
+      const kind = method.requestStream ? "bidi_stream" : method.responseStream ? "server_stream" : "unary";
+      imports.get(fileOf(request)).add(`type ${request.name}`).add(`decode${request.name}`);
+      imports.get(fileOf(response)).add(`type ${response.name}`).add(`encode${response.name}`);
+      types.push(`  ${path}: { kind: "${kind}"; request: ${request.name}; response: ${response.name} };`);
+      rows.push(`  ${path}: { kind: "${kind}", decode: decode${request.name}, encode: encode${response.name} },`);
+    }
+  }
+  return [
+    "// Generated from the services in proto/ by `npm run gen`. Do not edit.",
+    ...[...imports]
+      .filter(([, names]) => names.size > 0)
+      .map(([file, names]) => `import { ${[...names].join(", ")} } from "./${file}.gen.ts";`),
+    "",
+    "/** The kind and the messages of each method, by its path. */",
+    "export interface MethodTypes {",
+    ...types,
+    "}",
+    "",
+    "export interface MethodCodecs<Path extends keyof MethodTypes> {",
+    '  readonly kind: MethodTypes[Path]["kind"];',
+    '  readonly decode: (bytes: Uint8Array) => MethodTypes[Path]["request"];',
+    '  readonly encode: (response: Partial<MethodTypes[Path]["response"]>) => Uint8Array;',
+    "}",
+    "",
+    "export const methodCodecs: { readonly [Path in keyof MethodTypes]: MethodCodecs<Path> } = {",
+    ...rows,
+    "};",
+    "",
+  ].join("\n");
+}
+
 /** Returns the text of every generated file by its path. */
 export function generate() {
   const outputs = new Map();
@@ -466,7 +506,7 @@ export function generate() {
     }
     outputs.set(join(outDir, `${file}.gen.ts`), `${head.join("\n")}\n\n${text}`);
   }
-  return outputs;
+  return outputs.set(join(outDir, "methods.gen.ts"), generateMethods());
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

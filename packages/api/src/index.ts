@@ -10,6 +10,7 @@ export * as leasepb from "./gen/lease.gen.ts";
 export * as membershippb from "./gen/membership.gen.ts";
 export * as authpb from "./gen/auth.gen.ts";
 export * from "./gen/lock.gen.ts";
+export * from "./gen/methods.gen.ts";
 export * from "./gen/quorate.gen.ts";
 export * from "./gen/raft_internal.gen.ts";
 export * from "./gen/rpc.gen.ts";

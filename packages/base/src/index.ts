@@ -1,4 +1,5 @@
 export * from "./bytes.ts";
+export * from "./calls.ts";
 export * from "./counter.ts";
 export * from "./crc32c.ts";
 export * from "./errors.ts";

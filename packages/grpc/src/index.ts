@@ -1,7 +1,7 @@
 export * from "./deadline.ts";
 export * from "./h2/flood-guard.ts";
 export * from "./metadata.ts";
-export type { AnswerMemory, AnswerReservation } from "./server/answer-memory.ts";
+export type { AnswerMemory } from "./server/answer-memory.ts";
 export * from "./server/calls.ts";
 export type { HttpExchange, HttpHandler } from "./server/http-exchange.ts";
 export type { GrpcServerObserver, GrpcServerOptions, Http1Handler, KeepaliveOptions } from "./server/options.ts";

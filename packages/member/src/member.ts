@@ -251,9 +251,22 @@ export class Member {
     this.#parts.requests.propose(kind, body, waiter, who, onlyTerm);
   }
 
+  /** The same as a promise. Rejects with `KvError` if the request is refused, also when it is applied. */
+  whenProposed(kind: number, body: Uint8Array, who: Requester): Promise<Outcome> {
+    return new Promise((resolve, fail) => {
+      const settle = (outcome: Outcome): void =>
+        outcome.kind === "refused" ? fail(new KvError(outcome.code)) : resolve(outcome);
+      this.propose(kind, body, { settle, fail }, who);
+    });
+  }
+
   /** Waits until this member has applied all entries that were committed at the time of the call. */
   linearizable(waiter: ReadWaiter): void {
     this.#parts.requests.linearizable(waiter);
+  }
+
+  whenLinearizable(): Promise<void> {
+    return new Promise((ready, fail) => this.linearizable({ ready, fail }));
   }
 
   /** Returns an ascending ID for a new lease. It is positive, and unique unless clients choose their own IDs. */

@@ -1,8 +1,8 @@
 import { ClusterMethods, encodeMemberListResponse, newMember } from "@quorate/api";
-import type { GrpcServer } from "@quorate/grpc";
+import { failCall } from "@quorate/calls";
 import { hostName } from "@quorate/platform";
-import { failCall, type ProxyContext } from "./context.ts";
-import { forward, unary } from "./forward.ts";
+import type { ProxyContext, ProxyRoutes } from "./context.ts";
+import { forward } from "./forward.ts";
 import type { RegisteredProxy, Registration } from "./registration.ts";
 
 /**
@@ -12,7 +12,7 @@ import type { RegisteredProxy, Registration } from "./registration.ts";
  * @param address the address for clients. Empty: the list contains the members.
  */
 export function registerCluster(
-  server: GrpcServer,
+  routes: ProxyRoutes,
   context: ProxyContext,
   { address, registration }: { readonly address: string; readonly registration: Registration | undefined },
 ): void {
@@ -20,7 +20,7 @@ export function registerCluster(
     const members = proxies.map((proxy) => ({ ...newMember(), name: proxy.name, clientUrls: [proxy.address] }));
     return encodeMemberListResponse({ members });
   };
-  unary(server, context, ClusterMethods.memberList, (call) => {
+  routes.rawUnary(ClusterMethods.memberList, (call) => {
     if (registration !== undefined) {
       registration.list().then(
         (proxies) => call.respond(answer(proxies)),

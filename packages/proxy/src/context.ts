@@ -1,23 +1,29 @@
-import { encodeStatusDetails, isOwnClient, KvError, ProtoError, refusalDetails, Status } from "@quorate/api";
-import { AbortError, type Clock, errorText, type Logger } from "@quorate/base";
+import { encodeStatusDetails, isOwnClient, KvError, refusalDetails, Status } from "@quorate/api";
+import type { Answers, Call, CallServer, Clock, FailDetails } from "@quorate/base";
+import { type FailContext, Routes } from "@quorate/calls";
 import { type Caller, type Client, ClientError, failureOf, type Fields } from "@quorate/client";
-import { type AnswerMemory, type CallBase, deadlineNoticeMs, type FailDetails, type ServerStream } from "@quorate/grpc";
+import { deadlineNoticeMs } from "@quorate/grpc";
 import type { Namespace } from "./namespace.ts";
 import type { ProxyMetrics } from "./metrics.ts";
 
 /** What all services of the proxy share. */
-export interface ProxyContext {
+export interface ProxyContext extends FailContext {
   /** Sends calls to the cluster. */
   readonly caller: Caller;
   /** The same connections, for calls of the proxy itself. */
   readonly client: Client;
   readonly namespace: Namespace;
   readonly metrics: ProxyMetrics;
-  readonly logger: Logger;
   readonly clock: Clock;
   /** Limits the memory for responses. */
-  answers(): Pick<AnswerMemory, "open">;
+  answers(): Answers;
 }
+
+/** Where the proxy registers its handlers. It admits all calls, because the cluster checks them. */
+export type ProxyRoutes = Routes<void>;
+
+export const proxyRoutes = (server: CallServer, context: FailContext): ProxyRoutes =>
+  new Routes(server, context, () => undefined);
 
 /** Tells whether a header belongs to the connection of the client. All others travel with the call. */
 function isOfConnection(name: string): boolean {
@@ -27,7 +33,7 @@ function isOfConnection(name: string): boolean {
 const noFields: Fields = [];
 
 /** Returns the metadata of a call for the cluster, for example the token of the user. */
-export function metadataOf(call: CallBase): Fields {
+export function metadataOf(call: Call): Fields {
   const pairs = call.metadata.pairs();
   let fields: [string, string][] | undefined;
   for (let i = 0; i < pairs.length; i += 2) {
@@ -38,31 +44,8 @@ export function metadataOf(call: CallBase): Fields {
 }
 
 /** Returns the part of the metadata that tells who the user is. */
-export function credentialsOf(call: CallBase): Fields {
-  return [...call.metadata].filter(([name]) => name === "token" || name === "authorization");
-}
-
-/**
- * Receives the messages of a stream. A malformed message ends it.
- *
- * @param close called after such an end, and when the client has cancelled the stream.
- */
-export function takeMessages<Request>(
-  stream: ServerStream,
-  decode: (message: Uint8Array) => Request,
-  take: (request: Request) => void,
-  close: () => void,
-): void {
-  stream.onMessage((message) => {
-    try {
-      take(decode(message));
-    } catch (error) {
-      if (!(error instanceof ProtoError)) throw error;
-      close();
-      stream.fail(Status.internal, `grpc: failed to unmarshal the received message: ${error.message}`);
-    }
-  });
-  stream.onCancel(close);
+export function credentialsOf(call: Call): Fields {
+  return metadataOf(call).filter(([name]) => name === "token" || name === "authorization");
 }
 
 /** Passes on the explanation of a member. Refusals of the proxy itself get their own, or the default one. */
@@ -75,7 +58,7 @@ function detailsOf(error: KvError | ClientError, userAgent: string | undefined):
   return explanation === undefined ? undefined : { statusDetails: encodeStatusDetails(status, message, error) };
 }
 
-function refuse({ clock }: ProxyContext, call: CallBase, error: KvError | ClientError): void {
+function refuse(clock: Clock, call: Call, error: KvError | ClientError): void {
   // The status can differ from the one of the same error in etcd's table.
   const { status, message } = failureOf(error) ?? error;
   const userAgent = call.metadata.get("user-agent");
@@ -87,15 +70,11 @@ function refuse({ clock }: ProxyContext, call: CallBase, error: KvError | Client
   else fail();
 }
 
-/** Answers a call with the error of the cluster. */
-export function failCall(context: ProxyContext, call: CallBase, error: unknown): void {
-  if (error instanceof KvError || error instanceof ClientError) {
-    refuse(context, call, error);
-  } else if (error instanceof AbortError) call.fail(Status.canceled, "context canceled");
-  else if (error instanceof ProtoError) {
-    call.fail(Status.internal, `grpc: error unmarshalling request: ${error.message}`);
-  } else {
-    context.logger.log("error", "a call failed with an internal error", { method: call.path, error: errorText(error) });
-    call.fail(Status.unknown, errorText(error));
-  }
-}
+/** Answers calls with the errors of the cluster. */
+export const proxyRefusals = (clock: Clock): FailContext["refusals"] => ({
+  answer(call, error) {
+    const isExpected = error instanceof KvError || error instanceof ClientError;
+    if (isExpected) refuse(clock, call, error);
+    return isExpected;
+  },
+});

@@ -1,10 +1,10 @@
 /** Forwards calls to the cluster without looking into them. */
 import { MaintenanceMethods } from "@quorate/api";
-import { copyBytes } from "@quorate/base";
+import { type Call, copyBytes, type StreamCall, type UnaryCall } from "@quorate/base";
+import { failCall } from "@quorate/calls";
 import { type CallerRequest, type CallerStream, failureOf, type Repeat } from "@quorate/client";
-import type { CallBase, GrpcServer, ServerCall, ServerStream } from "@quorate/grpc";
 import type { Converted } from "./message-parts.ts";
-import { failCall, metadataOf, type ProxyContext } from "./context.ts";
+import { metadataOf, type ProxyContext } from "./context.ts";
 
 /** A call waits this long until some member can be reached. Then its client gets the error. */
 const searchMs = 2000;
@@ -28,21 +28,14 @@ export interface ForwardOptions {
 }
 
 /** Returns the options for a call to the cluster: the metadata and the remaining time of the client's call. */
-export function requestOptions({ clock }: ProxyContext, call: CallBase, signal?: AbortSignal): CallerRequest {
+export function requestOptions({ clock }: ProxyContext, call: Call, signal?: AbortSignal): CallerRequest {
   const { deadlineMs } = call;
   const timeoutMs = deadlineMs === undefined ? Number.POSITIVE_INFINITY : Math.max(1, deadlineMs - clock.nowMs());
   return { metadata: metadataOf(call), timeoutMs, searchMs, signal };
 }
 
-/** Returns a signal that fires when the client gives up the call. Use it for calls that can be long or large. */
-export function signalOf(call: ServerCall): AbortSignal {
-  const controller = new AbortController();
-  call.onCancel(() => controller.abort());
-  return controller.signal;
-}
-
 /** Converts a response and answers a call with it, now or after several turns. The client gets an error of `convert`. */
-export function respond(context: ProxyContext, call: ServerCall, response: Uint8Array, convert: ConvertAnswer): void {
+export function respond(context: ProxyContext, call: UnaryCall, response: Uint8Array, convert: ConvertAnswer): void {
   const fail = (error: unknown): void => failCall(context, call, error);
   try {
     const converted = convert(response);
@@ -62,7 +55,7 @@ export function respond(context: ProxyContext, call: ServerCall, response: Uint8
 }
 
 /** Answers a call with the answer of the cluster. */
-export function forward(context: ProxyContext, call: ServerCall, options: ForwardOptions): void {
+export function forward(context: ProxyContext, call: UnaryCall, options: ForwardOptions): void {
   const { repeat, message = call.message, convert = unchanged, onEnd, signal, mayWait } = options;
   const fail = (error: unknown): void => {
     onEnd?.();
@@ -76,29 +69,13 @@ export function forward(context: ProxyContext, call: ServerCall, options: Forwar
   context.caller.send(call.path, message, repeat, mayWait ? { ...request, mayWait } : request, answer, fail);
 }
 
-/** Registers a unary method. If `handle` throws, the client gets the error. */
-export function unary(
-  server: GrpcServer,
-  context: ProxyContext,
-  path: string,
-  handle: (call: ServerCall) => void,
-): void {
-  server.unary(path, (call) => {
-    try {
-      handle(call);
-    } catch (error) {
-      failCall(context, call, error);
-    }
-  });
-}
-
 /**
  * Forwards all messages of a stream in both directions. A slow reader on one side holds back the other side. If a
  * message cannot be converted, the client gets the error. If a member cannot be dialled, the next one gets the stream.
  */
 export function forwardStream(
   context: ProxyContext,
-  stream: ServerStream,
+  stream: StreamCall,
   request: Convert = unchanged,
   response: Convert = unchanged,
 ): void {

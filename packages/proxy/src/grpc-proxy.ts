@@ -6,7 +6,7 @@ import { ConnectionBudget, HttpConnections, oneByOne, Port, TlsGate, type TlsPol
 import { createServer, type Server } from "node:http";
 import type { Socket } from "node:net";
 import { registerCluster } from "./cluster.ts";
-import type { ProxyContext } from "./context.ts";
+import { type ProxyContext, proxyRefusals, proxyRoutes } from "./context.ts";
 import { addressText, parseAddress } from "./addresses/address.ts";
 import { AddressError, GatewayError, networkText } from "./addresses/errors.ts";
 import { httpHandler } from "./http.ts";
@@ -118,6 +118,7 @@ class GrpcProxy {
       client: new Client(caller),
       namespace: new Namespace(utf8Encode(settings.namespace)),
       metrics: new ProxyMetrics(),
+      refusals: proxyRefusals(ports.clock),
       answers: () => this.#grpc.answers,
     };
     const { registration, advertiseAddress: address } = settings;
@@ -139,16 +140,17 @@ class GrpcProxy {
   }
 
   #register(): void {
-    const [server, context] = [this.#grpc, this.#context];
+    const context = this.#context;
+    const routes = proxyRoutes(this.#grpc, context);
     const leader = new LeaderMonitor(context);
     const { ordersSerializable } = this.#settings;
-    new KvProxy(context, { ordersSerializable, leasing: this.#leasing }).register(server);
-    registerWatch(server, context, leader);
-    registerKeepAlive(server, context, leader);
-    registerForwarded(server, context);
-    registerLocks(server, context);
+    new KvProxy(context, { ordersSerializable, leasing: this.#leasing }).register(routes);
+    registerWatch(routes, context, leader);
+    registerKeepAlive(routes, context, leader);
+    registerLocks(routes, context);
     const { advertiseAddress: address } = this.#settings;
-    registerCluster(server, context, { address, registration: this.#registration });
+    registerCluster(routes, context, { address, registration: this.#registration });
+    registerForwarded(routes, context);
   }
 
   async #checkSelf(): Promise<void> {

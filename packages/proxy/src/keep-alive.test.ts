@@ -10,7 +10,7 @@ import { Caller } from "@quorate/client";
 import { failed, fakeConnect, type FakeServers } from "@quorate/client/testing";
 import { type GrpcServer, Metadata, type ServerStream } from "@quorate/grpc";
 import { expect, test } from "vitest";
-import type { ProxyContext } from "./context.ts";
+import { type ProxyContext, proxyRoutes } from "./context.ts";
 import { registerKeepAlive } from "./keep-alive.ts";
 import { LeaderMonitor } from "./leader-monitor.ts";
 import { contextFor } from "./testing/context.ts";
@@ -83,7 +83,7 @@ function register(context: ProxyContext): (stream: ServerStream) => void {
       open = handler;
     },
   };
-  registerKeepAlive(server as unknown as GrpcServer, context, new LeaderMonitor(context));
+  registerKeepAlive(proxyRoutes(server as unknown as GrpcServer, context), context, new LeaderMonitor(context));
   return open;
 }
 

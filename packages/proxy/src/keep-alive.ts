@@ -1,14 +1,8 @@
-import {
-  decodeLeaseKeepAliveRequest,
-  decodeLeaseKeepAliveResponse,
-  encodeLeaseKeepAliveRequest,
-  KvError,
-  LeaseMethods,
-} from "@quorate/api";
-import { IdMap, type LeaseId } from "@quorate/base";
+import { decodeLeaseKeepAliveResponse, encodeLeaseKeepAliveRequest, KvError, LeaseMethods } from "@quorate/api";
+import { IdMap, type LeaseId, type StreamCall } from "@quorate/base";
+import { failCall } from "@quorate/calls";
 import type { CallerStream } from "@quorate/client";
-import type { GrpcServer, ServerStream } from "@quorate/grpc";
-import { failCall, type ProxyContext, takeMessages } from "./context.ts";
+import type { ProxyContext, ProxyRoutes } from "./context.ts";
 import type { LeaderMonitor } from "./leader-monitor.ts";
 
 /** Maximum number of renewals of one client that wait for an answer. Then the proxy stops reading from it. */
@@ -143,7 +137,7 @@ interface Renewal {
 
 /** The renewals of one client. */
 class KeepAliveStream {
-  readonly #stream: ServerStream;
+  readonly #stream: StreamCall;
   readonly #renewals: RenewalStream;
   /** In the order of the requests. The answers are sent in this order, too. */
   #waiting: Renewal[] = [];
@@ -153,7 +147,7 @@ class KeepAliveStream {
   /** Called when a renewal has failed. */
   onFailed: (error: KvError) => void = () => undefined;
 
-  constructor(stream: ServerStream, renewals: RenewalStream) {
+  constructor(stream: StreamCall, renewals: RenewalStream) {
     this.#stream = stream;
     this.#renewals = renewals;
     stream.onDrain(() => stream.resume());
@@ -205,9 +199,9 @@ class KeepAliveStream {
 }
 
 /** `LeaseKeepAlive` of `etcdserverpb.Lease`. */
-export function registerKeepAlive(server: GrpcServer, context: ProxyContext, leader: LeaderMonitor): void {
+export function registerKeepAlive(routes: ProxyRoutes, context: ProxyContext, leader: LeaderMonitor): void {
   const renewals = new RenewalStream(context);
-  server.stream(LeaseMethods.leaseKeepAlive, (stream) => {
+  routes.stream(LeaseMethods.leaseKeepAlive, (stream) => {
     const client = new KeepAliveStream(stream, renewals);
     const close = leader.follow(stream, () => client.close());
     client.onCompleted = close;
@@ -215,6 +209,6 @@ export function registerKeepAlive(server: GrpcServer, context: ProxyContext, lea
       close();
       failCall(context, stream, error);
     };
-    takeMessages(stream, decodeLeaseKeepAliveRequest, ({ id }) => client.take(id), close);
+    return { take: ({ id }) => client.take(id), close };
   });
 }

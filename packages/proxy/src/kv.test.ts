@@ -13,6 +13,7 @@ import { VirtualClock } from "@quorate/base/testing";
 import type { FakeCall } from "@quorate/client/testing";
 import { type AnswerMemory, type GrpcServer, Metadata, type ServerCall } from "@quorate/grpc";
 import { expect, test } from "vitest";
+import { proxyRoutes } from "./context.ts";
 import { respond } from "./forward.ts";
 import { KvProxy } from "./kv.ts";
 import type { Leasing } from "./leasing/leasing.ts";
@@ -45,7 +46,7 @@ test.each([false, true])(
       },
     };
     const options = { ordersSerializable: serializable, leasing: undefined };
-    new KvProxy(contextFor({ unary }), options).register(server as unknown as GrpcServer);
+    new KvProxy(contextFor({ unary }), options).register(proxyRoutes(server as unknown as GrpcServer, contextFor({})));
     await new Promise((resolve) => setImmediate(resolve));
     cancel();
     expect(isCancelled).toBe(true);
@@ -67,7 +68,9 @@ function txnProxy(namespace: string, leasing?: Leasing) {
   };
   const clock = new VirtualClock();
   const context = contextFor({ unary }, { namespace, clock });
-  new KvProxy(context, { ordersSerializable: false, leasing }).register(server as unknown as GrpcServer);
+  new KvProxy(context, { ordersSerializable: false, leasing }).register(
+    proxyRoutes(server as unknown as GrpcServer, contextFor({})),
+  );
   const failures: string[] = [];
   const send = async (message: Uint8Array): Promise<void> => {
     const fail = (_code: number, text: string): void => void failures.push(text);

@@ -1,11 +1,9 @@
 import {
-  decodeCompactionRequest,
-  decodeDeleteRangeRequest,
-  decodePutRequest,
+  type CompactionRequest,
   decodePutResponse,
-  decodeRangeRequest,
   decodeTxnRequest,
   decodeTxnResponse,
+  type DeleteRangeRequest,
   encodeDeleteRangeRequest,
   encodeDeleteRangeResponse,
   encodePutRequest,
@@ -18,24 +16,16 @@ import {
   KVMethods,
   newRequestOp,
   newTxnRequest,
+  type PutRequest,
   type RangeRequest,
   Status,
   type TxnRequest,
   type TxnResponse,
 } from "@quorate/api";
-import { AbortError, concatBytes, emptyBytes } from "@quorate/base";
-import type { GrpcServer, ServerCall } from "@quorate/grpc";
-import { failCall, metadataOf, type ProxyContext } from "./context.ts";
-import {
-  type Convert,
-  type ConvertAnswer,
-  forward,
-  type ForwardOptions,
-  requestOptions,
-  respond,
-  signalOf,
-  unary,
-} from "./forward.ts";
+import { AbortError, concatBytes, emptyBytes, type UnaryCall } from "@quorate/base";
+import { failCall, signalOf } from "@quorate/calls";
+import { metadataOf, type ProxyContext, type ProxyRoutes } from "./context.ts";
+import { type Convert, type ConvertAnswer, forward, type ForwardOptions, requestOptions, respond } from "./forward.ts";
 import { type Converted, convertMessage } from "./message-parts.ts";
 import type { KeyRange } from "./key-range.ts";
 import type { Leasing, Send } from "./leasing/leasing.ts";
@@ -67,20 +57,18 @@ export class KvProxy {
     this.#cache = new RangeCache(context.metrics, () => context.clock.nowMs());
   }
 
-  register(server: GrpcServer): void {
-    const context = this.#context;
-    unary(server, context, KVMethods.range, (call) => this.#range(call));
-    unary(server, context, KVMethods.put, (call) => this.#put(call));
-    unary(server, context, KVMethods.deleteRange, (call) => this.#deleteRange(call));
-    unary(server, context, KVMethods.txn, (call) => this.#txn(call));
-    unary(server, context, KVMethods.compact, (call) => this.#compact(call));
-    server.stream(KVMethods.rangeStream, (stream) =>
+  register(routes: ProxyRoutes): void {
+    routes.unary(KVMethods.range, (request, call) => this.#range(request, call));
+    routes.unary(KVMethods.put, (request, call) => this.#put(request, call));
+    routes.unary(KVMethods.deleteRange, (request, call) => this.#deleteRange(request, call));
+    routes.rawUnary(KVMethods.txn, (call) => this.#txn(call));
+    routes.unary(KVMethods.compact, (request, call) => this.#compact(request, call));
+    routes.rawStream(KVMethods.rangeStream, (stream) =>
       stream.fail(Status.unimplemented, "RangeStream is not supported by the gRPC proxy"),
     );
   }
 
-  #range(call: ServerCall): void {
-    const request = decodeRangeRequest(call.message);
+  #range(request: RangeRequest, call: UnaryCall): void {
     const user = call.metadata.get("token") ?? call.metadata.get("authorization") ?? "";
     const leased = this.#leasing?.cached(request, user);
     if (leased !== undefined) {
@@ -107,7 +95,7 @@ export class KvProxy {
     this.#forwardRange(call, request, id);
   }
 
-  #forwardRange(call: ServerCall, request: RangeRequest, id: string): void {
+  #forwardRange(call: UnaryCall, request: RangeRequest, id: string): void {
     const { namespace } = this.#context;
     const { writes } = this.#cache;
     const message = namespace.isEmpty ? call.message : encodeRangeRequest(namespace.range(request));
@@ -138,7 +126,7 @@ export class KvProxy {
 
   /** If the member is behind, asks again for the newest revision. */
   #rangeInOrder(
-    call: ServerCall,
+    call: UnaryCall,
     {
       message,
       convert,
@@ -169,7 +157,7 @@ export class KvProxy {
 
   /** Forwards a write. Cached answers are removed twice, because others may be added while it runs. */
   #write(
-    call: ServerCall,
+    call: UnaryCall,
     writes: readonly KeyRange[],
     options: Pick<ForwardOptions, "message" | "convert"> = {},
   ): void {
@@ -177,9 +165,8 @@ export class KvProxy {
     forward(this.#context, call, { repeat: "write", ...options, onEnd: () => this.#cache.invalidate(writes) });
   }
 
-  #put(call: ServerCall): void {
+  #put(request: PutRequest, call: UnaryCall): void {
     const { namespace } = this.#context;
-    const request = decodePutRequest(call.message);
     const writes = [{ key: request.key, rangeEnd: emptyBytes }];
     if (this.#leasing !== undefined) {
       const txn = { ...newTxnRequest(), success: [{ ...newRequestOp(), requestPut: request }] };
@@ -199,9 +186,8 @@ export class KvProxy {
     }
   }
 
-  #deleteRange(call: ServerCall): void {
+  #deleteRange(request: DeleteRangeRequest, call: UnaryCall): void {
     const { namespace } = this.#context;
-    const request = decodeDeleteRangeRequest(call.message);
     if (this.#leasing !== undefined) {
       const txn = { ...newTxnRequest(), success: [{ ...newRequestOp(), requestDeleteRange: request }] };
       this.#writeLeased(call, txn, [request], ({ header, responses }) =>
@@ -216,7 +202,7 @@ export class KvProxy {
     }
   }
 
-  #txn(call: ServerCall): void {
+  #txn(call: UnaryCall): void {
     const { namespace } = this.#context;
     if (this.#leasing === undefined && call.message.length > decodedTxnBytesMax) {
       this.#largeTxn(call).catch((error: unknown) => failCall(this.#context, call, error));
@@ -230,7 +216,7 @@ export class KvProxy {
     else this.#write(call, writes, { message: encodeTxnRequest(namespace.txn(request)), convert: this.#stripTxn });
   }
 
-  async #largeTxn(call: ServerCall): Promise<void> {
+  async #largeTxn(call: UnaryCall): Promise<void> {
     const { clock, namespace } = this.#context;
     if (namespace.isEmpty) {
       this.#write(call, [allKeys]);
@@ -246,7 +232,7 @@ export class KvProxy {
 
   /** Writes after other proxies have given up the keys. */
   #writeLeased(
-    call: ServerCall,
+    call: UnaryCall,
     txn: TxnRequest,
     writes: readonly KeyRange[],
     encode: (response: TxnResponse) => Uint8Array,
@@ -260,7 +246,7 @@ export class KvProxy {
   }
 
   /** Returns a function that sends transactions with the credentials and the deadline of a call. */
-  #sendAs(call: ServerCall): Send {
+  #sendAs(call: UnaryCall): Send {
     const { namespace } = this.#context;
     return async (txn) => {
       if (call.cancelled) throw new AbortError("the client has cancelled the call");
@@ -276,8 +262,7 @@ export class KvProxy {
     };
   }
 
-  #compact(call: ServerCall): void {
-    const { revision, physical } = decodeCompactionRequest(call.message);
+  #compact({ revision, physical }: CompactionRequest, call: UnaryCall): void {
     const convert: Convert = (answer) => {
       if (physical) this.#cache.compact(revision);
       return answer;

@@ -1,8 +1,8 @@
 import { encodeWatchRequest, KvError, newWatchCreateRequest, WatchMethods } from "@quorate/api";
-import { utf8Encode } from "@quorate/base";
+import { type StreamCall, utf8Encode } from "@quorate/base";
+import { failCall, requiresLeader } from "@quorate/calls";
 import type { CallerStream } from "@quorate/client";
-import type { ServerStream } from "@quorate/grpc";
-import { failCall, type ProxyContext } from "./context.ts";
+import type { ProxyContext } from "./context.ts";
 
 /** A member refuses the watch of an empty range. Its answer proves that it has a leader, and costs it nothing. */
 const probe = encodeWatchRequest({
@@ -32,8 +32,8 @@ export class LeaderMonitor {
    * @param close releases what the stream uses.
    * @returns a function that also does this. Call it when the stream has ended.
    */
-  follow(stream: ServerStream, close: () => void): () => void {
-    if (stream.metadata.get("hasleader") !== "true") return close;
+  follow(stream: StreamCall, close: () => void): () => void {
+    if (!requiresLeader(stream)) return close;
     const onLost = (error: KvError): void => {
       end();
       failCall(this.#context, stream, error);

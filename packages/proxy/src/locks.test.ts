@@ -2,6 +2,7 @@ import { ElectionMethods, encodeLeaderRequest, Status } from "@quorate/api";
 import type { FakeServerStream } from "@quorate/client/testing";
 import { type GrpcServer, Metadata, type ServerStream } from "@quorate/grpc";
 import { expect, test } from "vitest";
+import { proxyRoutes } from "./context.ts";
 import { registerLocks } from "./locks.ts";
 import { contextFor } from "./testing/context.ts";
 
@@ -28,7 +29,7 @@ function observe(message: Uint8Array, answer?: Uint8Array): Promise<number> {
       unary: nothing,
       stream: (_path: string, handler: (stream: ServerStream) => void) => handler(stream as unknown as ServerStream),
     };
-    registerLocks(server as unknown as GrpcServer, context);
+    registerLocks(proxyRoutes(server as unknown as GrpcServer, contextFor({})), context);
   });
 }
 

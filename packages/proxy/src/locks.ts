@@ -22,13 +22,13 @@ import {
   type LeaderKey,
   LockMethods,
 } from "@quorate/api";
-import type { GrpcServer } from "@quorate/grpc";
-import type { ProxyContext } from "./context.ts";
-import { type Convert, forward, forwardStream, signalOf, unary, unchanged } from "./forward.ts";
+import { type MethodPath, signalOf } from "@quorate/calls";
+import type { ProxyContext, ProxyRoutes } from "./context.ts";
+import { type Convert, forward, forwardStream, unchanged } from "./forward.ts";
 import type { Namespace } from "./namespace.ts";
 
 /** Returns the conversions of all requests and responses. */
-function conversions(namespace: Namespace): ReadonlyMap<string, readonly [request: Convert, response: Convert]> {
+function conversions(namespace: Namespace): ReadonlyMap<MethodPath, readonly [request: Convert, response: Convert]> {
   const full = (leader: LeaderKey | undefined): LeaderKey | undefined =>
     leader && { ...leader, name: namespace.key(leader.name), key: namespace.key(leader.key) };
   const short = (leader: LeaderKey | undefined): LeaderKey | undefined =>
@@ -41,7 +41,7 @@ function conversions(namespace: Namespace): ReadonlyMap<string, readonly [reques
     const response = decodeLeaderResponse(message);
     return encodeLeaderResponse({ ...response, kv: response.kv && namespace.stripPair(response.kv) });
   };
-  return new Map<string, readonly [Convert, Convert]>([
+  return new Map<MethodPath, readonly [Convert, Convert]>([
     [
       LockMethods.lock,
       [
@@ -91,15 +91,15 @@ function conversions(namespace: Namespace): ReadonlyMap<string, readonly [reques
   ]);
 }
 
-export function registerLocks(server: GrpcServer, context: ProxyContext): void {
+export function registerLocks(routes: ProxyRoutes, context: ProxyContext): void {
   const { namespace } = context;
   for (const [path, converts] of conversions(namespace)) {
     const [request, convert] = namespace.isEmpty ? [unchanged, unchanged] : converts;
     if (path === ElectionMethods.observe) {
-      server.stream(path, (stream) => forwardStream(context, stream, request, convert));
+      routes.rawStream(path, (stream) => forwardStream(context, stream, request, convert));
       continue;
     }
-    unary(server, context, path, (call) => {
+    routes.rawUnary(path, (call) => {
       // The call may wait for long. If its client gives up, the cluster learns it at once.
       const message = request(call.message);
       forward(context, call, { repeat: "write", message, convert, signal: signalOf(call), mayWait: true });

@@ -8,6 +8,7 @@ import {
 import type { FakeCall } from "@quorate/client/testing";
 import { type GrpcServer, Metadata, type ServerCall } from "@quorate/grpc";
 import { expect, test, vi } from "vitest";
+import { proxyRoutes } from "./context.ts";
 import { registerForwarded } from "./services.ts";
 import { contextFor } from "./testing/context.ts";
 
@@ -25,7 +26,10 @@ test("the keys of a lease that belong to other namespaces are hidden", async () 
     const unary = (path: string, handle: (call: ServerCall) => void): void => {
       if (path === call.path) handle(call as unknown as ServerCall);
     };
-    registerForwarded({ unary, stream: () => undefined } as unknown as GrpcServer, context);
+    registerForwarded(
+      proxyRoutes({ unary, stream: () => undefined } as unknown as GrpcServer, contextFor({})),
+      context,
+    );
   });
   const visible = decodeLeaseTimeToLiveResponse(answer).keys.map((key) => Buffer.from(key).toString());
   expect(visible).toEqual(["mine"]);
@@ -55,7 +59,10 @@ test("a change of members is cancelled at the cluster when its client gives up",
   const unary = (path: string, handle: (call: ServerCall) => void): void => {
     if (path === call.path) handle(call as unknown as ServerCall);
   };
-  registerForwarded({ unary, stream: () => undefined } as unknown as GrpcServer, contextFor(member));
+  registerForwarded(
+    proxyRoutes({ unary, stream: () => undefined } as unknown as GrpcServer, contextFor({})),
+    contextFor(member),
+  );
   await vi.waitFor(() => expect(state).toBe("waits"));
   cancel();
   await vi.waitFor(() => expect(state).toBe("cancelled"));

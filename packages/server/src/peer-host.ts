@@ -5,8 +5,6 @@ import type { PeerAnswer, PeerBinaryAnswer, PeerHost } from "@quorate/peer";
 import type { Message, MessageChannel } from "@quorate/raft";
 import { memberJson } from "@quorate/state";
 import type { ServerMetrics } from "./metrics/server-metrics.ts";
-import { whenLinearizable } from "./services/members/cluster.ts";
-import { timedHash } from "./services/maintenance/maintenance.ts";
 import { promoteHere, promotionText } from "./services/members/promotion.ts";
 
 /** Gives the peer listener access to the member. The member is created after the transport, so each use looks it up. */
@@ -114,14 +112,16 @@ export class MemberPeerHost implements PeerHost {
 
   async downgradeEnabled(): Promise<string> {
     const member = this.#member();
-    await whenLinearizable(member);
+    await member.whenLinearizable();
     return String(member.machine.downgrade.isEnabled);
   }
 
   async hashKv(revision: number): Promise<PeerAnswer> {
     const member = this.#member();
     try {
-      const { hash, compactRevision, hashRevision } = await timedHash(member, this.#metrics.requests, revision);
+      const { hash, compactRevision, hashRevision } = await this.#metrics.requests.timeHash(() =>
+        member.storage.hashKv(revision),
+      );
       const header = `{"revision":${member.machine.store.revision}}`;
       const body = `{"header":${header},"hash":${hash},"compact_revision":${compactRevision},"hash_revision":${hashRevision}}`;
       return { status: 200, body, contentType: "application/json" };

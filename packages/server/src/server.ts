@@ -23,7 +23,6 @@ import { ServerMetrics } from "./metrics/server-metrics.ts";
 import { slowRequestLog } from "./metrics/slow-requests.ts";
 import { MemberPeerHost } from "./peer-host.ts";
 import { checkRunsOnce } from "./runs-once.ts";
-import type { CallContext } from "./calls/calls.ts";
 import type { OpenStreams } from "./calls/open-streams.ts";
 import { Refusals } from "./calls/refusals/refusals.ts";
 import { registerServices } from "./services/register.ts";
@@ -139,14 +138,7 @@ export class QuorateServer {
 
   #register({ clock, random }: MemberPorts, onStop: (reason: StopReason) => void): OpenStreams {
     const { grpc } = this.#listeners;
-    const context: CallContext = {
-      member: this.member,
-      logger: this.#logger,
-      clock,
-      metrics: this.#metrics.requests,
-      refusals: new Refusals(this.member, this.#status, this.#logger),
-      onFatal: (error) => onStop({ kind: "fatal", error }),
-    };
+    const refusals = new Refusals(this.member, this.#status, this.#logger);
     grpc.answers.onDropped = ({ answers, bytes, peer }) => {
       this.#logger.log("warn", "dropped responses that clients did not read", {
         answers,
@@ -155,9 +147,19 @@ export class QuorateServer {
         advice: "read each response, or request smaller ranges with --limit",
       });
     };
-    grpc.beforeDeadline = (call) => context.refusals.beforeDeadline(call);
-    const parts = { config: this.config, random, answers: grpc.answers, status: this.#status };
-    const streams = registerServices(grpc, context, parts);
+    grpc.beforeDeadline = (call) => refusals.beforeDeadline(call);
+    const streams = registerServices(grpc, {
+      member: this.member,
+      config: this.config,
+      logger: this.#logger,
+      metrics: this.#metrics.requests,
+      status: this.#status,
+      answers: grpc.answers,
+      clock,
+      random,
+      refusals,
+      onFatal: (error) => onStop({ kind: "fatal", error }),
+    });
     this.#listeners.onClosing = () => streams.close();
     return streams;
   }

@@ -1,10 +1,11 @@
 /** Clients that request large responses and do not read them can use only a limited amount of the server's memory. */
+import type { AnswerReservation } from "@quorate/base";
 import { describe, expect, test } from "vitest";
 import { ErrorCode, FrameType, Setting } from "../h2/frames.ts";
 import { type RawPeer, uint32, frame } from "../testing/raw-peer.ts";
 import { ServerSetup } from "../testing/server-setup.ts";
 import { GrpcCode } from "../status.ts";
-import { AnswerMemory, type AnswerReservation, type DroppedAnswers } from "./answer-memory.ts";
+import { AnswerMemory, type DroppedAnswers } from "./answer-memory.ts";
 
 const kib = 1024;
 const hello = Buffer.from("hello");

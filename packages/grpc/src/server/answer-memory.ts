@@ -12,29 +12,12 @@
  *
  * Responses that can be sent at once are never dropped. They are lost only if the connection is closed.
  */
-import { type Clock, invariant } from "@quorate/base";
+import { type AnswerReservation, type Answers, type Clock, invariant } from "@quorate/base";
 import type { Http2Stream } from "../h2/stream.ts";
 import type { Peer } from "./peer.ts";
 
 /** Larger responses are dropped first. */
 export const smallAnswerBytes: number = 64 * 1024;
-
-/** The memory of one response that is built in slices. Always call `close` at the end. */
-export interface AnswerReservation {
-  /**
-   * Counts a new slice.
-   *
-   * @returns false if the next slice must wait. Then `resume` is called once, in a later turn.
-   */
-  grow(bytes: number): boolean;
-  /**
-   * Frees the memory of a response that must wait, after the caller has dropped its slices. The same amount is reserved
-   * again before `resume` is called.
-   */
-  wait(): void;
-  /** Frees the reservation. Call this when the response was sent or is no longer needed. */
-  close(): void;
-}
 
 class Reservation implements AnswerReservation {
   readonly #memory: AnswerMemory;
@@ -70,7 +53,7 @@ export interface DroppedAnswers {
   readonly peer: Peer;
 }
 
-export class AnswerMemory {
+export class AnswerMemory implements Answers {
   /** Called at most once per second, for the log. */
   onDropped: ((dropped: DroppedAnswers) => void) | undefined = undefined;
   readonly #clock: Clock;

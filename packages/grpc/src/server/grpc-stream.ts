@@ -6,7 +6,7 @@
  *     └──reset, deadline, connection lost──► cancelled (responses are dropped)
  * ```
  */
-import type { Clock } from "@quorate/base";
+import type { CancelReason, Clock, FailDetails } from "@quorate/base";
 import type { DeadlineWheel, Expiring } from "../deadline.ts";
 import type { FieldPairs, RepeatedBlock } from "../h2/hpack-encoder.ts";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
@@ -18,7 +18,7 @@ import type { OpenCalls } from "./open-calls.ts";
 import { MessageReader, type MessageFault, type MessageSink } from "../message-reader.ts";
 import { Metadata } from "../metadata.ts";
 import { encodeGrpcMessage, GrpcCode } from "../status.ts";
-import type { CallBase, CancelReason, FailDetails } from "./calls.ts";
+import type { CallBase } from "./calls.ts";
 import type { Peer } from "./peer.ts";
 import { noTimeout, type RequestHead } from "./request-head.ts";
 import type { RequestMemory } from "./request-memory.ts";
@@ -328,7 +328,6 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
       fields.push("grpc-status-details-bin", padded.slice(0, Math.ceil((bytes.length * 4) / 3)));
     }
     if (this.#trailers !== undefined) fields.push(...this.#trailers.pairs());
-    if (details?.trailers !== undefined) fields.push(...details.trailers.pairs());
     this.session.sender.trailers(this, fields);
   }
 }

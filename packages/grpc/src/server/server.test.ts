@@ -85,7 +85,8 @@ describe("unary calls", () => {
     setup.server.unary("/test.Echo/Fail", (call) => {
       call.setHeaders(new Metadata().add("x-head", "1"));
       call.setTrailers(new Metadata().add("x-trail", "2"));
-      call.fail(9, "wörse", { statusDetails: Uint8Array.of(1, 2), trailers: new Metadata().add("x-more", "3") });
+      call.setTrailers(new Metadata().add("x-more", "3"));
+      call.fail(9, "wörse", { statusDetails: Uint8Array.of(1, 2) });
     });
     const peer = setup.open();
     peer.send(peer.unary(1, "/test.Echo/Fail", hello));

@@ -4,7 +4,7 @@
  * HTTP/1.1 requests on the same ports go to a server of node:http. HTTP/2 requests that are not gRPC go to an
  * `HttpHandler`.
  */
-import { invariant, type Timer } from "@quorate/base";
+import { type FailDetails, invariant, type Timer } from "@quorate/base";
 import net, { type ListenOptions, type Server as NetServer, type Socket } from "node:net";
 import tls, { type Server as TlsServer, TLSSocket, type TlsOptions } from "node:tls";
 import { DeadlineWheel } from "../deadline.ts";
@@ -23,7 +23,7 @@ import { type PrefaceOutcome, PrefaceReader } from "./preface.ts";
 import { RequestMemory } from "./request-memory.ts";
 import { Routes, type StreamHandler, type UnaryHandler } from "./routes.ts";
 import { ServerSession } from "./session.ts";
-import type { CallBase, FailDetails } from "./calls.ts";
+import type { CallBase } from "./calls.ts";
 import { SlowReaders } from "./slow-readers.ts";
 import { StreamCall } from "./stream-call.ts";
 

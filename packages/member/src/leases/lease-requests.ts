@@ -74,7 +74,7 @@ function* encodeKeys(id: LeaseId, leases: StateMachine["leases"]): Steps<Uint8Ar
 export class LeaseRequests {
   readonly #context: MemberContext;
   readonly #lessor: Lessor;
-  readonly #requests: Pick<Requests, "isServing" | "linearizable">;
+  readonly #requests: Pick<Requests, "isServing" | "whenLinearizable">;
   readonly #retries: Retries;
   /** Number of lists of keys that other members wait for. */
   #lists = 0;
@@ -87,7 +87,7 @@ export class LeaseRequests {
   readonly #keys: SharedRuns<LeaseId, readonly Uint8Array[]>;
   readonly #leases: SharedRuns<"all", readonly Uint8Array[]>;
 
-  constructor(context: MemberContext, lessor: Lessor, requests: Pick<Requests, "isServing" | "linearizable">) {
+  constructor(context: MemberContext, lessor: Lessor, requests: Pick<Requests, "isServing" | "whenLinearizable">) {
     this.#context = context;
     this.#lessor = lessor;
     this.#requests = requests;
@@ -118,7 +118,7 @@ export class LeaseRequests {
     if (remaining === undefined || !withKeys) return remaining ?? unknownLease;
     // All members know the keys, so the leader need not send them. But another member may lag.
     if (!this.#lessor.isPrimary) {
-      await new Promise<void>((resolve, reject) => this.#requests.linearizable({ ready: resolve, fail: reject }));
+      await this.#requests.whenLinearizable();
     }
     try {
       return { ...remaining, encodedKeys: await this.#keys.request(id) };

@@ -51,7 +51,7 @@ interface Deadline {
  */
 export class Lessor implements LeaseListener {
   readonly #context: MemberContext;
-  readonly #requests: Pick<Requests, "propose" | "linearizable">;
+  readonly #requests: Pick<Requests, "propose" | "whenLinearizable">;
   readonly #time: LeaseClock;
   /** The term in which this member is the leader, or 0 if it is not. */
   #term: Term = 0;
@@ -80,7 +80,7 @@ export class Lessor implements LeaseListener {
   expired = 0;
   renewed = 0;
 
-  constructor(context: MemberContext, requests: Pick<Requests, "propose" | "linearizable">) {
+  constructor(context: MemberContext, requests: Pick<Requests, "propose" | "whenLinearizable">) {
     this.#context = context;
     this.#requests = requests;
     this.#time = new LeaseClock(context.clock, stallHeartbeats * context.options.heartbeatMs);
@@ -331,7 +331,7 @@ export class Lessor implements LeaseListener {
   /** Waits if the lease is unknown: its grant may be committed but not applied here yet. */
   async #whenApplied(id: LeaseId): Promise<void> {
     if (this.isPrimary && this.#leases?.get(id) === undefined) {
-      await new Promise<void>((resolve, reject) => this.#requests.linearizable({ ready: resolve, fail: reject }));
+      await this.#requests.whenLinearizable();
     }
   }
 
@@ -354,7 +354,7 @@ export class Lessor implements LeaseListener {
   async #confirm(): Promise<void> {
     const stalls = this.#stalls;
     try {
-      await new Promise<void>((resolve, reject) => this.#requests.linearizable({ ready: resolve, fail: reject }));
+      await this.#requests.whenLinearizable();
       this.#confirmedStalls = Math.max(this.#confirmedStalls, stalls);
     } catch (error) {
       throw new KvError("notPrimaryLessor", { cause: error });

@@ -3,7 +3,7 @@ import { VirtualClock } from "@quorate/base/testing";
 import { Caller, Client } from "@quorate/client";
 import { GrpcServer } from "@quorate/grpc";
 import { fakeConnect, type FakeServers } from "@quorate/client/testing";
-import type { ProxyContext } from "../context.ts";
+import { type ProxyContext, proxyRefusals } from "../context.ts";
 import { ProxyMetrics } from "../metrics.ts";
 import { Namespace } from "../namespace.ts";
 
@@ -21,6 +21,7 @@ export function contextFor(
     metrics: new ProxyMetrics(),
     logger: { log: () => undefined } as never,
     clock,
+    refusals: proxyRefusals(clock),
     answers: () => memory,
   };
 }

@@ -1,6 +1,5 @@
-import { decodeWatchRequest, WatchMethods } from "@quorate/api";
-import type { GrpcServer } from "@quorate/grpc";
-import { type ProxyContext, takeMessages } from "../context.ts";
+import { WatchMethods } from "@quorate/api";
+import type { ProxyContext, ProxyRoutes } from "../context.ts";
 import type { LeaderMonitor } from "../leader-monitor.ts";
 import { CurrentRevision } from "./current-revision.ts";
 import { Users } from "./users.ts";
@@ -8,17 +7,17 @@ import { WatchMemory } from "./watch-memory.ts";
 import { WatchStream } from "./watch-stream.ts";
 
 /** `etcdserverpb.Watch`. Watchers of the same keys share one watch at the cluster. */
-export function registerWatch(server: GrpcServer, context: ProxyContext, leader: LeaderMonitor): void {
+export function registerWatch(routes: ProxyRoutes, context: ProxyContext, leader: LeaderMonitor): void {
   const revision = new CurrentRevision(context);
   const users = new Users(context);
   const memory = new WatchMemory();
-  server.stream(WatchMethods.watch, (stream) => {
+  routes.stream(WatchMethods.watch, (stream) => {
     const { broadcasts, release } = users.open(stream);
     const watches = new WatchStream(stream, { ...context, broadcasts, revision, memory });
     const close = leader.follow(stream, () => {
       watches.close();
       release();
     });
-    takeMessages(stream, decodeWatchRequest, (request) => watches.take(request), close);
+    return { take: (request) => watches.take(request), close };
   });
 }

@@ -1,6 +1,6 @@
+import type { StreamCall } from "@quorate/base";
 import { mapKeyOf } from "@quorate/platform";
 import type { Fields } from "@quorate/client";
-import type { ServerStream } from "@quorate/grpc";
 import { credentialsOf, type ProxyContext } from "../context.ts";
 import { Broadcasts } from "./broadcasts.ts";
 
@@ -20,7 +20,7 @@ export class Users {
   }
 
   /** Returns the watches for a stream, and a function to call when it has ended. */
-  open(stream: ServerStream): { readonly broadcasts: Broadcasts; readonly release: () => void } {
+  open(stream: StreamCall): { readonly broadcasts: Broadcasts; readonly release: () => void } {
     const credentials = credentialsOf(stream);
     const id = mapKeyOf(JSON.stringify(credentials));
     const user = this.#users.get(id) ?? this.#add(id, credentials);

@@ -7,8 +7,15 @@ import {
   type WatchRequest,
   type WatchResponse,
 } from "@quorate/api";
-import { actInSharedTurns, type Clock, compareBytes, copyBytes, errorText, IdMap } from "@quorate/base";
-import type { ServerStream } from "@quorate/grpc";
+import {
+  actInSharedTurns,
+  type Clock,
+  compareBytes,
+  copyBytes,
+  errorText,
+  IdMap,
+  type StreamCall,
+} from "@quorate/base";
 import { isOpenEnd, type KeyRange } from "../key-range.ts";
 import type { Namespace } from "../namespace.ts";
 import type { Broadcasts } from "./broadcasts.ts";
@@ -61,7 +68,7 @@ const keyBytesOf = ({ key, rangeEnd }: KeyRange): number => key.length + rangeEn
 
 /** The watch stream of one client. */
 export class WatchStream implements WatcherOwner {
-  readonly #stream: ServerStream;
+  readonly #stream: StreamCall;
   readonly #parts: WatchParts;
   readonly #watchers: IdMap<number, Watcher> = new IdMap();
   /** Watchers that get no events until the client reads again. */
@@ -76,7 +83,7 @@ export class WatchStream implements WatcherOwner {
   #progress: Progress | undefined;
   isReading = true;
 
-  constructor(stream: ServerStream, parts: WatchParts) {
+  constructor(stream: StreamCall, parts: WatchParts) {
     this.#stream = stream;
     this.#parts = parts;
     stream.onDrain(() => this.#resume());

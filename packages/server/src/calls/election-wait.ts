@@ -1,6 +1,6 @@
-import { AbortError, actInSharedTurns } from "@quorate/base";
-import type { CallBase } from "@quorate/grpc";
-import { failCall, type CallContext, type Methods, requiresLeader } from "./calls.ts";
+import { AbortError, actInSharedTurns, type Call, type CallServer } from "@quorate/base";
+import { failCall, methods, requiresLeader } from "@quorate/calls";
+import type { CallContext } from "./context.ts";
 
 /** Time for starting such calls in one turn. There can be thousands. */
 const turnBudgetMs = 2;
@@ -9,11 +9,11 @@ const turnBudgetMs = 2;
  * Delays calls that require a leader (`hasleader`) until an early election is over.
  *
  * A member of etcd still counts on its dead leader during this time, and accepts these calls. Clients take the refusal
- * "no leader" for a partition: Kubernetes rebuilds its caches. If the election fails, the handlers refuse the calls.
+ * "no leader" for a partition: Kubernetes rebuilds its caches. If the election fails, `admit` refuses the calls.
  *
  * @returns where to register the handlers.
  */
-export function afterEarlyElection(server: Methods, context: CallContext): Methods {
+export function afterEarlyElection(server: CallServer, context: CallContext): CallServer {
   const { earlyElection } = context.member;
   let waiting: (() => void)[] = [];
   const release = (): void => {
@@ -21,12 +21,13 @@ export function afterEarlyElection(server: Methods, context: CallContext): Metho
     waiting = [];
     actInSharedTurns(context.clock, turnBudgetMs, starts, (start) => start());
   };
-  const delay = (call: CallBase, start: () => void): void => {
+  const delay = (call: Call, start: () => void): void => {
     if (waiting.length === 0) earlyElection.whenOver(() => context.clock.nextTurn(release));
     // A cancelled call counts towards a limit of its connection until it is answered.
     waiting.push(() => (call.cancelled ? failCall(context, call, new AbortError("the call was cancelled")) : start()));
   };
-  const mustWait = (call: CallBase): boolean => earlyElection.isRunning && requiresLeader(call);
+  const mustWait = (call: Call): boolean =>
+    earlyElection.isRunning && requiresLeader(call) && methods.get(call.path)?.isLeaderless !== true;
   return {
     unary: (path, handler) =>
       server.unary(path, (call) => (mustWait(call) ? delay(call, () => handler(call)) : handler(call))),

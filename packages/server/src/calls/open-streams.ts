@@ -1,8 +1,7 @@
 import { KvError } from "@quorate/api";
-import { actInSharedTurns, type Clock, noMember, type Timer } from "@quorate/base";
-import type { ServerStream } from "@quorate/grpc";
+import { actInSharedTurns, type Clock, noMember, type StreamCall, type Timer } from "@quorate/base";
+import { failCall, type FailContext, requiresLeader, type StreamListener } from "@quorate/calls";
 import type { Member } from "@quorate/member";
-import { requiresLeader } from "./calls.ts";
 
 /** A stream that requires a leader ends after this number of checks in a row without a leader. */
 const looksWithoutLeaderMax = 3;
@@ -19,16 +18,18 @@ export type EndStream = (error: KvError) => void;
 export class OpenStreams {
   readonly #member: Member;
   readonly #clock: Clock;
-  readonly #streams: Map<ServerStream, EndStream> = new Map();
+  readonly #failures: FailContext;
+  readonly #streams: Map<StreamCall, EndStream> = new Map();
   /** Streams whose clients require a leader. */
-  readonly #needLeader: Set<ServerStream> = new Set();
+  readonly #needLeader: Set<StreamCall> = new Set();
   readonly #closeListeners: Set<() => void> = new Set();
   #onWorkOver: (() => void) | undefined;
   #timer: Timer | undefined;
   #looksWithoutLeader = 0;
   #isClosed = false;
 
-  constructor(member: Member, clock: Clock) {
+  constructor(member: Member, clock: Clock, failures: FailContext) {
+    this.#failures = failures;
     this.#member = member;
     this.#clock = clock;
   }
@@ -38,7 +39,7 @@ export class OpenStreams {
   }
 
   /** @param end not called after `remove`. */
-  add(stream: ServerStream, end: EndStream): void {
+  add(stream: StreamCall, end: EndStream): void {
     if (this.#isClosed) {
       end(new KvError("stopped"));
       return;
@@ -47,6 +48,32 @@ export class OpenStreams {
     if (!requiresLeader(stream)) return;
     this.#needLeader.add(stream);
     this.#lookLater();
+  }
+
+  /**
+   * Serves a call where only the server streams. The call ends when `run` settles.
+   *
+   * @param run gets a signal that fires when the call has ended for another reason.
+   */
+  serve<Request>(
+    stream: StreamCall,
+    run: (request: Request, signal: AbortSignal) => Promise<void>,
+  ): StreamListener<Request> {
+    const controller = new AbortController();
+    const close = (): void => {
+      this.remove(stream);
+      controller.abort();
+    };
+    const fail = (error: unknown): void => {
+      if (!controller.signal.aborted) failCall(this.#failures, stream, error);
+      close();
+    };
+    const end = (): void => {
+      stream.end();
+      close();
+    };
+    this.add(stream, fail);
+    return { take: (request) => void run(request, controller.signal).then(end, fail), close };
   }
 
   /**
@@ -72,7 +99,7 @@ export class OpenStreams {
     });
   }
 
-  remove(stream: ServerStream): void {
+  remove(stream: StreamCall): void {
     this.#streams.delete(stream);
     this.#needLeader.delete(stream);
   }
@@ -95,7 +122,7 @@ export class OpenStreams {
     else this.#looksWithoutLeader = 0;
   }
 
-  #end(stream: ServerStream, error: KvError): void {
+  #end(stream: StreamCall, error: KvError): void {
     const end = this.#streams.get(stream);
     this.remove(stream);
     end?.(error);

@@ -2,8 +2,7 @@ import { AlarmType } from "@quorate/api";
 import { errorText, noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import type { HealthCounters } from "../metrics/health.ts";
-import { whenLinearizable } from "../services/members/cluster.ts";
-import { alarmName } from "../services/maintenance/alarms.ts";
+import { alarmName } from "../status/alarm-text.ts";
 import type { HttpCall } from "./http-call.ts";
 import { allowMethods, sendError, sendText } from "./responses.ts";
 
@@ -14,7 +13,7 @@ function localRead(member: Member): void {
 }
 
 async function linearizableRead(member: Member): Promise<void> {
-  await whenLinearizable(member);
+  await member.whenLinearizable();
   localRead(member);
 }
 

@@ -1,4 +1,4 @@
-import { ElectionMethods, LockMethods } from "@quorate/api";
+import { methods } from "@quorate/calls";
 import type { GrpcServerObserver } from "@quorate/grpc";
 import type { MetricsWriter } from "./exposition.ts";
 
@@ -28,51 +28,35 @@ interface Method {
   readonly ended: number[];
 }
 
-/** etcd's streaming methods and their types. */
-const streaming: ReadonlyMap<string, string> = new Map([
-  ["/etcdserverpb.Watch/Watch", "bidi_stream"],
-  ["/etcdserverpb.Lease/LeaseKeepAlive", "bidi_stream"],
-  ["/etcdserverpb.Maintenance/Snapshot", "server_stream"],
-  ["/grpc.health.v1.Health/Watch", "server_stream"],
-]);
-
-/** Methods that appear in the metrics after their first call. Others are not counted, because clients can invent names. */
-const laterMethods: ReadonlySet<string> = new Set(
-  [LockMethods, ElectionMethods].flatMap((service): string[] => Object.values(service)),
-);
+/** As in etcd, the methods of these services appear from the start, so that rates are correct from the first call on. */
+const declaredServices = /^\/(etcdserverpb|grpc\.health)\./;
 
 /** Counts gRPC calls by method and code. */
 export class CallMetrics implements GrpcServerObserver {
   readonly #methods: Map<string, Method> = new Map();
 
-  /** Adds methods with a count of zero, so that rates are correct from the first call on. */
-  declare(paths: readonly string[]): void {
-    for (const path of paths) this.#add(path, streaming.has(path));
+  constructor() {
+    for (const path of methods.keys()) if (declaredServices.test(path)) this.#add(path);
   }
 
-  #method(path: string, isStream: boolean): Method | undefined {
-    return this.#methods.get(path) ?? (laterMethods.has(path) ? this.#add(path, isStream) : undefined);
-  }
-
-  #add(path: string, isStream: boolean): Method {
+  /** Returns undefined for an unknown method, because clients can invent names. */
+  #add(path: string): Method | undefined {
+    const kind = methods.get(path)?.kind;
+    if (kind === undefined) return undefined;
     const [, service = "", method = ""] = path.split("/");
-    const labels = {
-      grpc_type: isStream ? (streaming.get(path) ?? "bidi_stream") : "unary",
-      grpc_service: service,
-      grpc_method: method,
-    };
+    const labels = { grpc_type: kind, grpc_service: service, grpc_method: method };
     const made: Method = { labels, started: 0, ended: codeNames.map(() => 0) };
     this.#methods.set(path, made);
     return made;
   }
 
-  callStarted(path: string, isStream: boolean): void {
-    const method = this.#method(path, isStream);
+  callStarted(path: string): void {
+    const method = this.#methods.get(path) ?? this.#add(path);
     if (method !== undefined) method.started += 1;
   }
 
-  callEnded(path: string, isStream: boolean, code: number): void {
-    const method = this.#method(path, isStream);
+  callEnded(path: string, _isStream: boolean, code: number): void {
+    const method = this.#methods.get(path) ?? this.#add(path);
     if (method !== undefined) method.ended[code] = (method.ended[code] ?? 0) + 1;
   }
 
@@ -88,14 +72,14 @@ export class CallMetrics implements GrpcServerObserver {
       "The total number of bytes sent to grpc clients.",
       bytes.sent,
     );
-    const methods = [...this.#methods.values()];
+    const counted = [...this.#methods.values()];
     w.metric(
       "grpc_server_started_total",
       "counter",
       "Total number of RPCs started on the server.",
-      methods.map((method) => [method.labels, method.started] as const),
+      counted.map((method) => [method.labels, method.started] as const),
     );
-    const handled = methods.flatMap((method) =>
+    const handled = counted.flatMap((method) =>
       method.ended.map(
         (count, code) => [{ ...method.labels, grpc_code: codeNames[code] ?? String(code) }, count] as const,
       ),
@@ -107,7 +91,7 @@ export class CallMetrics implements GrpcServerObserver {
       handled,
     );
     // etcd counts a unary call as one message received at its start and one sent at its end, even after a failure.
-    const unary = methods.filter(({ labels }) => labels.grpc_type === "unary");
+    const unary = counted.filter(({ labels }) => labels.grpc_type === "unary");
     w.metric(
       "grpc_server_msg_received_total",
       "counter",

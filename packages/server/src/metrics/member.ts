@@ -1,7 +1,7 @@
 import { hexId, noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { etcdVersion, type FeatureGate, type ServerConfig, stageGates } from "../flags/index.ts";
-import { alarmName } from "../services/maintenance/alarms.ts";
+import { alarmName } from "../status/alarm-text.ts";
 import { flag, type MetricsWriter } from "./exposition.ts";
 
 /** Leadership, proposals, versions and alarms. */

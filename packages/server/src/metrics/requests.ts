@@ -71,8 +71,12 @@ export class RequestMetrics {
     this.#applies.onRead(ms);
   }
 
-  onHash(ms: number): void {
-    this.#hashes.observe(ms / 1000);
+  /** Measures a hash of the rows up to a revision. */
+  async timeHash<T>(run: () => Promise<T>): Promise<T> {
+    const startedMs = performance.now();
+    const hash = await run();
+    this.#hashes.observe((performance.now() - startedMs) / 1000);
+    return hash;
   }
 
   /** Called after the whole database was hashed. */

@@ -1,12 +1,3 @@
-import {
-  AuthMethods,
-  ClusterMethods,
-  HealthMethods,
-  KVMethods,
-  LeaseMethods,
-  MaintenanceMethods,
-  WatchMethods,
-} from "@quorate/api";
 import type { GrpcServer } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
 import type { PeerTransport } from "@quorate/peer";
@@ -27,17 +18,6 @@ import { RequestMetrics } from "./requests.ts";
 import { SnapshotMetrics } from "./snapshots.ts";
 import { StoreMetrics } from "./store.ts";
 import { watchMetrics } from "./watches.ts";
-
-/** Services whose methods appear in the metrics from the start, as in etcd. */
-const countedServices = [
-  KVMethods,
-  WatchMethods,
-  LeaseMethods,
-  ClusterMethods,
-  AuthMethods,
-  MaintenanceMethods,
-  HealthMethods,
-];
 
 /** What the metrics are read from. */
 export interface MetricsSources {
@@ -66,7 +46,6 @@ export class ServerMetrics {
     this.applies = new ApplyMetrics(slowApplyMs, onSlowApply);
     this.store = new StoreMetrics(this.applies);
     this.requests = new RequestMetrics(this.applies);
-    this.calls.declare(countedServices.flatMap((service): string[] => Object.values(service)));
   }
 
   /** Returns the metrics in Prometheus' text format. */

@@ -1,9 +1,4 @@
 import {
-  decodeLeaseGrantRequest,
-  decodeLeaseKeepAliveRequest,
-  decodeLeaseLeasesRequest,
-  decodeLeaseRevokeRequest,
-  decodeLeaseTimeToLiveRequest,
   encodeLeaseGrantRequest,
   encodeLeaseGrantResponse,
   encodeLeaseKeepAliveResponse,
@@ -11,25 +6,14 @@ import {
   encodeLeaseRevokeResponse,
   encodeLeaseTimeToLiveResponse,
   KvError,
+  type LeaseKeepAliveRequest,
   LeaseMethods,
 } from "@quorate/api";
-import { type LeaseId, TurnGate } from "@quorate/base";
-import type { ServerStream } from "@quorate/grpc";
-import { leaseCost, type Outcome, RequestKind } from "@quorate/state";
-import {
-  type CallContext,
-  failCall,
-  type Methods,
-  proposed,
-  ProposedCall,
-  streamRefusal,
-  takeMessages,
-  unaryAsync,
-  unaryProposed,
-} from "../calls/calls.ts";
-import type { Headers } from "../calls/header.ts";
-import type { KvService } from "./kv/kv.ts";
-import type { OpenStreams } from "../calls/open-streams.ts";
+import { type LeaseId, type StreamCall, TurnGate, type UnaryCall } from "@quorate/base";
+import { failCall, type StreamListener } from "@quorate/calls";
+import type { Waiter } from "@quorate/member";
+import { type Outcome, RequestKind } from "@quorate/state";
+import type { CallContext, ServiceRoutes } from "../calls/context.ts";
 
 const noLease = 0n as LeaseId;
 /** Maximum number of renewals of one stream that wait for an answer. Then the server stops reading from the client. */
@@ -37,106 +21,71 @@ const renewalsMax = 1000;
 /** Maximum number of renewals of all streams that begin in one turn. */
 const renewalsPerTurn = 128;
 
-/** @throws KvError if the database or the memory has no room for another lease. */
-function checkRoom({ machine, options }: CallContext["member"], kv: Pick<KvService, "checkQuota">): void {
-  kv.checkQuota(leaseCost);
-  const count = machine.leases.size;
-  if (count < (options.leasesMax ?? Number.POSITIVE_INFINITY)) return;
-  throw new KvError("noSpace", {
-    reason: "TOO_MANY_LEASES",
-    details: { leases: String(count) },
-    explanation:
-      `The cluster has ${count} leases, and this member has no memory for more. Revoke some, or start all members ` +
-      "with a larger heap: NODE_OPTIONS=--max-old-space-size=MEGABYTES.",
-  });
-}
-
-/** Grants a lease. The server chooses the id if the request has none. */
-export async function grantLease(
-  { member }: Pick<CallContext, "member">,
-  kv: Pick<KvService, "checkQuota">,
-  ttl: number,
-): Promise<LeaseId> {
-  checkRoom(member, kv);
-  const id = member.newLeaseId();
-  await proposed(member, RequestKind.leaseGrant, encodeLeaseGrantRequest({ id, ttl }));
-  return id;
+/** Answers a call after its request was applied. Creates no promise, because these calls are frequent. */
+function answerWhenApplied(
+  context: CallContext,
+  call: UnaryCall,
+  encode: (outcome: Outcome) => Uint8Array,
+): Waiter<Outcome> {
+  const fail = (error: Error): void => failCall(context, call, error);
+  return {
+    settle: (outcome) => (outcome.kind === "refused" ? fail(new KvError(outcome.code)) : call.respond(encode(outcome))),
+    fail,
+  };
 }
 
 /** `etcdserverpb.Lease`. */
-export function registerLease(
-  server: Methods,
-  context: CallContext,
-  headers: Headers,
-  kv: KvService,
-  streams: OpenStreams,
-): void {
-  const { member } = context;
-  unaryProposed(server, context, LeaseMethods.leaseGrant, decodeLeaseGrantRequest, ({ id: asked, ttl }, call) => {
-    checkRoom(member, kv);
+export function registerLease(routes: ServiceRoutes, context: CallContext): void {
+  const { member, headers, quota } = context;
+  routes.unary(LeaseMethods.leaseGrant, ({ id: asked, ttl }, call, who) => {
+    quota.checkLease();
     const id = asked === noLease ? member.newLeaseId() : asked;
-    const encode = (outcome: Outcome): Uint8Array => {
+    const waiter = answerWhenApplied(context, call, (outcome) => {
       const granted = outcome.kind === "leaseGrant" ? (outcome.response.ttl ?? ttl) : ttl;
       return encodeLeaseGrantResponse({ header: headers.now(), id, ttl: granted });
-    };
-    new ProposedCall(context, call, encode).propose(RequestKind.leaseGrant, encodeLeaseGrantRequest({ id, ttl }));
+    });
+    member.propose(RequestKind.leaseGrant, encodeLeaseGrantRequest({ id, ttl }), waiter, who);
   });
-  unaryProposed(server, context, LeaseMethods.leaseRevoke, decodeLeaseRevokeRequest, (_request, call) => {
-    const encode = (): Uint8Array => encodeLeaseRevokeResponse({ header: headers.now() });
-    new ProposedCall(context, call, encode).propose(RequestKind.leaseRevoke, call.message);
+  routes.unary(LeaseMethods.leaseRevoke, (_request, call, who) => {
+    const waiter = answerWhenApplied(context, call, () => encodeLeaseRevokeResponse({ header: headers.now() }));
+    member.propose(RequestKind.leaseRevoke, call.message, waiter, who);
   });
-  const timeToLive = decodeLeaseTimeToLiveRequest;
-  unaryAsync(server, context, LeaseMethods.leaseTimeToLive, timeToLive, async ({ id, keys: withKeys }, signal) => {
+  routes.async(LeaseMethods.leaseTimeToLive, async ({ id, keys: withKeys }, { signal }) => {
     const { ttlSeconds, grantedTtlSeconds, encodedKeys } = await member.leases.timeToLive(id, withKeys, signal);
     const response = { header: headers.now(), id, ttl: ttlSeconds, grantedTtl: grantedTtlSeconds };
     return [encodeLeaseTimeToLiveResponse(response), ...encodedKeys];
   });
-  unaryAsync(server, context, LeaseMethods.leaseLeases, decodeLeaseLeasesRequest, async () => {
+  routes.async(LeaseMethods.leaseLeases, async () => {
     const parts = await member.leases.list();
     return [encodeLeaseLeasesResponse({ header: headers.now() }), ...parts];
   });
   const gate = new TurnGate(context.clock, renewalsPerTurn);
-  server.stream(LeaseMethods.leaseKeepAlive, (stream) => {
-    const refusal = streamRefusal(context, stream);
-    if (refusal === undefined) new KeepAliveStream(stream, context, headers, streams, gate).start();
-    else failCall(context, stream, refusal);
-  });
+  routes.stream(LeaseMethods.leaseKeepAlive, (stream) => new KeepAliveStream(stream, context, gate));
 }
 
 /** A keep-alive stream. It answers renewals in the order of the requests. */
-class KeepAliveStream {
-  readonly #stream: ServerStream;
+class KeepAliveStream implements StreamListener<LeaseKeepAliveRequest> {
+  readonly #stream: StreamCall;
   readonly #context: CallContext;
-  readonly #headers: Headers;
-  readonly #streams: OpenStreams;
   readonly #gate: TurnGate;
   readonly #controller = new AbortController();
   #ids: LeaseId[] = [];
   #isRunning = false;
   #isHalfClosed = false;
 
-  constructor(stream: ServerStream, context: CallContext, headers: Headers, streams: OpenStreams, gate: TurnGate) {
+  constructor(stream: StreamCall, context: CallContext, gate: TurnGate) {
     this.#gate = gate;
     this.#stream = stream;
     this.#context = context;
-    this.#headers = headers;
-    this.#streams = streams;
-  }
-
-  start(): void {
-    const stop = (): void => this.#stop();
-    const decode = decodeLeaseKeepAliveRequest;
-    takeMessages(this.#context, this.#stream, decode, ({ id }) => this.#take(id), stop);
-    this.#stream.onCancel(stop);
     this.#stream.onDrain(() => this.#go());
     this.#stream.onHalfClose(() => {
       this.#isHalfClosed = true;
       this.#endWhenDone();
     });
-    this.#streams.add(this.#stream, (error) => this.#fail(error));
+    this.#context.streams.add(this.#stream, (error) => this.#fail(error));
   }
 
-  #take(id: LeaseId): void {
+  take({ id }: LeaseKeepAliveRequest): void {
     this.#ids.push(id);
     if (this.#ids.length >= renewalsMax) this.#stream.pause();
     this.#go();
@@ -158,7 +107,7 @@ class KeepAliveStream {
         const later = this.#gate.enter();
         if (later !== undefined) await later;
         if (this.#controller.signal.aborted) return;
-        const header = this.#headers.now();
+        const header = this.#context.headers.now();
         const ttl = await this.#context.member.leases.keepAlive(id, this.#controller.signal);
         if (this.#controller.signal.aborted) return;
         takesMore = this.#stream.write(encodeLeaseKeepAliveResponse({ header, id, ttl }));
@@ -171,19 +120,19 @@ class KeepAliveStream {
 
   #endWhenDone(): void {
     if (!this.#isHalfClosed || this.#isRunning || this.#ids.length > 0) return;
-    this.#streams.remove(this.#stream);
+    this.#context.streams.remove(this.#stream);
     this.#stream.end();
   }
 
   #fail(error: unknown): void {
     if (this.#controller.signal.aborted) return;
-    this.#stop();
+    this.close();
     failCall(this.#context, this.#stream, error);
   }
 
-  #stop(): void {
+  close(): void {
     this.#controller.abort();
     this.#ids = [];
-    this.#streams.remove(this.#stream);
+    this.#context.streams.remove(this.#stream);
   }
 }

@@ -1,31 +1,34 @@
-import type { Random } from "@quorate/base";
-import type { AnswerMemory } from "@quorate/grpc";
-import type { ServerConfig } from "../flags/index.ts";
-import type { StatusMonitor } from "../status/monitor.ts";
-import type { CallContext, Methods } from "../calls/calls.ts";
-import { registerCluster } from "./members/cluster.ts";
-import { Contest } from "./contest.ts";
-import { registerDowngrade } from "./maintenance/downgrade.ts";
-import { registerElection } from "./locks/election.ts";
+import type { Answers, CallServer, Random } from "@quorate/base";
+import { Routes } from "@quorate/calls";
+import { Contest } from "@quorate/locks";
+import { admit } from "../calls/admit.ts";
+import type { CallContext } from "../calls/context.ts";
 import { afterEarlyElection } from "../calls/election-wait.ts";
 import { Headers } from "../calls/header.ts";
+import { OpenStreams } from "../calls/open-streams.ts";
+import { Quota } from "../calls/quota.ts";
+import type { ServerConfig } from "../flags/index.ts";
+import type { StatusMonitor } from "../status/monitor.ts";
 import { registerHealth } from "./health/health.ts";
+import { Serving } from "./health/serving.ts";
 import { KvService } from "./kv/kv.ts";
 import { registerLease } from "./lease.ts";
+import { registerElection } from "./locks/election.ts";
 import { registerLock } from "./locks/lock.ts";
+import { registerAlarm } from "./maintenance/alarms.ts";
+import { registerDowngrade } from "./maintenance/downgrade.ts";
 import { registerMaintenance } from "./maintenance/maintenance.ts";
-import { registerMembership } from "./members/membership.ts";
-import { OpenStreams } from "../calls/open-streams.ts";
-import { Serving } from "./health/serving.ts";
 import { registerSnapshot } from "./maintenance/snapshot.ts";
+import { registerCluster } from "./members/cluster.ts";
+import { registerMembership } from "./members/membership.ts";
 import { registerWatch } from "./watch/watch.ts";
 import { watchOptions } from "./watch/watch-options.ts";
 
-/** What the services need in addition to the context of their calls. */
-export interface ServiceParts {
+/** What the services need of their server. */
+export interface ServiceParts extends Omit<CallContext, "headers" | "quota" | "streams"> {
   readonly config: ServerConfig;
   readonly random: Random;
-  readonly answers: AnswerMemory;
+  readonly answers: Answers;
   readonly status: StatusMonitor;
 }
 
@@ -34,32 +37,30 @@ export interface ServiceParts {
  *
  * @returns the streaming calls. Close them when the server closes.
  */
-export function registerServices(
-  methods: Methods,
-  context: CallContext,
-  { config, random, answers, status }: ServiceParts,
-): OpenStreams {
-  const { member, clock } = context;
-  const server = afterEarlyElection(methods, context);
-  const headers = new Headers(member);
-  const kv = new KvService(context, headers, answers);
-  kv.register(server);
-  member.storage.events.onQuotaExceeded = () => kv.raiseNoSpace();
-  registerCluster(server, context, headers);
+export function registerServices(server: CallServer, parts: ServiceParts): OpenStreams {
+  const { member, clock, config } = parts;
+  const streams = new OpenStreams(member, clock, parts);
+  const context: CallContext = { ...parts, headers: new Headers(member), quota: new Quota(member), streams };
+  member.storage.events.onQuotaExceeded = () => context.quota.raiseNoSpace();
+  const routes = new Routes(afterEarlyElection(server, context), context, (call, method) =>
+    admit(context, call, method),
+  );
   const serving = new Serving();
-  registerMaintenance(server, context, headers, {
+  const contest = new Contest(member, context);
+  new KvService(context, parts.answers).register(routes);
+  registerWatch(routes, context, parts.random, watchOptions(config));
+  registerLease(routes, context);
+  registerCluster(routes, context);
+  registerMembership(routes, context, parts.status);
+  registerMaintenance(routes, context, {
     quotaBytes: config.quotaBackendBytes,
     stoppedByDefrag: config.featureGates.StopGRPCServiceOnDefrag ? serving : undefined,
   });
-  registerDowngrade(server, context, headers);
-  registerSnapshot(server, context);
-  const streams = new OpenStreams(member, clock);
-  registerMembership(methods, context, status, streams);
-  registerHealth(server, context, serving, streams);
-  registerWatch(server, context, headers, streams, random, watchOptions(config));
-  registerLease(server, context, headers, kv, streams);
-  const contest = new Contest(context, kv, streams);
-  registerLock(server, context, headers, contest);
-  registerElection(server, context, headers, contest, streams);
+  registerAlarm(routes, context);
+  registerDowngrade(routes, context);
+  registerSnapshot(routes, context);
+  registerHealth(routes, context, serving);
+  registerLock(routes, context, contest);
+  registerElection(routes, context, contest);
   return streams;
 }

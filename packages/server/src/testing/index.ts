@@ -4,4 +4,4 @@ export { metricsOnly } from "../http/extra-listener.ts";
 export { Router, type RouterParts } from "../http/router.ts";
 export { HealthCounters } from "../metrics/health.ts";
 export { load } from "./flags.ts";
-export { ServedMember, type TestStream } from "./served-member.ts";
+export { ServedMember, type TestCall, type TestStream } from "./served-member.ts";

@@ -1,4 +1,4 @@
-import { concatBytes, type Logger, SeededRandom, silentLogger } from "@quorate/base";
+import { type CallServer, concatBytes, type Logger, SeededRandom, silentLogger } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import {
   type AnswerMemory,
@@ -13,7 +13,6 @@ import { type ClusterDirectory, Member, type PeerLink, Storage } from "@quorate/
 import { memberOptions } from "../member-options.ts";
 import { MetricsWriter } from "../metrics/exposition.ts";
 import { ServerMetrics } from "../metrics/server-metrics.ts";
-import type { CallContext, Methods } from "../calls/calls.ts";
 import type { OpenStreams } from "../calls/open-streams.ts";
 import { Refusals } from "../calls/refusals/refusals.ts";
 import { registerServices } from "../services/register.ts";
@@ -33,13 +32,13 @@ export class TestCall {
   #onCancel: (() => void) | undefined;
   readonly serverCall: ServerCall;
 
-  constructor(path: string, message: Uint8Array) {
+  constructor(path: string, message: Uint8Array, metadata: Metadata = new Metadata()) {
     const call: Partial<ServerCall> = {
       path,
       message,
       ownMessage: () => message,
       forgetMessage: () => undefined,
-      metadata: new Metadata(),
+      metadata,
       peer: { address: "127.0.0.1" } as ServerCall["peer"],
       onCancel: (listener) => {
         this.#onCancel = () => listener("cancelled");
@@ -177,7 +176,7 @@ export class ServedMember {
     this.member = member;
     this.clock = clock;
     this.metrics = metrics;
-    const server: Methods = {
+    const server: CallServer = {
       unary: (path, handler) => void this.#handlers.set(path, handler),
       stream: (path, handler) => void this.#streamHandlers.set(path, handler),
     };
@@ -187,7 +186,8 @@ export class ServedMember {
       activeSince: () => 0,
     });
     this.refusals = new Refusals(member, status, logger);
-    const context: CallContext = {
+    this.answers = new GrpcServer({ clock, answerBytesMax }).answers;
+    this.streams = registerServices(server, {
       member,
       logger,
       clock,
@@ -196,9 +196,6 @@ export class ServedMember {
       onFatal: (error) => {
         throw error;
       },
-    };
-    this.answers = new GrpcServer({ clock, answerBytesMax }).answers;
-    this.streams = registerServices(server, context, {
       config,
       status,
       random: new SeededRandom(2),
@@ -234,8 +231,8 @@ export class ServedMember {
   }
 
   /** Starts a call. Time stands still until `answerTo`. */
-  begin(path: string, message: Uint8Array): TestCall {
-    const call = new TestCall(path, message);
+  begin(path: string, message: Uint8Array, metadata?: Metadata): TestCall {
+    const call = new TestCall(path, message, metadata);
     this.#handlers.get(path)?.(call.serverCall);
     return call;
   }
@@ -250,6 +247,11 @@ export class ServedMember {
 
   call(path: string, message: Uint8Array): Promise<Uint8Array> {
     return this.answerTo(this.begin(path, message));
+  }
+
+  /** The paths of all methods that have a handler. */
+  get paths(): string[] {
+    return [...this.#handlers.keys(), ...this.#streamHandlers.keys()];
   }
 
   hasStream(path: string): boolean {

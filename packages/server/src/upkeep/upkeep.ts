@@ -1,13 +1,10 @@
 /** Work that a server does regularly by itself: automatic compaction, and the comparison of data between members. */
 import { AlarmAction, AlarmType, encodeAlarmRequest, encodeCompactionRequest } from "@quorate/api";
 import type { Clock, Logger, MemberId } from "@quorate/base";
-import type { Member, Storage } from "@quorate/member";
-import { BootError } from "@quorate/member";
+import { anonymous, BootError, type Member, type Storage } from "@quorate/member";
 import type { DialSettings } from "@quorate/peer";
 import { RequestKind } from "@quorate/state";
 import type { ServerConfig } from "../flags/index.ts";
-import { proposed } from "../calls/calls.ts";
-import { whenLinearizable } from "../services/members/cluster.ts";
 import { startAutoCompaction } from "./auto-compaction.ts";
 import {
   type CheckedCluster,
@@ -90,7 +87,7 @@ export function startUpkeep(
           return member.machine.store.revision;
         },
         compact: async (revision) => {
-          await proposed(member, RequestKind.compaction, encodeCompactionRequest({ revision }));
+          await member.whenProposed(RequestKind.compaction, encodeCompactionRequest({ revision }), anonymous);
         },
       },
       config.autoCompaction,
@@ -146,13 +143,13 @@ class MemberCluster implements CheckedCluster {
   }
 
   async whenLinearizable(): Promise<void> {
-    await whenLinearizable(this.#member);
+    await this.#member.whenLinearizable();
   }
 
   async raiseAlarm(memberId: MemberId): Promise<void> {
     const active = this.#member.machine.alarms.list(AlarmType.CORRUPT);
     if (active.some((alarm) => alarm.memberId === memberId)) return;
     const body = encodeAlarmRequest({ action: AlarmAction.ACTIVATE, memberId, alarm: AlarmType.CORRUPT });
-    await proposed(this.#member, RequestKind.alarm, body);
+    await this.#member.whenProposed(RequestKind.alarm, body, anonymous);
   }
 }

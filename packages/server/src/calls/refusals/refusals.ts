@@ -5,13 +5,24 @@ import {
   explainQuorum,
   isMissing,
   isOwnClient,
-  type KvError,
+  KvError,
   type KvErrorCode,
-  MaintenanceMethods,
   refusalDetails,
+  Status,
 } from "@quorate/api";
-import { emptyBytes, type Logger, RepeatFilter } from "@quorate/base";
-import type { CallBase, FailDetails, ServerCall } from "@quorate/grpc";
+import { FileReplacedError, NoSpaceError } from "@quorate/backend";
+import {
+  type Call,
+  DiskError,
+  emptyBytes,
+  errorText,
+  type FailDetails,
+  type Logger,
+  RepeatFilter,
+  type UnaryCall,
+} from "@quorate/base";
+import { methods } from "@quorate/calls";
+import { ContestError } from "@quorate/locks";
 import type { Member } from "@quorate/member";
 import type { StatusMonitor } from "../../status/monitor.ts";
 import { explainCorruption, explainQuota } from "./alarms.ts";
@@ -22,17 +33,12 @@ import { explainLearner, explainNotLeader, explainTransfer, explainTransferee } 
 /** Thousands of calls fail together when the quorum is lost. They share one look at the members for this time. */
 const viewMs = 50;
 
-/** These calls can take long, and need no other member. */
-const localMethods: ReadonlySet<string> = new Set([
-  MaintenanceMethods.defragment,
-  MaintenanceMethods.hash,
-  MaintenanceMethods.hashKV,
-  MaintenanceMethods.snapshot,
-]);
+/** Clients get the text of these errors, without a code or an explanation. */
+const plainErrors = [ContestError, NoSpaceError, FileReplacedError, DiskError];
 
 const mayBeApplied = " A write that has timed out may still be applied when the quorum is back.";
 
-function requestOf(call: CallBase & Partial<Pick<ServerCall, "message">>): RefusedRequest {
+function requestOf(call: Call & Partial<Pick<UnaryCall, "message">>): RefusedRequest {
   return { path: call.path, message: call.message ?? emptyBytes };
 }
 
@@ -61,8 +67,16 @@ export class Refusals {
     this.#repeats = new RepeatFilter(() => member.clock.nowMs());
   }
 
+  /** Ends a call if its error is an expected one. @returns false for any other error. */
+  answer(call: Call, error: unknown): boolean {
+    if (error instanceof KvError) this.refuse(call, error);
+    else if (plainErrors.some((type) => error instanceof type)) call.fail(Status.unknown, errorText(error));
+    else return false;
+    return true;
+  }
+
   /** Ends a call with a refusal. @param status some services of etcd use another one than its table. */
-  refuse(call: CallBase, error: KvError, status: number = error.status): void {
+  refuse(call: Call, error: KvError, status: number = error.status): void {
     const found = error.explanation === undefined && !call.cancelled ? this.#explain(call, error.code) : undefined;
     call.fail(status, error.message, refusalDetails(call.metadata.get("user-agent"), status, error, found));
   }
@@ -72,8 +86,8 @@ export class Refusals {
    *
    * Only Quorate's client gets this early answer. etcd's would report it with another text than its own deadline.
    */
-  beforeDeadline(call: CallBase): FailDetails | undefined {
-    if (localMethods.has(call.path)) return undefined;
+  beforeDeadline(call: Call): FailDetails | undefined {
+    if (methods.get(call.path)?.isLocal === true) return undefined;
     const found = this.#quorum(mayBeApplied) ?? explainTransfer(this.#view(), requestOf(call));
     if (found === undefined || !isOwnClient(call.metadata.get("user-agent"))) return undefined;
     const [status, text] = errorTable.contextDeadlineExceeded;
@@ -81,7 +95,7 @@ export class Refusals {
   }
 
   /** Returns undefined if the default explanation says everything. */
-  #explain(call: CallBase, code: KvErrorCode): Explained | undefined {
+  #explain(call: Call, code: KvErrorCode): Explained | undefined {
     const member = this.#member;
     switch (code) {
       case "compacted":

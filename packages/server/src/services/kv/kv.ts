@@ -1,12 +1,6 @@
 import {
-  type AlarmRequest,
-  AlarmAction,
-  AlarmType,
-  decodeCompactionRequest,
-  decodeDeleteRangeRequest,
-  decodePutRequest,
-  decodeRangeRequest,
-  encodeAlarmRequest,
+  type CompactionRequest,
+  type DeleteRangeRequest,
   encodeCompactionResponse,
   encodeDeleteRangeRequest,
   encodeDeleteRangeResponse,
@@ -16,12 +10,13 @@ import {
   KvError,
   type KvErrorCode,
   KVMethods,
+  type PutRequest,
   type RangeRequest,
   type TxnRequest,
 } from "@quorate/api";
-import type { Steps } from "@quorate/base";
-import type { AnswerMemory, ServerCall } from "@quorate/grpc";
-import type { ReadWaiter, Waiter } from "@quorate/member";
+import type { Answers, Steps, UnaryCall } from "@quorate/base";
+import { failCall } from "@quorate/calls";
+import type { ReadWaiter, Requester, Waiter } from "@quorate/member";
 import {
   checkDeleteRange,
   checkPut,
@@ -38,12 +33,10 @@ import {
   RequestKind,
   txnCost,
 } from "@quorate/state";
-import { type CallContext, failCall, frontRefusal, type Methods } from "../../calls/calls.ts";
-import type { Headers } from "../../calls/header.ts";
+import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { sliceRange, type SlicesWorld } from "./range-slices.ts";
 import { areLarge, deleteRangeParts, isLarge, txnParts } from "./response-parts.ts";
 import { StepQueue } from "./step-queue.ts";
-import { anonymous } from "@quorate/member";
 
 interface CheckedTxn {
   readonly request: TxnRequest;
@@ -54,9 +47,9 @@ interface CheckedTxn {
 /** A proposed write. It answers its call after it was applied. */
 class WriteCall implements Waiter<Outcome> {
   readonly #service: KvService;
-  readonly #call: ServerCall;
+  readonly #call: UnaryCall;
 
-  constructor(service: KvService, call: ServerCall) {
+  constructor(service: KvService, call: UnaryCall) {
     this.#service = service;
     this.#call = call;
   }
@@ -73,11 +66,11 @@ class WriteCall implements Waiter<Outcome> {
 /** A read that waits for its read index. */
 class ReadCall implements ReadWaiter {
   readonly #service: KvService;
-  readonly #call: ServerCall;
+  readonly #call: UnaryCall;
   readonly #range: RangeRequest | undefined;
   readonly #txn: TxnRequest | undefined;
 
-  constructor(service: KvService, call: ServerCall, range: RangeRequest | undefined, txn: TxnRequest | undefined) {
+  constructor(service: KvService, call: UnaryCall, range: RangeRequest | undefined, txn: TxnRequest | undefined) {
     this.#service = service;
     this.#call = call;
     this.#range = range;
@@ -97,27 +90,24 @@ class ReadCall implements ReadWaiter {
 /** `etcdserverpb.KV`. Each call creates one small object, but no promise and no timer. */
 export class KvService {
   readonly #context: CallContext;
-  readonly #headers: Headers;
   readonly #slices: SlicesWorld;
   readonly #steps: StepQueue;
-  #alarmRaised = false;
 
-  constructor(context: CallContext, headers: Headers, answers: AnswerMemory) {
+  constructor(context: CallContext, answers: Answers) {
     this.#context = context;
-    this.#headers = headers;
-    this.#slices = { headers, clock: context.clock, answers };
+    this.#slices = { headers: context.headers, clock: context.clock, answers };
     this.#steps = new StepQueue(context.clock, (isFull) => context.member.holdEntries(isFull));
   }
 
-  register(server: Methods): void {
-    server.unary(KVMethods.range, (call) => this.#guard(call, () => this.#range(call)));
-    server.unary(KVMethods.put, (call) => this.#guard(call, () => this.#put(call)));
-    server.unary(KVMethods.deleteRange, (call) => this.#guard(call, () => this.#deleteRange(call)));
-    server.unary(KVMethods.txn, (call) => this.#guard(call, () => this.#txn(call)));
-    server.unary(KVMethods.compact, (call) => this.#guard(call, () => this.#compact(call)));
+  register(routes: ServiceRoutes): void {
+    routes.unary(KVMethods.range, (request, call) => this.#range(request, call));
+    routes.unary(KVMethods.put, (request, call, who) => this.#put(request, call, who));
+    routes.unary(KVMethods.deleteRange, (request, call, who) => this.#deleteRange(request, call, who));
+    routes.rawUnary(KVMethods.txn, (call, who) => this.#txn(call, who));
+    routes.unary(KVMethods.compact, (request, call, who) => this.#compact(request, call, who));
   }
 
-  #guard(call: ServerCall, action: () => void): void {
+  #guard(call: UnaryCall, action: () => void): void {
     try {
       action();
     } catch (error) {
@@ -126,17 +116,12 @@ export class KvService {
   }
 
   /** Answers a write. The applier calls this, so an error here must not stop it. */
-  settle(call: ServerCall, outcome: Outcome): void {
+  settle(call: UnaryCall, outcome: Outcome): void {
     this.#guard(call, () => this.answer(call, outcome, true));
   }
 
-  fail(call: ServerCall, error: Error): void {
+  fail(call: UnaryCall, error: Error): void {
     failCall(this.#context, call, error);
-  }
-
-  #refuseFront(call: ServerCall, isSerializableRange = false): void {
-    const refusal = frontRefusal(this.#context, call, isSerializableRange);
-    if (refusal !== undefined) throw refusal;
   }
 
   /**
@@ -144,13 +129,11 @@ export class KvService {
    *   transactions are encoded again, as etcd does. Otherwise members of etcd would apply some of them differently: they
    *   read an empty `range_end` as "all further keys", and etcd 3.7 merges repeated fields.
    */
-  #propose(call: ServerCall, kind: number, body: Uint8Array = call.message): void {
-    this.#context.member.propose(kind, body, new WriteCall(this, call), anonymous);
+  #propose(call: UnaryCall, who: Requester, kind: number, body: Uint8Array = call.message): void {
+    this.#context.member.propose(kind, body, new WriteCall(this, call), who);
   }
 
-  #range(call: ServerCall): void {
-    const request = decodeRangeRequest(call.message);
-    this.#refuseFront(call, request.serializable);
+  #range(request: RangeRequest, call: UnaryCall): void {
     const code = checkRange(request);
     if (code !== undefined) throw new KvError(code);
     if (request.serializable) this.read(call, request);
@@ -158,7 +141,7 @@ export class KvService {
   }
 
   /** Reads at once and answers. A large response is built in slices. */
-  read(call: ServerCall, request: RangeRequest): void {
+  read(call: UnaryCall, request: RangeRequest): void {
     this.#guard(call, () => {
       const { member, metrics } = this.#context;
       const startedMs = performance.now();
@@ -169,7 +152,7 @@ export class KvService {
     });
   }
 
-  #readInSlices(call: ServerCall, request: RangeRequest, startedMs: number): boolean {
+  #readInSlices(call: UnaryCall, request: RangeRequest, startedMs: number): boolean {
     const { member, metrics } = this.#context;
     return sliceRange(call, request, member, this.#slices, {
       done: () => metrics.onRange(performance.now() - startedMs, true),
@@ -180,45 +163,40 @@ export class KvService {
     });
   }
 
-  readTxn(call: ServerCall, request: TxnRequest): void {
+  readTxn(call: UnaryCall, request: TxnRequest): void {
     const begin = (): Steps<Outcome> => this.#context.member.machine.kv.readOnlyTxn(request);
     this.#inSteps(call, begin, (outcome) => this.answer(call, outcome));
   }
 
   /** Does large work in parts. */
-  #inSteps<T>(call: ServerCall, begin: () => Steps<T>, done: (result: T) => void): void {
+  #inSteps<T>(call: UnaryCall, begin: () => Steps<T>, done: (result: T) => void): void {
     this.#steps.start(call, begin, done, (error) => failCall(this.#context, call, error));
   }
 
   /** Encodes and sends a large response. */
-  #respondInSteps(call: ServerCall, steps: Steps<readonly Uint8Array[]>, isCommitted: boolean): void {
+  #respondInSteps(call: UnaryCall, steps: Steps<readonly Uint8Array[]>, isCommitted: boolean): void {
     const fail = (error: unknown): void => failCall(this.#context, call, error);
     this.#steps.encode(call, steps, isCommitted, (parts) => call.respond(parts), fail);
   }
 
-  #put(call: ServerCall): void {
-    this.#refuseFront(call);
-    const request = decodePutRequest(call.message);
-    this.checkQuota(putCost(request));
+  #put(request: PutRequest, call: UnaryCall, who: Requester): void {
+    this.#context.quota.check(putCost(request));
     const code = checkPut(request);
     if (code !== undefined) throw new KvError(code);
-    this.#propose(call, RequestKind.put);
+    this.#propose(call, who, RequestKind.put);
   }
 
-  #deleteRange(call: ServerCall): void {
-    this.#refuseFront(call);
-    const request = decodeDeleteRangeRequest(call.message);
+  #deleteRange(request: DeleteRangeRequest, call: UnaryCall, who: Requester): void {
     const code = checkDeleteRange(request);
     if (code !== undefined) throw new KvError(code);
-    this.#propose(call, RequestKind.deleteRange, encodeDeleteRangeRequest(request));
+    this.#propose(call, who, RequestKind.deleteRange, encodeDeleteRangeRequest(request));
   }
 
-  #txn(call: ServerCall): void {
-    this.#refuseFront(call);
+  #txn(call: UnaryCall, who: Requester): void {
     const { message } = call;
     const begin = (): Steps<CheckedTxn> => this.#checkedTxn(message);
     this.#inSteps(call, begin, ({ request, body }) => {
-      if (body !== undefined) this.#writeTxn(call, request, body);
+      if (body !== undefined) this.#writeTxn(call, who, request, body);
       else if (isSerializableTxn(request)) this.readTxn(call, request);
       else this.#context.member.linearizable(new ReadCall(this, call, undefined, request));
     });
@@ -229,7 +207,7 @@ export class KvService {
     const request = yield* decodeTxn(message, txnOpsMax);
     if (request === undefined) throw new KvError("tooManyOps");
     const cost = txnCost(request);
-    if (cost > 0) this.checkQuota(cost);
+    if (cost > 0) this.#context.quota.check(cost);
     const code = yield* checkTxn(request, txnOpsMax);
     if (code !== undefined) throw new KvError(code);
     if (isReadOnlyTxn(request)) return { request, body: undefined };
@@ -244,9 +222,9 @@ export class KvService {
   /**
    * Proposes a transaction. If a range in it names a revision, this member first checks that the revision can be read.
    */
-  #writeTxn(call: ServerCall, request: TxnRequest, body: Uint8Array): void {
+  #writeTxn(call: UnaryCall, who: Requester, request: TxnRequest, body: Uint8Array): void {
     if (!hasRangeRevision(request)) {
-      this.#propose(call, RequestKind.txn, body);
+      this.#propose(call, who, RequestKind.txn, body);
       return;
     }
     this.#context.member.linearizable({
@@ -254,18 +232,16 @@ export class KvService {
         const begin = (): Steps<KvErrorCode | undefined> => this.#context.member.machine.kv.unreadableRange(request);
         this.#inSteps(call, begin, (code) => {
           if (code !== undefined) throw new KvError(code);
-          this.#propose(call, RequestKind.txn, body);
+          this.#propose(call, who, RequestKind.txn, body);
         });
       },
       fail: (error) => this.fail(call, error),
     });
   }
 
-  #compact(call: ServerCall): void {
-    this.#refuseFront(call);
-    const request = decodeCompactionRequest(call.message);
+  #compact(request: CompactionRequest, call: UnaryCall, who: Requester): void {
     if (!request.physical) {
-      this.#propose(call, RequestKind.compaction);
+      this.#propose(call, who, RequestKind.compaction);
       return;
     }
     const { member } = this.#context;
@@ -281,42 +257,12 @@ export class KvService {
         },
         fail: (error) => this.fail(call, error),
       },
-      anonymous,
+      who,
     );
   }
 
-  /** Refuses a write that would exceed the quota, and raises the NOSPACE alarm. */
-  checkQuota(cost: number): void {
-    const { member } = this.#context;
-    if (member.machine.store.index.arena.isNearlyFull) {
-      throw new KvError("noSpace", {
-        reason: "INDEX_FULL",
-        explanation:
-          "The index has no room for further keys. Delete some, and compact up to the revision of the deletion.",
-      });
-    }
-    // With this alarm, the applier refuses the request.
-    if (member.machine.alarms.corrupt || !member.machine.overQuota(cost)) return;
-    this.raiseNoSpace();
-    throw new KvError("noSpace");
-  }
-
-  /**
-   * Raises the NOSPACE alarm for this member. It does not repeat the request until the alarm is active or has failed.
-   */
-  raiseNoSpace(): void {
-    const { member } = this.#context;
-    if (this.#alarmRaised || member.machine.alarms.noSpace) return;
-    this.#alarmRaised = true;
-    const request: AlarmRequest = { action: AlarmAction.ACTIVATE, memberId: member.id, alarm: AlarmType.NOSPACE };
-    const done = (): void => {
-      this.#alarmRaised = false;
-    };
-    member.propose(RequestKind.alarm, encodeAlarmRequest(request), { settle: done, fail: done }, anonymous);
-  }
-
-  answer(call: ServerCall, outcome: Outcome, isCommitted = false): void {
-    const header = this.#headers.at(outcome.revision);
+  answer(call: UnaryCall, outcome: Outcome, isCommitted = false): void {
+    const header = this.#context.headers.at(outcome.revision);
     switch (outcome.kind) {
       case "put":
         call.respond(encodePutResponse({ header, prevKv: outcome.response.prevKv }));

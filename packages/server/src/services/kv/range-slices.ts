@@ -1,6 +1,12 @@
 import { encodeResponseHeader, KvError, type RangeRequest } from "@quorate/api";
-import { type Clock, SharedTurns, TurnBudget } from "@quorate/base";
-import type { AnswerMemory, AnswerReservation, ServerCall } from "@quorate/grpc";
+import {
+  type AnswerReservation,
+  type Answers,
+  type Clock,
+  SharedTurns,
+  TurnBudget,
+  type UnaryCall,
+} from "@quorate/base";
 import type { Member } from "@quorate/member";
 import type { RangeCursor } from "@quorate/mvcc";
 import { toRangeQuery } from "@quorate/state";
@@ -18,7 +24,7 @@ const deletedAtOnceMax = 10_000;
 export interface SlicesWorld {
   readonly headers: Headers;
   readonly clock: Clock;
-  readonly answers: AnswerMemory;
+  readonly answers: Answers;
 }
 
 /** Receives the result of a sliced range. */
@@ -33,7 +39,7 @@ export interface SlicesEnd {
  * @returns false if the range is small. Then the caller answers it at once.
  */
 export function sliceRange(
-  call: ServerCall,
+  call: UnaryCall,
   request: RangeRequest,
   member: Pick<Member, "machine">,
   world: SlicesWorld,
@@ -69,7 +75,7 @@ export function sliceRange(
  * gigabytes. So a response that has to wait after its first slice drops it, and starts again later.
  */
 class SlicedRange {
-  readonly #call: ServerCall;
+  readonly #call: UnaryCall;
   /** @throws KvError if the revision cannot be read. */
   readonly #open: () => RangeCursor;
   readonly #headers: Headers;
@@ -85,7 +91,7 @@ class SlicedRange {
   #hasStarted = false;
   #cancelled = false;
 
-  constructor(call: ServerCall, open: () => RangeCursor, { headers, clock, answers }: SlicesWorld, end: SlicesEnd) {
+  constructor(call: UnaryCall, open: () => RangeCursor, { headers, clock, answers }: SlicesWorld, end: SlicesEnd) {
     this.#call = call;
     this.#open = open;
     this.#headers = headers;

@@ -1,5 +1,4 @@
-import { type Clock, Fifo, type Steps, TurnBudget } from "@quorate/base";
-import type { ServerCall } from "@quorate/grpc";
+import { type Clock, Fifo, type Steps, TurnBudget, type UnaryCall } from "@quorate/base";
 
 /** Time budget for large requests in one turn. */
 const turnBudgetMs = 2;
@@ -12,12 +11,12 @@ const outcomesMax = 4;
 
 /** The work for one call. */
 class Work<T> {
-  readonly #call: ServerCall;
+  readonly #call: UnaryCall;
   readonly #done: (result: T) => void;
   readonly #fail: (error: unknown) => void;
   #steps: Steps<T>;
 
-  constructor(call: ServerCall, steps: Steps<T>, done: (result: T) => void, fail: (error: unknown) => void) {
+  constructor(call: UnaryCall, steps: Steps<T>, done: (result: T) => void, fail: (error: unknown) => void) {
     this.#call = call;
     this.#steps = steps;
     this.#done = done;
@@ -75,7 +74,7 @@ export class StepQueue {
    * @param begin starts the work. May be called again, if many other requests wait.
    * @param done receives the result. @param fail receives an error of the work or of `done`.
    */
-  start<T>(call: ServerCall, begin: () => Steps<T>, done: (result: T) => void, fail: (error: unknown) => void): void {
+  start<T>(call: UnaryCall, begin: () => Steps<T>, done: (result: T) => void, fail: (error: unknown) => void): void {
     const work = new Work(call, begin(), done, fail);
     if (work.next()) return;
     if (this.#requests.length >= begunMax) work.beginAgain(begin());
@@ -89,7 +88,7 @@ export class StepQueue {
    * @param isOutcome whether it is the outcome of a committed entry.
    */
   encode<T>(
-    call: ServerCall,
+    call: UnaryCall,
     steps: Steps<T>,
     isOutcome: boolean,
     done: (result: T) => void,

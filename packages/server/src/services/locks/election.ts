@@ -1,28 +1,18 @@
 import {
-  decodeCampaignRequest,
-  decodeLeaderRequest,
-  decodeProclaimRequest,
-  decodeResignRequest,
-  ElectionMethods,
-  encodeCampaignResponse,
-  encodeLeaderResponse,
-  encodeProclaimResponse,
-  encodeResignResponse,
   type CampaignRequest,
+  ElectionMethods,
+  encodeLeaderResponse,
   type LeaderKey,
   newDeleteRangeRequest,
   newPutRequest,
 } from "@quorate/api";
-import { copyBytes, equalBytes, type LeaseId } from "@quorate/base";
-import type { ServerStream } from "@quorate/grpc";
+import { copyBytes, emptyBytes, equalBytes, type LeaseId, type StreamCall } from "@quorate/base";
+import type { Requester } from "@quorate/member";
 import { decodeKeyValue, encodeKeyValue, type KeyValue } from "@quorate/mvcc";
-import { type CallContext, failCall, type Methods, streamRefusal, takeOneRequest } from "../../calls/calls.ts";
-import { type Contest, createdAt, type Entry, noValue, op, putOp } from "../contest.ts";
+import { type Contest, ContestError, createdAt, endOf, type Entry, op, putOp } from "@quorate/locks";
+import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import type { Headers } from "../../calls/header.ts";
-import { ContestError } from "../contest-error.ts";
-import { contestMethod, failContest } from "./lock.ts";
-import type { OpenStreams } from "../../calls/open-streams.ts";
-import { endOf } from "../queue-places.ts";
+import { contestRoutes, failContest } from "./errors.ts";
 
 const noLease = 0n as LeaseId;
 
@@ -37,87 +27,68 @@ const encodeRow = ({ key, createRevision, modRevision, version, value, lease }: 
 /** Creates the candidate's key, or finds the existing key of its lease and updates the value. */
 async function enterElection(
   contest: Contest,
+  who: Requester,
   name: Uint8Array,
   { lease: asked, value }: CampaignRequest,
 ): Promise<Entry> {
-  const entry = await contest.enter(name, asked, value);
+  const entry = await contest.enter(who, name, asked, value);
   const { key, lease, revision } = entry;
   if (entry.value !== undefined && !equalBytes(entry.value, value)) {
     const success = [putOp(key, value, lease)];
-    await contest.txn({ compare: [createdAt(key, revision)], success, failure: [] });
+    await contest.txn(who, { compare: [createdAt(key, revision)], success, failure: [] });
   }
   return { ...entry, value: undefined };
 }
 
 /** `v3electionpb.Election`. */
-export function registerElection(
-  server: Methods,
-  context: CallContext,
-  headers: Headers,
-  contest: Contest,
-  streams: OpenStreams,
-): void {
-  const { campaign, proclaim, leader: leaderMethod, observe, resign } = ElectionMethods;
-  contestMethod(server, context, campaign, decodeCampaignRequest, async (request, signal, call) => {
+export function registerElection(routes: ServiceRoutes, context: CallContext, contest: Contest): void {
+  const { headers, streams } = context;
+  const serve = contestRoutes(routes, context);
+  serve(ElectionMethods.campaign, async (request, { signal, call, who }) => {
     const name = copyBytes(request.name);
-    const entry = await enterElection(contest, name, request);
+    const entry = await enterElection(contest, who, name, request);
     const { key, lease, revision } = entry;
     // This function keeps the request while it waits, so the request must not keep the message.
     request.name = name;
-    request.value = noValue;
+    request.value = emptyBytes;
     call.forgetMessage(name.length);
     const won = await contest.whenFirst(name, entry, signal);
     if (won === undefined) throw new ContestError("election: session is expired");
-    return encodeCampaignResponse({ header: headers.at(entry.enteredAt), leader: { name, key, rev: revision, lease } });
+    return { header: headers.at(entry.enteredAt), leader: { name, key, rev: revision, lease } };
   });
-  contestMethod(server, context, proclaim, decodeProclaimRequest, async ({ leader, value }) => {
+  serve(ElectionMethods.proclaim, async ({ leader, value }, { who }) => {
     const { key, rev, lease } = known(leader);
     // Without a lease in the request, the key keeps its lease.
     const put =
       lease === noLease
         ? op({ requestPut: { ...newPutRequest(), key, value, ignoreLease: true } })
         : putOp(key, value, lease);
-    const { response, revision } = await contest.txn({ compare: [createdAt(key, rev)], success: [put], failure: [] });
+    const { response, revision } = await contest.txn(who, {
+      compare: [createdAt(key, rev)],
+      success: [put],
+      failure: [],
+    });
     if (!response.succeeded) throw new ContestError("election: not leader");
-    return encodeProclaimResponse({ header: headers.at(revision) });
+    return { header: headers.at(revision) };
   });
-  contestMethod(server, context, leaderMethod, decodeLeaderRequest, async ({ name }) => {
+  serve(ElectionMethods.leader, async ({ name }) => {
     const { row, revision } = await contest.oldest(name);
     if (row === undefined) throw new ContestError("election: no leader");
-    return encodeLeaderResponse({ header: headers.at(revision), kv: encodeRow(row) });
+    return { header: headers.at(revision), kv: encodeRow(row) };
   });
-  contestMethod(server, context, resign, decodeResignRequest, async ({ leader }) => {
+  serve(ElectionMethods.resign, async ({ leader }, { who }) => {
     const { key, rev } = known(leader);
     const remove = op({ requestDeleteRange: { ...newDeleteRangeRequest(), key } });
-    const { revision } = await contest.txn({ compare: [createdAt(key, rev)], success: [remove], failure: [] });
-    return encodeResignResponse({ header: headers.at(revision) });
+    const { revision } = await contest.txn(who, { compare: [createdAt(key, rev)], success: [remove], failure: [] });
+    return { header: headers.at(revision) };
   });
-  server.stream(observe, (stream) => {
-    const refusal = streamRefusal(context, stream);
-    if (refusal !== undefined) {
-      failCall(context, stream, refusal);
-      return;
-    }
-    const controller = new AbortController();
-    const stop = (): void => {
-      streams.remove(stream);
-      controller.abort();
-    };
-    stream.onCancel(stop);
-    streams.add(stream, (error) => {
-      controller.abort();
-      failCall(context, stream, error);
-    });
-    const begin = (name: Uint8Array): void => {
-      new Observer(stream, headers, contest, controller.signal).run(name).catch((error: unknown) => {
-        if (controller.signal.aborted) return;
-        stop();
-        failContest(context, stream, error);
-        failCall(context, stream, error);
-      });
-    };
-    takeOneRequest(context, stream, decodeLeaderRequest, ({ name }) => begin(name), stop);
-  });
+  routes.stream(ElectionMethods.observe, (stream) =>
+    streams.serve(stream, ({ name }, signal) =>
+      new Observer(stream, headers, contest, signal)
+        .run(name)
+        .catch((error: unknown) => failContest(context, stream, error)),
+    ),
+  );
 }
 
 /** The leader's key at one revision. */
@@ -128,12 +99,12 @@ interface Leadership {
 
 /** Sends one client the leader, each value that it proclaims, and its successors. */
 class Observer {
-  readonly #stream: ServerStream;
+  readonly #stream: StreamCall;
   readonly #headers: Headers;
   readonly #contest: Contest;
   readonly #signal: AbortSignal;
 
-  constructor(stream: ServerStream, headers: Headers, contest: Contest, signal: AbortSignal) {
+  constructor(stream: StreamCall, headers: Headers, contest: Contest, signal: AbortSignal) {
     this.#stream = stream;
     this.#headers = headers;
     this.#contest = contest;

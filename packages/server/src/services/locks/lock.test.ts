@@ -10,7 +10,7 @@ import {
 import { silentLogger, toLeaseId, utf8Encode } from "@quorate/base";
 import { expect, test, vi } from "vitest";
 import { ServedMember, TestCall } from "../../testing/served-member.ts";
-import { failContest } from "./lock.ts";
+import { failContest } from "./errors.ts";
 
 test.each<[KvErrorCode, number]>([
   ["leaseNotFound", 2],
@@ -23,7 +23,8 @@ test.each<[KvErrorCode, number]>([
   const { serverCall } = new TestCall(LockMethods.lock, new Uint8Array());
   // The second byte of a google.rpc.Status is its code. gRPC for Go reports another one as an internal error.
   serverCall.fail = (status, _text, details) => void codes.push(status, details?.statusDetails?.[1]);
-  failContest(await ServedMember.start(), serverCall, new KvError(code));
+  const served = await ServedMember.start();
+  expect(() => failContest(served, serverCall, new KvError(code))).toThrow(KvError);
   expect(codes).toEqual([wanted, wanted]);
 });
 

@@ -2,28 +2,13 @@ import {
   AlarmAction,
   type AlarmMember,
   AlarmType,
-  decodeAlarmRequest,
   encodeAlarmRequest,
-  encodeAlarmResponse,
   KvError,
   MaintenanceMethods,
 } from "@quorate/api";
-import { noMember } from "@quorate/base";
-import type { Member } from "@quorate/member";
+import type { Member, Requester } from "@quorate/member";
 import { parseVersion, RequestKind } from "@quorate/state";
-import { type CallContext, type Methods, proposed, unaryAsync } from "../../calls/calls.ts";
-import type { Headers } from "../../calls/header.ts";
-
-/** Returns the name of an alarm type, as in `/health`. */
-export function alarmName(type: number): string {
-  return type === AlarmType.NOSPACE ? "NOSPACE" : type === AlarmType.CORRUPT ? "CORRUPT" : "UNKNOWN";
-}
-
-/** Formats an alarm as protobuf does: without member 0, and with the number of an unknown type. */
-export function alarmText({ memberId, alarm }: AlarmMember): string {
-  const name = alarm === AlarmType.NOSPACE || alarm === AlarmType.CORRUPT ? alarmName(alarm) : String(alarm);
-  return `${memberId === noMember ? "" : `memberID:${memberId} `}alarm:${name} `;
-}
+import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 
 /**
  * Clients can activate alarms of any type for any member ID. Each status response lists all of them, so more would take
@@ -39,18 +24,17 @@ function checkType({ machine }: Member, type: number): void {
 }
 
 /** `etcdserverpb.Maintenance/Alarm`. */
-export function registerAlarm(server: Methods, context: CallContext, headers: Headers): void {
-  const { member } = context;
+export function registerAlarm(routes: ServiceRoutes, { member, headers }: CallContext): void {
   /** Activations of alarms that are not applied yet. */
   let activations = 0;
-  const propose = async (request: Uint8Array): Promise<readonly AlarmMember[]> => {
-    const outcome = await proposed(member, RequestKind.alarm, request);
+  const propose = async (request: Uint8Array, who: Requester): Promise<readonly AlarmMember[]> => {
+    const outcome = await member.whenProposed(RequestKind.alarm, request, who);
     return outcome.kind === "alarm" ? (outcome.response.alarms ?? []) : [];
   };
-  const activate = async (type: number, request: Uint8Array): Promise<readonly AlarmMember[]> => {
+  const activate = async (type: number, request: Uint8Array, who: Requester): Promise<readonly AlarmMember[]> => {
     if (type === AlarmType.NONE) {
       // This has no effect, but it would end members of etcd 3.4. A read needs a quorum in the same way.
-      await propose(encodeAlarmRequest({ action: AlarmAction.GET }));
+      await propose(encodeAlarmRequest({ action: AlarmAction.GET }), who);
       return [];
     }
     checkType(member, type);
@@ -58,18 +42,12 @@ export function registerAlarm(server: Methods, context: CallContext, headers: He
       throw new KvError("tooManyRequests", { explanation: `${alarmsMax} alarms are active; deactivate some of them.` });
     }
     activations += 1;
-    return await propose(request).finally(() => {
+    return await propose(request, who).finally(() => {
       activations -= 1;
     });
   };
-  unaryAsync(
-    server,
-    context,
-    MaintenanceMethods.alarm,
-    decodeAlarmRequest,
-    async ({ action, alarm }, _signal, call) => {
-      const alarms = await (action === AlarmAction.ACTIVATE ? activate(alarm, call.message) : propose(call.message));
-      return encodeAlarmResponse({ header: headers.now(), alarms: [...alarms] });
-    },
-  );
+  routes.async(MaintenanceMethods.alarm, async ({ action, alarm }, { call: { message }, who }) => {
+    const alarms = await (action === AlarmAction.ACTIVATE ? activate(alarm, message, who) : propose(message, who));
+    return { header: headers.now(), alarms: [...alarms] };
+  });
 }

@@ -1,18 +1,8 @@
 /** `Maintenance.Downgrade`: prepares a cluster for members of the previous minor version. */
-import {
-  decodeDowngradeRequest,
-  DowngradeAction as Action,
-  encodeDowngradeResponse,
-  type Explained,
-  KvError,
-  MaintenanceMethods,
-  membershippb,
-} from "@quorate/api";
-import type { Member } from "@quorate/member";
+import { DowngradeAction as Action, type Explained, KvError, MaintenanceMethods, membershippb } from "@quorate/api";
+import type { Member, Requester } from "@quorate/member";
 import { clusterVersionText, isDowngradeTarget, parseVersion, RequestKind, type Version } from "@quorate/state";
-import { type CallContext, type Methods, proposed, unaryAsync } from "../../calls/calls.ts";
-import { whenLinearizable } from "../members/cluster.ts";
-import type { Headers } from "../../calls/header.ts";
+import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { adviceHere } from "../../calls/refusals/members.ts";
 
 type Step = "validate" | "enable";
@@ -48,7 +38,7 @@ function explainTarget(member: Member, cluster: Version, action: Step): Explaine
  */
 async function validate(member: Member, text: string, action: Step): Promise<Version> {
   const target = parseTarget(text);
-  await whenLinearizable(member);
+  await member.whenLinearizable();
   const { membership, downgrade } = member.machine;
   const cluster = parseVersion(membership.clusterVersion);
   if (cluster === undefined) throw new KvError("clusterVersionUnavailable");
@@ -67,26 +57,25 @@ async function validate(member: Member, text: string, action: Step): Promise<Ver
   return target;
 }
 
-async function set(member: Member, target: Version | undefined): Promise<void> {
+async function set(member: Member, who: Requester, target: Version | undefined): Promise<void> {
   const ver = target === undefined ? "" : clusterVersionText(target);
   const body = membershippb.encodeDowngradeInfoSetRequest({ enabled: target !== undefined, ver });
-  await proposed(member, RequestKind.downgradeInfoSet, body);
+  await member.whenProposed(RequestKind.downgradeInfoSet, body, who);
 }
 
-export function registerDowngrade(server: Methods, context: CallContext, headers: Headers): void {
-  const { member } = context;
-  unaryAsync(server, context, MaintenanceMethods.downgrade, decodeDowngradeRequest, async ({ action, version }) => {
+export function registerDowngrade(routes: ServiceRoutes, { member, headers }: CallContext): void {
+  routes.async(MaintenanceMethods.downgrade, async ({ action, version }, { who }) => {
     if (action === Action.VALIDATE) {
       await validate(member, version, "validate");
       // The other actions get this check with their proposals.
       await member.features.require("downgrade");
-    } else if (action === Action.ENABLE) await set(member, await validate(member, version, "enable"));
+    } else if (action === Action.ENABLE) await set(member, who, await validate(member, version, "enable"));
     else if (action === Action.CANCEL) {
-      await whenLinearizable(member);
+      await member.whenLinearizable();
       // As in etcd, it is no error if there is nothing to cancel.
-      if (member.machine.downgrade.isEnabled) await set(member, undefined);
+      if (member.machine.downgrade.isEnabled) await set(member, who, undefined);
     } else throw new KvError("unknownMethod");
     const cluster = member.machine.membership.clusterVersion.replace(/\.\d+$/, "");
-    return encodeDowngradeResponse({ header: headers.now(), version: cluster });
+    return { header: headers.now(), version: cluster };
   });
 }

@@ -1,23 +1,8 @@
-import {
-  decodeDefragmentRequest,
-  decodeHashKVRequest,
-  decodeHashRequest,
-  decodeMoveLeaderRequest,
-  decodeStatusRequest,
-  encodeDefragmentResponse,
-  encodeHashKVResponse,
-  encodeHashResponse,
-  encodeMoveLeaderResponse,
-  encodeStatusResponse,
-  KvError,
-  MaintenanceMethods,
-} from "@quorate/api";
+import { encodeStatusResponse, KvError, MaintenanceMethods, type StatusResponse } from "@quorate/api";
 import { AbortError, noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import type { RequestMetrics } from "../../metrics/requests.ts";
-import { alarmText, registerAlarm } from "./alarms.ts";
-import { type CallContext, type Methods, unaryAsync } from "../../calls/calls.ts";
-import type { Headers } from "../../calls/header.ts";
+import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
+import { alarmText } from "../../status/alarm-text.ts";
 import type { Serving } from "../health/serving.ts";
 
 const int64Max = 2n ** 63n - 1n;
@@ -38,18 +23,6 @@ function statusErrors(member: Member): string[] {
   return errors;
 }
 
-/** Hashes the rows up to a revision and measures the time. */
-export async function timedHash(
-  member: Member,
-  metrics: RequestMetrics,
-  revision: number,
-): Promise<Awaited<ReturnType<Member["storage"]["hashKv"]>>> {
-  const startedMs = performance.now();
-  const hash = await member.storage.hashKv(revision);
-  metrics.onHash(performance.now() - startedMs);
-  return hash;
-}
-
 /** Settings of the maintenance service. */
 export interface MaintenanceOptions {
   readonly quotaBytes: number;
@@ -59,17 +32,15 @@ export interface MaintenanceOptions {
 
 /** `etcdserverpb.Maintenance`, except snapshots: members, database and hashes. */
 export function registerMaintenance(
-  server: Methods,
-  context: CallContext,
-  headers: Headers,
+  routes: ServiceRoutes,
+  { member, headers, metrics }: CallContext,
   { quotaBytes, stoppedByDefrag }: MaintenanceOptions,
 ): void {
-  const { member } = context;
   const quota = toInt64(quotaBytes);
-  const status = (): Uint8Array => {
+  const status = (): StatusResponse => {
     const { backend } = member.storage;
     const { downgrade } = member.machine;
-    return encodeStatusResponse({
+    return {
       header: headers.now(),
       version: member.version,
       dbSize: backend.size(),
@@ -83,35 +54,34 @@ export function registerMaintenance(
       storageVersion: member.machine.appliedState.knownStorageVersion,
       dbSizeQuota: quota,
       downgradeInfo: { enabled: downgrade.isEnabled, targetVersion: downgrade.targetVersion },
-    });
+    };
   };
-  // Works before it returns, so that many calls in one turn are noticed.
-  unaryAsync(server, context, MaintenanceMethods.status, decodeStatusRequest, () => Promise.resolve(status()));
-  unaryAsync(server, context, MaintenanceMethods.moveLeader, decodeMoveLeaderRequest, async (request, signal) => {
+  // Encodes before it returns, so that the time of many calls in one turn is noticed.
+  routes.unary(MaintenanceMethods.status, (_request, call) => call.respond(encodeStatusResponse(status())));
+  routes.async(MaintenanceMethods.moveLeader, async (request, { signal }) => {
     try {
       await member.leadership.moveTo(request.targetId, signal);
     } catch (error) {
       if (error instanceof AbortError) throw new KvError("timeoutLeaderTransfer");
       throw error;
     }
-    return encodeMoveLeaderResponse({});
+    return {};
   });
   // The defragmentation continues if its caller disconnects: tools give up after 5 s, and a large database takes
   // longer.
-  unaryAsync(server, context, MaintenanceMethods.defragment, decodeDefragmentRequest, async () => {
+  routes.async(MaintenanceMethods.defragment, async () => {
     const done = member.storage.defragmentation.run();
     await (stoppedByDefrag === undefined ? done : stoppedByDefrag.pauseDuring(done));
-    return encodeDefragmentResponse({});
+    return {};
   });
-  registerAlarm(server, context, headers);
-  unaryAsync(server, context, MaintenanceMethods.hash, decodeHashRequest, async () => {
+  routes.async(MaintenanceMethods.hash, async () => {
     const startedMs = performance.now();
     const hash = await member.storage.hash();
-    context.metrics.onStorageHash(performance.now() - startedMs);
-    return encodeHashResponse({ header: headers.now(), hash });
+    metrics.onStorageHash(performance.now() - startedMs);
+    return { header: headers.now(), hash };
   });
-  unaryAsync(server, context, MaintenanceMethods.hashKV, decodeHashKVRequest, async (request) => {
-    const result = await timedHash(member, context.metrics, request.revision);
-    return encodeHashKVResponse({ header: headers.now(), ...result });
+  routes.async(MaintenanceMethods.hashKV, async (request) => {
+    const result = await metrics.timeHash(() => member.storage.hashKv(request.revision));
+    return { header: headers.now(), ...result };
   });
 }

@@ -1,9 +1,9 @@
+import { failCall } from "@quorate/calls";
 import { createHash, type Hash } from "node:crypto";
-import { decodeSnapshotRequest, encodeSnapshotResponse, KvError, MaintenanceMethods, startWriter } from "@quorate/api";
+import { encodeSnapshotResponse, KvError, MaintenanceMethods, startWriter } from "@quorate/api";
 import type { BackendSnapshot } from "@quorate/backend";
-import { LogLimit, SharedTurns, type Timer, TurnBudget } from "@quorate/base";
-import type { ServerStream } from "@quorate/grpc";
-import { type CallContext, failCall, type Methods, streamRefusal, takeOneRequest } from "../../calls/calls.ts";
+import { LogLimit, SharedTurns, type StreamCall, type Timer, TurnBudget } from "@quorate/base";
+import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 
 /** Size of the pieces that etcd sends. */
 const blobBytes = 32 * 1024;
@@ -42,7 +42,7 @@ function blobHeader(length: number): Uint8Array {
  */
 class DatabaseStream {
   readonly #context: CallContext;
-  readonly #stream: ServerStream;
+  readonly #stream: StreamCall;
   readonly #database: BackendSnapshot;
   readonly #chunks: Iterator<Uint8Array>;
   readonly #hash: Hash = createHash("sha256");
@@ -56,7 +56,7 @@ class DatabaseStream {
   #timer: Timer;
   #isOver = false;
 
-  constructor(context: CallContext, stream: ServerStream, onClosed: () => void) {
+  constructor(context: CallContext, stream: StreamCall, onClosed: () => void) {
     const { storage, machine } = context.member;
     this.#context = context;
     this.#stream = stream;
@@ -141,15 +141,10 @@ class DatabaseStream {
 }
 
 /** Registers `etcdserverpb.Maintenance/Snapshot`. Writes continue while the database is sent. */
-export function registerSnapshot(server: Methods, shared: CallContext): void {
+export function registerSnapshot(routes: ServiceRoutes, shared: CallContext): void {
   const context = { ...shared, logger: new LogLimit(shared.logger, shared.clock) };
-  const reading: Set<ServerStream> = new Set();
-  server.stream(MaintenanceMethods.snapshot, (stream) => {
-    const refusal = streamRefusal(context, stream);
-    if (refusal !== undefined) {
-      failCall(context, stream, refusal);
-      return;
-    }
+  const reading: Set<StreamCall> = new Set();
+  routes.stream(MaintenanceMethods.snapshot, (stream) => {
     let database: DatabaseStream | undefined;
     let isOver = false;
     const close = (): void => {
@@ -172,7 +167,6 @@ export function registerSnapshot(server: Methods, shared: CallContext): void {
       close();
       failCall(context, stream, error);
     };
-    takeOneRequest(context, stream, decodeSnapshotRequest, () => void begin().catch(fail), close);
-    stream.onCancel(close);
+    return { take: () => void begin().catch(fail), close };
   });
 }

@@ -5,10 +5,9 @@ import {
   type WatchRequest,
   type WatchResponse,
 } from "@quorate/api";
-import { IdMap, type Random, TurnBudget, type Timer } from "@quorate/base";
-import type { ServerStream } from "@quorate/grpc";
+import { IdMap, type Random, type StreamCall, type Timer, TurnBudget } from "@quorate/base";
 import type { EventBatch, WatchChannel, Watcher, WatchRefusal, WatchSink } from "@quorate/watch";
-import type { CallContext } from "../../calls/calls.ts";
+import type { CallContext } from "../../calls/context.ts";
 import type { EncodedHeaders, Headers } from "../../calls/header.ts";
 import type { TurnQueue } from "./turn-queue.ts";
 import type { WatchOptions } from "./watch-options.ts";
@@ -57,7 +56,7 @@ function rangeEndOf({ rangeEnd }: WatchCreateRequest): Uint8Array | undefined {
 
 /** One watch stream with its watchers. It takes requests and sends events and responses. */
 export class WatchStream implements WatchSink {
-  readonly #stream: ServerStream;
+  readonly #stream: StreamCall;
   readonly #parts: SharedParts;
   readonly #channel: WatchChannel;
   /** Watchers that want progress notifications, by ID. */
@@ -73,7 +72,7 @@ export class WatchStream implements WatchSink {
   #isUnread = false;
   #hasWaiting = false;
 
-  constructor(stream: ServerStream, parts: SharedParts) {
+  constructor(stream: StreamCall, parts: SharedParts) {
     this.#stream = stream;
     this.#parts = parts;
     this.#channel = parts.context.member.watches.open(this);
@@ -253,6 +252,7 @@ export class WatchStream implements WatchSink {
   /** Called when the stream has ended. Idempotent. */
   close(): void {
     this.#isClosed = true;
+    this.#parts.context.streams.remove(this.#stream);
     this.#progressTimer?.cancel();
     this.#channel.close();
   }

@@ -1,7 +1,7 @@
 import { encodeDeleteRangeRequest, newDeleteRangeRequest } from "@quorate/api";
 import { emptyBytes, type LeaseId, utf8Encode } from "@quorate/base";
-import type { Member } from "@quorate/member";
-import { Contest, createdAt, putOp } from "@quorate/server/contest";
+import { anonymous, type Member } from "@quorate/member";
+import { Contest, createdAt, putOp } from "@quorate/locks";
 import { RequestKind } from "@quorate/state";
 import type { RandomStream } from "../../time/random-stream.ts";
 import { EventKind } from "../../time/scheduler.ts";
@@ -50,7 +50,8 @@ export class LockClient {
   }
 
   #contest(member: Member): Contest {
-    return new Contest({ member }, { checkQuota: () => undefined }, { onClose: () => () => undefined });
+    const nothing = (): void => undefined;
+    return new Contest(member, { quota: { check: nothing, checkLease: nothing }, streams: { onClose: () => nothing } });
   }
 
   #lock(): void {
@@ -66,7 +67,7 @@ export class LockClient {
       const { current: process } = scheduler;
       scheduler.after(patienceUs, EventKind.client, process, () => waiting.abort());
       const contest = this.#contest(member);
-      const entry = await contest.enter(name, lease, emptyBytes);
+      const entry = await contest.enter(anonymous, name, lease, emptyBytes);
       const revision = await contest.whenFirst(name, entry, waiting.signal).finally(end);
       return () => {
         if (revision === undefined) return;
@@ -90,7 +91,7 @@ export class LockClient {
       failure: [],
     };
     client.ask(async (member) => {
-      const { response, revision } = await this.#contest(member).txn(request);
+      const { response, revision } = await this.#contest(member).txn(anonymous, request);
       return () => {
         if (response.succeeded) client.clients.locks.onWritten({ client: client.name, fence, revision });
         else if (this.#fence === fence) this.#fence = 0;

@@ -1,6 +1,7 @@
 import {
   CompareResult,
   CompareTarget,
+  encodeLeaseGrantRequest,
   encodeTxnRequest,
   KvError,
   newCompare,
@@ -13,23 +14,11 @@ import {
   type TxnRequest,
   type TxnResponse,
 } from "@quorate/api";
-import {
-  AbortError,
-  concatBytes,
-  emptyBytes,
-  type LeaseId,
-  runAtOnce,
-  SharedTurns,
-  type Steps,
-  utf8Encode,
-} from "@quorate/base";
+import { AbortError, concatBytes, type LeaseId, runAtOnce, SharedTurns, type Steps, utf8Encode } from "@quorate/base";
+import type { Member, Requester } from "@quorate/member";
 import { decodeKeyValue, type KeyValue, SortOrder, SortTarget } from "@quorate/mvcc";
 import { checkTxn, RequestKind, txnCost } from "@quorate/state";
-import { type CallContext, proposed } from "../calls/calls.ts";
 import { EventQueue } from "./event-queue.ts";
-import type { KvService } from "./kv/kv.ts";
-import { grantLease } from "./lease.ts";
-import type { OpenStreams } from "../calls/open-streams.ts";
 import { endOf, newQueuePlaces, type QueuePlaces } from "./queue-places.ts";
 import { SharedReadings } from "./shared-readings.ts";
 
@@ -53,6 +42,19 @@ export const createdAt = (key: Uint8Array, revision: number): TxnRequest["compar
 export const putOp = (key: Uint8Array, value: Uint8Array, lease: LeaseId): RequestOp =>
   op({ requestPut: { ...newPutRequest(), key, value, lease } });
 
+/** A refusal of the lock service or the election service. Its message is the text of etcd. */
+export class ContestError extends Error {
+  override readonly name: string = "ContestError";
+}
+
+/** What the queue needs of its server. */
+export interface ContestHost {
+  /** The checks throw `KvError` if there is no room. */
+  readonly quota: { check(cost: number): void; checkLease(): void };
+  /** `listener` is called when the server stops. The server then waits until the returned function is called. */
+  readonly streams: { onClose(listener: () => void): () => void };
+}
+
 /** The oldest key of a name at one revision. */
 export interface OldestKey {
   /** Undefined if no key exists. */
@@ -62,6 +64,7 @@ export interface OldestKey {
 
 /** A client's place in the queue for a name. */
 export interface Entry {
+  readonly who: Requester;
   readonly key: Uint8Array;
   readonly lease: LeaseId;
   /** The lease was granted only for this call, so no other call can have the same key. */
@@ -81,35 +84,36 @@ export interface Entry {
  * `concurrency` package uses the same keys, so its clients and ours exclude each other.
  */
 export class Contest {
-  readonly #context: Pick<CallContext, "member">;
-  readonly #kv: Pick<KvService, "checkQuota">;
-  readonly #streams: Pick<OpenStreams, "onClose">;
+  readonly #member: Member;
+  readonly #host: ContestHost;
   readonly #places: QueuePlaces;
   readonly #oldest: SharedReadings<undefined, OldestKey>;
 
-  constructor(
-    context: Pick<CallContext, "member">,
-    kv: Pick<KvService, "checkQuota">,
-    streams: Pick<OpenStreams, "onClose">,
-  ) {
-    this.#context = context;
-    this.#kv = kv;
-    this.#streams = streams;
-    this.#places = newQueuePlaces(context.member);
-    this.#oldest = new SharedReadings(context.member, (prefix) => this.#readOldest(prefix));
+  constructor(member: Member, host: ContestHost) {
+    this.#member = member;
+    this.#host = host;
+    this.#places = newQueuePlaces(member);
+    this.#oldest = new SharedReadings(member, (prefix) => this.#readOldest(prefix));
   }
 
-  async #leaseFor(lease: LeaseId): Promise<LeaseId> {
-    return lease === noLease ? await grantLease(this.#context, this.#kv, leaseSecondsDefault) : lease;
+  async #grantLease(who: Requester): Promise<LeaseId> {
+    this.#host.quota.checkLease();
+    const id = this.#member.newLeaseId();
+    const body = encodeLeaseGrantRequest({ id, ttl: leaseSecondsDefault });
+    await this.#member.whenProposed(RequestKind.leaseGrant, body, who);
+    return id;
   }
 
   /** Runs a transaction. @throws KvError. */
-  async txn(request: TxnRequest): Promise<{ readonly response: TxnResponse; readonly revision: number }> {
+  async txn(
+    who: Requester,
+    request: TxnRequest,
+  ): Promise<{ readonly response: TxnResponse; readonly revision: number }> {
     const cost = txnCost(request);
-    if (cost > 0) this.#kv.checkQuota(cost);
-    const code = runAtOnce(checkTxn(request, this.#context.member.options.txnOpsMax));
+    if (cost > 0) this.#host.quota.check(cost);
+    const code = runAtOnce(checkTxn(request, this.#member.options.txnOpsMax));
     if (code !== undefined) throw new KvError(code);
-    const outcome = await proposed(this.#context.member, RequestKind.txn, encodeTxnRequest(request));
+    const outcome = await this.#member.whenProposed(RequestKind.txn, encodeTxnRequest(request), who);
     if (outcome.kind !== "txn") throw new Error(`a transaction came to an outcome of kind ${outcome.kind}`);
     return { response: { ...newTxnResponse(), ...outcome.response }, revision: outcome.revision };
   }
@@ -122,7 +126,7 @@ export class Contest {
   *#readOldest(prefix: Uint8Array): Steps<() => OldestKey> {
     const order = { sortOrder: SortOrder.ascend, sortTarget: SortTarget.create };
     const requestRange = { ...newRangeRequest(), key: prefix, rangeEnd: endOf(prefix), limit: 1, ...order };
-    const { kv } = this.#context.member.machine;
+    const { kv } = this.#member.machine;
     const outcome = yield* kv.readOnlyTxn({ compare: [], success: [op({ requestRange })], failure: [] });
     if (outcome.kind === "refused") throw new KvError(outcome.code);
     if (outcome.kind !== "txn") throw new Error(`a range came to an outcome of kind ${outcome.kind}`);
@@ -140,16 +144,16 @@ export class Contest {
   }
 
   /** Creates the client's key, or finds the existing key of its lease. */
-  async enter(name: Uint8Array, asked: LeaseId, value: Uint8Array): Promise<Entry> {
+  async enter(who: Requester, name: Uint8Array, asked: LeaseId, value: Uint8Array): Promise<Entry> {
     const prefix = this.prefixOf(name);
-    const lease = await this.#leaseFor(asked);
+    const lease = asked === noLease ? await this.#grantLease(who) : asked;
     // A negative lease has a minus sign, as in the keys of etcd's clients.
     const key = concatBytes([prefix, utf8Encode(lease.toString(16))]);
     // All members apply this. Counting is fast even if very many clients wait, but searching the oldest key is not.
     const count = op({
       requestRange: { ...newRangeRequest(), key: prefix, rangeEnd: endOf(prefix), countOnly: true },
     });
-    const { response, revision } = await this.txn({
+    const { response, revision } = await this.txn(who, {
       compare: [createdAt(key, 0)],
       success: [putOp(key, value, lease), count],
       failure: [op({ requestRange: { ...newRangeRequest(), key } }), count],
@@ -157,6 +161,7 @@ export class Contest {
     const row = response.succeeded ? undefined : response.responses[0]?.responseRange?.kvs[0];
     const own = row === undefined ? undefined : decodeKeyValue(row);
     return {
+      who,
       key,
       lease,
       isAnonymous: asked === noLease,
@@ -187,7 +192,7 @@ export class Contest {
     if (signal.aborted) end();
     signal.addEventListener("abort", end, { once: true });
     let isStopping = false;
-    const finish = this.#streams.onClose(() => {
+    const finish = this.#host.streams.onClose(() => {
       isStopping = true;
       end();
     });
@@ -208,7 +213,7 @@ export class Contest {
    */
   #leave(name: Uint8Array, entry: Entry): Promise<void> {
     return new Promise((resolve) => {
-      SharedTurns.of(this.#context.member.clock).start(() => void this.#deleteKey(name, entry).then(resolve));
+      SharedTurns.of(this.#member.clock).start(() => void this.#deleteKey(name, entry).then(resolve));
     });
   }
 
@@ -228,11 +233,11 @@ export class Contest {
    */
   async #tryToLeave(name: Uint8Array, entry: Entry): Promise<boolean> {
     const success = [op({ requestDeleteRange: { ...newDeleteRangeRequest(), key: entry.key } })];
-    if (entry.isAnonymous) return (await this.txn({ compare: [], success, failure: [] })).response.succeeded;
+    if (entry.isAnonymous) return (await this.txn(entry.who, { compare: [], success, failure: [] })).response.succeeded;
     const { older } = await this.#places.ask(this.prefixOf(name), entry.revision);
     if (older === undefined) return true;
     const compare = [createdAt(older.key, older.createRevision)];
-    return (await this.txn({ compare, success, failure: [] })).response.succeeded;
+    return (await this.txn(entry.who, { compare, success, failure: [] })).response.succeeded;
   }
 
   async #wait(name: Uint8Array, entry: Entry, signal: AbortSignal): Promise<number | undefined> {
@@ -260,9 +265,7 @@ export class Contest {
   }
 
   watch(specs: ConstructorParameters<typeof EventQueue>[1], signal: AbortSignal): EventQueue {
-    const { member } = this.#context;
+    const member = this.#member;
     return new EventQueue(member.watches, specs, member.machine.store.revision, signal);
   }
 }
-
-export const noValue: Uint8Array = emptyBytes;

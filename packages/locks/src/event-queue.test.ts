@@ -2,7 +2,7 @@ import { encodePutRequest, KVMethods } from "@quorate/api";
 import { utf8Encode } from "@quorate/base";
 import type { EventBatch, Watcher } from "@quorate/watch";
 import { expect, test } from "vitest";
-import { ServedMember } from "../testing/served-member.ts";
+import { ServedMember } from "@quorate/server/testing";
 import { EventQueue } from "./event-queue.ts";
 
 test("an observer of an election that does not read keeps few large values in memory, and gets all of them later", async () => {

@@ -21,7 +21,7 @@ import {
 import { type LeaseId, toLeaseId, utf8Decode, utf8Encode } from "@quorate/base";
 import { decodeKeyValue, valueOf } from "@quorate/mvcc";
 import { describe, expect, test, vi } from "vitest";
-import { ServedMember, type TestCall } from "../testing/served-member.ts";
+import { ServedMember, type TestCall } from "@quorate/server/testing";
 
 const name = utf8Encode("name");
 

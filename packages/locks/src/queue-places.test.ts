@@ -2,7 +2,7 @@ import { encodeDeleteRangeRequest, encodePutRequest, KVMethods } from "@quorate/
 import { SeededRandom, utf8Decode, utf8Encode } from "@quorate/base";
 import { decodeKeyValue } from "@quorate/mvcc";
 import { expect, test } from "vitest";
-import { ServedMember } from "../testing/served-member.ts";
+import { ServedMember } from "@quorate/server/testing";
 import { newQueuePlaces } from "./queue-places.ts";
 
 test("each key of a queue has the newest of all older keys before it, after random changes", async () => {

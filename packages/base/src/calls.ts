@@ -1,0 +1,113 @@
+/** The interfaces between the calls of clients and their handlers. A transport, such as gRPC, implements them. */
+
+/** Tells what has cancelled a call: the client or its error, the deadline, or the end of the connection. */
+export type CancelReason = "cancelled" | "deadline" | "connection";
+
+/** Additional data of an error. */
+export interface FailDetails {
+  /** An encoded google.rpc.Status, sent as the trailer grpc-status-details-bin. */
+  readonly statusDetails?: Uint8Array;
+}
+
+/** Common part of unary and streaming calls. */
+export interface Call {
+  /** The method, as `/package.Service/Method`. */
+  readonly path: string;
+  /** The headers of the client. `pairs` returns names and values alternately. */
+  readonly metadata: { get(name: string): string | undefined; pairs(): readonly string[] };
+  /** The deadline, comparable with `nowMs()` of the server's clock. Undefined if the call has none. */
+  readonly deadlineMs: number | undefined;
+  readonly peer: { readonly address: string };
+  /** True if the client no longer waits for the response. Responding then has no effect. */
+  readonly cancelled: boolean;
+  /**
+   * Calls `listener` once when the call is cancelled, or now if it already is. A second listener replaces the first
+   * one.
+   *
+   * A handler without a listener must still respond at some time: until then, the cancelled call counts towards a limit.
+   */
+  onCancel(listener: (reason: CancelReason) => void): void;
+  /**
+   * Ends the call with an error.
+   *
+   * @param code a gRPC status other than OK.
+   */
+  fail(code: number, message: string, details?: FailDetails): void;
+}
+
+export interface UnaryCall extends Call {
+  /**
+   * The request. It may be a view of a larger chunk of memory, which stays allocated as long as you keep the message,
+   * and until the call ends. The chunk is not modified.
+   */
+  readonly message: Uint8Array;
+  /** Returns the request in memory of its own. Use this instead of `message` if the call may take long. */
+  ownMessage(): Uint8Array;
+  /**
+   * Forgets the request, because the call may wait for hours.
+   *
+   * @param keptBytes what the handler still keeps of it.
+   */
+  forgetMessage(keptBytes: number): void;
+  /**
+   * Ends the call with OK.
+   *
+   * @param message the response, in one part or several. The caller must not change it afterwards.
+   */
+  respond(message: Uint8Array | readonly Uint8Array[]): void;
+}
+
+export interface StreamCall extends Call {
+  /** Calls `listener` for each message, in order. Earlier messages wait for it. See also `UnaryCall.message`. */
+  onMessage(listener: (message: Uint8Array) => void): void;
+  /**
+   * Tells how many bytes of received messages the handler keeps because the request is incomplete. The server limits
+   * them together with other incomplete requests. Call it with 0 when the request is complete.
+   */
+  holdRequest(bytes: number): void;
+  /** Called once, after the client's last message. */
+  onHalfClose(listener: () => void): void;
+  /** Called when you can continue to write after `write` returned false. */
+  onDrain(listener: () => void): void;
+  /**
+   * Sends one message. The caller must not change it afterwards.
+   *
+   * @returns false when the buffers are full. The message is not lost, but wait for `onDrain` before the next one.
+   */
+  write(message: Uint8Array | readonly Uint8Array[]): boolean;
+  /** Ends the call with OK after all messages. */
+  end(): void;
+  /** Stops the delivery of messages. When the flow-control window is full, the client stops sending. */
+  pause(): void;
+  resume(): void;
+}
+
+/** Receives calls, and passes them to the handler of their path. */
+export interface CallServer {
+  unary(path: string, handler: (call: UnaryCall) => void): void;
+  /** The handler runs when the headers have arrived. Messages may follow immediately. */
+  stream(path: string, handler: (stream: StreamCall) => void): void;
+}
+
+/** Limits the memory for responses. */
+export interface Answers {
+  /** @param resume continues a response that had to wait. */
+  open(resume: () => void): AnswerReservation;
+}
+
+/** The memory of one response that is built in slices. Always call `close` at the end. */
+export interface AnswerReservation {
+  /**
+   * Counts a new slice.
+   *
+   * @returns false if the next slice must wait. Then `resume` is called once, in a later turn.
+   */
+  grow(bytes: number): boolean;
+  /**
+   * Frees the memory of a response that must wait, after the caller has dropped its slices. The same amount is reserved
+   * again before `resume` is called.
+   */
+  wait(): void;
+  /** Frees the reservation. Call this when the response was sent or is no longer needed. */
+  close(): void;
+}

@@ -1,0 +1,3 @@
+export * from "./failures.ts";
+export * from "./methods.ts";
+export * from "./routes.ts";

@@ -1,0 +1,2 @@
+export * from "./contest.ts";
+export { endOf } from "./queue-places.ts";

@@ -1,0 +1,100 @@
+import {
+  AuthMethods,
+  encodeRangeRequest,
+  KvError,
+  KVMethods,
+  MaintenanceMethods,
+  MembershipMethods,
+} from "@quorate/api";
+import { type LogFields, noMember, toMemberId } from "@quorate/base";
+import { methodOf, type MethodPath, methods } from "@quorate/calls";
+import { Metadata } from "@quorate/grpc";
+import { expect, test, vi } from "vitest";
+import { ApplyMetrics } from "../metrics/applies.ts";
+import { RequestMetrics } from "../metrics/requests.ts";
+import { alarmText } from "../status/alarm-text.ts";
+import { ServedMember, TestCall } from "../testing/served-member.ts";
+import { admit } from "./admit.ts";
+import type { CallContext } from "./context.ts";
+
+const range = "/etcdserverpb.KV/Range";
+
+function refusal(
+  member: { isLearner?: boolean; lead?: bigint },
+  metadata: Record<string, string>,
+  path: MethodPath = range,
+  message: Uint8Array = new Uint8Array(),
+): string | undefined {
+  const context = {
+    member: { isLearner: false, lead: toMemberId(1n), ...member },
+    metrics: new RequestMetrics(new ApplyMetrics(100)),
+  } as unknown as CallContext;
+  const { serverCall } = new TestCall(path, message);
+  for (const [name, value] of Object.entries(metadata)) serverCall.metadata.add(name, value);
+  try {
+    admit(context, serverCall, methodOf(path));
+    return undefined;
+  } catch (error) {
+    return (error as KvError).code;
+  }
+}
+
+test("each route of a member passes admit before its handler runs", async () => {
+  const served = await ServedMember.start();
+  const metadata = new Metadata().add("client-api-version", "\xff");
+  const refused = served.paths.map((path) => {
+    if (served.hasStream(path)) return [path, served.stream(path, metadata).failure];
+    return [path, (served.begin(path, new Uint8Array(), metadata).answer as Error | undefined)?.message];
+  });
+  const text = new KvError("invalidClientApiVersion").message;
+  expect(refused).toEqual(served.paths.map((path) => [path, text]));
+  const missing = [...methods.keys()].filter((path) => !served.paths.includes(path));
+  expect(missing.sort()).toEqual([KVMethods.rangeStream, ...Object.values(AuthMethods)].sort());
+});
+
+test("a learner serves only its status, snapshots, the membership service and serializable ranges", () => {
+  const admitted = [...methods.values()].filter(({ path }) => refusal({ isLearner: true }, {}, path) === undefined);
+  expect(admitted.map(({ path }) => path).sort()).toEqual(
+    [MaintenanceMethods.status, MaintenanceMethods.snapshot, ...Object.values(MembershipMethods)].sort(),
+  );
+  expect(refusal({ isLearner: true }, {}, range, encodeRangeRequest({ serializable: true }))).toBeUndefined();
+});
+
+test("a member without a leader gives the status of the cluster to a client that requires a leader", () => {
+  expect(refusal({ lead: noMember }, { hasleader: "true" }, MembershipMethods.status)).toBeUndefined();
+  expect(refusal({ lead: noMember }, { hasleader: "true" }, MembershipMethods.plan)).toBe("noLeader");
+});
+
+test("a call whose client version is not UTF-8 is refused, after the refusals of a learner", () => {
+  expect(refusal({}, { "client-api-version": "3.6" })).toBeUndefined();
+  expect(refusal({}, { "client-api-version": "\xc3\xa9" })).toBeUndefined();
+  expect(refusal({}, { "client-api-version": "\xff" })).toBe("invalidClientApiVersion");
+  expect(refusal({ lead: noMember }, { "client-api-version": "\xff", hasleader: "true" })).toBe(
+    "invalidClientApiVersion",
+  );
+  expect(refusal({ isLearner: true }, { "client-api-version": "\xff" })).toBe("notSupportedForLearner");
+  expect(refusal({ lead: noMember }, { hasleader: "true" })).toBe("noLeader");
+  expect(refusal({ lead: noMember }, { hasleader: "TRUE" })).toBeUndefined();
+});
+
+test("a RangeError of a handler is logged as an internal error with its stack, and a malformed request is not", async () => {
+  const errors: (LogFields | undefined)[] = [];
+  const served = await ServedMember.start([], {
+    log: (level, _message, fields) => void (level === "error" && errors.push(fields)),
+  });
+  await expect(served.call(range, Uint8Array.of(0x0a, 0x7f))).rejects.toThrow(/^grpc: error unmarshalling request: /);
+  expect(errors).toEqual([]);
+  vi.spyOn(served.member.machine.kv, "range").mockImplementation(() => {
+    throw new RangeError("Invalid array length");
+  });
+  const request = encodeRangeRequest({ key: Uint8Array.of(1), serializable: true });
+  await expect(served.call(range, request)).rejects.toThrow(/^Invalid array length$/);
+  const stacktrace: unknown = expect.stringContaining("admit.test.ts");
+  expect(errors).toEqual([{ method: range, error: "RangeError: Invalid array length", stacktrace }]);
+});
+
+test("the text of an alarm leaves out member 0, and has the number of an unknown type", () => {
+  expect(alarmText({ memberId: toMemberId(5n), alarm: 1 })).toBe("memberID:5 alarm:NOSPACE ");
+  expect(alarmText({ memberId: noMember, alarm: 2 })).toBe("alarm:CORRUPT ");
+  expect(alarmText({ memberId: toMemberId(5n), alarm: 7 })).toBe("memberID:5 alarm:7 ");
+});

@@ -1,0 +1,22 @@
+import type { Clock } from "@quorate/base";
+import type { FailContext, Routes } from "@quorate/calls";
+import type { Member, Requester } from "@quorate/member";
+import type { RequestMetrics } from "../metrics/requests.ts";
+import type { Headers } from "./header.ts";
+import type { OpenStreams } from "./open-streams.ts";
+import type { Quota } from "./quota.ts";
+import type { Refusals } from "./refusals/refusals.ts";
+
+/** What all calls of clients share. */
+export interface CallContext extends FailContext {
+  readonly member: Member;
+  readonly clock: Clock;
+  readonly metrics: RequestMetrics;
+  readonly refusals: Refusals;
+  readonly headers: Headers;
+  readonly quota: Quota;
+  readonly streams: OpenStreams;
+}
+
+/** Where the services of a member register their handlers. */
+export type ServiceRoutes = Routes<Requester>;

@@ -1,0 +1,23 @@
+import { KvError, type KvErrorCode, Status } from "@quorate/api";
+import type { Call } from "@quorate/base";
+import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
+
+/**
+ * These errors keep their gRPC codes: deadline and cancellation, because Go's gRPC library knows them, and a stopping
+ * member, so that clients turn to another one.
+ */
+const keepCodes: ReadonlySet<string> = new Set<KvErrorCode>(["contextDeadlineExceeded", "contextCanceled", "stopped"]);
+
+/** Answers with the gRPC code that etcd's locks and elections use. Then throws the error again. */
+export function failContest({ refusals }: Pick<CallContext, "refusals">, call: Call, error: unknown): never {
+  if (error instanceof KvError) refusals.refuse(call, error, keepCodes.has(error.code) ? error.status : Status.unknown);
+  throw error;
+}
+
+/** Returns a function that registers the methods of the lock service and the election service. */
+export function contestRoutes(routes: ServiceRoutes, context: CallContext): ServiceRoutes["async"] {
+  return (path, run) =>
+    routes.async(path, (request, parts) =>
+      run(request, parts).catch((error: unknown) => failContest(context, parts.call, error)),
+    );
+}

@@ -1,0 +1,13 @@
+import { type AlarmMember, AlarmType } from "@quorate/api";
+import { noMember } from "@quorate/base";
+
+/** Returns the name of an alarm type, as in `/health`. */
+export function alarmName(type: number): string {
+  return type === AlarmType.NOSPACE ? "NOSPACE" : type === AlarmType.CORRUPT ? "CORRUPT" : "UNKNOWN";
+}
+
+/** Formats an alarm as protobuf does: without member 0, and with the number of an unknown type. */
+export function alarmText({ memberId, alarm }: AlarmMember): string {
+  const name = alarm === AlarmType.NOSPACE || alarm === AlarmType.CORRUPT ? alarmName(alarm) : String(alarm);
+  return `${memberId === noMember ? "" : `memberID:${memberId} `}alarm:${name} `;
+}
