@@ -1,4 +1,4 @@
-import { type Clock, type Disk, TurnBudget } from "@quorate/base";
+import { budgets, type Clock, type Disk, TurnBudget } from "@quorate/base";
 import { Batch, type BatchHost } from "./batch.ts";
 import type { Bucket, BucketRegistry } from "./bucket.ts";
 import { pageSizeOf } from "./format.ts";
@@ -10,7 +10,6 @@ import { Store } from "./store.ts";
 import type { BackendOptions, Reader } from "./types.ts";
 
 /** Limits for the work in one turn of the event loop. */
-const turnMs = 2;
 const rowsPerTurn = 1000;
 const bytesPerTurn = 1024 * 1024;
 /** Limits for one transaction of the new file. */
@@ -76,7 +75,7 @@ export class FileBuilder {
     this.#registry = registry;
     this.#batch = new Batch(store, registry, host);
     this.#clock = clock;
-    this.#turn = new TurnBudget(clock, turnMs);
+    this.#turn = new TurnBudget(clock, budgets.defragmentation);
     this.#check = check;
   }
 
@@ -144,7 +143,7 @@ export class FileBuilder {
     this.#turnBytes = 0;
     if (this.#batch.pending >= rowsPerCommit || this.#batch.pendingBytes >= bytesPerCommit) await this.commit();
     await new Promise<void>((resolve) => this.#clock.nextTurn(resolve));
-    this.#turn = new TurnBudget(this.#clock, turnMs);
+    this.#turn = new TurnBudget(this.#clock, budgets.defragmentation);
     this.#check();
   }
 }

@@ -1,9 +1,7 @@
-import { type Clock, CorruptError, type LongStep, TurnBudget } from "@quorate/base";
+import { budgets, type Clock, CorruptError, type LongStep, TurnBudget } from "@quorate/base";
 import { decodeBucket, type Page, type PageMemory, pageMemory } from "./page.ts";
 import type { Store } from "./store.ts";
 
-/** Time for one turn of the event loop. It is checked after pages of this size. A member can run meanwhile. */
-const turnMs = 4;
 const bytesPerStep = 256 * 1024;
 const pagesPerStep = 20_000;
 
@@ -29,12 +27,12 @@ export async function findFreePages(
   { step, isFlat = false }: SearchOptions = {},
 ): Promise<void> {
   const walk = new ReachWalk(store, isFlat);
-  let budget = new TurnBudget(clock, turnMs);
+  let budget = new TurnBudget(clock, budgets.restore);
   const endTurn = async (): Promise<void> => {
     if (!budget.isOver) return;
     step?.progress(walk.visited, store.highWaterMark);
     await new Promise<void>((resolve) => clock.nextTurn(resolve));
-    budget = new TurnBudget(clock, turnMs);
+    budget = new TurnBudget(clock, budgets.restore);
   };
   for (let page = 0; page < store.highWaterMark; page += pagesPerStep) {
     store.makeRoom(Math.min(page + pagesPerStep, store.highWaterMark));

@@ -15,7 +15,7 @@ export function runAtOnce<T>(steps: Steps<T>): T {
 /** Does the work in as many turns of the event loop as it needs. @param ownMs time for this work in one turn. */
 export async function runInTurns<T>(clock: Clock, ownMs: number, steps: Steps<T>): Promise<T> {
   for (;;) {
-    const budget = new TurnBudget(clock, ownMs);
+    const budget = new TurnBudget(clock, { ms: ownMs });
     do {
       const next = steps.next();
       if (next.done === true) return next.value;

@@ -3,6 +3,44 @@ import type { Clock } from "./ports.ts";
 /** All work of one turn together should not take much longer than this. */
 const turnMs = 8;
 
+export interface Budget {
+  /** The most time in one turn. */
+  readonly ms: number;
+  /** The part of it that the work gets even if other work has already used up the turn. By default, it can get none. */
+  readonly leastMs?: number;
+}
+
+/** The budget of a lane of the `Scheduler`, for all its work together. Absent values have no limit. */
+export interface LaneBudget extends Partial<Budget> {
+  /** The number of callers that continue in one turn. Time cannot limit work that runs after a promise has resolved. */
+  readonly startsMax?: number;
+  /** The number of jobs that have begun at a time. They keep their intermediate results, which can be megabytes. */
+  readonly jobsMax?: number;
+}
+
+/** All budgets for the time of a turn. */
+export const budgets = {
+  /** One job or one caller in a lane, so that the others get time too. */
+  slice: { ms: 2 },
+  /** Messages of one stream that have waited. */
+  delivery: { ms: 2, leastMs: 2 },
+  backup: { ms: 1 },
+  progressNotifications: { ms: 1 },
+  apply: { ms: 4 },
+  reads: { ms: 5 },
+  watchers: { ms: 2 },
+  compaction: { ms: 2 },
+  defragmentation: { ms: 2 },
+  restore: { ms: 4 },
+  peerStream: { ms: 2 },
+  socketReads: { ms: 3, leastMs: 1 },
+  socketWrites: { ms: 5 },
+  lanes: {
+    /** Long work for clients, such as large ranges, and the end of thousands of calls. */
+    clients: { ms: 4, leastMs: 1, jobsMax: 16 },
+  },
+} as const;
+
 /**
  * The time that one kind of work may use in a turn of the event loop. It is shorter if other work of the turn has already
  * used much time. Do at least one step before you check `isOver`, so that all kinds of work make progress.
@@ -11,14 +49,10 @@ export class TurnBudget {
   readonly #clock: Clock;
   readonly #endMs: number;
 
-  /**
-   * @param ownMs the most time for this kind of work.
-   * @param leastMs the time that it gets even if other work has already used up the turn. By default, it can get none.
-   */
-  constructor(clock: Clock, ownMs: number, leastMs: number = Number.NEGATIVE_INFINITY) {
+  constructor(clock: Clock, { ms, leastMs = Number.NEGATIVE_INFINITY }: Budget) {
     this.#clock = clock;
     const nowMs = clock.nowMs();
-    this.#endMs = Math.max(nowMs + leastMs, Math.min(nowMs + ownMs, (clock.turnStartedMs ?? nowMs) + turnMs));
+    this.#endMs = Math.max(nowMs + leastMs, Math.min(nowMs + ms, (clock.turnStartedMs ?? nowMs) + turnMs));
   }
 
   /** Whether the rest of the work must wait for another turn. */

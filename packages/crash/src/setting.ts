@@ -1,5 +1,5 @@
 /** The cluster of the recorded runs. `m1` is a real member, and the harness plays the others. */
-import { type Clock, type MemberId, type Disk, SeededRandom, silentLogger } from "@quorate/base";
+import { type Clock, type Disk, type MemberId, newScheduler, SeededRandom, silentLogger } from "@quorate/base";
 import {
   type ClusterDirectory,
   clusterIdFor,
@@ -105,7 +105,14 @@ function directoryOf(setting: Setting): ClusterDirectory {
 }
 
 export function portsOf(setting: Setting, clock: Clock, disk: Disk): MemberPorts {
-  return { clock, disk, random: new SeededRandom(1), logger: silentLogger, directory: directoryOf(setting) };
+  return {
+    clock,
+    scheduler: newScheduler(clock),
+    disk,
+    random: new SeededRandom(1),
+    logger: silentLogger,
+    directory: directoryOf(setting),
+  };
 }
 
 /** Returns a peer link that passes sent messages to `onSent`. */

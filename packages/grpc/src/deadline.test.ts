@@ -1,4 +1,5 @@
 import fc from "fast-check";
+import { newScheduler } from "@quorate/base";
 import { describe, expect, test } from "vitest";
 import { DeadlineWheel, type Expiring, formatTimeout, parseTimeout } from "./deadline.ts";
 import { FakeClock } from "./testing/fake-clock.ts";
@@ -28,7 +29,7 @@ describe("deadline wheel", () => {
     fc.assert(
       fc.property(fc.array(step, { minLength: 1, maxLength: 40 }), (steps) => {
         const clock = new FakeClock();
-        const wheel = new DeadlineWheel(clock);
+        const wheel = new DeadlineWheel(newScheduler(clock));
         const items: Item[] = [];
         const removed = new Set<Item>();
         for (const { delayMs, waitMs } of steps) {
@@ -59,7 +60,7 @@ describe("deadline wheel", () => {
 
 test("thousands of calls with the same deadline end in several turns, and in their order", () => {
   const clock = new FakeClock();
-  const wheel = new DeadlineWheel(clock);
+  const wheel = new DeadlineWheel(newScheduler(clock));
   const ended: number[] = [];
   const count = 1000;
   for (let i = 0; i < count; i++) {

@@ -2,12 +2,10 @@
  * Deadlines of many calls with a single timer. This is a timing wheel: each slot is a doubly linked list of the calls
  * that end in the same tick. Adding and removing take constant time.
  */
-import { actInSharedTurns, type Clock, type Timer } from "@quorate/base";
+import type { Clock, Lane, Scheduler, Timer } from "@quorate/base";
 
 const tickMs = 10;
 const slots = 512;
-/** Time for ending calls in one turn. Thousands can have the same deadline. */
-const turnBudgetMs = 2;
 
 /** Something with a deadline. The fields `wheel…` belong to the wheel. */
 export interface Expiring {
@@ -22,6 +20,8 @@ export interface Expiring {
 
 export class DeadlineWheel {
   readonly #clock: Clock;
+  /** Thousands of calls can have the same deadline. */
+  readonly #lane: Lane;
   readonly #heads: (Expiring | undefined)[] = new Array<Expiring | undefined>(slots).fill(undefined);
   #count = 0;
   /** The last tick whose slot was checked. */
@@ -29,8 +29,9 @@ export class DeadlineWheel {
   #timer: Timer | undefined = undefined;
   readonly #fire = (): void => this.#onTimer();
 
-  constructor(clock: Clock) {
+  constructor({ clock, clients }: Scheduler) {
     this.#clock = clock;
+    this.#lane = clients;
   }
 
   get size(): number {
@@ -76,7 +77,7 @@ export class DeadlineWheel {
       this.#tick += 1;
       this.#collect(this.#tick % slots, nowMs, due);
     }
-    actInSharedTurns(this.#clock, turnBudgetMs, due, (item) => item.onDeadline());
+    this.#lane.each(due, (item) => item.onDeadline());
     if (this.#count > 0 && this.#timer === undefined) this.#timer = this.#clock.startTimer(tickMs, this.#fire);
   }
 

@@ -14,7 +14,7 @@ import {
   type TxnRequest,
   type TxnResponse,
 } from "@quorate/api";
-import { AbortError, concatBytes, type LeaseId, runAtOnce, SharedTurns, type Steps, utf8Encode } from "@quorate/base";
+import { AbortError, concatBytes, type LeaseId, runAtOnce, type Steps, utf8Encode } from "@quorate/base";
 import type { Member, Requester } from "@quorate/member";
 import { decodeKeyValue, type KeyValue, SortOrder, SortTarget } from "@quorate/mvcc";
 import { checkTxn, RequestKind, txnCost } from "@quorate/state";
@@ -213,7 +213,7 @@ export class Contest {
    */
   #leave(name: Uint8Array, entry: Entry): Promise<void> {
     return new Promise((resolve) => {
-      SharedTurns.of(this.#member.clock).start(() => void this.#deleteKey(name, entry).then(resolve));
+      this.#member.scheduler.clients.start(() => void this.#deleteKey(name, entry).then(resolve));
     });
   }
 

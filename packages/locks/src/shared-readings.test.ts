@@ -1,4 +1,4 @@
-import { utf8Encode } from "@quorate/base";
+import { newScheduler, utf8Encode } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import type { Member } from "@quorate/member";
 import { expect, test } from "vitest";
@@ -6,7 +6,11 @@ import { SharedReadings } from "./shared-readings.ts";
 
 test("thousands of queues with names above 16 KiB and of the same length do not slow down each other", async () => {
   const clock = new VirtualClock();
-  const member: Pick<Member, "clock" | "linearizable"> = { clock, linearizable: (waiter) => waiter.ready() };
+  const member: Pick<Member, "clock" | "scheduler" | "linearizable"> = {
+    clock,
+    scheduler: newScheduler(clock),
+    linearizable: (waiter) => waiter.ready(),
+  };
   const readings = new SharedReadings<undefined, number>(member as Member, function* (prefix) {
     yield;
     return () => prefix.length;

@@ -1,9 +1,7 @@
-import { continueInGroups, runInSharedTurns, type Steps, textOfBytes } from "@quorate/base";
+import { continueInGroups, type Steps, textOfBytes } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { mapKeyOf } from "@quorate/platform";
 
-/** Time budget for a reading in one turn. */
-const turnBudgetMs = 2;
 /** Number of clients that continue in one turn. */
 const clientsPerTurn = 64;
 
@@ -68,7 +66,7 @@ export class SharedReadings<Question, Answer> {
     try {
       await new Promise<void>((resolve, reject) => this.#member.linearizable({ ready: resolve, fail: reject }));
       const questions = clients.map(({ question }) => question);
-      const answerTo = await runInSharedTurns(clock, turnBudgetMs, this.#read(prefix, questions));
+      const answerTo = await this.#member.scheduler.clients.run(this.#read(prefix, questions));
       for (const [i, { question, resolve }] of clients.entries()) {
         if (i > 0 && i % clientsPerTurn === 0) await new Promise<void>((next) => clock.nextTurn(next));
         resolve(answerTo(question));

@@ -1,4 +1,4 @@
-import { type Clock, type ClusterId, type Logger, type MemberId, noMember } from "@quorate/base";
+import { type Clock, type ClusterId, type Logger, type MemberId, noMember, type Scheduler } from "@quorate/base";
 import type { RawNode } from "@quorate/raft";
 import type { Membership } from "@quorate/state";
 import type { CoreContext } from "./core-context.ts";
@@ -30,6 +30,7 @@ export class RunningContext implements MemberContext {
   readonly clusterId: ClusterId;
   readonly options: MemberOptions;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly directory: ClusterDirectory;
   readonly observer: MemberObserver | undefined;
@@ -52,6 +53,7 @@ export class RunningContext implements MemberContext {
     this.clusterId = storage.clusterId;
     this.options = options;
     this.clock = ports.clock;
+    this.scheduler = ports.scheduler;
     this.logger = ports.logger;
     this.directory = ports.directory;
     this.observer = ports.observer;

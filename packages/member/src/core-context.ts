@@ -1,4 +1,4 @@
-import type { Clock, ClusterId, Logger, MemberId } from "@quorate/base";
+import type { Clock, ClusterId, Logger, MemberId, Scheduler } from "@quorate/base";
 import type { RawNode } from "@quorate/raft";
 import type { Membership } from "@quorate/state";
 import type { Storage } from "./data-dir/index.ts";
@@ -11,6 +11,7 @@ export interface CoreContext {
   readonly clusterId: ClusterId;
   readonly options: MemberOptions;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly directory: ClusterDirectory;
   readonly observer: MemberObserver | undefined;

@@ -6,6 +6,7 @@ import {
   type LeaseId,
   type LogIndex,
   type MemberId,
+  type Scheduler,
   type Term,
   type Timer,
   toLeaseId,
@@ -157,6 +158,10 @@ export class Member {
 
   get clock(): Clock {
     return this.#parts.context.clock;
+  }
+
+  get scheduler(): Scheduler {
+    return this.#parts.context.scheduler;
   }
 
   get lead(): MemberId {

@@ -1,4 +1,4 @@
-import type { Clock, ClusterId, Disk, Logger, MemberId, Random } from "@quorate/base";
+import type { Clock, ClusterId, Disk, Logger, MemberId, Random, Scheduler } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 
 /** Settings of a member. Durations are in milliseconds, sizes in bytes. */
@@ -79,6 +79,7 @@ export interface MemberOptions {
 /** The interfaces through which a member uses the outside world. */
 export interface MemberPorts {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly random: Random;
   readonly disk: Disk;
   readonly logger: Logger;

@@ -1,4 +1,4 @@
-import { type LogFields, utf8Encode } from "@quorate/base";
+import { type LogFields, newScheduler, utf8Encode } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { encodeKeyValue, noLease, revisionKey } from "@quorate/mvcc";
 import { expect, test } from "vitest";
@@ -44,7 +44,7 @@ async function start(disk: MemoryDisk, turnMs: number): Promise<Map<string, unkn
       if (message.startsWith("still")) logged.set(message, [...(logged.get(message) ?? []), fields["progress"]]);
     },
   };
-  const ports = { clock, logger, disk } as unknown as MemberPorts;
+  const ports = { clock, scheduler: newScheduler(clock), logger, disk } as unknown as MemberPorts;
   let done = false;
   const opening = openState(options, ports, "/db", () => ({})).then(async (state) => {
     await restore(state, ports);
@@ -62,7 +62,7 @@ test("a slow start logs the progress of opening the database and building its in
   expect(await start(disk, 0)).toEqual(new Map());
   const clock = new VirtualClock();
   const logger = { log: () => undefined };
-  const ports = { clock, logger, disk } as unknown as MemberPorts;
+  const ports = { clock, scheduler: newScheduler(clock), logger, disk } as unknown as MemberPorts;
   const { backend } = await openState(options, ports, "/db", () => ({}));
   const value = new Uint8Array(1000);
   for (let i = 1; i <= 9000; i++) {

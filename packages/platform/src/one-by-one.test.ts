@@ -1,3 +1,4 @@
+import { newScheduler } from "@quorate/base";
 import { createServer, type ServerResponse } from "node:http";
 import { connect, type AddressInfo } from "node:net";
 import { VirtualClock } from "@quorate/base/testing";
@@ -9,7 +10,9 @@ const request = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
 /** Sends requests in one chunk to a server that answers when the test says so. */
 async function send(count: number): Promise<{ started: ServerResponse[]; text: () => string; ended: Promise<void> }> {
   const started: ServerResponse[] = [];
-  const server = createServer(oneByOne(new VirtualClock(), (_request, response) => void started.push(response)));
+  const server = createServer(
+    oneByOne(newScheduler(new VirtualClock()), (_request, response) => void started.push(response)),
+  );
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   onTestFinished(() => void server.close());
   const socket = connect((server.address() as AddressInfo).port, "127.0.0.1");

@@ -1,6 +1,6 @@
+import type { Scheduler } from "@quorate/base";
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { type Clock, SharedTurns } from "@quorate/base";
 
 /**
  * Maximum number of requests of a connection that wait for the response to an earlier one. If there are more, or if a
@@ -31,17 +31,16 @@ interface Waiting {
  * Without this, Node calls `handle` for all requests that have arrived together. One chunk can contain thousands of them,
  * and their responses would all wait in memory.
  */
-export function oneByOne(clock: Clock, handle: RequestListener): RequestListener {
+export function oneByOne({ clients }: Scheduler, handle: RequestListener): RequestListener {
   /** The waiting requests of connections whose current request is not answered yet. */
   const queues: WeakMap<Socket, Waiting[]> = new WeakMap();
-  const turns = SharedTurns.of(clock);
   const start = (socket: Socket, { request, response }: Waiting): void => {
     response.once("close", () => {
       const next = socket.destroyed ? undefined : queues.get(socket)?.shift();
       if (next === undefined) queues.delete(socket);
       else start(socket, next);
     });
-    turns.start(() => handle(request, response));
+    clients.start(() => handle(request, response));
   };
   return (request, response) => {
     const { socket, method } = request;

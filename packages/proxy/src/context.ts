@@ -1,5 +1,5 @@
 import { encodeStatusDetails, isOwnClient, KvError, refusalDetails, Status } from "@quorate/api";
-import type { Answers, Call, CallServer, Clock, FailDetails } from "@quorate/base";
+import type { Answers, Call, CallServer, Clock, FailDetails, Scheduler } from "@quorate/base";
 import { type FailContext, Routes } from "@quorate/calls";
 import { type Caller, type Client, ClientError, failureOf, type Fields } from "@quorate/client";
 import { deadlineNoticeMs } from "@quorate/grpc";
@@ -15,6 +15,7 @@ export interface ProxyContext extends FailContext {
   readonly namespace: Namespace;
   readonly metrics: ProxyMetrics;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   /** Limits the memory for responses. */
   answers(): Answers;
 }

@@ -1,5 +1,5 @@
 /** A gRPC proxy in front of a cluster. */
-import { type Clock, listenHost, type Logger, RepeatFilter, utf8Decode, utf8Encode } from "@quorate/base";
+import { type Clock, listenHost, type Logger, newScheduler, RepeatFilter, utf8Decode, utf8Encode } from "@quorate/base";
 import { Caller, Client, type Connect, type TlsOptions } from "@quorate/client";
 import { GrpcServer, type GrpcServerObserver, type KeepaliveOptions } from "@quorate/grpc";
 import { ConnectionBudget, HttpConnections, oneByOne, Port, TlsGate, type TlsPolicy } from "@quorate/platform";
@@ -112,8 +112,10 @@ class GrpcProxy {
       keepaliveTimeoutMs: clusterKeepalive.timeoutMs,
       onMembers: (learnt) => ports.logger.log("info", "using the members of the cluster", { endpoints: learnt }),
     });
+    const scheduler = newScheduler(ports.clock);
     this.#context = {
       ...ports,
+      scheduler,
       caller,
       client: new Client(caller),
       namespace: new Namespace(utf8Encode(settings.namespace)),
@@ -125,11 +127,12 @@ class GrpcProxy {
     this.#registration = registration && new Registration(this.#context, { ...registration, address });
     this.#leasing = settings.leasingPrefix === "" ? undefined : new Leasing(this.#context, settings.leasingPrefix);
     this.#http = createServer(
-      oneByOne(ports.clock, httpHandler({ context: this.#context, tls, checkSelf: () => this.#checkSelf() })),
+      oneByOne(scheduler, httpHandler({ context: this.#context, tls, checkSelf: () => this.#checkSelf() })),
     );
     new HttpConnections(this.#http, ports.clock);
     this.#grpc = new GrpcServer({
       clock: ports.clock,
+      scheduler,
       observer: observerOf(settings, ports.logger),
       http1: this.#http,
       receiveMessageBytesMax: requestBytesMax + 512 * 1024,

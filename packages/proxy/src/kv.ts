@@ -120,8 +120,8 @@ export class KvProxy {
     answer: Uint8Array,
     shape: "encodedRangeResponse" | "encodedDeleteResponse" | "encodedTxnResponse",
   ): Converted {
-    const { clock, namespace } = this.#context;
-    return namespace.isEmpty ? answer : convertMessage(clock, answer, namespace[shape]);
+    const { scheduler, namespace } = this.#context;
+    return namespace.isEmpty ? answer : convertMessage(scheduler, answer, namespace[shape]);
   }
 
   /** If the member is behind, asks again for the newest revision. */
@@ -217,12 +217,12 @@ export class KvProxy {
   }
 
   async #largeTxn(call: UnaryCall): Promise<void> {
-    const { clock, namespace } = this.#context;
+    const { scheduler, namespace } = this.#context;
     if (namespace.isEmpty) {
       this.#write(call, [allKeys]);
       return;
     }
-    const converted = await convertMessage(clock, call.message, namespace.encodedTxn);
+    const converted = await convertMessage(scheduler, call.message, namespace.encodedTxn);
     if (call.cancelled) throw new AbortError("the client has cancelled the call");
     const message = converted instanceof Uint8Array ? converted : concatBytes(converted);
     this.#write(call, [allKeys], { message, convert: this.#stripTxn });

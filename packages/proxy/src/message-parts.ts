@@ -1,11 +1,9 @@
 /** Converts large messages in parts, so that one of them does not delay the other clients. */
 import { ProtoError, Reader, startWriter } from "@quorate/api";
-import { type Clock, emptyBytes, runInSharedTurns, type Steps } from "@quorate/base";
+import { emptyBytes, type Scheduler, type Steps } from "@quorate/base";
 
 /** A longer message is converted in parts of about this size. */
 const partBytes = 4096;
-/** Time for the conversion of one message in one turn. */
-const turnBudgetMs = 2;
 /** Maximum of messages inside each other. Members permit half as many in a transaction. */
 const levelsMax = 1024;
 
@@ -21,9 +19,9 @@ export interface MessageShape {
 export type Converted = Uint8Array | Promise<readonly Uint8Array[]>;
 
 /** @throws ProtoError if the message is malformed. For a long message, the promise rejects. */
-export function convertMessage(clock: Clock, message: Uint8Array, shape: MessageShape): Converted {
+export function convertMessage({ clients }: Scheduler, message: Uint8Array, shape: MessageShape): Converted {
   if (message.length <= partBytes) return shape.convert(message);
-  return runInSharedTurns(clock, turnBudgetMs, convertInParts(message, shape));
+  return clients.run(convertInParts(message, shape));
 }
 
 export function* convertInParts(message: Uint8Array, shape: MessageShape): Steps<Uint8Array[]> {

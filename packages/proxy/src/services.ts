@@ -13,7 +13,7 @@ export function registerForwarded(routes: ProxyRoutes, context: ProxyContext): v
   );
   const { namespace } = context;
   const convert: ConvertAnswer = (answer) =>
-    namespace.isEmpty ? answer : convertMessage(context.clock, answer, namespace.encodedLeaseResponse);
+    namespace.isEmpty ? answer : convertMessage(context.scheduler, answer, namespace.encodedLeaseResponse);
   routes.rawUnary(LeaseMethods.leaseTimeToLive, (call) => forward(context, call, { repeat: "read", convert }));
   for (const { path, kind, repeat, isBrief } of routes.unserved) {
     if (kind !== "unary") routes.rawStream(path, (stream) => forwardStream(context, stream));

@@ -1,6 +1,6 @@
 import { createServer, type Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
-import { type Clock, RepeatFilter } from "@quorate/base";
+import { type Clock, RepeatFilter, type Scheduler } from "@quorate/base";
 import { GrpcServer, type GrpcServerObserver, refuseHttp } from "@quorate/grpc";
 import { ConnectionBudget, HttpConnections, oneByOne, Port, TlsGate, type ZapLogger } from "@quorate/platform";
 import type { MemberUrl, ServerConfig } from "./flags/index.ts";
@@ -41,17 +41,18 @@ export class ClientListeners {
     parts: {
       readonly router: Router;
       readonly logger: ZapLogger;
-      readonly clock: Clock;
+      readonly scheduler: Scheduler;
       readonly observer: GrpcServerObserver;
       readonly tls: TlsPolicies;
     },
   ) {
-    const { router, logger, clock, tls } = parts;
+    const { router, logger, scheduler, tls } = parts;
+    const { clock } = scheduler;
     this.#config = config;
     this.#logger = logger;
     this.#clock = clock;
     this.#tls = tls;
-    this.#http = createServer(oneByOne(clock, router.handle));
+    this.#http = createServer(oneByOne(scheduler, router.handle));
     this.#httpConnections = new HttpConnections(this.#http, clock);
     const refusals = new RepeatFilter(() => clock.nowMs());
     const budget = new ConnectionBudget((connections) => {
@@ -62,7 +63,7 @@ export class ClientListeners {
     this.#budget = budget;
     const metrics = metricsOnly(router.handleFromAnywhere);
     this.#metrics = new ExtraListener({
-      clock,
+      scheduler,
       logger,
       tls: tls.metrics,
       endpoint: "metrics",
@@ -70,7 +71,7 @@ export class ClientListeners {
       budget,
     });
     this.#httpAlone = new ExtraListener({
-      clock,
+      scheduler,
       logger,
       tls: tls.client,
       endpoint: "client",
@@ -79,6 +80,7 @@ export class ClientListeners {
     });
     this.grpc = new GrpcServer({
       clock,
+      scheduler,
       observer: parts.observer,
       ...(this.#isGrpcAlone ? {} : { http1: this.#http }),
       http2: (exchange) =>

@@ -1,4 +1,4 @@
-import { type Disk, hexId, LogLimit } from "@quorate/base";
+import { type Disk, hexId, LogLimit, newScheduler } from "@quorate/base";
 import {
   type ClusterDirectory,
   Member,
@@ -118,8 +118,8 @@ export class QuorateServer {
       metricsText: () => this.#metricsText(),
       notReady: () => this.#whyNotReady(),
     });
-    const { clock } = ports;
-    this.#listeners = new ClientListeners(config, { router, logger, clock, tls, observer: metrics.calls });
+    const { clock, scheduler } = ports;
+    this.#listeners = new ClientListeners(config, { router, logger, scheduler, tls, observer: metrics.calls });
     this.#certificates = new CertificateWatch(clock, logger, { client: tls.client, peer: tls.peer });
     this.#certificates.start();
     // A removed member keeps running until the other members know of the removal. Its clients are disconnected at once.
@@ -136,7 +136,7 @@ export class QuorateServer {
     logClusterVersion(this.member, logger);
   }
 
-  #register({ clock, random }: MemberPorts, onStop: (reason: StopReason) => void): OpenStreams {
+  #register({ clock, scheduler, random }: MemberPorts, onStop: (reason: StopReason) => void): OpenStreams {
     const { grpc } = this.#listeners;
     const refusals = new Refusals(this.member, this.#status, this.#logger);
     grpc.answers.onDropped = ({ answers, bytes, peer }) => {
@@ -156,6 +156,7 @@ export class QuorateServer {
       status: this.#status,
       answers: grpc.answers,
       clock,
+      scheduler,
       random,
       refusals,
       onFatal: (error) => onStop({ kind: "fatal", error }),
@@ -187,6 +188,7 @@ export class QuorateServer {
     clock.onTurn = (ms) => metrics.loop.onTurn(ms);
     const ports: MemberPorts = {
       clock,
+      scheduler: newScheduler(clock),
       random: new NodeRandom(),
       disk: new NodeDisk(() =>
         logger.log("warn", "locked the data directory without flock", { advice: noFlockAdvice }),

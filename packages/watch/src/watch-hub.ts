@@ -1,12 +1,10 @@
-import { type Clock, invariant, TurnBudget } from "@quorate/base";
+import { budgets, type Clock, invariant, TurnBudget } from "@quorate/base";
 import type { Change, ChangeFeed, ChangeListener } from "@quorate/mvcc";
 import { CatchUpLane } from "./catch-up-lane.ts";
 import { type ChannelHub, WatchChannel, type WatchSink } from "./watch-channel.ts";
 import { WatchGroup } from "./watch-group.ts";
 import type { Watcher } from "./watcher.ts";
 
-/** The time for watchers in each turn. */
-const turnBudgetMs = 2;
 const watchersPerStep = 64;
 /** Maximum memory of all watchers with their keys: about two million watchers of short keys. */
 const watcherBytesMaxDefault = 1024 * 1024 * 1024;
@@ -140,7 +138,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
       return;
     }
     if (!this.#live.isBusy) return;
-    const budget = new TurnBudget(this.#clock, turnBudgetMs);
+    const budget = new TurnBudget(this.#clock, budgets.watchers);
     do this.#live.step();
     while (this.#live.isBusy && !budget.isOver);
     if (!this.#live.isBusy) return;
@@ -268,7 +266,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
   #run(): void {
     this.#isScheduled = false;
     if (this.#isStopped) return;
-    const budget = new TurnBudget(this.#clock, turnBudgetMs);
+    const budget = new TurnBudget(this.#clock, budgets.watchers);
     while (this.#step()) {
       if (!budget.isOver) continue;
       this.#schedule();

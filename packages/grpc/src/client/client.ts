@@ -1,5 +1,5 @@
 /** A gRPC client for one server. It uses one connection at a time, and connects again when it ends. */
-import { type Clock, errorText, type Timer } from "@quorate/base";
+import { type Clock, errorText, newScheduler, type Scheduler, type Timer } from "@quorate/base";
 import net, { type Socket } from "node:net";
 import tls, { TLSSocket } from "node:tls";
 import { DeadlineWheel } from "../deadline.ts";
@@ -22,6 +22,7 @@ export class GrpcClient implements SessionOwner {
   readonly clock: Clock;
   readonly deadlines: DeadlineWheel;
   readonly #options: GrpcClientOptions;
+  readonly #scheduler: Scheduler;
   readonly #flusher: TurnFlusher;
   readonly #backoff: Backoff;
   readonly #keepalive: ClientKeepaliveOptions;
@@ -44,7 +45,8 @@ export class GrpcClient implements SessionOwner {
   constructor(options: GrpcClientOptions) {
     this.#options = options;
     this.clock = options.clock ?? systemClock;
-    this.deadlines = new DeadlineWheel(this.clock);
+    this.#scheduler = newScheduler(this.clock);
+    this.deadlines = new DeadlineWheel(this.#scheduler);
     this.#flusher = new TurnFlusher(this.clock);
     this.#backoff = new Backoff({ ...defaultBackoff, ...options.backoff }, options.random ?? systemRandom);
     this.#keepalive = { timeMs: 0, timeoutMs: 20_000, withoutCalls: false, ...options.keepalive };
@@ -216,7 +218,7 @@ export class GrpcClient implements SessionOwner {
     const session = new ClientSession(
       socket,
       {
-        clock: this.clock,
+        scheduler: this.#scheduler,
         flusher: this.#flusher,
         streamWindowBytes: this.#options.streamWindowBytes ?? (responseMemory ? smallMessageBytes : 1024 * 1024),
         connectionWindowBytes: this.#options.connectionWindowBytes ?? 4 * 1024 * 1024,

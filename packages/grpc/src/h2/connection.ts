@@ -9,7 +9,7 @@
  * If the peer breaks the protocol, it gets a GOAWAY with the error code. Then the socket closes, even if the peer does
  * not read.
  */
-import { type Clock, IntegerMap, SharedTurns, TurnBudget } from "@quorate/base";
+import { budgets, type Clock, IntegerMap, type Scheduler, TurnBudget } from "@quorate/base";
 import type { Socket } from "node:net";
 import { type ClosedBy, ClosedStreams } from "./closed-streams.ts";
 import { FloodGuard, type FloodLimits } from "./flood-guard.ts";
@@ -21,7 +21,7 @@ import type { Http2Stream } from "./stream.ts";
 import type { Flushable, TurnFlusher } from "./turn.ts";
 
 export interface SessionOptions {
-  readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly flusher: TurnFlusher;
   /** Decides when received data is processed. Without it, this happens immediately. */
   readonly readQueue?: SocketReadQueue;
@@ -42,8 +42,6 @@ export type SessionState = "open" | "draining" | "closing" | "closed";
 
 /** Peers choose the IDs of their streams. */
 const secret = Math.floor(Math.random() * 2 ** 31);
-/** Time for ending the streams of a closed connection in one turn. */
-const dropBudgetMs = 2;
 /** Time for the peer to close its side after GOAWAY. */
 const lingerMs = 1000;
 
@@ -51,6 +49,7 @@ export abstract class Connection implements FrameSink, SenderOwner, Flushable, R
   readonly socket: Socket;
   readonly sender: Sender;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly streamWindowBytes: number;
   readonly streams: IntegerMap<Http2Stream> = new IntegerMap(secret);
   protected readonly options: SessionOptions;
@@ -76,10 +75,11 @@ export abstract class Connection implements FrameSink, SenderOwner, Flushable, R
   constructor(socket: Socket, options: SessionOptions) {
     this.socket = socket;
     this.options = options;
-    this.clock = options.clock;
+    this.scheduler = options.scheduler;
+    this.clock = options.scheduler.clock;
     this.streamWindowBytes = options.streamWindowBytes;
     this.sender = new Sender(socket, this);
-    this.guard = new FloodGuard(options.flood, options.clock);
+    this.guard = new FloodGuard(options.flood, this.clock);
     socket.setNoDelay(true);
     const { readQueue } = options;
     const take = (chunk?: Buffer): void =>
@@ -263,7 +263,7 @@ export abstract class Connection implements FrameSink, SenderOwner, Flushable, R
   #dropStreams(code: number, reason: string, onDone: () => void = () => undefined): void {
     const streams = this.streams.values();
     const dropSome = (): void => {
-      const budget = new TurnBudget(this.clock, dropBudgetMs);
+      const budget = new TurnBudget(this.clock, budgets.slice);
       do {
         const stream = streams.pop();
         if (stream === undefined) {
@@ -276,7 +276,7 @@ export abstract class Connection implements FrameSink, SenderOwner, Flushable, R
         this.remove(stream, "us");
         stream.takeReset(code, reason, true);
       } while (!budget.isOver);
-      SharedTurns.of(this.clock).continue(dropSome);
+      this.scheduler.clients.continue(dropSome);
     };
     dropSome();
   }

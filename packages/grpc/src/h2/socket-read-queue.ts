@@ -1,11 +1,7 @@
-import { type Clock, TurnBudget } from "@quorate/base";
+import { budgets, type Clock, TurnBudget } from "@quorate/base";
 
 /** After this time, data that arrives in the same turn waits in the queue. */
 const pollBudgetMs = 3;
-/** Time for processing queued data in each later turn. */
-const turnBudgetMs = 3;
-/** The part of this time that it gets even if other work has already used up the turn. */
-const guaranteedMs = 1;
 
 /** A connection that receives data. */
 export interface Receiver {
@@ -89,7 +85,7 @@ export class SocketReadQueue {
   #runTurn(): void {
     this.#scheduled = false;
     if (this.#waiting.length === 0) return;
-    const budget = new TurnBudget(this.#clock, turnBudgetMs, guaranteedMs);
+    const budget = new TurnBudget(this.#clock, budgets.socketReads);
     this.#turn = budget;
     while (this.#at < this.#waiting.length) {
       const { receiver, chunk } = this.#waiting[this.#at] as { receiver: Receiver; chunk: Buffer | undefined };

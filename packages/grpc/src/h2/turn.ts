@@ -1,8 +1,6 @@
 /** Flushes all connections with new output together, once at the end of each turn of the event loop. */
-import { type Clock, TurnBudget } from "@quorate/base";
+import { budgets, type Clock, TurnBudget } from "@quorate/base";
 
-/** After this time, the remaining connections wait for the next turn. */
-const turnBudgetMs = 5;
 /** Connections to flush between two checks of the clock. */
 const flushesPerCheck = 4;
 
@@ -27,7 +25,7 @@ export class TurnFlusher {
   }
 
   #flushAll(): void {
-    const budget = new TurnBudget(this.#clock, turnBudgetMs);
+    const budget = new TurnBudget(this.#clock, budgets.socketWrites);
     const items = this.#waiting;
     this.#waiting = this.#spare;
     let at = 0;

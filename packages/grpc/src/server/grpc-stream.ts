@@ -6,7 +6,7 @@
  *     └──reset, deadline, connection lost──► cancelled (responses are dropped)
  * ```
  */
-import type { CancelReason, Clock, FailDetails } from "@quorate/base";
+import type { CancelReason, Clock, FailDetails, Scheduler } from "@quorate/base";
 import type { DeadlineWheel, Expiring } from "../deadline.ts";
 import type { FieldPairs, RepeatedBlock } from "../h2/hpack-encoder.ts";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
@@ -46,6 +46,7 @@ export interface CallSession extends StreamSession {
   readonly server: CallServer;
   readonly sender: Sender;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly peer: Peer;
   readonly deadlines: DeadlineWheel;
   readonly messageBytesMax: number;

@@ -1,5 +1,5 @@
 /** Options of the gRPC server, with their defaults. */
-import type { Clock } from "@quorate/base";
+import { type Clock, newScheduler, type Scheduler } from "@quorate/base";
 import type { Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
 import { defaultFloodLimits, type FloodLimits } from "../h2/flood-guard.ts";
@@ -38,6 +38,8 @@ export interface KeepaliveOptions {
 
 export interface GrpcServerOptions {
   readonly clock?: Clock;
+  /** The scheduler of the process, with the same clock. By default, the server has its own. */
+  readonly scheduler?: Scheduler;
   readonly observer?: GrpcServerObserver;
   /** Maximum number of open calls on one connection. */
   readonly maxConcurrentStreams?: number;
@@ -78,32 +80,17 @@ export interface GrpcServerOptions {
   readonly http2?: HttpHandler;
 }
 
-export interface ServerSettings {
-  readonly clock: Clock;
-  readonly observer: GrpcServerObserver;
-  readonly maxConcurrentStreams: number;
-  readonly receiveMessageBytesMax: number;
-  readonly headerBytesMax: number;
-  readonly streamWindowBytes: number;
-  readonly connectionWindowBytes: number;
-  readonly heldBytesMax: number;
-  readonly incomingBytesMax: number;
-  readonly requestBytesMax: number;
-  readonly openCallBytesMax: number;
-  readonly unsentBytesMax: number;
-  readonly answerBytesMax: number;
-  readonly abandonedCallsMax: number;
-  readonly connectionsMax: number;
-  readonly handshakeTimeoutMs: number;
-  readonly stuckTimeoutMs: number;
+export interface ServerSettings extends Required<Omit<GrpcServerOptions, "http1" | "http2">> {
   readonly keepalive: KeepaliveOptions;
   readonly flood: FloodLimits;
 }
 
 /** Adds the defaults. */
 export function toSettings(options: GrpcServerOptions): ServerSettings {
+  const clock = options.clock ?? systemClock;
   return {
-    clock: options.clock ?? systemClock,
+    clock,
+    scheduler: options.scheduler ?? newScheduler(clock),
     observer: options.observer ?? {},
     maxConcurrentStreams: options.maxConcurrentStreams ?? 20_000,
     receiveMessageBytesMax: options.receiveMessageBytesMax ?? 4 * 1024 * 1024,

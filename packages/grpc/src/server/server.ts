@@ -95,7 +95,7 @@ export class GrpcServer implements PrefaceOutcome {
     this.settings = toSettings(options);
     this.flusher = new TurnFlusher(this.settings.clock);
     this.readQueue = new SocketReadQueue(this.settings.clock);
-    this.deadlines = new DeadlineWheel(this.settings.clock);
+    this.deadlines = new DeadlineWheel(this.settings.scheduler);
     this.answers = new AnswerMemory(this.settings.clock, this.settings.answerBytesMax);
     this.#slowReaders = new SlowReaders(this.settings.answerBytesMax);
     this.incoming = new IncomingMemory(this.settings.incomingBytesMax);

@@ -74,7 +74,7 @@ export class ServerSession extends Session {
   constructor(server: SessionServer, socket: Socket, enforcesPings: boolean) {
     const { settings } = server;
     super(socket, {
-      clock: settings.clock,
+      scheduler: settings.scheduler,
       flusher: server.flusher,
       readQueue: server.readQueue,
       streamWindowBytes: settings.streamWindowBytes,

@@ -1,5 +1,5 @@
 /** A streaming call on the server, with backpressure in both directions. */
-import { SharedTurns, TurnBudget } from "@quorate/base";
+import { budgets, TurnBudget } from "@quorate/base";
 import { GrowingBuffer } from "../growing-buffer.ts";
 import { totalBytes } from "../parts.ts";
 import { GrpcCode } from "../status.ts";
@@ -8,8 +8,6 @@ import { GrpcStream } from "./grpc-stream.ts";
 import type { StreamHandler } from "./routes.ts";
 
 const noBytes: Buffer = Buffer.alloc(0);
-/** Time for delivering the messages of one stream that have waited, in one turn. */
-const deliveryMs = 2;
 
 export class StreamCall extends GrpcStream implements ServerStream {
   #messageListener: ((message: Uint8Array) => void) | undefined = undefined;
@@ -96,19 +94,19 @@ export class StreamCall extends GrpcStream implements ServerStream {
     else if (!this.isBusy) {
       this.#isDelivering = true;
       // Thousands of streams can continue in one turn.
-      SharedTurns.of(this.session.clock).start(() => this.#deliverSome());
+      this.session.scheduler.clients.start(() => this.#deliverSome());
     }
   }
 
   #deliverSome(): void {
-    this.#delivery = new TurnBudget(this.session.clock, deliveryMs, deliveryMs);
+    this.#delivery = new TurnBudget(this.session.clock, budgets.delivery);
     try {
       while (this.#isWaiting && !this.isBusy && !this.answered) this.#deliverNext();
     } finally {
       this.#delivery = undefined;
       this.#isDelivering = this.#isWaiting && !this.isBusy && !this.answered;
     }
-    if (this.#isDelivering) SharedTurns.of(this.session.clock).continue(() => this.#deliverSome());
+    if (this.#isDelivering) this.session.scheduler.clients.continue(() => this.#deliverSome());
     else this.#deliver();
   }
 

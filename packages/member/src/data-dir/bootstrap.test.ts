@@ -1,4 +1,4 @@
-import { SeededRandom, silentLogger, toMemberId } from "@quorate/base";
+import { newScheduler, SeededRandom, silentLogger, toMemberId } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { type BootstrapPlan, planBootstrap } from "./bootstrap.ts";
@@ -44,7 +44,14 @@ async function join(
     learnersMax: 1,
     serverVersion: "3.6.14",
   };
-  const ports = { clock, random: new SeededRandom(1), disk: new MemoryDisk(), logger: silentLogger, directory };
+  const ports = {
+    clock,
+    scheduler: newScheduler(clock),
+    random: new SeededRandom(1),
+    disk: new MemoryDisk(),
+    logger: silentLogger,
+    directory,
+  };
   let plan: BootstrapPlan | Error | undefined;
   planBootstrap(options as MemberOptions, ports).then(
     (planned) => {

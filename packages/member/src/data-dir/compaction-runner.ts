@@ -1,4 +1,4 @@
-import { type Clock, TurnBudget, type Timer } from "@quorate/base";
+import { budgets, type Clock, type Timer, TurnBudget } from "@quorate/base";
 import type { CompactionProgress, MvccStore } from "@quorate/mvcc";
 import type { MemberOptions } from "../options.ts";
 
@@ -8,8 +8,6 @@ type CompactionOptions = Pick<MemberOptions, "compactionBatchLimit" | "compactio
 const rowsPerStep = 64;
 /** Maximum of steps per turn. A turn's changes are committed together, and each row may be on a different page. */
 const stepsPerTurn = 8;
-/** After this time, a turn starts no more steps. */
-const turnBudgetMs = 2;
 /** While deletes have to wait, the runner checks again after this time. */
 const heldRetryMs = 10;
 /** The runner also pauses after this working time, because steps that only read the index remove no rows. */
@@ -75,7 +73,7 @@ export class CompactionRunner {
 
   #work(): CompactionProgress {
     const startedMs = this.#clock.nowMs();
-    const budget = new TurnBudget(this.#clock, turnBudgetMs);
+    const budget = new TurnBudget(this.#clock, budgets.compaction);
     let progress = this.#store.stepCompaction(rowsPerStep);
     for (let steps = 1; steps < stepsPerTurn && progress === "working"; steps++) {
       if (budget.isOver) break;

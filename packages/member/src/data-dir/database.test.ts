@@ -1,6 +1,6 @@
 import { newPutRequest } from "@quorate/api";
 import { Backend } from "@quorate/backend";
-import { type LeaseId, type MemberId, silentLogger, utf8Encode } from "@quorate/base";
+import { type LeaseId, type MemberId, newScheduler, silentLogger, utf8Encode } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { MvccStore } from "@quorate/mvcc";
 import { describeRowStore } from "@quorate/mvcc/conformance";
@@ -83,7 +83,7 @@ test("very many leases and alarms in a database do not hold the event loop when 
     electionMs: 1000,
     quotaBytes: 0,
   } as MemberOptions;
-  const ports = { clock, disk, logger: silentLogger } as unknown as MemberPorts;
+  const ports = { clock, scheduler: newScheduler(clock), disk, logger: silentLogger } as unknown as MemberPorts;
   const { backend, machine } = await openState(options, ports, "/db", () => ({}));
   for (let i = 1; i <= 10_000; i++) {
     machine.leases.grant(BigInt(i) as LeaseId, 1000);

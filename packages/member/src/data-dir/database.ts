@@ -1,5 +1,6 @@
 import { Backend, type Bucket } from "@quorate/backend";
 import {
+  budgets,
   type Clock,
   CorruptError,
   DiskError,
@@ -173,14 +174,14 @@ export async function restore(
   const newest = newestRevision(backend);
   const progress = new LongStep(clock, logger, "building the key index", "revisions");
   const job = machine.store.restore();
-  let budget = new TurnBudget(clock, restoreTurnMs);
+  let budget = new TurnBudget(clock, budgets.restore);
   try {
     while (!job.step(restoreRowsPerStep)) {
       if (!budget.isOver) continue;
       progress.progress(job.revision, newest);
       await turn(clock);
       check();
-      budget = new TurnBudget(clock, restoreTurnMs);
+      budget = new TurnBudget(clock, budgets.restore);
     }
   } finally {
     progress.end();

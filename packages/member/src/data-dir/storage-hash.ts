@@ -1,12 +1,10 @@
 import { KvError } from "@quorate/api";
 import type { Backend, Bucket } from "@quorate/backend";
-import { type Clock, crc32cUpdate, runInSharedTurns, type Steps, utf8Decode } from "@quorate/base";
+import { crc32cUpdate, type Lane, type Scheduler, type Steps, utf8Decode } from "@quorate/base";
 import type { HashJob, KvHash, MvccStore } from "@quorate/mvcc";
 import { ownBucketName } from "@quorate/state";
 import { SharedRuns } from "./shared-runs.ts";
 
-/** Time for one hash in one turn. */
-const turnBudgetMs = 2;
 /** Limits for one step. */
 const rowsPerStep = 1000;
 const bytesPerStep = 256 * 1024;
@@ -74,13 +72,13 @@ export interface HashedStorage {
 /** Hashes the database on request. A hash reads everything, so there is one at a time, and equal requests share it. */
 export class StorageHashes {
   readonly #storage: HashedStorage;
-  readonly #clock: Clock;
+  readonly #lane: Lane;
   readonly #databases: SharedRuns<"all", number>;
   readonly #rows: SharedRuns<number, KvHash>;
 
-  constructor(storage: HashedStorage, clock: Clock) {
+  constructor(storage: HashedStorage, { clock, clients }: Scheduler) {
     this.#storage = storage;
-    this.#clock = clock;
+    this.#lane = clients;
     this.#databases = new SharedRuns(clock, () => this.#hashDatabase());
     this.#rows = new SharedRuns(clock, (revision) => this.#hashRows(revision));
   }
@@ -92,7 +90,7 @@ export class StorageHashes {
 
   async #hashDatabase(): Promise<number> {
     const backend = await this.#storage.commit();
-    return await runInSharedTurns(this.#clock, turnBudgetMs, hashDatabase(backend));
+    return await this.#lane.run(hashDatabase(backend));
   }
 
   /** Hashes all rows up to `revision`. 0 means the newest revision. Rejects with `KvError`. */
@@ -103,6 +101,6 @@ export class StorageHashes {
   async #hashRows(revision: number): Promise<KvHash> {
     const job = this.#storage.machine.store.hashByRev(revision);
     if ("kind" in job) throw new KvError(job.kind === "future" ? "futureRev" : "compacted");
-    return await runInSharedTurns(this.#clock, turnBudgetMs, hashRows(job));
+    return await this.#lane.run(hashRows(job));
   }
 }

@@ -77,7 +77,7 @@ export class Storage {
     this.changes = new ChangeFeed(parts.state.machine.store);
     this.#connect(parts.state);
     this.defragmentation = new Defragmentation(this, parts.ports);
-    this.#hashes = new StorageHashes(this, parts.ports.clock);
+    this.#hashes = new StorageHashes(this, parts.ports.scheduler);
     this.#compactions = new SharedRuns(parts.ports.clock, () => this.#whenCompacted());
   }
 

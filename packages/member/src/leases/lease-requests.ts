@@ -17,7 +17,6 @@ import {
   type MemberId,
   noMember,
   PartMeter,
-  runInSharedTurns,
   type Signal,
   type Steps,
 } from "@quorate/base";
@@ -39,8 +38,6 @@ const leaderWithoutLeases = (leader: MemberRecord, localId: MemberId): string =>
 /** Maximum number of lists of keys that other members wait for. */
 const listsMax = 1000;
 
-/** Time budget for encoding a list of leases, or of the keys of a lease, in one turn. */
-const turnBudgetMs = 2;
 /** Number of keys between two looks at the clock. */
 const keysPerPart = 1000;
 
@@ -134,11 +131,11 @@ export class LeaseRequests {
   }
 
   async #allLeases(): Promise<readonly Uint8Array[]> {
-    const { clock } = this.#context;
-    const ids = await runInSharedTurns(clock, turnBudgetMs, this.#lessor.list());
+    const { scheduler } = this.#context;
+    const ids = await scheduler.clients.run(this.#lessor.list());
     const encode = (some: readonly LeaseId[]): Uint8Array =>
       encodeLeaseLeasesResponse({ leases: some.map((id) => ({ id })) });
-    return await runInSharedTurns(clock, turnBudgetMs, inGroups(ids, encode));
+    return await scheduler.clients.run(inGroups(ids, encode));
   }
 
   async #localTimeToLive(id: LeaseId, withKeys: boolean): Promise<LeaseTimeToLive> {
@@ -148,10 +145,8 @@ export class LeaseRequests {
 
   /** Rejects with `leaseNotFound` if this member does not know the lease. */
   #keysOf(id: LeaseId): Promise<Uint8Array[]> {
-    const { clock, storage } = this.#context;
-    const list = this.#lastList.then(() =>
-      runInSharedTurns(clock, turnBudgetMs, encodeKeys(id, storage.machine.leases)),
-    );
+    const { scheduler, storage } = this.#context;
+    const list = this.#lastList.then(() => scheduler.clients.run(encodeKeys(id, storage.machine.leases)));
     this.#lastList = list.then(
       () => undefined,
       () => undefined,

@@ -1,5 +1,5 @@
 import { KvError } from "@quorate/api";
-import { CorruptError, Fifo, invariant, type LogIndex, TurnBudget, type Term } from "@quorate/base";
+import { budgets, CorruptError, Fifo, invariant, type LogIndex, type Term, TurnBudget } from "@quorate/base";
 import { EntryType, type Entry } from "@quorate/raft";
 import { type LongChange, type Outcome, parseRaftRequest, type RaftRequest, type StateMachine } from "@quorate/state";
 import { ApplyTimes } from "./apply-times.ts";
@@ -27,8 +27,6 @@ interface UnfinishedEntry {
   readonly end: (outcome: Outcome) => void;
 }
 
-/** Time limit of one turn. A longer turn would delay heartbeats. */
-const turnBudgetMs = 4;
 /** The time is checked after this amount of work. An entry counts as one unit, plus one for every 512 bytes of data. */
 const workPerTimeCheck = 4;
 const bytesPerWorkShift = 9;
@@ -166,7 +164,7 @@ export class Applier {
     // need its end.
     const { isHeld, isOverfull } = this.#context.storage.backend;
     if (this.#unfinished === undefined ? this.backlog === 0 || isOverfull : isHeld) return false;
-    const budget = new TurnBudget(this.#context.clock, turnBudgetMs);
+    const budget = new TurnBudget(this.#context.clock, budgets.apply);
     const wasInEntry = this.isInEntry;
     if (!this.#continueEntry(() => budget.isOver)) return true;
     if (wasInEntry && this.#mustWait()) return this.backlog > 0;

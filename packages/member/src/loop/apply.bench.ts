@@ -3,7 +3,7 @@
  * and the commits of the database. Keys have 32 bytes, and values 256 bytes.
  */
 import { encodePutRequest, newPutRequest } from "@quorate/api";
-import { type Clock, SeededRandom, silentLogger, utf8Encode } from "@quorate/base";
+import { type Clock, newScheduler, SeededRandom, silentLogger, utf8Encode } from "@quorate/base";
 import { MemoryDisk } from "@quorate/base/testing";
 import { encodeRaftRequest, parseRaftRequest, RequestKind } from "@quorate/state";
 import { openState, restore } from "../data-dir/database.ts";
@@ -29,7 +29,13 @@ function report(what: string, value: number, budget: number): void {
 
 const disk = new MemoryDisk();
 disk.makeDirectory("/data");
-const ports = { clock, random: new SeededRandom(1), disk, logger: silentLogger } as unknown as MemberPorts;
+const ports = {
+  clock,
+  scheduler: newScheduler(clock),
+  random: new SeededRandom(1),
+  disk,
+  logger: silentLogger,
+} as unknown as MemberPorts;
 const options = {
   pageCacheBytesMax: 64 * 1024 * 1024,
   backendBatchMs: 100,

@@ -1,6 +1,6 @@
 import type { Member } from "../member.ts";
 import { KvError } from "@quorate/api";
-import type { Clock, MemberId } from "@quorate/base";
+import { type Clock, type MemberId, newScheduler } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import { RequestIds } from "./ids.ts";
@@ -11,7 +11,7 @@ import { anonymous } from "./requests.ts";
 test("a proposal counts towards the byte limit until its outcome, and each waiter receives exactly one outcome", async () => {
   const clock = new VirtualClock();
   const ids = new RequestIds(7n as MemberId, 0);
-  const proposals = new PendingProposals<string>(clock, ids, 1000);
+  const proposals = new PendingProposals<string>(newScheduler(clock), ids, 1000);
   const outcomes: string[] = [];
   const waiter = (name: string): Waiter<string> => ({
     settle: () => outcomes.push(`${name} settled`),
@@ -46,7 +46,11 @@ test("a proposal counts towards the byte limit until its outcome, and each waite
 });
 
 test("the largest part of hundreds of megabytes that wait for a leader is proposed in later turns", () => {
-  const proposals = new PendingProposals<string>(new VirtualClock(), new RequestIds(7n as MemberId, 0), 1000);
+  const proposals = new PendingProposals<string>(
+    newScheduler(new VirtualClock()),
+    new RequestIds(7n as MemberId, 0),
+    1000,
+  );
   const waiter = { settle: () => undefined, fail: () => undefined };
   for (const [serial, bytes] of [900, 50, 50, 1, 5000, 10, 1, 1, 1, 1].entries()) {
     proposals.queue(serial, new Uint8Array(bytes), waiter);
@@ -65,7 +69,7 @@ test("thousands of proposals that were lost with a leader fail over several turn
   let nowMs = 0;
   const turns: (() => void)[] = [];
   const clock = { nowMs: () => nowMs, nextTurn: (run: () => void) => turns.push(run) } as unknown as Clock;
-  const proposals = new PendingProposals<string>(clock, new RequestIds(7n as MemberId, 0), 1000);
+  const proposals = new PendingProposals<string>(newScheduler(clock), new RequestIds(7n as MemberId, 0), 1000);
   const failed: number[] = [];
   for (let serial = 0; serial < 100; serial++) {
     const fail = (): void => {

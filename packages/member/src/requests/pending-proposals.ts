@@ -1,9 +1,6 @@
 import { KvError } from "@quorate/api";
-import { actInSharedTurns, type Clock, IntegerMap, invariant, type Term } from "@quorate/base";
+import { type Clock, IntegerMap, invariant, type Lane, type Scheduler, type Term } from "@quorate/base";
 import type { RequestIds } from "./ids.ts";
-
-/** Time limit for refusing proposals in one turn. Very many may wait when the leader is lost. */
-const failBudgetMs = 2;
 
 /** Receives the outcome of a proposal. Exactly one of the methods is called, once. */
 export interface Waiter<T> {
@@ -33,6 +30,7 @@ export type TimeoutReason = (startedMs: number) => KvError;
  */
 export class PendingProposals<T> {
   readonly #clock: Clock;
+  readonly #lane: Lane;
   readonly #ids: RequestIds;
   readonly #timeoutMs: number;
   readonly #waiting: IntegerMap<Proposal<T>> = new IntegerMap();
@@ -42,8 +40,9 @@ export class PendingProposals<T> {
   /** Whether a queued proposal has `onlyTerm`. */
   #hasOnlyTerm = false;
 
-  constructor(clock: Clock, ids: RequestIds, timeoutMs: number) {
+  constructor({ clock, clients }: Scheduler, ids: RequestIds, timeoutMs: number) {
     this.#clock = clock;
+    this.#lane = clients;
     this.#ids = ids;
     this.#timeoutMs = timeoutMs;
   }
@@ -131,7 +130,7 @@ export class PendingProposals<T> {
   /** Fails proposals that were taken from their list. If there are very many, this takes several turns. */
   #fail(proposals: readonly Proposal<T>[], error: (proposal: Proposal<T>) => KvError): void {
     for (const proposal of proposals) this.#remove(proposal);
-    actInSharedTurns(this.#clock, failBudgetMs, proposals, (proposal) => proposal.waiter.fail(error(proposal)));
+    this.#lane.each(proposals, (proposal) => proposal.waiter.fail(error(proposal)));
   }
 
   /** Fails the proposals that Raft accepted before `term`. */

@@ -1,5 +1,5 @@
 import { KvError } from "@quorate/api";
-import type { Clock, MemberId } from "@quorate/base";
+import { type Clock, type MemberId, newScheduler } from "@quorate/base";
 import { expect, test } from "vitest";
 import type { RequestIds } from "./ids.ts";
 import { Reads, type ReadWaiter } from "./reads.ts";
@@ -17,7 +17,7 @@ function slowReads() {
     nextSerial: () => (serial += 1),
     whole: (one: number) => (7n << 48n) | BigInt(one),
   } as unknown as RequestIds;
-  const reads = new Reads(clock, ids, 1_000);
+  const reads = new Reads(newScheduler(clock), ids, 1_000);
   const answered: number[] = [];
   const failed: number[] = [];
   const add = (count: number, from = 0): void => {

@@ -1,5 +1,14 @@
 import { KvError, type KvErrorCode } from "@quorate/api";
-import { actInSharedTurns, type Clock, type LogIndex, noMember, type MemberId, TurnBudget } from "@quorate/base";
+import {
+  budgets,
+  type Clock,
+  type Lane,
+  type LogIndex,
+  type MemberId,
+  noMember,
+  type Scheduler,
+  TurnBudget,
+} from "@quorate/base";
 import type { RequestIds } from "./ids.ts";
 
 /** A read that waits until this member has applied all entries that were committed at the start of the read. */
@@ -25,10 +34,6 @@ interface Batch {
 }
 
 const retryMs = 500;
-/** Time limit for answering reads in one turn. Thousands may wait for the same index. */
-const turnBudgetMs = 5;
-/** Time limit for refusing reads in one turn. Thousands may wait when the leader is lost. */
-const failBudgetMs = 2;
 /** Maximum number of reads in one turn. Those that wait for a promise continue after the time was measured. */
 const readsPerTurn = 1024;
 
@@ -38,6 +43,7 @@ const readsPerTurn = 1024;
  */
 export class Reads {
   readonly #clock: Clock;
+  readonly #lane: Lane;
   readonly #ids: RequestIds;
   readonly #timeoutMs: number;
   #next: ReadWaiter[] = [];
@@ -52,8 +58,9 @@ export class Reads {
   /** Confirmed batches that wait until their index is applied, in order of their index. */
   #confirmed: { readonly index: LogIndex; readonly waiters: ReadWaiter[]; readonly startedMs: number }[] = [];
 
-  constructor(clock: Clock, ids: RequestIds, timeoutMs: number) {
+  constructor({ clock, clients }: Scheduler, ids: RequestIds, timeoutMs: number) {
     this.#clock = clock;
+    this.#lane = clients;
     this.#ids = ids;
     this.#timeoutMs = timeoutMs;
   }
@@ -141,7 +148,7 @@ export class Reads {
 
   /** Answers reads in the order of their confirmation until the turn is over. */
   readonly #answerSome = (): void => {
-    const budget = new TurnBudget(this.#clock, turnBudgetMs);
+    const budget = new TurnBudget(this.#clock, budgets.reads);
     const end = this.#readyAt + readsPerTurn;
     while (this.#readyAt < this.#ready.length) {
       const waiter = this.#ready[this.#readyAt] as ReadWaiter;
@@ -169,7 +176,7 @@ export class Reads {
   }
 
   #fail(waiters: readonly ReadWaiter[], code: KvErrorCode): void {
-    actInSharedTurns(this.#clock, failBudgetMs, waiters, (waiter) => waiter.fail(new KvError(code)));
+    this.#lane.each(waiters, (waiter) => waiter.fail(new KvError(code)));
   }
 
   expire(): void {

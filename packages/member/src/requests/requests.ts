@@ -49,13 +49,13 @@ export class Requests {
   #lost: { readonly term: Term; readonly atMs: number } | undefined;
 
   constructor(context: MemberContext, errors: ProposalErrors, applied: () => LogIndex) {
-    const { clock, ids, requestTimeoutMs } = context;
+    const { scheduler, ids, requestTimeoutMs } = context;
     this.#context = context;
     this.errors = errors;
     this.features = new FeatureCheck(context);
     this.#applied = applied;
-    this.proposals = new PendingProposals(clock, ids, requestTimeoutMs);
-    this.reads = new Reads(clock, ids, requestTimeoutMs);
+    this.proposals = new PendingProposals(scheduler, ids, requestTimeoutMs);
+    this.reads = new Reads(scheduler, ids, requestTimeoutMs);
   }
 
   /**

@@ -1,5 +1,13 @@
 import { encodePutRequest, newPutRequest } from "@quorate/api";
-import { invariant, type Logger, type MemberId, SeededRandom, silentLogger, utf8Encode } from "@quorate/base";
+import {
+  invariant,
+  type Logger,
+  type MemberId,
+  newScheduler,
+  SeededRandom,
+  silentLogger,
+  utf8Encode,
+} from "@quorate/base";
 import { MemoryDisk, type Unsynced, VirtualClock } from "@quorate/base/testing";
 import { decodeMessage, encodeMessage, type Message } from "@quorate/raft";
 import { type Outcome, RequestKind } from "@quorate/state";
@@ -132,6 +140,7 @@ export class TestCluster {
     const options = this.#options(name, state, names);
     const ports = {
       clock: this.clock,
+      scheduler: newScheduler(this.clock),
       random: new SeededRandom(this.#random.below(2 ** 32)),
       disk: node.disk,
       logger: this.#logger,

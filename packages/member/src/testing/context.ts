@@ -1,4 +1,4 @@
-import { type MemberId, noMember, silentLogger } from "@quorate/base";
+import { type MemberId, newScheduler, noMember, silentLogger } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import type { MemberContext } from "../context.ts";
 
@@ -13,9 +13,11 @@ export type ContextFields = Partial<Omit<MemberContext, "options" | "membership"
 
 /** Returns a context for the test of one part of a member. Fields that are neither given nor set here are missing. */
 export function partialContext(fields: ContextFields): MemberContext {
+  const clock = fields.clock ?? new VirtualClock();
   const defaults = {
     localId: 1n as MemberId,
-    clock: new VirtualClock(),
+    clock,
+    scheduler: newScheduler(clock),
     logger: silentLogger,
     lead: noMember,
     requestTimeoutMs: 7_000,

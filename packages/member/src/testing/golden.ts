@@ -1,4 +1,12 @@
-import { type LogFields, type Logger, type LogLevel, type MemberId, SeededRandom, utf8Encode } from "@quorate/base";
+import {
+  type LogFields,
+  type Logger,
+  type LogLevel,
+  type MemberId,
+  newScheduler,
+  SeededRandom,
+  utf8Encode,
+} from "@quorate/base";
 import { decodeKeyValue, type KeyValue } from "@quorate/mvcc";
 import { NodeClock, NodeDisk } from "@quorate/platform";
 import { type Scope, waitFor } from "../../../../tests/support/index.ts";
@@ -116,8 +124,10 @@ export class GoldenBoot {
   }
 
   #ports(): MemberPorts {
+    const clock = new NodeClock();
     return {
-      clock: new NodeClock(),
+      clock,
+      scheduler: newScheduler(clock),
       random: new SeededRandom(1),
       disk: new NodeDisk(),
       logger: this.logger,

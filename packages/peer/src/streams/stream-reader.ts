@@ -1,5 +1,5 @@
 import type { ClientRequest, IncomingMessage } from "node:http";
-import { errorText, hexId, runInTurns, type Timer, TurnBudget } from "@quorate/base";
+import { budgets, errorText, hexId, runInTurns, type Timer, TurnBudget } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import { ResponseSplitter } from "./response-splitter.ts";
 import { inBackground, rethrowBug } from "../bugs.ts";
@@ -179,7 +179,7 @@ export class StreamReader {
     const body = chunked ? new ChunkedBody(push) : { push, over: false };
     const take = (bytes: Uint8Array): void => {
       if (over || this.#stopped) return;
-      const budget = new TurnBudget(this.#peer.clock, turnBudgetMs);
+      const budget = new TurnBudget(this.#peer.clock, budgets.peerStream);
       try {
         body.push(bytes);
       } catch (cause) {

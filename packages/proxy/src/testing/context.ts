@@ -1,4 +1,4 @@
-import type { Clock } from "@quorate/base";
+import { type Clock, newScheduler } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { Caller, Client } from "@quorate/client";
 import { GrpcServer } from "@quorate/grpc";
@@ -21,6 +21,7 @@ export function contextFor(
     metrics: new ProxyMetrics(),
     logger: { log: () => undefined } as never,
     clock,
+    scheduler: newScheduler(clock),
     refusals: proxyRefusals(clock),
     answers: () => memory,
   };

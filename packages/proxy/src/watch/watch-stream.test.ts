@@ -22,9 +22,9 @@ import { type WatchParts, WatchStream } from "./watch-stream.ts";
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 function partsOf(context: ProxyContext): WatchParts & { revision: CurrentRevision } {
-  const { clock, namespace } = context;
+  const { clock, scheduler, namespace } = context;
   const revision = new CurrentRevision(context);
-  return { clock, broadcasts: new Broadcasts(context, []), revision, memory: new WatchMemory(), namespace };
+  return { clock, scheduler, broadcasts: new Broadcasts(context, []), revision, memory: new WatchMemory(), namespace };
 }
 
 test("requests for progress that arrive together get one answer, after the watches that were requested with them", async () => {

@@ -7,15 +7,7 @@ import {
   type WatchRequest,
   type WatchResponse,
 } from "@quorate/api";
-import {
-  actInSharedTurns,
-  type Clock,
-  compareBytes,
-  copyBytes,
-  errorText,
-  IdMap,
-  type StreamCall,
-} from "@quorate/base";
+import { type Clock, compareBytes, copyBytes, errorText, IdMap, type Scheduler, type StreamCall } from "@quorate/base";
 import { isOpenEnd, type KeyRange } from "../key-range.ts";
 import type { Namespace } from "../namespace.ts";
 import type { Broadcasts } from "./broadcasts.ts";
@@ -28,12 +20,10 @@ const noWatcher = -1;
 /** More requests of one stream than this do not wait. The proxy then stops reading from the client. */
 const requestsMax = 1000;
 
-/** Time for ending watches in one turn. A client can have tens of thousands. */
-const turnBudgetMs = 2;
-
 /** What the watch streams of a user share. */
 export interface WatchParts {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly broadcasts: Broadcasts;
   readonly revision: CurrentRevision;
   readonly memory: WatchMemory;
@@ -235,6 +225,6 @@ export class WatchStream implements WatcherOwner {
     this.#stopWaiting?.();
     this.#requests = [];
     this.#endProgress();
-    actInSharedTurns(this.#parts.clock, turnBudgetMs, [...this.#watchers.values()], (watcher) => this.remove(watcher));
+    this.#parts.scheduler.clients.each([...this.#watchers.values()], (watcher) => this.remove(watcher));
   }
 }

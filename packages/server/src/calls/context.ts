@@ -1,4 +1,4 @@
-import type { Clock } from "@quorate/base";
+import type { Clock, Scheduler } from "@quorate/base";
 import type { FailContext, Routes } from "@quorate/calls";
 import type { Member, Requester } from "@quorate/member";
 import type { RequestMetrics } from "../metrics/requests.ts";
@@ -11,6 +11,7 @@ import type { Refusals } from "./refusals/refusals.ts";
 export interface CallContext extends FailContext {
   readonly member: Member;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly metrics: RequestMetrics;
   readonly refusals: Refusals;
   readonly headers: Headers;

@@ -1,9 +1,6 @@
-import { AbortError, actInSharedTurns, type Call, type CallServer } from "@quorate/base";
+import { AbortError, type Call, type CallServer } from "@quorate/base";
 import { failCall, methods, requiresLeader } from "@quorate/calls";
 import type { CallContext } from "./context.ts";
-
-/** Time for starting such calls in one turn. There can be thousands. */
-const turnBudgetMs = 2;
 
 /**
  * Delays calls that require a leader (`hasleader`) until an early election is over.
@@ -19,7 +16,7 @@ export function afterEarlyElection(server: CallServer, context: CallContext): Ca
   const release = (): void => {
     const starts = waiting;
     waiting = [];
-    actInSharedTurns(context.clock, turnBudgetMs, starts, (start) => start());
+    context.scheduler.clients.each(starts, (start) => start());
   };
   const delay = (call: Call, start: () => void): void => {
     if (waiting.length === 0) earlyElection.whenOver(() => context.clock.nextTurn(release));

@@ -1,12 +1,10 @@
 import { KvError } from "@quorate/api";
-import { actInSharedTurns, type Clock, noMember, type StreamCall, type Timer } from "@quorate/base";
+import { noMember, type StreamCall, type Timer } from "@quorate/base";
 import { failCall, type FailContext, requiresLeader, type StreamListener } from "@quorate/calls";
 import type { Member } from "@quorate/member";
 
 /** A stream that requires a leader ends after this number of checks in a row without a leader. */
 const looksWithoutLeaderMax = 3;
-/** Time for ending such streams in one turn. There can be thousands. */
-const turnBudgetMs = 2;
 
 /** Ends a stream with an error. Called once. */
 export type EndStream = (error: KvError) => void;
@@ -17,7 +15,6 @@ export type EndStream = (error: KvError) => void;
  */
 export class OpenStreams {
   readonly #member: Member;
-  readonly #clock: Clock;
   readonly #failures: FailContext;
   readonly #streams: Map<StreamCall, EndStream> = new Map();
   /** Streams whose clients require a leader. */
@@ -28,10 +25,9 @@ export class OpenStreams {
   #looksWithoutLeader = 0;
   #isClosed = false;
 
-  constructor(member: Member, clock: Clock, failures: FailContext) {
+  constructor(member: Member, failures: FailContext) {
     this.#failures = failures;
     this.#member = member;
-    this.#clock = clock;
   }
 
   get size(): number {
@@ -105,7 +101,7 @@ export class OpenStreams {
   }
 
   #lookLater(): void {
-    this.#timer ??= this.#clock.startTimer(this.#member.options.electionMs, () => {
+    this.#timer ??= this.#member.clock.startTimer(this.#member.options.electionMs, () => {
       this.#timer = undefined;
       this.#look();
     });
@@ -116,7 +112,7 @@ export class OpenStreams {
     if (this.#looksWithoutLeader >= looksWithoutLeaderMax) {
       const streams = [...this.#needLeader];
       this.#needLeader.clear();
-      actInSharedTurns(this.#clock, turnBudgetMs, streams, (stream) => this.#end(stream, new KvError("noLeader")));
+      this.#member.scheduler.clients.each(streams, (stream) => this.#end(stream, new KvError("noLeader")));
     }
     if (this.#needLeader.size > 0) this.#lookLater();
     else this.#looksWithoutLeader = 0;

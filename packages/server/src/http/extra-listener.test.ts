@@ -1,6 +1,6 @@
 import { ConnectionBudget } from "@quorate/platform";
 import { type IncomingMessage, type RequestListener, request, type ServerResponse } from "node:http";
-import { toMemberId } from "@quorate/base";
+import { newScheduler, toMemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
@@ -14,7 +14,7 @@ const url = (scheme: MemberUrl["scheme"]): MemberUrl => ({ scheme, host: "127.0.
 function listener(handle: RequestListener): ExtraListener {
   const logger = { log: () => undefined };
   return new ExtraListener({
-    clock: new VirtualClock(),
+    scheduler: newScheduler(new VirtualClock()),
     logger,
     tls: undefined,
     endpoint: "metrics",

@@ -1,6 +1,6 @@
 import { createServer, type RequestListener, type Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
-import type { Clock, Logger } from "@quorate/base";
+import type { Logger, Scheduler } from "@quorate/base";
 import {
   type ConnectionBudget,
   HttpConnections,
@@ -27,7 +27,7 @@ export function metricsOnly(handle: RequestListener): RequestListener {
 }
 
 export interface ExtraListenerOptions extends Pick<TlsGateOptions, "endpoint"> {
-  readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly logger: Logger;
   /** Required for an https URL. The checks of the flags ensure this. */
   readonly tls: TlsGateOptions["policy"] | undefined;
@@ -44,8 +44,8 @@ export class ExtraListener {
 
   constructor(options: ExtraListenerOptions) {
     this.#options = options;
-    this.#http = createServer(oneByOne(options.clock, options.handle));
-    this.#connections = new HttpConnections(this.#http, options.clock);
+    this.#http = createServer(oneByOne(options.scheduler, options.handle));
+    this.#connections = new HttpConnections(this.#http, options.scheduler.clock);
   }
 
   /** @returns the port number. @throws the listener's error. */
@@ -59,10 +59,17 @@ export class ExtraListener {
   readonly #serve = (socket: Socket): void => void this.#http.emit("connection", socket);
 
   #gate(url: MemberUrl): TlsGate {
-    const { tls: policy, endpoint, logger, clock } = this.#options;
+    const { tls: policy, endpoint, logger, scheduler } = this.#options;
     if (policy === undefined)
       throw new Error(`cannot serve ${url.text}: there is no certificate; set --cert-file and --key-file`);
-    return new TlsGate({ policy, endpoint, logger, clock, protocols: ["http/1.1"], onSecure: this.#serve });
+    return new TlsGate({
+      policy,
+      endpoint,
+      logger,
+      clock: scheduler.clock,
+      protocols: ["http/1.1"],
+      onSecure: this.#serve,
+    });
   }
 
   /** Like `close`, but a request that has arrived gets up to `graceMs` for its response. */

@@ -38,8 +38,8 @@ export interface ServiceParts extends Omit<CallContext, "headers" | "quota" | "s
  * @returns the streaming calls. Close them when the server closes.
  */
 export function registerServices(server: CallServer, parts: ServiceParts): OpenStreams {
-  const { member, clock, config } = parts;
-  const streams = new OpenStreams(member, clock, parts);
+  const { member, config } = parts;
+  const streams = new OpenStreams(member, parts);
   const context: CallContext = { ...parts, headers: new Headers(member), quota: new Quota(member), streams };
   member.storage.events.onQuotaExceeded = () => context.quota.raiseNoSpace();
   const routes = new Routes(afterEarlyElection(server, context), context, (call, method) =>

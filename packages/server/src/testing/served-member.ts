@@ -1,4 +1,4 @@
-import { type CallServer, concatBytes, type Logger, SeededRandom, silentLogger } from "@quorate/base";
+import { type CallServer, concatBytes, type Logger, newScheduler, SeededRandom, silentLogger } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import {
   type AnswerMemory,
@@ -191,6 +191,7 @@ export class ServedMember {
       member,
       logger,
       clock,
+      scheduler: member.scheduler,
       metrics: metrics.requests,
       refusals: this.refusals,
       onFatal: (error) => {
@@ -211,6 +212,7 @@ export class ServedMember {
     const disk = new MemoryDisk();
     const ports = {
       clock,
+      scheduler: newScheduler(clock),
       random: new SeededRandom(1),
       disk,
       logger,

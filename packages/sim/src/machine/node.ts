@@ -1,4 +1,12 @@
-import { errorText, type MemberId, type Logger, type LogLevel, noMember, silentLogger } from "@quorate/base";
+import {
+  errorText,
+  type Logger,
+  type LogLevel,
+  type MemberId,
+  newScheduler,
+  noMember,
+  silentLogger,
+} from "@quorate/base";
 import { BootError, Member, type MemberOptions, type MemberPorts, Storage, type StopReason } from "@quorate/member";
 import type { HardState, Message } from "@quorate/raft";
 import { type LoopSpeed, MachineTime, ProcessClock } from "../time/clock.ts";
@@ -231,8 +239,10 @@ export class SimNode implements Host {
     this.bootUs = scheduler.nowUs;
     const random = new RandomStream(plan.seed, `process ${this.name} ${this.boots}`);
     const disk = new DiskPort(this.disk, process, () => this.time.wallMs());
+    const clock = new ProcessClock(scheduler, process, this.time, random, this.speed);
     const ports: MemberPorts = {
-      clock: new ProcessClock(scheduler, process, this.time, random, this.speed),
+      clock,
+      scheduler: newScheduler(clock),
       random: new RandomStream(plan.seed, `member ${this.name} ${this.boots}`),
       disk,
       logger: this.#logger(process),

@@ -95,7 +95,7 @@ export class KvService {
 
   constructor(context: CallContext, answers: Answers) {
     this.#context = context;
-    this.#slices = { headers: context.headers, clock: context.clock, answers };
+    this.#slices = { headers: context.headers, scheduler: context.scheduler, answers };
     this.#steps = new StepQueue(context.clock, (isFull) => context.member.holdEntries(isFull));
   }
 

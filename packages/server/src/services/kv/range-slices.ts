@@ -2,8 +2,8 @@ import { encodeResponseHeader, KvError, type RangeRequest } from "@quorate/api";
 import {
   type AnswerReservation,
   type Answers,
-  type Clock,
-  SharedTurns,
+  budgets,
+  type Scheduler,
   TurnBudget,
   type UnaryCall,
 } from "@quorate/base";
@@ -13,8 +13,7 @@ import { toRangeQuery } from "@quorate/state";
 import type { Headers } from "../../calls/header.ts";
 import { encodeRows, pushVarint } from "./response-parts.ts";
 
-/** Time budget for reading in one turn, checked after this number of keys or bytes. */
-const turnBudgetMs = 2;
+/** The time is checked after this number of keys or bytes. */
 const keysPerLook = 512;
 const bytesPerLook = 256 * 1024;
 /** A search for the first key visits the deleted ones before it. More of them would take too long for one turn. */
@@ -23,7 +22,7 @@ const deletedAtOnceMax = 10_000;
 /** What all sliced responses share. */
 export interface SlicesWorld {
   readonly headers: Headers;
-  readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly answers: Answers;
 }
 
@@ -79,7 +78,7 @@ class SlicedRange {
   /** @throws KvError if the revision cannot be read. */
   readonly #open: () => RangeCursor;
   readonly #headers: Headers;
-  readonly #clock: Clock;
+  readonly #scheduler: Scheduler;
   readonly #reservation: AnswerReservation;
   readonly #end: SlicesEnd;
   /** Undefined before the first slice. */
@@ -91,13 +90,13 @@ class SlicedRange {
   #hasStarted = false;
   #cancelled = false;
 
-  constructor(call: UnaryCall, open: () => RangeCursor, { headers, clock, answers }: SlicesWorld, end: SlicesEnd) {
+  constructor(call: UnaryCall, open: () => RangeCursor, { headers, scheduler, answers }: SlicesWorld, end: SlicesEnd) {
     this.#call = call;
     this.#open = open;
     this.#headers = headers;
-    this.#clock = clock;
+    this.#scheduler = scheduler;
     // A thousand responses can get room together.
-    this.#reservation = answers.open(() => SharedTurns.of(clock).start(this.#slice));
+    this.#reservation = answers.open(() => scheduler.clients.start(this.#slice));
     this.#end = end;
   }
 
@@ -112,7 +111,7 @@ class SlicedRange {
   readonly #slice = (): void => {
     if (this.#cancelled) return;
     try {
-      const turn = new TurnBudget(this.#clock, turnBudgetMs);
+      const turn = new TurnBudget(this.#scheduler.clock, budgets.slice);
       const cursor = (this.#cursor ??= this.#open());
       for (;;) {
         const slice = cursor.step(keysPerLook, bytesPerLook);
@@ -123,7 +122,7 @@ class SlicedRange {
         this.#partBytes += rows.length;
         if (!this.#reserve(this.#partBytes + cursor.heldBytes)) return;
         if (!turn.isOver) continue;
-        SharedTurns.of(this.#clock).continue(this.#slice);
+        this.#scheduler.clients.continue(this.#slice);
         return;
       }
       this.#finish(cursor);

@@ -109,7 +109,7 @@ export class StepQueue {
 
   #run(): void {
     this.#isScheduled = false;
-    const budget = new TurnBudget(this.#clock, turnBudgetMs, guaranteedMs);
+    const budget = new TurnBudget(this.#clock, { ms: turnBudgetMs, leastMs: guaranteedMs });
     do {
       const queue = [this.#outcomes, this.#responses].find(({ length }) => length > 0) ?? this.#requests;
       if (queue.first === undefined) return;

@@ -2,15 +2,13 @@ import { failCall } from "@quorate/calls";
 import { createHash, type Hash } from "node:crypto";
 import { encodeSnapshotResponse, KvError, MaintenanceMethods, startWriter } from "@quorate/api";
 import type { BackendSnapshot } from "@quorate/backend";
-import { LogLimit, SharedTurns, type StreamCall, type Timer, TurnBudget } from "@quorate/base";
+import { budgets, LogLimit, type StreamCall, type Timer, TurnBudget } from "@quorate/base";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 
 /** Size of the pieces that etcd sends. */
 const blobBytes = 32 * 1024;
 /** Bytes per read from the database file. */
 const readBytes = 8 * blobBytes;
-/** Maximum time per turn of the event loop for reading, hashing and sending. */
-const turnMs = 1;
 
 /** Maximum number of snapshots that clients read at a time. Each needs about 400 KiB of memory. */
 const snapshotsMax = 64;
@@ -88,7 +86,7 @@ class DatabaseStream {
     if (this.#isOver) return;
     this.#isUnread = false;
     try {
-      const budget = new TurnBudget(this.#context.clock, turnMs);
+      const budget = new TurnBudget(this.#context.clock, budgets.backup);
       while (this.#sent < this.size) {
         // `onDrain` calls this method again.
         if (!this.#sendBlob()) {
@@ -96,7 +94,7 @@ class DatabaseStream {
           return;
         }
         if (budget.isOver) {
-          SharedTurns.of(this.#context.clock).continue(this.send);
+          this.#context.scheduler.clients.continue(this.send);
           return;
         }
       }
@@ -161,7 +159,7 @@ export function registerSnapshot(routes: ServiceRoutes, shared: CallContext): vo
       database = new DatabaseStream(context, stream, () => reading.delete(stream));
       context.logger.log("info", "sending database snapshot to client", { "total-bytes": database.size });
       stream.onDrain(database.send);
-      SharedTurns.of(context.clock).start(database.send);
+      context.scheduler.clients.start(database.send);
     };
     const fail = (error: unknown): void => {
       close();

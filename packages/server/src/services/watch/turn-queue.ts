@@ -22,7 +22,7 @@ export class TurnQueue {
 
   #budgetOfTurn(): TurnBudget {
     if (this.#budget === undefined) {
-      this.#budget = new TurnBudget(this.#clock, turnBudgetMs);
+      this.#budget = new TurnBudget(this.#clock, { ms: turnBudgetMs });
       this.#clock.nextTurn(() => {
         this.#budget = undefined;
       });

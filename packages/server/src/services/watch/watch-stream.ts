@@ -5,7 +5,7 @@ import {
   type WatchRequest,
   type WatchResponse,
 } from "@quorate/api";
-import { IdMap, type Random, type StreamCall, type Timer, TurnBudget } from "@quorate/base";
+import { budgets, IdMap, type Random, type StreamCall, type Timer, TurnBudget } from "@quorate/base";
 import type { EventBatch, WatchChannel, Watcher, WatchRefusal, WatchSink } from "@quorate/watch";
 import type { CallContext } from "../../calls/context.ts";
 import type { EncodedHeaders, Headers } from "../../calls/header.ts";
@@ -18,8 +18,6 @@ const noWatcher = -1;
 const Filter = { noPut: 0, noDelete: 1 } as const;
 /** A key or range end of this single byte has a special meaning. */
 const zeroKey: Uint8Array = Uint8Array.of(0);
-/** Time budget for progress notifications of one stream in one turn. */
-const notifyBudgetMs = 1;
 const refusals: Readonly<Record<WatchRefusal, string>> = {
   emptyRange: "mvcc: watcher range is empty",
   longKey: "the key of a watch can have at most 64 KiB",
@@ -233,7 +231,7 @@ export class WatchStream implements WatchSink {
   /** Notifies quiet watchers until the time budget of the turn is used, and the others in later turns. */
   #notifySome(watchers: Iterator<Notified>): void {
     const { clock, member } = this.#parts.context;
-    const budget = new TurnBudget(clock, notifyBudgetMs);
+    const budget = new TurnBudget(clock, budgets.progressNotifications);
     // Stop while the client does not read, or notifications would pile up.
     while (!this.#isClosed && !this.#isUnread) {
       const next = watchers.next();

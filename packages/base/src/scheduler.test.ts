@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { runInSharedTurns, SharedTurns } from "./shared-turns.ts";
+import { newScheduler } from "./scheduler.ts";
 import type { Steps } from "./steps.ts";
 import { VirtualClock } from "./testing/index.ts";
 
@@ -35,34 +35,35 @@ function* steps(clock: BusyClock, count: number): Steps<number> {
 
 test("long work of a hundred callers shares the time of each turn", async () => {
   const clock = new BusyClock();
-  const works = Array.from({ length: 100 }, (_, i) => runInSharedTurns(clock, 2, steps(clock, 1 + (i % 10))));
+  const { clients } = newScheduler(clock);
+  const works = Array.from({ length: 100 }, (_, i) => clients.run(steps(clock, 1 + (i % 10))));
   expect(await clock.finish(Promise.all(works))).toEqual(Array.from({ length: 100 }, (_, i) => 1 + (i % 10)));
   expect(Math.max(...clock.turnsMs)).toBeLessThanOrEqual(8);
 });
 
 test("small work is done at once if the turn has time for it", () => {
   const clock = new BusyClock();
+  const { clients } = newScheduler(clock);
   const done: number[] = [];
-  for (let i = 0; i < 3; i++) SharedTurns.of(clock).start(() => done.push(i));
+  for (let i = 0; i < 3; i++) clients.start(() => done.push(i));
   expect(done).toEqual([0, 1, 2]);
 });
 
 test("work that throws does not stop the work of others", async () => {
   const clock = new BusyClock();
+  const { clients } = newScheduler(clock);
   function* faulty(): Steps<number> {
     clock.spend(5);
     yield;
     throw new Error("faulty");
   }
-  const results = Promise.allSettled([
-    runInSharedTurns(clock, 2, faulty()),
-    runInSharedTurns(clock, 2, steps(clock, 4)),
-  ]);
+  const results = Promise.allSettled([clients.run(faulty()), clients.run(steps(clock, 4))]);
   expect((await clock.finish(results)).map(({ status }) => status)).toEqual(["rejected", "fulfilled"]);
 });
 
 test("only 16 jobs have begun at a time, because they keep their results in memory", async () => {
   const clock = new BusyClock();
+  const { clients } = newScheduler(clock);
   let begun = 0;
   let most = 0;
   function* job(): Steps<void> {
@@ -71,6 +72,6 @@ test("only 16 jobs have begun at a time, because they keep their results in memo
     for (let i = 0; i < 10; i++) yield;
     begun -= 1;
   }
-  await clock.finish(Promise.all(Array.from({ length: 100 }, () => runInSharedTurns(clock, -1, job()))));
+  await clock.finish(Promise.all(Array.from({ length: 100 }, () => clients.run(job(), { ms: -1 }))));
   expect([begun, most]).toEqual([0, 16]);
 });
