@@ -75,3 +75,18 @@ test("only 16 jobs have begun at a time, because they keep their results in memo
   await clock.finish(Promise.all(Array.from({ length: 100 }, () => clients.run(job(), { ms: -1 }))));
   expect([begun, most]).toEqual([0, 16]);
 });
+
+test("requests that arrive in one turn share a time limit, and the others run in order in later turns", async () => {
+  const clock = new BusyClock();
+  const { watchRequests } = newScheduler(clock);
+  const done: number[] = [];
+  for (let i = 0; i < 12; i++) {
+    watchRequests.start(() => {
+      done.push(i);
+      clock.spend(1);
+    });
+  }
+  await clock.settle();
+  expect(done).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
+  expect(clock.turnsMs.filter((ms) => ms > 0)).toEqual([5, 5, 2]);
+});

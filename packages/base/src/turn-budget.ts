@@ -38,6 +38,8 @@ export const budgets = {
   lanes: {
     /** Long work for clients, such as large ranges, and the end of thousands of calls. */
     clients: { ms: 4, leastMs: 1, jobsMax: 16 },
+    /** Thousands of requests of watch streams can arrive in one turn. */
+    watchRequests: { ms: 4 },
   },
 } as const;
 

@@ -9,7 +9,6 @@ import { budgets, IdMap, type Random, type StreamCall, type Timer, TurnBudget } 
 import type { EventBatch, WatchChannel, Watcher, WatchRefusal, WatchSink } from "@quorate/watch";
 import type { CallContext } from "../../calls/context.ts";
 import type { EncodedHeaders, Headers } from "../../calls/header.ts";
-import type { TurnQueue } from "./turn-queue.ts";
 import type { WatchOptions } from "./watch-options.ts";
 
 /** `watch_id` of responses that belong to no watcher: a refusal, or progress of the whole stream. */
@@ -31,7 +30,6 @@ interface SharedParts {
   readonly headers: Headers;
   readonly encoded: EncodedHeaders;
   readonly random: Random;
-  readonly turns: TurnQueue;
   readonly options: WatchOptions;
 }
 
@@ -80,13 +78,14 @@ export class WatchStream implements WatchSink {
   // Requests
 
   take(request: WatchRequest): void {
-    if (!this.#parts.turns.isFull) {
+    const lane = this.#parts.context.scheduler.watchRequests;
+    if (lane.tryStart()) {
       this.#handle(request);
       return;
     }
     this.#hasWaiting = true;
     this.#stream.pause();
-    this.#parts.turns.add(() => {
+    lane.continue(() => {
       if (this.#isClosed) return;
       this.#hasWaiting = false;
       this.#handle(request);

@@ -3,7 +3,6 @@ import type { Random } from "@quorate/base";
 import { failCall } from "@quorate/calls";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { EncodedHeaders } from "../../calls/header.ts";
-import { TurnQueue } from "./turn-queue.ts";
 import type { WatchOptions } from "./watch-options.ts";
 import { WatchStream } from "./watch-stream.ts";
 
@@ -15,8 +14,7 @@ export function registerWatch(
   options: WatchOptions,
 ): void {
   const { headers, streams } = context;
-  const turns = new TurnQueue(context.clock);
-  const shared = { context, headers, turns, encoded: new EncodedHeaders(headers), random, options };
+  const shared = { context, headers, encoded: new EncodedHeaders(headers), random, options };
   routes.stream(WatchMethods.watch, (stream) => {
     const watch = new WatchStream(stream, shared);
     streams.add(stream, (error) => {
