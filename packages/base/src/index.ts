@@ -19,7 +19,6 @@ export * from "./scheduler.ts";
 export * from "./shared-result.ts";
 export * from "./steps.ts";
 export * from "./turn-budget.ts";
-export * from "./turn-gate.ts";
 export * from "./typed-text.ts";
 export * from "./sparse-bytes.ts";
 export * from "./integer-map.ts";

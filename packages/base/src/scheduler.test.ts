@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { newScheduler } from "./scheduler.ts";
+import { Lane, newScheduler } from "./scheduler.ts";
 import type { Steps } from "./steps.ts";
 import { VirtualClock } from "./testing/index.ts";
 
@@ -89,4 +89,20 @@ test("requests that arrive in one turn share a time limit, and the others run in
   await clock.settle();
   expect(done).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
   expect(clock.turnsMs.filter((ms) => ms > 0)).toEqual([5, 5, 2]);
+});
+
+test("a lane lets only its number of callers enter in each turn, also after an idle time", async () => {
+  const clock = new VirtualClock();
+  const lane = new Lane(clock, { startsMax: 3 });
+  for (let round = 0; round < 2; round++) {
+    const entries = Array.from({ length: 7 }, () => lane.enter());
+    let entered = entries.filter((entry) => entry === undefined).length;
+    const turns = [entered];
+    for (const entry of entries) void entry?.then(() => (entered += 1));
+    // This runs after the lane in each turn, but before the callers of this turn have continued.
+    const look = (): void => void (turns.push(entered) < 4 && clock.nextTurn(look));
+    clock.nextTurn(look);
+    await clock.settle();
+    expect(turns).toEqual([3, 3, 6, 7]);
+  }
 });

@@ -46,6 +46,11 @@ export class Lane {
     this.#schedule();
   }
 
+  /** @returns undefined if the caller may work now. Otherwise it must wait for this promise. */
+  enter(): Promise<void> | undefined {
+    return this.tryStart() ? undefined : new Promise((resolve) => this.continue(resolve));
+  }
+
   /** Does a job in as many turns as it needs. @param slice its time in one turn. */
   run<T>(steps: Steps<T>, slice: Budget = budgets.slice): Promise<T> {
     return new Promise((resolve, reject) => {

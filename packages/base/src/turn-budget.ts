@@ -40,6 +40,9 @@ export const budgets = {
     clients: { ms: 4, leastMs: 1, jobsMax: 16 },
     /** Thousands of requests of watch streams can arrive in one turn. */
     watchRequests: { ms: 4 },
+    renewals: { startsMax: 128 },
+    /** The parts of large posted messages. */
+    posts: { startsMax: 1 },
   },
 } as const;
 

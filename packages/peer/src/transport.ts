@@ -1,5 +1,15 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { type Clock, hexId, type Logger, type MemberId, noMember, type RateLimit, type Timer } from "@quorate/base";
+import {
+  type Clock,
+  hexId,
+  type Logger,
+  type MemberId,
+  newScheduler,
+  noMember,
+  type RateLimit,
+  type Scheduler,
+  type Timer,
+} from "@quorate/base";
 import { HostLookups } from "@quorate/platform";
 import { type Message, MessageType } from "@quorate/raft";
 import { PeerActivity } from "./dialing/activity.ts";
@@ -27,6 +37,8 @@ const remotePostsMax = 16;
 
 export interface PeerTransportOptions extends DialSettings {
   readonly clock: Clock;
+  /** The scheduler of the process, with the same clock. By default, the transport has its own. */
+  readonly scheduler?: Scheduler;
   readonly logger: Logger;
   /** The time limit for a connection to a peer. In etcd it is 1 s plus the election timeout. */
   readonly dialTimeoutMs: number;
@@ -54,6 +66,7 @@ interface RemoteRecord {
 export class PeerTransport {
   readonly #host: PeerHost;
   readonly #options: PeerTransportOptions;
+  readonly #scheduler: Scheduler;
   readonly #limits: PeerLimits;
   readonly #dialer: Dialer;
   readonly #remoteDialer: Dialer;
@@ -70,6 +83,7 @@ export class PeerTransport {
   constructor(host: PeerHost, options: PeerTransportOptions) {
     this.#host = host;
     this.#options = options;
+    this.#scheduler = options.scheduler ?? newScheduler(options.clock);
     this.#limits = { ...defaultLimits, ...options.limits };
     const { dialTimeoutMs, tls, localAddress } = options;
     const dial = { dialTimeoutMs, tls, localAddress };
@@ -83,6 +97,7 @@ export class PeerTransport {
       host,
       refusals: this.#refusals,
       clock: options.clock,
+      scheduler: this.#scheduler,
       logger: options.logger,
       limits: this.#limits,
       peer: (id) => this.#peers.get(id)?.peer,

@@ -95,6 +95,7 @@ export class QuorateServer {
     });
     this.#transport = new PeerTransport(host, {
       clock: ports.clock,
+      scheduler: ports.scheduler,
       logger: new LogLimit(logger.for("rafthttp/transport.go:1"), ports.clock),
       dialTimeoutMs: 1000 + config.electionTimeoutMs,
       onRoundTrip: metrics.peers.onRoundTrip,

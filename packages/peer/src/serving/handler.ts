@@ -10,8 +10,8 @@ import {
   plainAddress,
   RateLimit,
   RepeatFilter,
+  type Scheduler,
   type Term,
-  TurnGate,
   toMemberId,
 } from "@quorate/base";
 import { decodeInParts, type Message, MessageType } from "@quorate/raft";
@@ -76,6 +76,7 @@ const raisesTerm = ({ type, term }: Message, own: Term): boolean => term > own |
 export interface HandlerContext {
   readonly host: PeerHost;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly limits: PeerLimits;
   readonly refusals: RefusalLog;
@@ -104,8 +105,6 @@ export class PeerHandler {
   /** Snapshots that are being received or checked. A check continues when another upload takes the place of this one. */
   readonly #unfinishedSnapshots: (string | undefined)[] = [];
   readonly #raises: RateLimit;
-  /** Passes one part of one large posted message to Raft per turn. */
-  readonly #postedParts: TurnGate;
   /** Anybody can cause these log lines. */
   readonly #repeats: RepeatFilter;
 
@@ -116,7 +115,6 @@ export class PeerHandler {
     this.#memory = new UploadMemory(limits.postBytesMax);
     this.#leaseAnswers = new UnreadAnswers(limits.leaseAnswerBytesMax);
     this.#snapshots = new UploadSlots(clock, limits.snapshotsMax);
-    this.#postedParts = new TurnGate(clock, 1);
     this.#raises = new RateLimit(clock, raises.burst, raises.perSecond);
     this.#routes = new Map<string, readonly [string, Exchange]>([
       ["/raft", ["POST", (request, response) => this.#onMessage(request, response)]],
@@ -231,7 +229,7 @@ export class PeerHandler {
     const isLarge = bytes.length > smallPostBytes;
     let parts: ReturnType<typeof decodeInParts> | undefined;
     for (let isLast = false; !isLast; ) {
-      if (isLarge) await this.#postedParts.enter();
+      if (isLarge) await this.#context.scheduler.posts.enter();
       if (body.isAborted) throw new Error("the body was refused");
       let message: Message;
       try {

@@ -9,7 +9,7 @@ import {
   type LeaseKeepAliveRequest,
   LeaseMethods,
 } from "@quorate/api";
-import { type LeaseId, type StreamCall, TurnGate, type UnaryCall } from "@quorate/base";
+import type { LeaseId, StreamCall, UnaryCall } from "@quorate/base";
 import { failCall, type StreamListener } from "@quorate/calls";
 import type { Waiter } from "@quorate/member";
 import { type Outcome, RequestKind } from "@quorate/state";
@@ -18,8 +18,6 @@ import type { CallContext, ServiceRoutes } from "../calls/context.ts";
 const noLease = 0n as LeaseId;
 /** Maximum number of renewals of one stream that wait for an answer. Then the server stops reading from the client. */
 const renewalsMax = 1000;
-/** Maximum number of renewals of all streams that begin in one turn. */
-const renewalsPerTurn = 128;
 
 /** Answers a call after its request was applied. Creates no promise, because these calls are frequent. */
 function answerWhenApplied(
@@ -59,22 +57,19 @@ export function registerLease(routes: ServiceRoutes, context: CallContext): void
     const parts = await member.leases.list();
     return [encodeLeaseLeasesResponse({ header: headers.now() }), ...parts];
   });
-  const gate = new TurnGate(context.clock, renewalsPerTurn);
-  routes.stream(LeaseMethods.leaseKeepAlive, (stream) => new KeepAliveStream(stream, context, gate));
+  routes.stream(LeaseMethods.leaseKeepAlive, (stream) => new KeepAliveStream(stream, context));
 }
 
 /** A keep-alive stream. It answers renewals in the order of the requests. */
 class KeepAliveStream implements StreamListener<LeaseKeepAliveRequest> {
   readonly #stream: StreamCall;
   readonly #context: CallContext;
-  readonly #gate: TurnGate;
   readonly #controller = new AbortController();
   #ids: LeaseId[] = [];
   #isRunning = false;
   #isHalfClosed = false;
 
-  constructor(stream: StreamCall, context: CallContext, gate: TurnGate) {
-    this.#gate = gate;
+  constructor(stream: StreamCall, context: CallContext) {
     this.#stream = stream;
     this.#context = context;
     this.#stream.onDrain(() => this.#go());
@@ -104,7 +99,7 @@ class KeepAliveStream implements StreamListener<LeaseKeepAliveRequest> {
       this.#ids = [];
       this.#stream.resume();
       for (const id of ids) {
-        const later = this.#gate.enter();
+        const later = this.#context.scheduler.renewals.enter();
         if (later !== undefined) await later;
         if (this.#controller.signal.aborted) return;
         const header = this.#context.headers.now();
