@@ -1,5 +1,6 @@
-import { expect, test, vi } from "vitest";
-import { inGroups, PartMeter, runAtOnce, runInTurns, type Steps } from "./steps.ts";
+import { expect, test } from "vitest";
+import { Lane } from "./scheduler.ts";
+import { inGroups, PartMeter, runAtOnce, type Steps } from "./steps.ts";
 import { VirtualClock } from "./testing/index.ts";
 
 test("a part ends after enough work, also if most of it was counted where the work could not pause", () => {
@@ -22,12 +23,15 @@ test("work in parts continues in the next turn after its time in this turn is ov
   const clock = new VirtualClock();
   let nowMs = 0;
   clock.nowMs = () => nowMs;
-  const turns = vi.spyOn(clock, "nextTurn");
+  const turnsMs: number[] = [];
+  const look = (): void => void (turnsMs.push(nowMs) < 3 && clock.nextTurn(look));
+  clock.nextTurn(look);
   const items = Array.from({ length: 3500 }, (_, i) => i);
   const lengths = inGroups(items, (group) => {
     nowMs += 2;
     return group.length;
   });
-  expect(await clock.finish(runInTurns(clock, 3, lengths))).toEqual([1000, 1000, 1000, 500]);
-  expect(turns).toHaveBeenCalledTimes(1);
+  expect(await clock.finish(new Lane(clock, {}).run(lengths, { ms: 3 }))).toEqual([1000, 1000, 1000, 500]);
+  await clock.settle();
+  expect(turnsMs).toEqual([4, 8, 8]);
 });

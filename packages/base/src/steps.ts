@@ -1,6 +1,3 @@
-import type { Clock } from "./ports.ts";
-import { TurnBudget } from "./turn-budget.ts";
-
 /** Work in parts. It yields after each part, so that other work can run before the next one. */
 export type Steps<T> = Generator<undefined, T, undefined>;
 
@@ -9,18 +6,6 @@ export function runAtOnce<T>(steps: Steps<T>): T {
   for (;;) {
     const next = steps.next();
     if (next.done === true) return next.value;
-  }
-}
-
-/** Does the work in as many turns of the event loop as it needs. @param ownMs time for this work in one turn. */
-export async function runInTurns<T>(clock: Clock, ownMs: number, steps: Steps<T>): Promise<T> {
-  for (;;) {
-    const budget = new TurnBudget(clock, { ms: ownMs });
-    do {
-      const next = steps.next();
-      if (next.done === true) return next.value;
-    } while (!budget.isOver);
-    await new Promise<void>((resolve) => clock.nextTurn(resolve));
   }
 }
 

@@ -43,6 +43,10 @@ export const budgets = {
     renewals: { startsMax: 128 },
     /** The parts of large posted messages. */
     posts: { startsMax: 1 },
+    /** What other members send: large frames, databases and lists of members. Clients cannot use up its time. */
+    peers: { ms: 4 },
+    /** Opening a database. */
+    restore: { ms: 4 },
   },
 } as const;
 

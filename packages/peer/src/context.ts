@@ -1,4 +1,4 @@
-import type { Clock, Logger, MemberId, RateLimit } from "@quorate/base";
+import type { Clock, Logger, MemberId, RateLimit, Scheduler } from "@quorate/base";
 import type { PeerActivity } from "./dialing/activity.ts";
 import type { Dialer } from "./dialing/dialer.ts";
 import type { PeerHost } from "./host.ts";
@@ -20,6 +20,7 @@ export interface PeerContext {
   /** Whether the peer is a known member. Otherwise, anybody can have sent its ID and URLs. */
   readonly isMember: boolean;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly limits: PeerLimits;
   readonly dialer: Dialer;

@@ -1,4 +1,4 @@
-import { hexId, type MemberId, toMemberId, utf8Decode } from "@quorate/base";
+import { hexId, type MemberId, newScheduler, toMemberId, utf8Decode } from "@quorate/base";
 import type { TlsPolicy } from "@quorate/platform";
 import { Certificates } from "@quorate/platform/testing";
 import { type Message, MessageType, newEntry } from "@quorate/raft";
@@ -8,7 +8,7 @@ import { streamsOf, type TestMember } from "./testing/cluster.ts";
 import { FakeHost, MemoryLogger, processClock } from "./testing/fake-host.ts";
 import { LogReader } from "./testing/follower.ts";
 import { messageWith } from "./testing/messages.ts";
-import { EtcdProcess, freePort, installedEtcds, type RealEtcd } from "./testing/real-etcd.ts";
+import { EtcdProcess, installedEtcds, type RealEtcd } from "./testing/real-etcd.ts";
 import { PeerTransport } from "./transport.ts";
 
 const cleanups: (() => Promise<void> | void)[] = [];
@@ -30,7 +30,12 @@ async function joinAsLearner(etcd: EtcdProcess, tls?: TlsPolicy): Promise<Joined
   const url = `${tls === undefined ? "http" : "https"}://127.0.0.1:${await freePort()}`;
   const secure = tls === undefined ? {} : { tls };
   etcd.ctl("member", "add", "ours", `--peer-urls=${url}`, "--learner");
-  const cluster = await fetchMembers([etcd.peerUrl], { timeoutMs: 2_000, logger, clock: processClock, ...secure });
+  const cluster = await fetchMembers([etcd.peerUrl], {
+    timeoutMs: 2_000,
+    logger,
+    scheduler: newScheduler(processClock),
+    ...secure,
+  });
   const ours = cluster.members.find((member) => member.peerUrls.includes(url));
   const theirs = cluster.members.find((member) => member.peerUrls.includes(etcd.peerUrl));
   expect(ours?.isLearner).toBe(true);
@@ -105,7 +110,7 @@ describe.each(installedEtcds())("the peer protocol with etcd $version", (real) =
   test("etcd is found by its own ID at its peer URL, and not by the ID of another member", async () => {
     const etcd = await startEtcd(real);
     const { host } = await joinAsLearner(etcd);
-    const options = { timeoutMs: 2_000, logger: new MemoryLogger(), clock: processClock };
+    const options = { timeoutMs: 2_000, logger: new MemoryLogger(), scheduler: newScheduler(processClock) };
     const { clusterId, members } = await fetchMembers([etcd.peerUrl], options);
     const theirs = members.find(({ peerUrls }) => peerUrls.includes(etcd.peerUrl))?.id ?? toMemberId(0n);
     const at = (memberId: MemberId): Promise<string | undefined> =>

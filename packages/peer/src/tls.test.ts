@@ -1,3 +1,4 @@
+import { newScheduler } from "@quorate/base";
 import { once } from "node:events";
 import { type AddressInfo, connect as connectPlain, createServer } from "node:net";
 import { connect } from "node:tls";
@@ -35,7 +36,7 @@ async function start(id: bigint, tls: TlsPolicy): Promise<TestMember> {
 
 /** Requests the members from a member with these TLS settings. Returns them or the error. */
 const asks = (url: string, tls: TlsPolicy): Promise<unknown> =>
-  fetchMembers([url], { tls, timeoutMs: 3_000, logger: new MemoryLogger(), clock: processClock });
+  fetchMembers([url], { tls, timeoutMs: 3_000, logger: new MemoryLogger(), scheduler: newScheduler(processClock) });
 
 test("members with certificates of the same authority connect in both directions", async () => {
   const [a, b] = [await start(0xa1n, certificates.policy("good")), await start(0xb2n, certificates.policy("good"))];

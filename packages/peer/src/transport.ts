@@ -252,6 +252,7 @@ export class PeerTransport {
       peerId,
       isMember,
       clock,
+      scheduler: this.#scheduler,
       logger,
       limits,
       dialer: isMember ? this.#dialer : this.#remoteDialer,

@@ -1,4 +1,4 @@
-import { type Clock, hexId, silentLogger } from "@quorate/base";
+import { hexId, type Scheduler, silentLogger } from "@quorate/base";
 import { BootError, type Storage } from "@quorate/member";
 import { type DialSettings, fetchMembers, findRunning, type QueryOptions } from "@quorate/peer";
 import { etcdVersion, type ServerConfig } from "./flags/index.ts";
@@ -19,7 +19,7 @@ export async function checkRunsOnce(
   config: ServerConfig,
   storage: Storage,
   dial: DialSettings,
-  clock: Clock,
+  scheduler: Scheduler,
 ): Promise<void> {
   const { memberId, clusterId, machine } = storage;
   const members = machine.membership.list();
@@ -32,7 +32,7 @@ export async function checkRunsOnce(
   const told = members
     .filter(({ id }) => id !== memberId)
     .map(async ({ peerUrls }) => {
-      const remote = await fetchMembers(peerUrls, { ...options, clock });
+      const remote = await fetchMembers(peerUrls, { ...options, scheduler });
       return remote.members.find(({ id }) => id === memberId)?.peerUrls ?? [];
     });
   const elsewhere = Promise.any(told).then(

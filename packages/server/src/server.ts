@@ -187,15 +187,16 @@ export class QuorateServer {
     const clock = new NodeClock();
     const metrics = new ServerMetrics(slowMs, slowRequestLog(logger, clock, slowMs));
     clock.onTurn = (ms) => metrics.loop.onTurn(ms);
+    const scheduler = newScheduler(clock);
     const ports: MemberPorts = {
       clock,
-      scheduler: newScheduler(clock),
+      scheduler,
       random: new NodeRandom(),
       disk: new NodeDisk(() =>
         logger.log("warn", "locked the data directory without flock", { advice: noFlockAdvice }),
       ),
       logger: logger.for("etcdserver/server.go:1", "raft"),
-      directory: createDirectory(clock, logger, dial) satisfies ClusterDirectory,
+      directory: createDirectory(scheduler, logger, dial) satisfies ClusterDirectory,
       observer: metrics.store.observer,
     };
     warnOfMode(config.dataDir, ports.disk, logger);
@@ -210,7 +211,7 @@ export class QuorateServer {
     });
     const storage = await Storage.open(options, { ...ports, logger, ...(joiner && { joiner }) });
     try {
-      await checkRunsOnce(config, storage, dial, clock);
+      await checkRunsOnce(config, storage, dial, scheduler);
       await defragmentAtStart(storage, logger, config.bootstrapDefragThresholdMegabytes);
       if (config.featureGates.InitialCorruptCheck && !isNew) await checkInitialData(storage, logger, dial);
     } catch (error) {

@@ -1,15 +1,14 @@
 import { Backend, type Bucket } from "@quorate/backend";
 import {
   budgets,
-  type Clock,
   CorruptError,
   DiskError,
   InvariantError,
   type LogIndex,
   LongStep,
-  runInTurns,
+  type Scheduler,
+  type Steps,
   type Term,
-  TurnBudget,
   utf8Encode,
 } from "@quorate/base";
 import { mainOf, MvccStore, type RowStore } from "@quorate/mvcc";
@@ -27,8 +26,7 @@ import {
 import { CompactionRunner } from "./compaction-runner.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
 
-/** Time for a restore in one turn of the loop. It is checked after this number of rows. */
-const restoreTurnMs = 4;
+/** The time of a restore is checked after this number of rows. */
 const restoreRowsPerStep = 500;
 
 /** Returns the tables of a database, one per bucket. Creates missing buckets. */
@@ -87,8 +85,6 @@ export function rowsOf(backend: Backend): RowStore {
   };
 }
 
-export const turn = (clock: Clock): Promise<void> => new Promise((resolve) => clock.nextTurn(resolve));
-
 export interface State {
   readonly backend: Backend;
   readonly machine: StateMachine;
@@ -143,7 +139,7 @@ export async function openState(
     const tables = tablesOf(backend);
     const store = new MvccStore(rowsOf(backend), tables.meta, { logger, hashCompactions: true });
     const machine = new StateMachine(tables, store, machineOptions);
-    await runInTurns(clock, restoreTurnMs, machine.load());
+    await ports.scheduler.restore.run(machine.load(), budgets.restore);
     return { backend, machine, compaction: new CompactionRunner(store, clock, options, () => backend.isFull) };
   } catch (error) {
     await backend.close();
@@ -168,25 +164,25 @@ export function newestRevision({ batch }: Backend): number {
 /** Rebuilds the key index from the database, in turns that are short enough for heartbeats. */
 export async function restore(
   { machine, backend }: Pick<State, "machine" | "backend">,
-  { clock, logger }: MemberPorts,
+  { clock, scheduler, logger }: MemberPorts,
   check: () => void = () => undefined,
 ): Promise<void> {
   const newest = newestRevision(backend);
   const progress = new LongStep(clock, logger, "building the key index", "revisions");
   const job = machine.store.restore();
-  let budget = new TurnBudget(clock, budgets.restore);
-  try {
-    while (!job.step(restoreRowsPerStep)) {
-      if (!budget.isOver) continue;
-      progress.progress(job.revision, newest);
-      await turn(clock);
-      check();
-      budget = new TurnBudget(clock, budgets.restore);
+  function* steps(): Steps<number> {
+    try {
+      while (!job.step(restoreRowsPerStep)) {
+        progress.progress(job.revision, newest);
+        yield;
+        check();
+      }
+    } finally {
+      progress.end();
     }
-  } finally {
-    progress.end();
+    return yield* machine.leases.attachAll(job.leasedKeys());
   }
-  const orphans = await runInTurns(clock, restoreTurnMs, machine.leases.attachAll(job.leasedKeys()));
+  const orphans = await scheduler.restore.run(steps(), budgets.restore);
   check();
   if (orphans > 0) logger.log("warn", "failed to attach keys to leases that do not exist", { keys: orphans });
 }
@@ -203,22 +199,19 @@ export async function restoreOrClose(state: State, ports: MemberPorts, check: ()
   }
 }
 
-/** Time for decoding the members of a snapshot in one turn. */
-const decodeMs = 2;
-
 /**
  * Completes the state of a database that was received with a snapshot. etcd 3.4 and 3.5 send the members in the v2
  * store of the snapshot.
  */
 export async function adoptSnapshot(
   machine: StateMachine,
-  clock: Clock,
+  scheduler: Scheduler,
   data: Uint8Array,
   index: LogIndex,
   term: Term,
   confState: ConfState,
 ): Promise<void> {
-  const v2 = await runInTurns(clock, decodeMs, decodeV2StoreInParts(data));
+  const v2 = await scheduler.peers.run(decodeV2StoreInParts(data));
   if (v2 !== undefined) machine.membership.replaceUnlessEqual(v2.members, v2.removed, v2.clusterVersion);
   if (machine.appliedState.index < index) machine.appliedState.advance(index, term);
   machine.membership.adoptConfState(confState);

@@ -1,5 +1,5 @@
 import { decodeAlarmMember, leasepb } from "@quorate/api";
-import { copyBytes, CorruptError, type LogIndex, runInTurns, type Steps } from "@quorate/base";
+import { copyBytes, CorruptError, type LogIndex, type Steps } from "@quorate/base";
 import { checkRows, MvccStore } from "@quorate/mvcc";
 import type { Snapshot } from "@quorate/raft";
 import { AppliedState, eachRow, type MemberRecord, parseMemberJson, StateMachine, type Tables } from "@quorate/state";
@@ -26,9 +26,6 @@ export interface DatabaseFiles {
   readonly databasePath: string;
   readonly events: () => StorageEvents;
 }
-
-/** Time in one turn for checking the rows of a received database. */
-const checkTurnMs = 2;
 
 /** A database with more leases, removed members or alarms would exhaust the memory at each start. */
 const rowsMax = { leases: 15_000_000, removedMembers: 1_000_000, alarms: 2_000_000 } as const;
@@ -88,11 +85,11 @@ export async function checkReceivedDatabase(
         `the received database contains entries up to ${applied}, but its snapshot ${index}`,
       );
     }
-    const members = await runInTurns(ports.clock, checkTurnMs, membersOf(tables));
+    const members = await ports.scheduler.peers.run(membersOf(tables));
     const fault = clusterFault({ members, clusterVersion: membership.clusterVersion });
     if (fault !== undefined) throw new CorruptError(path, `the received database cannot be used: ${fault}`);
-    await runInTurns(ports.clock, checkTurnMs, checkLeasesAndAlarms(tables));
-    return await runInTurns(ports.clock, checkTurnMs, checkRows(rowsOf(backend), tables.meta));
+    await ports.scheduler.peers.run(checkLeasesAndAlarms(tables));
+    return await ports.scheduler.peers.run(checkRows(rowsOf(backend), tables.meta));
   } finally {
     await backend.close();
   }
@@ -146,7 +143,7 @@ export async function openReceivedDatabase(
   const state = await openState(options, ports, databasePath, events);
   try {
     const { index, term, confState } = metadata;
-    await adoptSnapshot(state.machine, ports.clock, data, index, term, confState);
+    await adoptSnapshot(state.machine, ports.scheduler, data, index, term, confState);
   } catch (error) {
     await state.backend.close();
     throw error;

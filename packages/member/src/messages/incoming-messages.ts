@@ -1,12 +1,8 @@
-import { runInTurns } from "@quorate/base";
 import { type Message, type MessageChannel, MessageType } from "@quorate/raft";
 import { CheckQueue } from "./check-queue.ts";
 import { type CheckContext, contentBytes, contentFault, isLongCheck, messageFault } from "./message-checks.ts";
 import type { Storage } from "../data-dir/index.ts";
 import type { MemberParts } from "../parts.ts";
-
-/** Time for checking large messages in one turn. */
-const checkMs = 2;
 
 /** Why a message was refused. Undefined if it was accepted or ignored. */
 export type Refusal = string | undefined;
@@ -41,8 +37,8 @@ export class IncomingMessages {
   }
 
   async #checkLong(message: Message, channel: MessageChannel, badge: string | undefined): Promise<Refusal> {
-    const { clock } = this.#parts.context;
-    const fault = await runInTurns(clock, checkMs, contentFault(message, this.#contextFor(channel)));
+    const { scheduler } = this.#parts.context;
+    const fault = await scheduler.peers.run(contentFault(message, this.#contextFor(channel)));
     return fault === undefined ? this.#step(message, channel, badge, true) : this.#refuse(message, fault);
   }
 

@@ -1,4 +1,4 @@
-import { toMemberId } from "@quorate/base";
+import { newScheduler, toMemberId } from "@quorate/base";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import {
   fetchDowngradeEnabled,
@@ -24,7 +24,7 @@ afterEach(() => scope.close());
 
 describe("queries to members", () => {
   const logger = new MemoryLogger();
-  const options = { timeoutMs: 2_000, logger, clock: processClock };
+  const options = { timeoutMs: 2_000, logger, clock: processClock, scheduler: newScheduler(processClock) };
 
   test("the members of a cluster are read from the first URL that responds, with IDs of 64 bits", async () => {
     const cluster = await fetchMembers([member.url, "http://127.0.0.1:1"], options);

@@ -1,11 +1,10 @@
 import {
-  type Clock,
   type ClusterId,
   errorText,
   hexId,
   type Logger,
   type MemberId,
-  runInTurns,
+  type Scheduler,
   toClusterId,
 } from "@quorate/base";
 import { Dialer, type DialSettings, type HttpAnswer } from "../dialing/dialer.ts";
@@ -58,14 +57,14 @@ export interface QueryAnswer {
  */
 export async function fetchMembers(
   peerUrls: readonly string[],
-  options: QueryOptions & { readonly clock: Clock },
+  options: QueryOptions & { readonly scheduler: Scheduler },
 ): Promise<PeerCluster> {
   const read = async ({ headers, bytes }: HttpAnswer): Promise<PeerCluster> => {
     const clusterId = parsePaddedId(headerOf(headers, clusterIdHeader) ?? "");
     if (clusterId === undefined) throw new Error("the response has no cluster ID");
     return {
       clusterId: toClusterId(clusterId),
-      members: await runInTurns(options.clock, parseMs, parseMembers(bytes)),
+      members: await options.scheduler.peers.run(parseMembers(bytes)),
     };
   };
   const found = await firstOf([...peerUrls].sort(), "/members", options, { answerBytesMax: listBytesMax }, read);
@@ -194,8 +193,6 @@ export async function findRunning(
 
 /** The longest list of members. It has room for 30 members with the longest permitted URLs and names. */
 const listBytesMax = 1024 * 1024;
-/** Time for parsing such a list in one turn. */
-const parseMs = 2;
 
 interface QueryRequest {
   readonly method?: string;

@@ -1,5 +1,5 @@
 import type { ClientRequest, IncomingMessage } from "node:http";
-import { budgets, errorText, hexId, runInTurns, type Timer, TurnBudget } from "@quorate/base";
+import { budgets, errorText, hexId, type Timer, TurnBudget } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import { ResponseSplitter } from "./response-splitter.ts";
 import { inBackground, rethrowBug } from "../bugs.ts";
@@ -23,8 +23,6 @@ import { offersStreams, parseVersion, versionOfHeader } from "../version.ts";
 
 /** The limit for the text of a refusal. */
 const refusalBytesMax = 1024;
-/** Time budget for the rest of a message with very many entries in one turn. */
-const turnBudgetMs = 2;
 
 /** Why a stream ended or was not opened. After a `quiet` end, the peer still counts as reachable. */
 interface StreamEnd {
@@ -203,7 +201,7 @@ export class StreamReader {
       isFinishing = true;
       const { socket } = response;
       socket.pause();
-      const finished = runInTurns(this.#peer.clock, turnBudgetMs, parser.finish()).then(
+      const finished = this.#peer.scheduler.peers.run(parser.finish()).then(
         () => {
           isFinishing = false;
           socket.resume();
