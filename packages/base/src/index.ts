@@ -16,7 +16,7 @@ export * from "./random.ts";
 export * from "./rate-limit.ts";
 export * from "./repeat-filter.ts";
 export * from "./scheduler.ts";
-export * from "./shared-result.ts";
+export * from "./shared-runs.ts";
 export * from "./steps.ts";
 export * from "./turn-budget.ts";
 export * from "./typed-text.ts";

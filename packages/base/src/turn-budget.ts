@@ -47,6 +47,8 @@ export const budgets = {
     peers: { ms: 4 },
     /** Opening a database. */
     restore: { ms: 4 },
+    /** Callers that have waited together for one result. There can be thousands. */
+    waiters: { startsMax: 64 },
   },
 } as const;
 

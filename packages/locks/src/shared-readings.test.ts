@@ -6,11 +6,7 @@ import { SharedReadings } from "./shared-readings.ts";
 
 test("thousands of queues with names above 16 KiB and of the same length do not slow down each other", async () => {
   const clock = new VirtualClock();
-  const member: Pick<Member, "clock" | "scheduler" | "linearizable"> = {
-    clock,
-    scheduler: newScheduler(clock),
-    linearizable: (waiter) => waiter.ready(),
-  };
+  const member = { scheduler: newScheduler(clock), whenLinearizable: () => Promise.resolve() };
   const readings = new SharedReadings<undefined, number>(member as Member, function* (prefix) {
     yield;
     return () => prefix.length;

@@ -1,15 +1,6 @@
-import { continueInGroups, type Steps, textOfBytes } from "@quorate/base";
+import { type Run, SharedRuns, type Steps, textOfBytes } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { mapKeyOf } from "@quorate/platform";
-
-/** Number of clients that continue in one turn. */
-const clientsPerTurn = 64;
-
-interface Client<Question, Answer> {
-  readonly question: Question;
-  readonly resolve: (answer: Answer) => void;
-  readonly reject: (error: Error) => void;
-}
 
 /**
  * Answers the questions of clients about the queue of a lock or an election.
@@ -20,8 +11,7 @@ interface Client<Question, Answer> {
 export class SharedReadings<Question, Answer> {
   readonly #member: Member;
   readonly #read: (prefix: Uint8Array, questions: readonly Question[]) => Steps<(question: Question) => Answer>;
-  /** The clients that wait for the next reading, by the prefix of their queue. Exists while a reading runs. */
-  readonly #asking: Map<string, Client<Question, Answer>[]> = new Map();
+  readonly #runs: SharedRuns<(question: Question) => Answer, Question>;
 
   /** @param read reads a queue once, at the newest revision. Returns a function that answers each of the questions. */
   constructor(
@@ -30,6 +20,7 @@ export class SharedReadings<Question, Answer> {
   ) {
     this.#member = member;
     this.#read = read;
+    this.#runs = new SharedRuns(member.scheduler, "parallel");
   }
 
   /**
@@ -38,48 +29,12 @@ export class SharedReadings<Question, Answer> {
    * @param prefix the prefix of all keys in the queue. Ends with a slash.
    * @throws KvError if the member cannot read the current revision.
    */
-  ask(prefix: Uint8Array, question: Question): Promise<Answer> {
-    return new Promise((resolve, reject) => {
-      const name = mapKeyOf(textOfBytes(prefix));
-      const asking = this.#asking.get(name);
-      const client = { question, resolve, reject };
-      if (asking === undefined) {
-        this.#asking.set(name, [client]);
-        this.#run(name, prefix).catch(reject);
-      } else asking.push(client);
-    });
-  }
-
-  /** Reads the queue until no client asks. */
-  async #run(name: string, prefix: Uint8Array): Promise<void> {
-    for (;;) {
-      const clients = this.#asking.get(name) ?? [];
-      if (clients.length === 0) break;
-      this.#asking.set(name, []);
-      await this.#answer(clients, prefix);
-    }
-    this.#asking.delete(name);
-  }
-
-  async #answer(clients: readonly Client<Question, Answer>[], prefix: Uint8Array): Promise<void> {
-    const { clock } = this.#member;
-    try {
-      await new Promise<void>((resolve, reject) => this.#member.linearizable({ ready: resolve, fail: reject }));
-      const questions = clients.map(({ question }) => question);
-      const answerTo = await this.#member.scheduler.clients.run(this.#read(prefix, questions));
-      for (const [i, { question, resolve }] of clients.entries()) {
-        if (i > 0 && i % clientsPerTurn === 0) await new Promise<void>((next) => clock.nextTurn(next));
-        resolve(answerTo(question));
-      }
-    } catch (error) {
-      continueInGroups(
-        clock,
-        clients.map(
-          ({ reject }) =>
-            () =>
-              reject(error as Error),
-        ),
-      );
-    }
+  async ask(prefix: Uint8Array, question: Question): Promise<Answer> {
+    const read: Run<(question: Question) => Answer, Question> = async (callers) => {
+      await this.#member.whenLinearizable();
+      const questions = [...callers].map((caller) => caller.question);
+      return await this.#member.scheduler.clients.run(this.#read(prefix, questions));
+    };
+    return (await this.#runs.ask(mapKeyOf(textOfBytes(prefix)), read, question))(question);
   }
 }

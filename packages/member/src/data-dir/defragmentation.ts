@@ -1,6 +1,6 @@
 import { KvError } from "@quorate/api";
 import type { Backend } from "@quorate/backend";
-import { AbortError, SharedResult, type Timer } from "@quorate/base";
+import { AbortError, SharedRuns, type Timer } from "@quorate/base";
 import type { MemberPorts } from "../options.ts";
 
 /** The storage whose database is defragmented. */
@@ -22,16 +22,16 @@ const compactionWaitMs = 1000;
 export class Defragmentation {
   readonly #storage: DefragmentedStorage;
   readonly #ports: MemberPorts;
-  #running: Promise<void> | undefined;
-  #next: SharedResult<void> | undefined;
+  readonly #runs: SharedRuns<void>;
 
   constructor(storage: DefragmentedStorage, ports: MemberPorts) {
     this.#storage = storage;
     this.#ports = ports;
+    this.#runs = new SharedRuns(ports.scheduler);
   }
 
   get isRunning(): boolean {
-    return this.#running !== undefined;
+    return this.#runs.isRunning;
   }
 
   /**
@@ -41,24 +41,7 @@ export class Defragmentation {
    *   then unchanged.
    */
   run(): Promise<void> {
-    if (this.#next !== undefined) return this.#next.wait();
-    if (this.#running === undefined) return this.#start();
-    const next = this.#running
-      .catch(() => undefined)
-      .then(() => {
-        this.#next = undefined;
-        return this.#start();
-      });
-    this.#next = new SharedResult(this.#ports.clock, next);
-    return this.#next.wait();
-  }
-
-  #start(): Promise<void> {
-    const run = this.#run().finally(() => {
-      this.#running = undefined;
-    });
-    this.#running = run;
-    return run;
+    return this.#runs.ask("", () => this.#run());
   }
 
   async #run(): Promise<void> {

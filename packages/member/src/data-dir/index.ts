@@ -9,6 +9,5 @@ export {
   type RestorePorts,
   verifyBackup,
 } from "./restore.ts";
-export { SharedRuns } from "./shared-runs.ts";
 export { toBootError } from "./opening.ts";
 export { defragmentFile, hashOfFile, MigrationError, migrateStorage, type OfflinePorts } from "./offline.ts";

@@ -1,10 +1,11 @@
 import { KvError } from "@quorate/api";
 import type { Backend, Bucket } from "@quorate/backend";
-import { crc32cUpdate, type Lane, type Scheduler, type Steps, utf8Decode } from "@quorate/base";
+import { crc32cUpdate, type Lane, type Scheduler, SharedRuns, type Steps, utf8Decode } from "@quorate/base";
 import type { HashJob, KvHash, MvccStore } from "@quorate/mvcc";
 import { ownBucketName } from "@quorate/state";
-import { SharedRuns } from "./shared-runs.ts";
 
+/** Maximum number of different hashes that wait. */
+const waitingMax = 16;
 /** Limits for one step. */
 const rowsPerStep = 1000;
 const bytesPerStep = 256 * 1024;
@@ -73,19 +74,19 @@ export interface HashedStorage {
 export class StorageHashes {
   readonly #storage: HashedStorage;
   readonly #lane: Lane;
-  readonly #databases: SharedRuns<"all", number>;
-  readonly #rows: SharedRuns<number, KvHash>;
+  readonly #databases: SharedRuns<number>;
+  readonly #rows: SharedRuns<KvHash>;
 
-  constructor(storage: HashedStorage, { clock, clients }: Scheduler) {
+  constructor(storage: HashedStorage, scheduler: Scheduler) {
     this.#storage = storage;
-    this.#lane = clients;
-    this.#databases = new SharedRuns(clock, () => this.#hashDatabase());
-    this.#rows = new SharedRuns(clock, (revision) => this.#hashRows(revision));
+    this.#lane = scheduler.clients;
+    this.#databases = new SharedRuns(scheduler);
+    this.#rows = new SharedRuns(scheduler);
   }
 
   /** Hashes the whole database. Rejects with `KvError` if the member stops. */
   ofDatabase(): Promise<number> {
-    return this.#databases.request("all");
+    return this.#databases.ask("", () => this.#hashDatabase());
   }
 
   async #hashDatabase(): Promise<number> {
@@ -95,7 +96,10 @@ export class StorageHashes {
 
   /** Hashes all rows up to `revision`. 0 means the newest revision. Rejects with `KvError`. */
   ofRows(revision: number): Promise<KvHash> {
-    return this.#rows.request(revision);
+    // A text, because clients could choose numbers that make a `Map` slow.
+    const key = `#${revision}`;
+    if (this.#rows.isFull(key, waitingMax)) return Promise.reject(new KvError("tooManyRequests"));
+    return this.#rows.ask(key, () => this.#hashRows(revision));
   }
 
   async #hashRows(revision: number): Promise<KvHash> {

@@ -6,6 +6,7 @@ import {
   type DatabaseSink,
   type LogIndex,
   type MemberId,
+  SharedRuns,
   type Term,
 } from "@quorate/base";
 import { ChangeFeed } from "@quorate/mvcc";
@@ -20,7 +21,6 @@ import type { IdentityFile } from "./identity-file.ts";
 import { openOwnState } from "./own-bucket.ts";
 import { ReplacedDatabases } from "./replaced-databases.ts";
 import { checkReceivedDatabase, type DatabaseFiles, openReceivedDatabase } from "./received-database.ts";
-import { SharedRuns } from "./shared-runs.ts";
 import { StorageHashes } from "./storage-hash.ts";
 import { openStorage, type StorageParts, toBootError } from "./opening.ts";
 
@@ -46,7 +46,7 @@ export class Storage {
   readonly #databasePath: string;
   readonly #replaced: ReplacedDatabases;
   readonly #hashes: StorageHashes;
-  readonly #compactions: SharedRuns<"all", void>;
+  readonly #compactions: SharedRuns<void>;
   #state: State;
   /** Index of the last Raft snapshot that the log names. A start needs it. */
   #namedSnapshot: LogIndex;
@@ -78,7 +78,7 @@ export class Storage {
     this.#connect(parts.state);
     this.defragmentation = new Defragmentation(this, parts.ports);
     this.#hashes = new StorageHashes(this, parts.ports.scheduler);
-    this.#compactions = new SharedRuns(parts.ports.clock, () => this.#whenCompacted());
+    this.#compactions = new SharedRuns(parts.ports.scheduler);
   }
 
   /** Opens or creates all files. @throws BootError with one line for the operator. */
@@ -265,7 +265,7 @@ export class Storage {
 
   /** Resolves when no compaction runs and its deletes are durable. Rejects with `KvError` if the member stops. */
   whenCompacted(): Promise<void> {
-    return this.#compactions.request("all");
+    return this.#compactions.ask("", () => this.#whenCompacted());
   }
 
   async #whenCompacted(): Promise<void> {

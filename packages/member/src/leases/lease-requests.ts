@@ -17,13 +17,13 @@ import {
   type MemberId,
   noMember,
   PartMeter,
+  SharedRuns,
   type Signal,
   type Steps,
 } from "@quorate/base";
 import { keyWork } from "@quorate/mvcc";
 import type { MemberRecord, StateMachine } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
-import { SharedRuns } from "../data-dir/index.ts";
 import { lacksLeases, leasePaths } from "./lease-paths.ts";
 import { decodeTimeToLive, encodeTimeToLive, type LeaseTimeToLive, unknownLease } from "./lease-time-to-live.ts";
 import type { Lessor } from "./lessor.ts";
@@ -81,17 +81,17 @@ export class LeaseRequests {
    * The lists for clients. Clients can request lists and cancel these requests much faster than the lists are built, so
    * equal requests share one.
    */
-  readonly #keys: SharedRuns<LeaseId, readonly Uint8Array[]>;
-  readonly #leases: SharedRuns<"all", readonly Uint8Array[]>;
+  readonly #keys: SharedRuns<readonly Uint8Array[]>;
+  readonly #leases: SharedRuns<readonly Uint8Array[]>;
 
   constructor(context: MemberContext, lessor: Lessor, requests: Pick<Requests, "isServing" | "whenLinearizable">) {
     this.#context = context;
     this.#lessor = lessor;
     this.#requests = requests;
     const canSucceed = (): boolean => context.lead !== noMember || lessor.isPrimary || !requests.isServing;
-    this.#retries = new Retries(context.clock, canSucceed);
-    this.#keys = new SharedRuns(context.clock, (id) => this.#keysOf(id), Number.POSITIVE_INFINITY);
-    this.#leases = new SharedRuns(context.clock, () => this.#allLeases());
+    this.#retries = new Retries(context.scheduler, canSucceed);
+    this.#keys = new SharedRuns(context.scheduler);
+    this.#leases = new SharedRuns(context.scheduler);
   }
 
   /**
@@ -118,7 +118,7 @@ export class LeaseRequests {
       await this.#requests.whenLinearizable();
     }
     try {
-      return { ...remaining, encodedKeys: await this.#keys.request(id) };
+      return { ...remaining, encodedKeys: await this.#keys.ask(`#${id}`, () => this.#keysOf(id)) };
     } catch (error) {
       if (error instanceof KvError && error.code === "leaseNotFound") return unknownLease;
       throw error;
@@ -127,7 +127,7 @@ export class LeaseRequests {
 
   /** Returns the IDs of all leases as parts of a `LeaseLeasesResponse`. On the leader, they are sorted by their end. */
   list(): Promise<readonly Uint8Array[]> {
-    return this.#leases.request("all");
+    return this.#leases.ask("", () => this.#allLeases());
   }
 
   async #allLeases(): Promise<readonly Uint8Array[]> {

@@ -1,5 +1,5 @@
 import { encodeLeaseRevokeRequest, KvError, type KvErrorCode } from "@quorate/api";
-import { continueInGroups, IdMap, type LeaseId, SharedResult, type Steps, type Term } from "@quorate/base";
+import { IdMap, type LeaseId, type Steps, type Term } from "@quorate/base";
 import { SortedRuns } from "@quorate/mvcc";
 import { type LeaseListener, type Leases, type LeaseState, type Outcome, RequestKind } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
@@ -75,7 +75,8 @@ export class Lessor implements LeaseListener {
    */
   #stalls = 0;
   #confirmedStalls = 0;
-  #confirming: SharedResult<void> | undefined;
+  /** The renewals that wait for this confirmation. */
+  readonly #confirming: ((error: KvError | undefined) => void)[] = [];
   /** Counters of expired leases and of renewals. */
   expired = 0;
   renewed = 0;
@@ -293,11 +294,7 @@ export class Lessor implements LeaseListener {
 
   /** Refuses renewals of a lease that ends. Thousands of streams can renew the same lease. */
   #failAll(waiting: readonly ((error: KvError) => void)[], code: KvErrorCode): void {
-    const { clock } = this.#context;
-    continueInGroups(
-      clock,
-      waiting.map((fail) => () => fail(new KvError(code))),
-    );
+    for (const fail of waiting) this.#context.scheduler.waiters.start(() => fail(new KvError(code)));
   }
 
   // Requests
@@ -346,21 +343,23 @@ export class Lessor implements LeaseListener {
   async #confirmLeadership(): Promise<void> {
     while (this.#time.isStalled || this.#confirmedStalls < this.#stalls) {
       if (this.#time.isStalled && !this.#time.tick()) this.#stalls += 1;
-      this.#confirming ??= new SharedResult(this.#context.clock, this.#confirm());
-      await this.#confirming.wait();
+      const error = await new Promise<KvError | undefined>((resolve) => {
+        if (this.#confirming.push(resolve) === 1) void this.#confirm();
+      });
+      if (error !== undefined) throw error;
     }
   }
 
   async #confirm(): Promise<void> {
     const stalls = this.#stalls;
+    let error: KvError | undefined;
     try {
       await this.#requests.whenLinearizable();
       this.#confirmedStalls = Math.max(this.#confirmedStalls, stalls);
-    } catch (error) {
-      throw new KvError("notPrimaryLessor", { cause: error });
-    } finally {
-      this.#confirming = undefined;
+    } catch (cause) {
+      error = new KvError("notPrimaryLessor", { cause });
     }
+    for (const resume of this.#confirming.splice(0)) this.#context.scheduler.waiters.start(() => resume(error));
   }
 
   /**

@@ -1,3 +1,4 @@
+import { newScheduler } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test, vi } from "vitest";
 import { Retries } from "./retries.ts";
@@ -5,7 +6,7 @@ import { Retries } from "./retries.ts";
 test("thousands of requests that wait for a leader share a timer, and continue in several turns", async () => {
   const clock = new VirtualClock();
   let hasLeader = false;
-  const retries = new Retries(clock, () => hasLeader);
+  const retries = new Retries(newScheduler(clock), () => hasLeader);
   const timers = vi.spyOn(clock, "startTimer");
   const turns = vi.spyOn(clock, "nextTurn");
   const continued: string[] = [];

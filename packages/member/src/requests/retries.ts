@@ -1,4 +1,4 @@
-import { type Clock, continueInGroups, type Signal } from "@quorate/base";
+import type { Scheduler, Signal } from "@quorate/base";
 
 /** Pause between two attempts. */
 const retryMs = 50;
@@ -16,13 +16,13 @@ interface Waiting {
  * no time left for the election. So all requests share a timer, and continue only if an attempt can succeed.
  */
 export class Retries {
-  readonly #clock: Clock;
+  readonly #scheduler: Scheduler;
   readonly #canSucceed: () => boolean;
   #waiting: Waiting[] = [];
 
   /** @param canSucceed tells whether an attempt can succeed now. */
-  constructor(clock: Clock, canSucceed: () => boolean) {
-    this.#clock = clock;
+  constructor(scheduler: Scheduler, canSucceed: () => boolean) {
+    this.#scheduler = scheduler;
     this.#canSucceed = canSucceed;
   }
 
@@ -34,18 +34,15 @@ export class Retries {
   }
 
   #checkLater(): void {
-    this.#clock.startTimer(retryMs, () => {
+    this.#scheduler.clock.startTimer(retryMs, () => {
       const canSucceed = this.#canSucceed();
-      const nowMs = this.#clock.nowMs();
+      const nowMs = this.#scheduler.clock.nowMs();
       const continues = ({ endMs, signal }: Waiting): boolean =>
         canSucceed || endMs <= nowMs || signal?.aborted === true;
       const ready = this.#waiting.filter(continues);
       if (ready.length > 0) this.#waiting = this.#waiting.filter((one) => !continues(one));
       if (this.#waiting.length > 0) this.#checkLater();
-      continueInGroups(
-        this.#clock,
-        ready.map(({ resolve }) => resolve),
-      );
+      for (const { resolve } of ready) this.#scheduler.waiters.start(resolve);
     });
   }
 }

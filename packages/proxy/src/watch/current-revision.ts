@@ -7,6 +7,7 @@ import {
   newResponseHeader,
   type ResponseHeader,
 } from "@quorate/api";
+import { SharedRuns } from "@quorate/base";
 import { requireLeader } from "@quorate/client";
 import type { ProxyContext } from "../context.ts";
 
@@ -14,24 +15,14 @@ const timeoutMs = 2000;
 const retryMs = 100;
 const anyKey = Uint8Array.of(0);
 
-type Take = (header: ResponseHeader) => void;
-
 /** Reads the newest revision of the cluster. Requests that come together share a read. */
 export class CurrentRevision {
   readonly #context: ProxyContext;
-  /** Callers that get the result of the running read. */
-  #asked: Set<Take> = new Set();
-  /** Callers that came after the running read was sent. They need another one, because it may miss the latest writes. */
-  #later: Set<Take> = new Set();
-  #isRunning = false;
+  readonly #reads: SharedRuns<ResponseHeader>;
 
   constructor(context: ProxyContext) {
     this.#context = context;
-  }
-
-  /** The number of callers that wait. For tests. */
-  get waiting(): number {
-    return this.#asked.size + this.#later.size;
+    this.#reads = new SharedRuns(context.scheduler);
   }
 
   /**
@@ -41,33 +32,13 @@ export class CurrentRevision {
    * @returns a function that ends the wait. Call it when the client gives up. Otherwise the wait uses memory until a
    *   member can be reached.
    */
-  read(take: Take): () => void {
-    this.#later.add(take);
-    if (!this.#isRunning) {
-      this.#isRunning = true;
-      Promise.resolve()
-        .then(() => this.#run())
-        .catch(() => undefined);
-    }
-    return () => {
-      this.#asked.delete(take);
-      this.#later.delete(take);
-    };
+  read(take: (header: ResponseHeader) => void): () => void {
+    const caller = { question: undefined, resolve: take, reject: () => undefined };
+    return this.#reads.join("", (callers) => this.#read(callers), caller);
   }
 
-  async #run(): Promise<void> {
-    while (this.#later.size > 0) {
-      this.#asked = this.#later;
-      this.#later = new Set();
-      const header = await this.#read();
-      for (const take of this.#asked) take(header);
-      this.#asked.clear();
-    }
-    this.#isRunning = false;
-  }
-
-  async #read(): Promise<ResponseHeader> {
-    while (this.#asked.size > 0) {
+  async #read(callers: ReadonlySet<unknown>): Promise<ResponseHeader> {
+    while (callers.size > 0) {
       try {
         return await this.#newest();
       } catch {

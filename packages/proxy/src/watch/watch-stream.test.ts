@@ -81,6 +81,13 @@ test("a cancelled watch of a proxy uses no memory while no member can be reached
   const context = contextFor({ unary: () => failed(Status.unavailable, "no connection") });
   const parts = partsOf(context);
   const { revision } = parts;
+  const waits = new Set<unknown>();
+  const read = revision.read.bind(revision);
+  revision.read = (take) => {
+    const leave = read(take);
+    waits.add(take);
+    return () => waits.delete(take) && leave();
+  };
   const client = { onDrain: () => undefined, holdRequest: () => undefined } as unknown as ServerStream;
   const createRequest = { ...newWatchCreateRequest(), key: Buffer.from("k") };
   const open = (): WatchStream => {
@@ -91,11 +98,11 @@ test("a cancelled watch of a proxy uses no memory while no member can be reached
   const first = open();
   await settled();
   const second = open();
-  expect(revision.waiting).toBe(2);
+  expect(waits.size).toBe(2);
   first.close();
   second.close();
   second.take({ ...newWatchRequest(), createRequest });
-  expect(revision.waiting).toBe(0);
+  expect(waits.size).toBe(0);
   await context.caller.close();
 });
 
