@@ -6,6 +6,11 @@ import { type Budget, budgets, type LaneBudget, TurnBudget } from "./turn-budget
 /** `act` can resolve a promise. The work that waits for this promise is not part of the measured time. */
 const itemsPerTurn = 256;
 
+/** Work of a lower rank comes first. */
+export type Rank = 0 | 1 | 2;
+const lastRank = 2;
+export const unfinished: unique symbol = Symbol("unfinished");
+
 /**
  * Work that shares one budget in each turn, first in, first out. If each piece had a budget of its own, a thousand of them
  * would make one turn very long.
@@ -13,7 +18,9 @@ const itemsPerTurn = 256;
 export class Lane {
   readonly #clock: Clock;
   readonly #budget: LaneBudget;
-  readonly #waiting: Fifo<() => void> = new Fifo();
+  /** By rank. Work that returns `unfinished` stays first in its queue. */
+  readonly #waiting: readonly Fifo<() => unknown>[] = [new Fifo(), new Fifo(), new Fifo()];
+  #length = 0;
   readonly #waitingJobs: Fifo<() => void> = new Fifo();
   #jobs = 0;
   #isScheduled = false;
@@ -29,7 +36,7 @@ export class Lane {
   /** Tells whether the caller may work now. Otherwise it calls `continue`. */
   tryStart(): boolean {
     this.#schedule();
-    if (this.#waiting.length > 0 || this.#isUsedUp) return false;
+    if (this.#length > 0 || this.#isUsedUp) return false;
     this.#starts += 1;
     return true;
   }
@@ -42,7 +49,16 @@ export class Lane {
 
   /** Calls `run` in a later turn, after all waiting work. */
   continue(run: () => void): void {
-    this.#waiting.push(run);
+    this.finish(run, lastRank);
+  }
+
+  /**
+   * Calls `step` in later turns until it does not return `unfinished`. Later work of the same or a higher rank waits that
+   * long, so only one piece has intermediate results.
+   */
+  finish(step: () => unknown, rank: Rank): void {
+    this.#waiting[rank]?.push(step);
+    this.#length += 1;
     this.#schedule();
   }
 
@@ -103,13 +119,22 @@ export class Lane {
   #runTurn(): void {
     this.#isScheduled = false;
     // Work that is added meanwhile waits for the next turn.
-    let left = this.#waiting.length;
+    let left = this.#length;
     if (left === 0) return;
     this.#schedule();
     do {
       this.#starts += 1;
-      this.#waiting.shift()?.();
-      left -= 1;
+      const queue = this.#waiting.find(({ length }) => length > 0);
+      let result: unknown;
+      try {
+        result = queue?.first?.();
+      } finally {
+        if (result !== unfinished) {
+          queue?.shift();
+          this.#length -= 1;
+          left -= 1;
+        }
+      }
     } while (left > 0 && !this.#isUsedUp);
   }
 }

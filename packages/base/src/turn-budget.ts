@@ -49,6 +49,8 @@ export const budgets = {
     restore: { ms: 4 },
     /** Callers that have waited together for one result. There can be thousands. */
     waiters: { startsMax: 64 },
+    /** Large transactions and their responses. They get time in each turn, because finished responses free memory. */
+    transactions: { ms: 2, leastMs: 1 },
   },
 } as const;
 

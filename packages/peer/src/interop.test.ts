@@ -8,7 +8,7 @@ import { streamsOf, type TestMember } from "./testing/cluster.ts";
 import { FakeHost, MemoryLogger, processClock } from "./testing/fake-host.ts";
 import { LogReader } from "./testing/follower.ts";
 import { messageWith } from "./testing/messages.ts";
-import { EtcdProcess, installedEtcds, type RealEtcd } from "./testing/real-etcd.ts";
+import { EtcdProcess, freePort, installedEtcds, type RealEtcd } from "./testing/real-etcd.ts";
 import { PeerTransport } from "./transport.ts";
 
 const cleanups: (() => Promise<void> | void)[] = [];

@@ -34,9 +34,9 @@ import {
   txnCost,
 } from "@quorate/state";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
+import { LargeCalls } from "./large-calls.ts";
 import { sliceRange, type SlicesWorld } from "./range-slices.ts";
 import { areLarge, deleteRangeParts, isLarge, txnParts } from "./response-parts.ts";
-import { StepQueue } from "./step-queue.ts";
 
 interface CheckedTxn {
   readonly request: TxnRequest;
@@ -91,12 +91,16 @@ class ReadCall implements ReadWaiter {
 export class KvService {
   readonly #context: CallContext;
   readonly #slices: SlicesWorld;
-  readonly #steps: StepQueue;
+  readonly #large: LargeCalls;
 
   constructor(context: CallContext, answers: Answers) {
     this.#context = context;
     this.#slices = { headers: context.headers, scheduler: context.scheduler, answers };
-    this.#steps = new StepQueue(context.clock, (isFull) => context.member.holdEntries(isFull));
+    this.#large = new LargeCalls(
+      context.scheduler.transactions,
+      (call, error) => failCall(context, call, error),
+      (isFull) => context.member.holdEntries(isFull),
+    );
   }
 
   register(routes: ServiceRoutes): void {
@@ -165,18 +169,17 @@ export class KvService {
 
   readTxn(call: UnaryCall, request: TxnRequest): void {
     const begin = (): Steps<Outcome> => this.#context.member.machine.kv.readOnlyTxn(request);
-    this.#inSteps(call, begin, (outcome) => this.answer(call, outcome));
-  }
-
-  /** Does large work in parts. */
-  #inSteps<T>(call: UnaryCall, begin: () => Steps<T>, done: (result: T) => void): void {
-    this.#steps.start(call, begin, done, (error) => failCall(this.#context, call, error));
+    this.#large.start("request", call, begin, (outcome) => this.answer(call, outcome));
   }
 
   /** Encodes and sends a large response. */
   #respondInSteps(call: UnaryCall, steps: Steps<readonly Uint8Array[]>, isCommitted: boolean): void {
-    const fail = (error: unknown): void => failCall(this.#context, call, error);
-    this.#steps.encode(call, steps, isCommitted, (parts) => call.respond(parts), fail);
+    this.#large.start(
+      isCommitted ? "outcome" : "response",
+      call,
+      () => steps,
+      (parts) => call.respond(parts),
+    );
   }
 
   #put(request: PutRequest, call: UnaryCall, who: Requester): void {
@@ -195,7 +198,7 @@ export class KvService {
   #txn(call: UnaryCall, who: Requester): void {
     const { message } = call;
     const begin = (): Steps<CheckedTxn> => this.#checkedTxn(message);
-    this.#inSteps(call, begin, ({ request, body }) => {
+    this.#large.start("request", call, begin, ({ request, body }) => {
       if (body !== undefined) this.#writeTxn(call, who, request, body);
       else if (isSerializableTxn(request)) this.readTxn(call, request);
       else this.#context.member.linearizable(new ReadCall(this, call, undefined, request));
@@ -230,7 +233,7 @@ export class KvService {
     this.#context.member.linearizable({
       ready: () => {
         const begin = (): Steps<KvErrorCode | undefined> => this.#context.member.machine.kv.unreadableRange(request);
-        this.#inSteps(call, begin, (code) => {
+        this.#large.start("request", call, begin, (code) => {
           if (code !== undefined) throw new KvError(code);
           this.#propose(call, who, RequestKind.txn, body);
         });

@@ -1,12 +1,16 @@
-import type { Steps } from "@quorate/base";
+import { newScheduler, type Steps } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import type { ServerCall } from "@quorate/grpc";
 import { expect, test } from "vitest";
-import { StepQueue } from "./step-queue.ts";
+import { LargeCalls } from "./large-calls.ts";
+
+const fail = (_call: unknown, error: unknown): void => {
+  throw error;
+};
 
 test("the work for a cancelled call ends, and the call does not count as abandoned any more", async () => {
   const clock = new VirtualClock();
-  const queue = new StepQueue(clock);
+  const queue = new LargeCalls(newScheduler(clock).transactions, fail, () => undefined);
   const call = { cancelled: false, onCancel: () => void events.push("listens") };
   const events: string[] = [];
   function* work(): Steps<void> {
@@ -19,13 +23,7 @@ test("the work for a cancelled call ends, and the call does not count as abandon
       events.push("released");
     }
   }
-  const start = (): void =>
-    queue.start(
-      call as unknown as ServerCall,
-      work,
-      () => events.push("done"),
-      () => events.push("failed"),
-    );
+  const start = (): void => queue.start("request", call as unknown as ServerCall, work, () => events.push("done"));
   start();
   call.cancelled = true;
   await clock.advance(10);
@@ -37,7 +35,7 @@ test("the work for a cancelled call ends, and the call does not count as abandon
 
 test("of a thousand large requests, 64 keep the result of their first part while they wait, and one response is in memory", async () => {
   const clock = new VirtualClock();
-  const queue = new StepQueue(clock);
+  const queue = new LargeCalls(newScheduler(clock).transactions, fail, () => undefined);
   const call = { cancelled: false } as unknown as ServerCall;
   const running = new Set<number>();
   let responses = 0;
@@ -58,9 +56,6 @@ test("of a thousand large requests, 64 keep the result of their first part while
     yield;
     return i;
   }
-  const fail = (error: unknown): void => {
-    throw error;
-  };
   const respond = (i: number): void => {
     responses += 1;
     most.responses = Math.max(most.responses, responses);
@@ -68,10 +63,10 @@ test("of a thousand large requests, 64 keep the result of their first part while
       responses -= 1;
       done.push(i);
     };
-    queue.encode(call, encode(i), false, sent, fail);
+    queue.start("response", call, () => encode(i), sent);
   };
   const count = 1000;
-  for (let i = 0; i < count; i++) queue.start(call, () => read(i), respond, fail);
+  for (let i = 0; i < count; i++) queue.start("request", call, () => read(i), respond);
   await clock.advance(10);
   expect(done).toEqual(Array.from({ length: count }, (_, i) => i));
   // The last one has just begun.
@@ -81,19 +76,15 @@ test("of a thousand large requests, 64 keep the result of their first part while
 test("while the large outcomes of four committed entries wait, no further ones are made, but reads do not count", async () => {
   const clock = new VirtualClock();
   const events: string[] = [];
-  const queue = new StepQueue(clock, (isFull) => events.push(isFull ? "full" : "free"));
+  const queue = new LargeCalls(newScheduler(clock).transactions, fail, (isFull) =>
+    events.push(isFull ? "full" : "free"),
+  );
   const call = { cancelled: false } as unknown as ServerCall;
   function* encode(): Steps<void> {
     yield;
   }
   const respond = (isOutcome: boolean): void =>
-    queue.encode(
-      call,
-      encode(),
-      isOutcome,
-      () => events.push(isOutcome ? "write" : "read"),
-      () => undefined,
-    );
+    queue.start(isOutcome ? "outcome" : "response", call, encode, () => events.push(isOutcome ? "write" : "read"));
   for (let i = 0; i < 6; i++) respond(false);
   for (let i = 0; i < 3; i++) respond(true);
   expect(events).toEqual([]);
