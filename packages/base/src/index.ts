@@ -11,6 +11,7 @@ export * from "./json-scanner.ts";
 export * from "./listen-host.ts";
 export * from "./log-limit.ts";
 export * from "./long-step.ts";
+export * from "./memory-accounts.ts";
 export * from "./ports.ts";
 export * from "./random.ts";
 export * from "./rate-limit.ts";

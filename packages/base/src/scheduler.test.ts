@@ -106,3 +106,21 @@ test("a lane lets only its number of callers enter in each turn, also after an i
     expect(turns).toEqual([3, 3, 6, 7]);
   }
 });
+
+test("the checks of large messages run one after the other, also after one has failed", async () => {
+  const clock = new BusyClock();
+  const { postedChecks } = newScheduler(clock);
+  const events: string[] = [];
+  function* check(name: string): Steps<string> {
+    events.push(`${name} starts`);
+    yield* steps(clock, 5);
+    if (name === "broken") throw new Error("the disk failed");
+    events.push(`${name} ends`);
+    return name;
+  }
+  const results = await clock.finish(
+    Promise.allSettled(["a", "broken", "b"].map((name) => postedChecks.run(check(name)))),
+  );
+  expect(results).toMatchObject([{ value: "a" }, { reason: new Error("the disk failed") }, { value: "b" }]);
+  expect(events).toEqual(["a starts", "a ends", "broken starts", "b starts", "b ends"]);
+});

@@ -51,6 +51,10 @@ export const budgets = {
     waiters: { startsMax: 64 },
     /** Large transactions and their responses. They get time in each turn, because finished responses free memory. */
     transactions: { ms: 2, leastMs: 1 },
+    /** Checks of large Raft messages, in their order. Forged messages can fill only the lane of the posted ones. */
+    postedChecks: { ms: 2, jobsMax: 1 },
+    streamedChecks: { ms: 2, jobsMax: 1 },
+    snapshotChecks: { ms: 2, jobsMax: 1 },
   },
 } as const;
 

@@ -1,5 +1,5 @@
+import { MemoryAccount, type Steps } from "@quorate/base";
 import { type Message, type MessageChannel, MessageType } from "@quorate/raft";
-import { CheckQueue } from "./check-queue.ts";
 import { type CheckContext, contentBytes, contentFault, isLongCheck, messageFault } from "./message-checks.ts";
 import type { Storage } from "../data-dir/index.ts";
 import type { MemberParts } from "../parts.ts";
@@ -12,13 +12,15 @@ export class IncomingMessages {
   readonly #parts: MemberParts;
   readonly #storage: Storage;
   readonly #limits: Pick<CheckContext, "txnOpsMax" | "requestBytesMax">;
-  /** Forged messages can fill the queue of posted ones only. */
-  readonly #checks = { posted: new CheckQueue(), streamed: new CheckQueue(), snapshots: new CheckQueue() };
+  /** The memory of the large messages that wait for their check in each lane. */
+  readonly #waiting: Readonly<Record<`${MessageChannel | "snapshot"}Checks`, MemoryAccount>>;
 
   constructor(parts: MemberParts, storage: Storage, limits: Pick<CheckContext, "txnOpsMax" | "requestBytesMax">) {
     this.#parts = parts;
     this.#storage = storage;
     this.#limits = limits;
+    const account = (): MemoryAccount => new MemoryAccount(64 * 1024 * 1024);
+    this.#waiting = { postedChecks: account(), streamedChecks: account(), snapshotChecks: account() };
   }
 
   /** See `Member.step`. */
@@ -31,14 +33,15 @@ export class IncomingMessages {
     if (!isLongCheck(message, channel) || this.#isIgnored(message)) return this.#step(message, channel, badge, false);
     const fault = messageFault(message, this.#contextFor(channel), true);
     if (fault !== undefined) return this.#refuse(message, fault);
-    const queue = this.#checks[message.type === MessageType.snap ? "snapshots" : channel];
-    const checked = queue.run(contentBytes(message), () => this.#checkLong(message, channel, badge));
-    return checked ?? this.#refuse(message, "too many large messages arrive");
+    const lane = message.type === MessageType.snap ? "snapshotChecks" : (`${channel}Checks` as const);
+    const bytes = contentBytes(message);
+    if (!this.#waiting[lane].tryAdd(bytes)) return this.#refuse(message, "too many large messages arrive");
+    const checked = this.#parts.context.scheduler[lane].run(this.#checkLong(message, channel, badge));
+    return checked.finally(() => this.#waiting[lane].add(-bytes));
   }
 
-  async #checkLong(message: Message, channel: MessageChannel, badge: string | undefined): Promise<Refusal> {
-    const { scheduler } = this.#parts.context;
-    const fault = await scheduler.peers.run(contentFault(message, this.#contextFor(channel)));
+  *#checkLong(message: Message, channel: MessageChannel, badge: string | undefined): Steps<Refusal> {
+    const fault = yield* contentFault(message, this.#contextFor(channel));
     return fault === undefined ? this.#step(message, channel, badge, true) : this.#refuse(message, fault);
   }
 
