@@ -1,4 +1,12 @@
-import { AbortError, type Disk, InvariantError, invariant, LongStep, type Signal } from "@quorate/base";
+import {
+  AbortError,
+  type Disk,
+  invariant,
+  InvariantError,
+  LongStep,
+  type MemorySizes,
+  type Signal,
+} from "@quorate/base";
 import { Batch, type BatchHost } from "./batch.ts";
 import { type Bucket, BucketRegistry } from "./bucket.ts";
 import { CommitPipeline } from "./commit-pipeline.ts";
@@ -174,6 +182,10 @@ export class Backend {
     return journal?.phase === "last" && journal.isFull;
   }
 
+  memoryUsed(): Partial<MemorySizes> {
+    return { pageCache: this.#batch.store.cacheBytes, journal: this.#batch.journal?.memory.bytes ?? 0 };
+  }
+
   /** Size of the used part of the file, including free pages. Quotas and status responses use this number. */
   size(): number {
     return this.#store.meta.highWaterMark * this.#store.pageSize;
@@ -224,7 +236,7 @@ export class Backend {
     const temporary = `${this.path}.tmp.defragment`;
     // Both happen in one turn, so each later change that the view does not show is in the journal.
     const view = this.#batch.read();
-    const journal = new Journal();
+    const journal = new Journal(this.#options.journalBytesMax);
     this.#batch.journal = journal;
     let store: Store | undefined;
     try {

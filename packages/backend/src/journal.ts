@@ -1,4 +1,4 @@
-import { invariant } from "@quorate/base";
+import { invariant, largestLimits, MemoryAccount } from "@quorate/base";
 import type { Bucket } from "./bucket.ts";
 
 /** A change of the database during a defragmentation. */
@@ -9,9 +9,8 @@ export interface JournalEntry {
   readonly value: Uint8Array;
 }
 
-/** At these limits, writers should wait until the copy has caught up. */
+/** At this limit, or at the one for bytes, writers should wait until the copy has caught up. */
 const entriesMax = 500_000;
-const bytesMax = 256 * 1024 * 1024;
 /** Limit for the changes after the last sync of the new file. They are applied in one turn. */
 const lastEntriesMax = 1000;
 /** Estimated memory of an entry in addition to its key and value. */
@@ -22,12 +21,16 @@ const costOf = ({ key, value }: JournalEntry): number => key.length + value.leng
 /** The changes of a database since a defragmentation started to copy it. */
 export class Journal {
   #entries: JournalEntry[] = [];
-  #bytes = 0;
+  readonly memory: MemoryAccount;
   /**
    * `open`: writers continue. `ending`: no change begins until the new file has all earlier ones. `last`: the new file gets
    * its last sync, and few changes may follow.
    */
   phase: "open" | "ending" | "last" = "open";
+
+  constructor(bytesMax: number = largestLimits.journal) {
+    this.memory = new MemoryAccount(bytesMax);
+  }
 
   get length(): number {
     return this.#entries.length;
@@ -36,21 +39,21 @@ export class Journal {
   get isFull(): boolean {
     if (this.phase === "ending") return true;
     const max = this.phase === "last" ? lastEntriesMax : entriesMax;
-    return this.#entries.length >= max || this.#bytes >= bytesMax;
+    return this.#entries.length >= max || this.memory.bytes >= this.memory.bytesMax;
   }
 
   add(kind: JournalEntry["kind"], bucket: Bucket, key: Uint8Array, value: Uint8Array): void {
     const entry = { kind, bucket, key, value };
     this.#entries.push(entry);
-    this.#bytes += costOf(entry);
+    this.memory.add(costOf(entry));
   }
 
   /** Checks the counter against the entries. For tests. @throws InvariantError. */
   verify(): void {
     const actual = this.#entries.reduce((sum, entry) => sum + costOf(entry), 0);
-    invariant(actual === this.#bytes, "the bytes of the journal are miscounted", () => ({
+    invariant(actual === this.memory.bytes, "the bytes of the journal are miscounted", () => ({
       actual,
-      counted: this.#bytes,
+      counted: this.memory.bytes,
     }));
   }
 
@@ -58,7 +61,7 @@ export class Journal {
   take(): readonly JournalEntry[] {
     const entries = this.#entries;
     this.#entries = [];
-    this.#bytes = 0;
+    this.memory.add(-this.memory.bytes);
     return entries;
   }
 }

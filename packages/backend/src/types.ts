@@ -7,6 +7,8 @@ export interface BackendOptions {
   readonly logger: Logger;
   /** Limit of the page cache. Pages of the open batch and of readers do not count. */
   readonly pageCacheBytesMax: number;
+  /** Writers should wait when the changes during a defragmentation need this memory. */
+  readonly journalBytesMax?: number;
   /** Time from the first change of a batch to its commit; etcd uses 100. */
   readonly batchIntervalMs: number;
   /** Number of changes after which a batch is committed; etcd uses 10,000. */

@@ -12,6 +12,7 @@ export * from "./listen-host.ts";
 export * from "./log-limit.ts";
 export * from "./long-step.ts";
 export * from "./memory-accounts.ts";
+export * from "./memory-limits.ts";
 export * from "./ports.ts";
 export * from "./random.ts";
 export * from "./rate-limit.ts";

@@ -124,3 +124,10 @@ test("the checks of large messages run one after the other, also after one has f
   expect(results).toMatchObject([{ value: "a" }, { reason: new Error("the disk failed") }, { value: "b" }]);
   expect(events).toEqual(["a starts", "a ends", "broken starts", "b starts", "b ends"]);
 });
+
+test("short jobs that have waited for a long one run in one turn", async () => {
+  const clock = new BusyClock();
+  const lane = new Lane(clock, { ms: 20, jobsMax: 1 });
+  await clock.finish(Promise.all([4, 1, 1, 1].map((count) => lane.run(steps(clock, count)))));
+  expect(clock.turnsMs.filter((ms) => ms > 0)).toEqual([3, 4]);
+});

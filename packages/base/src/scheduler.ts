@@ -21,6 +21,8 @@ export class Lane {
   /** By rank. Work that returns `unfinished` stays first in its queue. */
   readonly #waiting: readonly Fifo<() => unknown>[] = [new Fifo(), new Fifo(), new Fifo()];
   #length = 0;
+  /** How many of them may still run in this turn. Work that is added meanwhile waits for the next one. */
+  #left = 0;
   readonly #waitingJobs: Fifo<() => void> = new Fifo();
   #jobs = 0;
   #isScheduled = false;
@@ -80,9 +82,7 @@ export class Lane {
         } catch (error) {
           reject(error as Error);
         }
-        const following = this.#waitingJobs.shift();
-        if (following === undefined) this.#jobs -= 1;
-        else this.continue(following);
+        this.#endJob();
       };
       if (this.#jobs === this.#budget.jobsMax) return this.#waitingJobs.push(run);
       this.#jobs += 1;
@@ -103,6 +103,16 @@ export class Lane {
     run();
   }
 
+  #endJob(): void {
+    const following = this.#waitingJobs.shift();
+    if (following === undefined) this.#jobs -= 1;
+    else {
+      // It has waited already, so it may use the rest of this turn.
+      this.#left += 1;
+      this.continue(following);
+    }
+  }
+
   get #isUsedUp(): boolean {
     return this.#starts === this.#budget.startsMax || this.#time?.isOver === true;
   }
@@ -118,9 +128,8 @@ export class Lane {
 
   #runTurn(): void {
     this.#isScheduled = false;
-    // Work that is added meanwhile waits for the next turn.
-    let left = this.#length;
-    if (left === 0) return;
+    this.#left = this.#length;
+    if (this.#left === 0) return;
     this.#schedule();
     do {
       this.#starts += 1;
@@ -132,10 +141,10 @@ export class Lane {
         if (result !== unfinished) {
           queue?.shift();
           this.#length -= 1;
-          left -= 1;
+          this.#left -= 1;
         }
       }
-    } while (left > 0 && !this.#isUsedUp);
+    } while (this.#left > 0 && !this.#isUsedUp);
   }
 }
 

@@ -1,5 +1,13 @@
 /** The cluster of the recorded runs. `m1` is a real member, and the harness plays the others. */
-import { type Clock, type Disk, type MemberId, newScheduler, SeededRandom, silentLogger } from "@quorate/base";
+import {
+  type Clock,
+  type Disk,
+  largestLimits,
+  type MemberId,
+  newScheduler,
+  SeededRandom,
+  silentLogger,
+} from "@quorate/base";
 import {
   type ClusterDirectory,
   clusterIdFor,
@@ -68,7 +76,7 @@ export function memberOptions(setting: Setting): MemberOptions {
     walThreadBytesMin: setting.walThreadBytesMin ?? 256 * 1024,
     backendBatchMs: setting.backendBatchMs ?? 20,
     backendBatchLimit: setting.backendBatchLimit ?? 10_000,
-    pageCacheBytesMax: 16 * 1024 * 1024,
+    memory: { ...largestLimits, pageCache: 16 * 1024 * 1024 },
     quotaBytes: 0,
     requestBytesMax: 1024 * 1024,
     txnOpsMax: 128,

@@ -6,6 +6,7 @@ import {
   type LeaseId,
   type LogIndex,
   type MemberId,
+  type MemorySizes,
   type Scheduler,
   type Term,
   type Timer,
@@ -92,7 +93,7 @@ export class Member {
     this.clusterId = storage.clusterId;
     this.#storage = storage;
     this.#onStop = onStop;
-    this.watches = new WatchHub(storage.changes, ports.clock, (error) => this.#fatal(error));
+    this.watches = new WatchHub(storage.changes, ports.clock, (error) => this.#fatal(error), options.memory.watches);
     const parts = new MemberParts(options, ports, storage, link, {
       onRetired: () => this.#retire(),
       onLeaving: async () => await this.onLeaving?.(),
@@ -224,6 +225,19 @@ export class Member {
       readIndexesFailed: this.#parts.requests.reads.failed,
       readIndexesSlow: this.#parts.requests.reads.slow,
       snapshotsInstalling: this.#parts.loop.isInstalling ? 1 : 0,
+    };
+  }
+
+  /** Returns the bytes that the accounts of the member use. */
+  memoryUsed(): Partial<MemorySizes> {
+    const { context, loop, requests } = this.#parts;
+    return {
+      watches: this.watches.memory.bytes,
+      proposals: requests.proposals.bytes,
+      forwardedProposals: loop.forwarded.memory.bytes,
+      log: context.node.logBytes,
+      ...this.#incoming.memoryUsed(),
+      ...this.#storage.backend.memoryUsed(),
     };
   }
 

@@ -1,4 +1,4 @@
-import type { Clock, ClusterId, Disk, Logger, MemberId, Random, Scheduler } from "@quorate/base";
+import type { Clock, ClusterId, Disk, Logger, MemberId, MemorySizes, Random, Scheduler } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 
 /** Settings of a member. Durations are in milliseconds, sizes in bytes. */
@@ -20,11 +20,8 @@ export interface MemberOptions {
   readonly preVote: boolean;
   readonly snapshotCount: number;
   readonly snapshotCatchUpEntries: number;
-  /**
-   * The memory that the log may need for members that receive a snapshot. Half of it is enough for members that lag
-   * behind. Default: 1 GiB.
-   */
-  readonly logBytesMax?: number;
+  /** The limits of the memory. Half of the one for the log is enough for members that lag behind. */
+  readonly memory: MemorySizes;
   readonly snapshotFilesMax: number;
   readonly walFilesMax: number;
   /** Size of a log segment. Default: 64,000,000 bytes, as in etcd. */
@@ -37,7 +34,6 @@ export interface MemberOptions {
   readonly compactionBatchLimit?: number;
   /** Length of this pause. Default: 10 ms. */
   readonly compactionSleepMs?: number;
-  readonly pageCacheBytesMax: number;
   readonly quotaBytes: number;
   /** With so many leases, this member refuses to grant more. Default: no limit. */
   readonly leasesMax?: number;

@@ -1,4 +1,4 @@
-import { type LogFields, newScheduler, utf8Encode } from "@quorate/base";
+import { largestLimits, type LogFields, newScheduler, utf8Encode } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { encodeKeyValue, noLease, revisionKey } from "@quorate/mvcc";
 import { expect, test } from "vitest";
@@ -6,7 +6,7 @@ import { openState, restore } from "./data-dir/database.ts";
 import type { MemberOptions, MemberPorts } from "./options.ts";
 
 const options = {
-  pageCacheBytesMax: 1024 * 1024,
+  memory: { ...largestLimits, pageCache: 1024 * 1024 },
   backendBatchMs: 100,
   backendBatchLimit: 10_000,
   quotaBytes: 0,

@@ -25,3 +25,4 @@ export {
 export type { SnapshotDatabase } from "./snapshots/snapshot-sender.ts";
 export { PeerTransport, type PeerTransportOptions } from "./transport.ts";
 export { sameUrls, type UrlsEqual, type UrlsEqualOptions } from "./dialing/url-equality.ts";
+export { peerMemory } from "./limits.ts";

@@ -1,3 +1,5 @@
+import { largestLimits, type MemorySizes } from "@quorate/base";
+
 /** The limits and intervals of the peer protocol. They are the same as in etcd. */
 export interface PeerLimits {
   /** A stream or request is closed if nothing arrives for this time. */
@@ -52,6 +54,17 @@ export interface PeerLimits {
   readonly connectionsMax: number;
 }
 
+/** Returns the limits that depend on the memory. Queued entries are proposals, which that account has counted already. */
+export function peerMemory(
+  memory: MemorySizes,
+): Pick<PeerLimits, "queuedBytesMax" | "postBytesMax" | "leaseAnswerBytesMax"> {
+  return {
+    queuedBytesMax: memory.proposals,
+    postBytesMax: memory.peerPosts,
+    leaseAnswerBytesMax: memory.peerResponses,
+  };
+}
+
 export const defaultLimits: PeerLimits = {
   readTimeoutMs: 5_000,
   writeTimeoutMs: 5_000,
@@ -69,12 +82,10 @@ export const defaultLimits: PeerLimits = {
   streamBufferBytesMax: 256 * 1024,
   pipelineWorkers: 4,
   pipelineQueueMax: 64,
-  queuedBytesMax: 256 * 1024 * 1024,
+  ...peerMemory(largestLimits),
   receiveMax: 4096,
   snapshotsMax: 2,
   snapshotMessageBytesMax: 64 * 1024 * 1024,
-  postBytesMax: 128 * 1024 * 1024,
-  leaseAnswerBytesMax: 256 * 1024 * 1024,
   queryBytesMax: 64 * 1024,
   remotesMax: 64,
   connectionsMax: 4096,

@@ -4,6 +4,7 @@ import {
   hexId,
   type Logger,
   type MemberId,
+  type MemorySizes,
   newScheduler,
   noMember,
   type RateLimit,
@@ -104,6 +105,11 @@ export class PeerTransport {
       addRemote: (id, urls) => this.addRemote(id, urls),
     });
     this.#beatLater();
+  }
+
+  /** Returns the bytes that the accounts of the transport use. */
+  memoryUsed(): Partial<MemorySizes> {
+    return this.#handler.memoryUsed();
   }
 
   /** Answers a request on the peer listener. */

@@ -15,3 +15,4 @@ export { notifyReady } from "./service-manager.ts";
 export * from "./small-files.ts";
 export * from "./tls/index.ts";
 export { LogOutputs, type LogStyle, ZapLogger } from "./zap-logger.ts";
+export * from "./memory-limit.ts";

@@ -1,5 +1,14 @@
 /** A gRPC proxy in front of a cluster. */
-import { type Clock, listenHost, type Logger, newScheduler, RepeatFilter, utf8Decode, utf8Encode } from "@quorate/base";
+import {
+  type Clock,
+  listenHost,
+  type Logger,
+  type MemorySizes,
+  newScheduler,
+  RepeatFilter,
+  utf8Decode,
+  utf8Encode,
+} from "@quorate/base";
 import { Caller, Client, type Connect, type TlsOptions } from "@quorate/client";
 import { GrpcServer, type GrpcServerObserver, type KeepaliveOptions } from "@quorate/grpc";
 import { ConnectionBudget, HttpConnections, oneByOne, Port, TlsGate, type TlsPolicy } from "@quorate/platform";
@@ -44,6 +53,7 @@ export interface GrpcProxySettings {
   /** Interval at which the proxy looks for new members. */
   readonly syncIntervalMs: number;
   readonly requestBytesMax: number;
+  readonly memory: MemorySizes;
   /** Maximum size of a response of the cluster. */
   readonly responseBytesMax: number;
   readonly concurrentStreamsMax: number;
@@ -133,6 +143,7 @@ class GrpcProxy {
     this.#grpc = new GrpcServer({
       clock: ports.clock,
       scheduler,
+      memory: settings.memory,
       observer: observerOf(settings, ports.logger),
       http1: this.#http,
       receiveMessageBytesMax: requestBytesMax + 512 * 1024,
@@ -148,7 +159,7 @@ class GrpcProxy {
     const leader = new LeaderMonitor(context);
     const { ordersSerializable } = this.#settings;
     new KvProxy(context, { ordersSerializable, leasing: this.#leasing }).register(routes);
-    registerWatch(routes, context, leader);
+    registerWatch(routes, context, leader, this.#settings.memory.watches);
     registerKeepAlive(routes, context, leader);
     registerLocks(routes, context);
     const { advertiseAddress: address } = this.#settings;

@@ -1,6 +1,6 @@
 import { createServer, type Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
-import { type Clock, RepeatFilter, type Scheduler } from "@quorate/base";
+import { type Clock, type MemorySizes, RepeatFilter, type Scheduler } from "@quorate/base";
 import { GrpcServer, type GrpcServerObserver, refuseHttp } from "@quorate/grpc";
 import { ConnectionBudget, HttpConnections, oneByOne, Port, TlsGate, type ZapLogger } from "@quorate/platform";
 import type { MemberUrl, ServerConfig } from "./flags/index.ts";
@@ -42,6 +42,7 @@ export class ClientListeners {
       readonly router: Router;
       readonly logger: ZapLogger;
       readonly scheduler: Scheduler;
+      readonly memory: MemorySizes;
       readonly observer: GrpcServerObserver;
       readonly tls: TlsPolicies;
     },
@@ -81,6 +82,7 @@ export class ClientListeners {
     this.grpc = new GrpcServer({
       clock,
       scheduler,
+      memory: parts.memory,
       observer: parts.observer,
       ...(this.#isGrpcAlone ? {} : { http1: this.#http }),
       http2: (exchange) =>

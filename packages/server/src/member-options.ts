@@ -1,9 +1,7 @@
-import type { Disk } from "@quorate/base";
+import { type Disk, memoryLimits } from "@quorate/base";
 import { BootError, type MemberOptions, toBootError } from "@quorate/member";
 import { heapBytesMax } from "@quorate/platform";
 import { etcdVersion, type MemberUrl, parseInitialCluster, type ServerConfig, ValueError } from "./flags/index.ts";
-
-const pageCacheBytesMax = 256 * 1024 * 1024;
 
 /**
  * The quota permits more leases than fit into the heap. A leader needs up to 700 bytes for each, and they may use a third
@@ -71,9 +69,9 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     backendBatchLimit: config.backendBatchLimit,
     compactionBatchLimit: config.compactionBatchLimit,
     compactionSleepMs: config.compactionSleepIntervalMs,
-    pageCacheBytesMax,
+    memory: memoryLimits(config.memoryLimitBytes, config.maxRequestBytes),
     quotaBytes: config.quotaBackendBytes,
-    leasesMax: Math.floor(heapBytesMax() / heapBytesPerLease),
+    leasesMax: Math.floor(Math.min(heapBytesMax(), config.memoryLimitBytes) / heapBytesPerLease),
     requestBytesMax: config.maxRequestBytes,
     txnOpsMax: config.maxTxnOps,
     leaseCheckpoints: config.featureGates.LeaseCheckpoint,

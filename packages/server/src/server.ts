@@ -8,7 +8,7 @@ import {
   Storage,
   whyUnreachable,
 } from "@quorate/member";
-import { type DialSettings, listenAsApplicant, PeerTransport } from "@quorate/peer";
+import { type DialSettings, listenAsApplicant, peerMemory, PeerTransport } from "@quorate/peer";
 import { NodeClock, NodeDisk, NodeRandom, peerConnectionsMax, type ZapLogger } from "@quorate/platform";
 import { ClientListeners } from "./client-listeners.ts";
 import { logClusterVersion } from "./cluster-version-log.ts";
@@ -99,7 +99,7 @@ export class QuorateServer {
       logger: new LogLimit(logger.for("rafthttp/transport.go:1"), ports.clock),
       dialTimeoutMs: 1000 + config.electionTimeoutMs,
       onRoundTrip: metrics.peers.onRoundTrip,
-      limits: { connectionsMax: peerConnectionsMax() },
+      limits: { connectionsMax: peerConnectionsMax(), ...peerMemory(options.memory) },
       ...dial,
     });
     this.member = new Member(options, ports, storage, metrics.snapshots.watching(this.#transport), onStop);
@@ -120,7 +120,14 @@ export class QuorateServer {
       notReady: () => this.#whyNotReady(),
     });
     const { clock, scheduler } = ports;
-    this.#listeners = new ClientListeners(config, { router, logger, scheduler, tls, observer: metrics.calls });
+    this.#listeners = new ClientListeners(config, {
+      router,
+      logger,
+      scheduler,
+      memory: options.memory,
+      tls,
+      observer: metrics.calls,
+    });
     this.#certificates = new CertificateWatch(clock, logger, { client: tls.client, peer: tls.peer });
     this.#certificates.start();
     // A removed member keeps running until the other members know of the removal. Its clients are disconnected at once.

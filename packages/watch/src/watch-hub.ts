@@ -1,4 +1,4 @@
-import { budgets, type Clock, invariant, TurnBudget } from "@quorate/base";
+import { budgets, type Clock, invariant, largestLimits, MemoryAccount, TurnBudget } from "@quorate/base";
 import type { Change, ChangeFeed, ChangeListener } from "@quorate/mvcc";
 import { CatchUpLane } from "./catch-up-lane.ts";
 import { type ChannelHub, WatchChannel, type WatchSink } from "./watch-channel.ts";
@@ -6,8 +6,6 @@ import { WatchGroup } from "./watch-group.ts";
 import type { Watcher } from "./watcher.ts";
 
 const watchersPerStep = 64;
-/** Maximum memory of all watchers with their keys: about two million watchers of short keys. */
-const watcherBytesMaxDefault = 1024 * 1024 * 1024;
 /**
  * Watchers that lag by at most this number of revisions share a lane. So a watcher does not wait for a sweep that is
  * much longer than it needs.
@@ -51,7 +49,8 @@ export class WatchHub implements ChangeListener, ChannelHub {
   readonly #feed: ChangeFeed;
   readonly #clock: Clock;
   readonly #onFailure: (error: unknown) => void;
-  readonly #watcherBytesMax: number;
+  /** The estimated memory of all watchers. */
+  readonly memory: MemoryAccount;
   readonly #channels: Set<WatchChannel> = new Set();
   #live: WatchGroup;
   readonly #lanes: readonly CatchUpLane[];
@@ -70,7 +69,6 @@ export class WatchHub implements ChangeListener, ChannelHub {
   #isScheduled = false;
   #isStopped = false;
   #watcherCount = 0;
-  #watcherBytes = 0;
   #eventCount = 0;
 
   /** @param onFailure called once if the history cannot be read. Then the hub has stopped. */
@@ -78,9 +76,9 @@ export class WatchHub implements ChangeListener, ChannelHub {
     feed: ChangeFeed,
     clock: Clock,
     onFailure: (error: unknown) => void,
-    watcherBytesMax: number = watcherBytesMaxDefault,
+    watcherBytesMax: number = largestLimits.watches,
   ) {
-    this.#watcherBytesMax = watcherBytesMax;
+    this.memory = new MemoryAccount(watcherBytesMax);
     this.#feed = feed;
     this.#clock = clock;
     this.#onFailure = onFailure;
@@ -225,12 +223,12 @@ export class WatchHub implements ChangeListener, ChannelHub {
   }
 
   hasMemory(bytes: number): boolean {
-    return this.#watcherBytes + bytes <= this.#watcherBytesMax;
+    return this.memory.hasRoom(bytes);
   }
 
   onWatchers(change: number, bytes: number): void {
     this.#watcherCount += change;
-    this.#watcherBytes += bytes;
+    this.memory.add(bytes);
   }
 
   onEvents(count: number): void {
@@ -340,7 +338,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
         return { live, counted: channel.liveCount };
       });
     }
-    invariant(watchers > 0 || this.#watcherBytes === 0, "the memory of watchers is counted wrongly");
+    invariant(watchers > 0 || this.memory.bytes === 0, "the memory of watchers is counted wrongly");
     invariant(watchers === this.#watcherCount, "watchers are counted wrongly", () => {
       return { watchers, counted: this.#watcherCount };
     });

@@ -1,4 +1,4 @@
-import { errorText } from "@quorate/base";
+import { errorText, memoryLimits, type MemorySizes } from "@quorate/base";
 import type { TlsOptions } from "@quorate/client";
 import {
   keyPairProblem,
@@ -6,6 +6,7 @@ import {
   NodeClock,
   notifyReady,
   parseCertificates,
+  parseMemoryLimit,
   pemText,
   type TlsVersions,
   ZapLogger,
@@ -79,6 +80,11 @@ function tlsVersions(options: Options): Pick<TlsVersions, "minVersion" | "maxVer
     fail("min version (TLS1.3) is greater than max version (TLS1.2)");
   }
   return { minVersion, maxVersion };
+}
+
+function memoryOf(options: Options): MemorySizes {
+  const total = parseMemoryLimit(options.string("memory-limit"));
+  return typeof total === "string" ? fail(total) : memoryLimits(total, options.number("max-send-bytes"));
 }
 
 /** @throws CommandError for a number that would stop all calls or all connections. */
@@ -173,6 +179,7 @@ async function toSettings(c: ProxyCommandContext, logger: ZapLogger): Promise<Gr
     ),
     syncIntervalMs: options.number("endpoints-auto-sync-interval"),
     requestBytesMax: options.number("max-send-bytes"),
+    memory: memoryOf(options),
     responseBytesMax: options.number("max-recv-bytes"),
     concurrentStreamsMax: options.number("max-concurrent-streams"),
     keepalive: {

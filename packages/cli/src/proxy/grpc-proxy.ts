@@ -69,6 +69,12 @@ const rows: readonly (readonly [name: string, kind: OptionKind, fallback: string
   ],
   ["max-send-bytes", "int", "1572864", "Maximum size of a request"],
   ["max-recv-bytes", "int", "2147483647", "Maximum size of a response of the cluster"],
+  [
+    "memory-limit",
+    "string",
+    "",
+    "Memory for the proxy, such as 384MiB. Default: the limit of the container, or half of the machine",
+  ],
   ["max-concurrent-streams", "uint", "4294967295", "Maximum number of open calls on one connection"],
   ["debug", "bool", "false", "Log each call"],
   ["experimental-enable-grpc-logging", "bool", "false", "The same as --debug"],

@@ -19,3 +19,9 @@ export interface ServerStream extends CallBase, Omit<StreamCall, keyof Call> {
   /** Sends the response headers now. Otherwise they are sent with the first message. */
   sendHeaders(): void;
 }
+
+/** A stream whose request has not arrived completely. */
+export interface IncompleteRequest {
+  /** Answers the request with an error, and releases its bytes. */
+  refuseIncomplete(): void;
+}

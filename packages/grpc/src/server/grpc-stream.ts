@@ -6,22 +6,20 @@
  *     └──reset, deadline, connection lost──► cancelled (responses are dropped)
  * ```
  */
-import type { CancelReason, Clock, FailDetails, Scheduler } from "@quorate/base";
+import type { CancelReason, Clock, EvictingAccount, FailDetails, MemoryAccount, Scheduler } from "@quorate/base";
 import type { DeadlineWheel, Expiring } from "../deadline.ts";
 import type { FieldPairs, RepeatedBlock } from "../h2/hpack-encoder.ts";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
 import type { Sender } from "../h2/sender.ts";
 import { Http2Stream, type StreamSession } from "../h2/stream.ts";
 import type { AnswerMemory } from "./answer-memory.ts";
-import type { IncomingMemory } from "./incoming-memory.ts";
 import type { OpenCalls } from "./open-calls.ts";
 import { MessageReader, type MessageFault, type MessageSink } from "../message-reader.ts";
 import { Metadata } from "../metadata.ts";
 import { encodeGrpcMessage, GrpcCode } from "../status.ts";
-import type { CallBase } from "./calls.ts";
+import type { CallBase, IncompleteRequest } from "./calls.ts";
 import type { Peer } from "./peer.ts";
 import { noTimeout, type RequestHead } from "./request-head.ts";
-import type { RequestMemory } from "./request-memory.ts";
 
 /** Header fields at the start and the end of a successful call. */
 export const responseFields: FieldPairs = [":status", "200", "content-type", "application/grpc"];
@@ -34,8 +32,10 @@ export const deadlineNoticeMs = 250;
 export interface CallServer {
   readonly openCalls: OpenCalls;
   readonly answers: AnswerMemory;
-  readonly incoming: IncomingMemory;
-  readonly requests: RequestMemory;
+  readonly incoming: EvictingAccount<IncompleteRequest>;
+  readonly requests: MemoryAccount;
+  /** The number of unary calls whose handlers have not ended. */
+  runningCalls: number;
   readonly stats: { messagesReceived: number; messagesSent: number };
   readonly beforeDeadline: ((call: CallBase) => FailDetails | undefined) | undefined;
   callEnded(call: GrpcStream, code: number): void;
@@ -162,7 +162,7 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
     const change = held - this.heldBytes;
     const fits = this.session.countHeldBytes(change);
     this.heldBytes = held;
-    this.session.server.incoming.update(this, change);
+    this.session.server.incoming.set(this, held);
     if (!fits)
       this.refuse(GrpcCode.resourceExhausted, "grpc: too many bytes of incomplete messages on this connection");
   }
@@ -293,7 +293,7 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
     if (held === 0) return;
     this.session.countHeldBytes(-held);
     this.heldBytes = 0;
-    this.session.server.incoming.update(this, -held);
+    this.session.server.incoming.release(this);
   }
 
   protected sendHead(): void {

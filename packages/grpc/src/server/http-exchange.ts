@@ -1,10 +1,11 @@
 /** An HTTP/2 request that is not gRPC. Its body is buffered, then a handler responds. */
+import type { EvictingAccount } from "@quorate/base";
 import { GrowingBuffer } from "../growing-buffer.ts";
 import type { HeaderField } from "../h2/header-field.ts";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
 import type { Sender } from "../h2/sender.ts";
 import { Http2Stream, type StreamSession } from "../h2/stream.ts";
-import type { IncomingMemory } from "./incoming-memory.ts";
+import type { IncompleteRequest } from "./calls.ts";
 import type { Peer } from "./peer.ts";
 import type { RequestHead } from "./request-head.ts";
 
@@ -39,7 +40,7 @@ export interface HttpSession extends StreamSession {
   readonly sender: Sender;
   readonly peer: Peer;
   readonly messageBytesMax: number;
-  readonly server: { readonly incoming: IncomingMemory };
+  readonly server: { readonly incoming: EvictingAccount<IncompleteRequest> };
   countHeldBytes(bytes: number): boolean;
   consumed(stream: Http2Stream, bytes: number): void;
 }
@@ -95,7 +96,7 @@ export class HttpStream extends Http2Stream implements HttpExchange {
     const length = end - start;
     this.heldBytes += length;
     const fits = this.session.countHeldBytes(length);
-    this.session.server.incoming.update(this, length);
+    this.session.server.incoming.add(this, length);
     if (this.#answered) return;
     if (!fits || this.heldBytes > this.session.messageBytesMax) {
       this.refuseIncomplete();
@@ -133,7 +134,7 @@ export class HttpStream extends Http2Stream implements HttpExchange {
     const held = this.heldBytes;
     this.session.countHeldBytes(-held);
     this.heldBytes = 0;
-    this.session.server.incoming.update(this, -held);
+    this.session.server.incoming.release(this);
     this.#received.drop();
   }
 

@@ -1,3 +1,4 @@
+import { MemoryAccount } from "@quorate/base";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
 import type { Http2Stream } from "../h2/stream.ts";
 
@@ -11,38 +12,26 @@ const smallHeadBytes = 1024;
  * Limits the memory for the open calls and their headers of all connections together. Without it, a client could open
  * thousands of calls with large headers and never continue them.
  */
-export class OpenCalls {
-  readonly #bytesMax: number;
-  #bytes = 0;
-
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
-  }
-
+export class OpenCalls extends MemoryAccount {
   /** Tells whether a connection with `calls` open calls may open another one. */
   admits(calls: number, { byteSize }: HeaderList): boolean {
-    return this.#bytes < this.#bytesMax || (calls < fewCalls && byteSize <= smallHeadBytes);
+    return this.bytes < this.bytesMax || (calls < fewCalls && byteSize <= smallHeadBytes);
   }
 
-  add(stream: Http2Stream, { byteSize }: HeaderList): void {
+  open(stream: Http2Stream, { byteSize }: HeaderList): void {
     stream.openBytes = callBytes + byteSize;
-    this.#bytes += stream.openBytes;
+    this.add(stream.openBytes);
   }
 
   /** Counts more memory for an open call. */
   grow(stream: Http2Stream, bytes: number): void {
     if (stream.openBytes === 0) return;
     stream.openBytes += bytes;
-    this.#bytes += bytes;
+    this.add(bytes);
   }
 
   remove(stream: Http2Stream): void {
-    this.#bytes -= stream.openBytes;
+    this.add(-stream.openBytes);
     stream.openBytes = 0;
-  }
-
-  /** The estimated memory of all open calls. */
-  get bytes(): number {
-    return this.#bytes;
   }
 }

@@ -1,5 +1,5 @@
 /** Options of the gRPC server, with their defaults. */
-import { type Clock, newScheduler, type Scheduler } from "@quorate/base";
+import { type Clock, largestLimits, type MemorySizes, newScheduler, type Scheduler } from "@quorate/base";
 import type { Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
 import { defaultFloodLimits, type FloodLimits } from "../h2/flood-guard.ts";
@@ -40,6 +40,8 @@ export interface GrpcServerOptions {
   readonly clock?: Clock;
   /** The scheduler of the process, with the same clock. By default, the server has its own. */
   readonly scheduler?: Scheduler;
+  /** The defaults of the limits for all connections together. */
+  readonly memory?: MemorySizes;
   readonly observer?: GrpcServerObserver;
   /** Maximum number of open calls on one connection. */
   readonly maxConcurrentStreams?: number;
@@ -88,8 +90,10 @@ export interface ServerSettings extends Required<Omit<GrpcServerOptions, "http1"
 /** Adds the defaults. */
 export function toSettings(options: GrpcServerOptions): ServerSettings {
   const clock = options.clock ?? systemClock;
+  const memory = options.memory ?? largestLimits;
   return {
     clock,
+    memory,
     scheduler: options.scheduler ?? newScheduler(clock),
     observer: options.observer ?? {},
     maxConcurrentStreams: options.maxConcurrentStreams ?? 20_000,
@@ -98,11 +102,11 @@ export function toSettings(options: GrpcServerOptions): ServerSettings {
     streamWindowBytes: options.streamWindowBytes ?? 1024 * 1024,
     connectionWindowBytes: options.connectionWindowBytes ?? 4 * 1024 * 1024,
     heldBytesMax: options.heldBytesMax ?? 256 * 1024 * 1024,
-    incomingBytesMax: options.incomingBytesMax ?? 512 * 1024 * 1024,
-    requestBytesMax: options.requestBytesMax ?? 512 * 1024 * 1024,
-    openCallBytesMax: options.openCallBytesMax ?? 512 * 1024 * 1024,
+    incomingBytesMax: options.incomingBytesMax ?? memory.incompleteRequests,
+    requestBytesMax: options.requestBytesMax ?? memory.requests,
+    openCallBytesMax: options.openCallBytesMax ?? memory.openCalls,
     unsentBytesMax: options.unsentBytesMax ?? 1024 * 1024,
-    answerBytesMax: options.answerBytesMax ?? 256 * 1024 * 1024,
+    answerBytesMax: options.answerBytesMax ?? Math.floor(memory.responses / 3),
     abandonedCallsMax: options.abandonedCallsMax ?? 1000,
     connectionsMax: options.connectionsMax ?? Number.POSITIVE_INFINITY,
     handshakeTimeoutMs: options.handshakeTimeoutMs ?? 10_000,

@@ -4,7 +4,14 @@
  * HTTP/1.1 requests on the same ports go to a server of node:http. HTTP/2 requests that are not gRPC go to an
  * `HttpHandler`.
  */
-import { type FailDetails, invariant, type Timer } from "@quorate/base";
+import {
+  EvictingAccount,
+  type FailDetails,
+  invariant,
+  MemoryAccount,
+  type MemorySizes,
+  type Timer,
+} from "@quorate/base";
 import net, { type ListenOptions, type Server as NetServer, type Socket } from "node:net";
 import tls, { type Server as TlsServer, TLSSocket, type TlsOptions } from "node:tls";
 import { DeadlineWheel } from "../deadline.ts";
@@ -14,16 +21,14 @@ import { SocketReadQueue } from "../h2/socket-read-queue.ts";
 import type { Http2Stream } from "../h2/stream.ts";
 import { TurnFlusher } from "../h2/turn.ts";
 import { AnswerMemory } from "./answer-memory.ts";
-import { IncomingMemory } from "./incoming-memory.ts";
 import type { GrpcStream } from "./grpc-stream.ts";
 import type { HttpExchange, HttpHandler } from "./http-exchange.ts";
 import { OpenCalls } from "./open-calls.ts";
 import { type GrpcServerOptions, type Http1Handler, type ServerSettings, toSettings } from "./options.ts";
 import { type PrefaceOutcome, PrefaceReader } from "./preface.ts";
-import { RequestMemory } from "./request-memory.ts";
 import { Routes, type StreamHandler, type UnaryHandler } from "./routes.ts";
 import { ServerSession } from "./session.ts";
-import type { CallBase } from "./calls.ts";
+import type { CallBase, IncompleteRequest } from "./calls.ts";
 import { SlowReaders } from "./slow-readers.ts";
 import { StreamCall } from "./stream-call.ts";
 
@@ -60,8 +65,11 @@ export class GrpcServer implements PrefaceOutcome {
   readonly readQueue: SocketReadQueue;
   readonly deadlines: DeadlineWheel;
   readonly answers: AnswerMemory;
-  readonly incoming: IncomingMemory;
-  readonly requests: RequestMemory;
+  /** If clients start many large requests and do not continue them, the oldest ones are refused. */
+  readonly incoming: EvictingAccount<IncompleteRequest>;
+  /** Complete requests, until their handlers have ended. A compressed one can be a thousand times as large in memory. */
+  readonly requests: MemoryAccount;
+  runningCalls = 0;
   readonly openCalls: OpenCalls;
   readonly httpHandler: HttpHandler;
   readonly stats: ServerStats = {
@@ -98,8 +106,10 @@ export class GrpcServer implements PrefaceOutcome {
     this.deadlines = new DeadlineWheel(this.settings.scheduler);
     this.answers = new AnswerMemory(this.settings.clock, this.settings.answerBytesMax);
     this.#slowReaders = new SlowReaders(this.settings.answerBytesMax);
-    this.incoming = new IncomingMemory(this.settings.incomingBytesMax);
-    this.requests = new RequestMemory(this.settings.requestBytesMax);
+    this.incoming = new EvictingAccount(this.settings.incomingBytesMax, "oldest", (request) =>
+      request.refuseIncomplete(),
+    );
+    this.requests = new MemoryAccount(this.settings.requestBytesMax);
     this.openCalls = new OpenCalls(this.settings.openCallBytesMax);
     this.httpHandler = options.http2 ?? refuseHttp;
     this.#http1 = toHttp1Handler(options.http1);
@@ -133,6 +143,13 @@ export class GrpcServer implements PrefaceOutcome {
       sent += session.sender.output.bytesWritten;
     }
     return { received, sent };
+  }
+
+  /** Returns the bytes that the accounts of the server use. */
+  memoryUsed(): Partial<MemorySizes> {
+    const { incoming, requests, openCalls, answers } = this;
+    const responses = answers.unreadBytes + answers.madeBytes;
+    return { incompleteRequests: incoming.bytes, requests: requests.bytes, openCalls: openCalls.bytes, responses };
   }
 
   // Connections

@@ -203,7 +203,7 @@ export class ServerSession extends Session {
 
   #add(stream: Http2Stream, list: HeaderList): void {
     this.streams.set(stream.id, stream);
-    this.server.openCalls.add(stream, list);
+    this.server.openCalls.open(stream, list);
   }
 
   /** Refuses a request before it becomes a call, with an HTTP status and a gRPC status. */

@@ -76,7 +76,7 @@ export class UnaryCall extends GrpcStream implements ServerCall {
   forgetMessage(keptBytes: number): void {
     const { requests, openCalls } = this.session.server;
     this.message = noMessage;
-    requests.remove(this.#requestBytes);
+    requests.add(-this.#requestBytes);
     this.#requestBytes = 0;
     openCalls.grow(this, keptBytes);
   }
@@ -95,16 +95,16 @@ export class UnaryCall extends GrpcStream implements ServerCall {
     if (this.message.length > smallMessageBytes && !this.#countRequest(this.message.length)) return;
     this.running = true;
     this.#isCounted = true;
-    const { requests, stats } = this.session.server;
-    requests.running += 1;
-    if (requests.running > sharedChunksMax) this.ownMessage();
-    stats.messagesReceived += 1;
+    const { server } = this.session;
+    server.runningCalls += 1;
+    if (server.runningCalls > sharedChunksMax) this.ownMessage();
+    server.stats.messagesReceived += 1;
     this.#handler(this);
   }
 
   /** @returns false if the request was refused. */
   #countRequest(bytes: number): boolean {
-    if (!this.session.server.requests.add(bytes)) {
+    if (!this.session.server.requests.tryAdd(bytes)) {
       this.fail(GrpcCode.resourceExhausted, "grpc: the server processes too many large requests; try again");
       return false;
     }
@@ -113,10 +113,10 @@ export class UnaryCall extends GrpcStream implements ServerCall {
   }
 
   protected override onHandlerEnd(): void {
-    if (this.#isCounted) this.session.server.requests.running -= 1;
+    if (this.#isCounted) this.session.server.runningCalls -= 1;
     this.#isCounted = false;
     if (this.#requestBytes === 0) return;
-    this.session.server.requests.remove(this.#requestBytes);
+    this.session.server.requests.add(-this.#requestBytes);
     this.#requestBytes = 0;
   }
 

@@ -1,6 +1,6 @@
 import { newPutRequest } from "@quorate/api";
 import { Backend } from "@quorate/backend";
-import { type LeaseId, type MemberId, newScheduler, silentLogger, utf8Encode } from "@quorate/base";
+import { largestLimits, type LeaseId, type MemberId, newScheduler, silentLogger, utf8Encode } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { MvccStore } from "@quorate/mvcc";
 import { describeRowStore } from "@quorate/mvcc/conformance";
@@ -77,7 +77,7 @@ test("very many leases and alarms in a database do not hold the event loop when 
   const options = {
     backendBatchMs: 100,
     backendBatchLimit: 1e9,
-    pageCacheBytesMax: 1024 * 1024,
+    memory: { ...largestLimits, pageCache: 1024 * 1024 },
     learnersMax: 1,
     heartbeatMs: 100,
     electionMs: 1000,

@@ -124,7 +124,8 @@ export async function openState(
   const backend = await Backend.open(disk, path, {
     clock,
     logger,
-    pageCacheBytesMax: options.pageCacheBytesMax,
+    pageCacheBytesMax: options.memory.pageCache,
+    journalBytesMax: options.memory.journal,
     batchIntervalMs: options.backendBatchMs,
     batchLimit: options.backendBatchLimit,
     noSync: options.unsafeNoFsync,

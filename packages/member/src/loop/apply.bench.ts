@@ -3,7 +3,7 @@
  * and the commits of the database. Keys have 32 bytes, and values 256 bytes.
  */
 import { encodePutRequest, newPutRequest } from "@quorate/api";
-import { type Clock, newScheduler, SeededRandom, silentLogger, utf8Encode } from "@quorate/base";
+import { type Clock, largestLimits, newScheduler, SeededRandom, silentLogger, utf8Encode } from "@quorate/base";
 import { MemoryDisk } from "@quorate/base/testing";
 import { encodeRaftRequest, parseRaftRequest, RequestKind } from "@quorate/state";
 import { openState, restore } from "../data-dir/database.ts";
@@ -37,7 +37,7 @@ const ports = {
   logger: silentLogger,
 } as unknown as MemberPorts;
 const options = {
-  pageCacheBytesMax: 64 * 1024 * 1024,
+  memory: { ...largestLimits, pageCache: 64 * 1024 * 1024 },
   backendBatchMs: 100,
   backendBatchLimit: 10_000,
   quotaBytes: 0,

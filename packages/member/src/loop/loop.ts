@@ -1,5 +1,5 @@
 import { KvError } from "@quorate/api";
-import { type LogIndex, noMember } from "@quorate/base";
+import { type LogIndex, type MemberId, noMember } from "@quorate/base";
 import { type Entry, EntryType, type Message, MessageType, type Ready, type Snapshot } from "@quorate/raft";
 import type { Applier } from "./applier.ts";
 import type { ChangeQueue } from "../membership/change-queue.ts";
@@ -72,7 +72,7 @@ const unreachableElections = 2;
  */
 export class Loop {
   readonly #parts: LoopParts;
-  readonly #forwarded: ForwardedProposals;
+  readonly forwarded: ForwardedProposals;
   #isScheduled = false;
   #isStopped = false;
   #install: SnapshotInstall | undefined;
@@ -85,10 +85,9 @@ export class Loop {
   constructor(parts: LoopParts) {
     this.#parts = parts;
     const changes = new ForwardedChanges(parts.context, parts.changes, parts.requests, parts.leadership);
-    const { node, clock, requestTimeoutMs } = parts.context;
-    this.#forwarded = new ForwardedProposals(node, clock, requestTimeoutMs, (entry, from) =>
-      changes.allows(entry, from),
-    );
+    const { node, clock, options, requestTimeoutMs } = parts.context;
+    const allows = (entry: Entry, from: MemberId): boolean => changes.allows(entry, from);
+    this.forwarded = new ForwardedProposals(node, clock, requestTimeoutMs, allows, options.memory.forwardedProposals);
     parts.context.schedule = () => this.schedule();
   }
 
@@ -122,7 +121,7 @@ export class Loop {
   step(message: Message): void {
     if (this.#isStopped) return;
     this.#guard(() => {
-      if (!this.#forwarded.take(message)) this.#parts.context.node.step(message);
+      if (!this.forwarded.take(message)) this.#parts.context.node.step(message);
     });
     this.schedule();
   }
@@ -158,7 +157,7 @@ export class Loop {
     if (this.#isStopped) return;
     this.#guard(() => {
       const { context, applier } = this.#parts;
-      if (this.#forwarded.release()) this.schedule();
+      if (this.forwarded.release()) this.schedule();
       this.#propose();
       this.#askReads();
       for (let i = 0; i < readiesPerTurn && this.#hasReady(); i++) this.#handle(context.node.ready());

@@ -1,5 +1,5 @@
 import { encodeLeaseGrantRequest } from "@quorate/api";
-import { AbortError, DiskError, toLeaseId, toMemberId } from "@quorate/base";
+import { AbortError, DiskError, largestLimits, toLeaseId, toMemberId } from "@quorate/base";
 import { RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import type { Member } from "../member.ts";
@@ -249,7 +249,7 @@ test("a member stops if a commit to a database that was received with a snapshot
 });
 
 test("large values do not fill the memory with log entries, and a member that lags behind catches up", async () => {
-  const cluster = await TestCluster.start(3, { overrides: { logBytesMax: 1024 * 1024 } });
+  const cluster = await TestCluster.start(3, { overrides: { memory: { ...largestLimits, log: 1024 * 1024 } } });
   const value = "x".repeat(50_000);
   const isolated = cluster.up().find((member) => !member.isLeader) as Member;
   const name = cluster.nameOf(isolated);

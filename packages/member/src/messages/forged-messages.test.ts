@@ -1,6 +1,6 @@
 import { encodePutRequest, membershippb, newPutRequest } from "@quorate/api";
 import type { BatchTx, Bucket } from "@quorate/backend";
-import { type MemberId, utf8Encode } from "@quorate/base";
+import { largestLimits, type MemberId, utf8Encode } from "@quorate/base";
 import { revisionKey } from "@quorate/mvcc";
 import {
   type Entry,
@@ -168,7 +168,7 @@ test("a posted append with an entry that no member could apply does not get into
 });
 
 test("posted appends that are never committed cannot fill the memory, and the leader's appends are accepted (S14)", async () => {
-  const cluster = await TestCluster.start(3, { overrides: { logBytesMax: 100_000 } });
+  const cluster = await TestCluster.start(3, { overrides: { memory: { ...largestLimits, log: 100_000 } } });
   const member = cluster.up().find(({ isLeader }) => !isLeader) as Member;
   const { committed, term } = member;
   const body = encodePutRequest({ ...newPutRequest(), key: utf8Encode("a"), value: new Uint8Array(10_000) });

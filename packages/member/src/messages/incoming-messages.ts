@@ -1,4 +1,4 @@
-import { MemoryAccount, type Steps } from "@quorate/base";
+import { MemoryAccount, type MemorySizes, type Steps } from "@quorate/base";
 import { type Message, type MessageChannel, MessageType } from "@quorate/raft";
 import { type CheckContext, contentBytes, contentFault, isLongCheck, messageFault } from "./message-checks.ts";
 import type { Storage } from "../data-dir/index.ts";
@@ -19,8 +19,17 @@ export class IncomingMessages {
     this.#parts = parts;
     this.#storage = storage;
     this.#limits = limits;
-    const account = (): MemoryAccount => new MemoryAccount(64 * 1024 * 1024);
-    this.#waiting = { postedChecks: account(), streamedChecks: account(), snapshotChecks: account() };
+    const { streamedChecks, postedChecks } = parts.context.options.memory;
+    this.#waiting = {
+      streamedChecks: new MemoryAccount(streamedChecks),
+      postedChecks: new MemoryAccount(postedChecks / 2),
+      snapshotChecks: new MemoryAccount(postedChecks / 2),
+    };
+  }
+
+  memoryUsed(): Partial<MemorySizes> {
+    const { streamedChecks, postedChecks, snapshotChecks } = this.#waiting;
+    return { streamedChecks: streamedChecks.bytes, postedChecks: postedChecks.bytes + snapshotChecks.bytes };
   }
 
   /** See `Member.step`. */

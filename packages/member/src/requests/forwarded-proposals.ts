@@ -1,8 +1,6 @@
-import { type Clock, Fifo, type MemberId } from "@quorate/base";
+import { type Clock, Fifo, largestLimits, type MemberId, MemoryAccount } from "@quorate/base";
 import { type Entry, entryMemory, type Message, MessageType, type RawNode } from "@quorate/raft";
 
-/** More proposals than this are not kept. Their senders get an error after a timeout. */
-const heldBytesMax = 64 * 1024 * 1024;
 /** Approximate memory of a message without its entries. */
 const messageBytes = 300;
 /** Proposals that are passed on in one turn, and one more. */
@@ -31,7 +29,8 @@ export class ForwardedProposals {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   readonly #held: Fifo<HeldProposal> = new Fifo();
-  #bytes = 0;
+  /** Proposals that do not fit are dropped. Their senders get an error after a timeout. */
+  readonly memory: MemoryAccount;
 
   /**
    * @param timeoutMs Older proposals are not passed on, for example if this member was suspended. Their clients have got
@@ -43,7 +42,9 @@ export class ForwardedProposals {
     clock: Clock,
     timeoutMs: number,
     isAllowed: (entry: Entry, sender: MemberId) => boolean,
+    bytesMax: number = largestLimits.forwardedProposals,
   ) {
+    this.memory = new MemoryAccount(bytesMax);
     this.#timeoutMs = timeoutMs;
     this.#node = node;
     this.#clock = clock;
@@ -62,9 +63,7 @@ export class ForwardedProposals {
       if (!this.#node.isTransferring) return false;
     }
     const bytes = messageBytes + entryMemory(message.entries);
-    if (this.#bytes + bytes > heldBytesMax) return true;
-    this.#bytes += bytes;
-    this.#held.push({ message, bytes, atMs: this.#clock.nowMs() });
+    if (this.memory.tryAdd(bytes)) this.#held.push({ message, bytes, atMs: this.#clock.nowMs() });
     return true;
   }
 
@@ -78,7 +77,7 @@ export class ForwardedProposals {
     while (left > 0 && !this.#node.isTransferring) {
       const held = this.#held.shift();
       if (held === undefined) return false;
-      this.#bytes -= held.bytes;
+      this.memory.add(-held.bytes);
       left -= held.bytes;
       const { message, atMs } = held;
       if (this.#clock.nowMs() - atMs > this.#timeoutMs || this.take(message)) continue;

@@ -28,8 +28,6 @@ export const anonymous: Requester = { username: "", authRevision: 0 };
 
 /** Requests are refused while more than this number of committed entries wait to be applied. */
 const applyGapMax = 5000;
-/** Maximum size of all proposals without an outcome. Above it, proposals are refused. */
-const proposalBytesMax = 256 * 1024 * 1024;
 /** A larger entry does not fit into a record of the log. */
 const entryBytesMax = recordBytesMax - 1024;
 /** Maximum number of linearizable reads that wait for the next read index. */
@@ -85,7 +83,7 @@ export class Requests {
     const data = encodeRaftRequest(kind, body, origin);
     if (data.length > Math.min(options.requestBytesMax, entryBytesMax)) return this.#refuse(waiter, "requestTooLarge");
     // A single proposal is always accepted.
-    if (proposals.bytes > 0 && proposals.bytes + data.length > proposalBytesMax) {
+    if (proposals.bytes > 0 && proposals.bytes + data.length > options.memory.proposals) {
       return this.#refuse(waiter, "tooManyRequests");
     }
     proposals.queue(serial, data, waiter, onlyTerm);

@@ -1,4 +1,4 @@
-import { DiskError } from "@quorate/base";
+import { DiskError, largestLimits } from "@quorate/base";
 import { describe, expect, test } from "vitest";
 import type { Member } from "../member.ts";
 import { isSwap, lagging, valueAt, type WatchedDisk } from "../testing/lagging.ts";
@@ -79,7 +79,7 @@ describe("installation of a snapshot", () => {
   });
 
   test("a member acknowledges nothing while it installs a snapshot if its log needs too much memory", async () => {
-    const { cluster, leader, watched } = await lagging({ overrides: { logBytesMax: 100_000 } });
+    const { cluster, leader, watched } = await lagging({ overrides: { memory: { ...largestLimits, log: 100_000 } } });
     const m3 = cluster.node("m3").running;
     const other = cluster.up().find((member) => member !== leader && member !== m3) as Member;
     const isInstalling = delayOpening(watched, 8000);

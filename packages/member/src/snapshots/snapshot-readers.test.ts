@@ -1,6 +1,6 @@
 import { KvError } from "@quorate/api";
 import { check } from "@quorate/backend";
-import { utf8Encode } from "@quorate/base";
+import { largestLimits, utf8Encode } from "@quorate/base";
 import { MemoryDisk } from "@quorate/base/testing";
 import type { HashJob, MvccStore, RangeCursor } from "@quorate/mvcc";
 import { describe, expect, test } from "vitest";
@@ -9,7 +9,7 @@ import { isSwap, type Lagging, lagging, valueAt } from "../testing/lagging.ts";
 
 const everything = { key: utf8Encode("\0"), rangeEnd: utf8Encode("\0") };
 /** A small page cache, so that readers must read the file. */
-const smallCache = { bulkTxnsBefore: 40, overrides: { pageCacheBytesMax: 32 * 1024 } };
+const smallCache = { bulkTxnsBefore: 40, overrides: { memory: { ...largestLimits, pageCache: 32 * 1024 } } };
 const rowsBefore = 40 * 128 + 1;
 
 function startRange(store: MvccStore): RangeCursor {

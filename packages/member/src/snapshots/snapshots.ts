@@ -18,7 +18,6 @@ import { JointGuard } from "../membership/joint-guard.ts";
 import type { Requests } from "../requests/requests.ts";
 import { type SendProgress, SentSnapshots } from "./sent-snapshots.ts";
 
-const logBytesMaxDefault = 1024 * 1024 * 1024;
 /** Maximum number of snapshots that are sent at the same time. */
 const sendsMax = 16;
 
@@ -159,7 +158,7 @@ export class Snapshots {
   }
 
   get #logBytesMax(): number {
-    return this.#context.options.logBytesMax ?? logBytesMaxDefault;
+    return this.#context.options.memory.log;
   }
 
   /** Whether the log needs more memory than a leader causes. Entries that are not committed cannot be removed. */

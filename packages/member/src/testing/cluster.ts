@@ -1,6 +1,7 @@
 import { encodePutRequest, newPutRequest } from "@quorate/api";
 import {
   invariant,
+  largestLimits,
   type Logger,
   type MemberId,
   newScheduler,
@@ -117,7 +118,7 @@ export class TestCluster {
       walFilesMax: 5,
       backendBatchMs: 100,
       backendBatchLimit: 10_000,
-      pageCacheBytesMax: 16 * 1024 * 1024,
+      memory: { ...largestLimits, pageCache: 16 * 1024 * 1024 },
       quotaBytes: 0,
       requestBytesMax: 1024 * 1024,
       txnOpsMax: 128,

@@ -1,4 +1,5 @@
 import {
+  largestLimits,
   type LogFields,
   type Logger,
   type LogLevel,
@@ -104,7 +105,7 @@ export class GoldenBoot {
       walFilesMax: 5,
       backendBatchMs: 100,
       backendBatchLimit: 10_000,
-      pageCacheBytesMax: 16 * 1024 * 1024,
+      memory: { ...largestLimits, pageCache: 16 * 1024 * 1024 },
       quotaBytes: 0,
       requestBytesMax: 1024 * 1024,
       txnOpsMax: 128,

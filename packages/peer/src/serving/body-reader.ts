@@ -1,7 +1,6 @@
 import type { IncomingMessage } from "node:http";
-import { type Clock, concatBytes, emptyBytes } from "@quorate/base";
+import { type Clock, concatBytes, emptyBytes, type EvictingAccount } from "@quorate/base";
 import type { PeerLimits } from "../limits.ts";
-import type { UploadMemory } from "./upload-memory.ts";
 import type { MeasuredUpload } from "../snapshots/upload-slots.ts";
 
 /** Pauses the sender when this number of bytes waits. */
@@ -20,7 +19,7 @@ export class BodyReader implements MeasuredUpload {
   readonly #request: IncomingMessage;
   readonly #clock: Clock;
   readonly #limits: PeerLimits;
-  readonly #memory: UploadMemory;
+  readonly #memory: EvictingAccount<BodyReader>;
   #held: Uint8Array[] = [];
   #heldBytes = 0;
   #receivedParts = 0;
@@ -35,7 +34,7 @@ export class BodyReader implements MeasuredUpload {
   #aborted: Error | undefined;
   #wake: (() => void) | undefined;
 
-  constructor(request: IncomingMessage, clock: Clock, limits: PeerLimits, memory: UploadMemory) {
+  constructor(request: IncomingMessage, clock: Clock, limits: PeerLimits, memory: EvictingAccount<BodyReader>) {
     this.#request = request;
     this.from = request.socket.remoteAddress ?? "";
     this.#clock = clock;

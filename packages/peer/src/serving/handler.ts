@@ -3,10 +3,12 @@ import {
   type Clock,
   CorruptError,
   errorText,
+  EvictingAccount,
   hexId,
   type LogFields,
   type Logger,
   type MemberId,
+  type MemorySizes,
   plainAddress,
   RateLimit,
   RepeatFilter,
@@ -45,8 +47,6 @@ import type { RefusalLog } from "./refusal-log.ts";
 import { DuplicateDetector } from "./duplicate-detector.ts";
 import { type RequestPath, requestPath } from "./request-path.ts";
 import { receiveSnapshot } from "../snapshots/snapshot-receiver.ts";
-import { UnreadAnswers } from "./unread-answers.ts";
-import { UploadMemory } from "./upload-memory.ts";
 import { UploadSlots } from "../snapshots/upload-slots.ts";
 import { parseTarget } from "../dialing/urls.ts";
 
@@ -99,8 +99,10 @@ export class PeerHandler {
   readonly #context: HandlerContext;
   readonly #routes: ReadonlyMap<string, readonly [method: string, Exchange]>;
   readonly #processes: DuplicateDetector = new DuplicateDetector();
-  readonly #memory: UploadMemory;
-  readonly #leaseAnswers: UnreadAnswers;
+  /** The largest incomplete body is refused, so that an attacker cannot keep out the small messages of members. */
+  readonly #memory: EvictingAccount<BodyReader>;
+  /** Members read at once, so the oldest unread response is aborted. A single one can have any size. */
+  readonly #leaseAnswers: EvictingAccount<ServerResponse>;
   readonly #snapshots: UploadSlots;
   /** Snapshots that are being received or checked. A check continues when another upload takes the place of this one. */
   readonly #unfinishedSnapshots: (string | undefined)[] = [];
@@ -112,8 +114,10 @@ export class PeerHandler {
     this.#context = context;
     const { limits, clock } = context;
     this.#repeats = new RepeatFilter(() => clock.nowMs());
-    this.#memory = new UploadMemory(limits.postBytesMax);
-    this.#leaseAnswers = new UnreadAnswers(limits.leaseAnswerBytesMax);
+    this.#memory = new EvictingAccount(limits.postBytesMax, "largest", (body) =>
+      body.abort(new Error("posted messages need too much memory")),
+    );
+    this.#leaseAnswers = new EvictingAccount(limits.leaseAnswerBytesMax, "older", (response) => response.destroy());
     this.#snapshots = new UploadSlots(clock, limits.snapshotsMax);
     this.#raises = new RateLimit(clock, raises.burst, raises.perSecond);
     this.#routes = new Map<string, readonly [string, Exchange]>([
@@ -131,6 +135,10 @@ export class PeerHandler {
       ["/leases/internal", ["POST", (request, response, path) => this.#onLeases(request, response, path)]],
       [identityPath, ["POST", (request, response) => this.#onIdentity(request, response)]],
     ]);
+  }
+
+  memoryUsed(): Partial<MemorySizes> {
+    return { peerPosts: this.#memory.bytes, peerResponses: this.#leaseAnswers.bytes };
   }
 
   handle(request: IncomingMessage, response: ServerResponse): void {
@@ -448,6 +456,7 @@ export class PeerHandler {
     // The response to an earlier request is not finished. Members wait for it, so they never get here.
     if (response.socket === null) return void request.socket.destroy();
     if (response.socket.destroyed) return;
+    response.once("close", () => this.#leaseAnswers.release(response));
     this.#leaseAnswers.add(response, result.body.length);
     response.writeHead(result.status, { "Content-Type": protobuf }).end(result.body);
   }

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { PassThrough } from "node:stream";
-import { type Clock, concatBytes, emptyBytes, toMemberId, utf8Encode } from "@quorate/base";
+import { type Clock, concatBytes, emptyBytes, EvictingAccount, toMemberId, utf8Encode } from "@quorate/base";
 import { encodeMessage, type Message, MessageType, type Snapshot } from "@quorate/raft";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { BodyReader } from "../serving/body-reader.ts";
@@ -12,7 +12,6 @@ import { introduce, type TestMember } from "../testing/cluster.ts";
 import { processClock } from "../testing/fake-host.ts";
 import { messageWith } from "../testing/messages.ts";
 import { StartedMembers } from "../testing/started-members.ts";
-import { UploadMemory } from "../serving/upload-memory.ts";
 
 const scope = new StartedMembers();
 afterEach(() => scope.close());
@@ -76,7 +75,7 @@ describe("snapshots between members", () => {
   });
 
   /** Uploads `parts` to a member. */
-  async function upload(to: TestMember, memory: UploadMemory, clock: Clock, ...parts: Uint8Array[]) {
+  async function upload(to: TestMember, memory: EvictingAccount<BodyReader>, clock: Clock, ...parts: Uint8Array[]) {
     const request = new PassThrough();
     Object.assign(request, { socket: { setTimeout: () => undefined } });
     const body = new BodyReader(request as unknown as IncomingMessage, clock, defaultLimits, memory);
@@ -101,7 +100,7 @@ describe("snapshots between members", () => {
       turns += 1;
       processClock.nextTurn(run);
     };
-    const memory = new UploadMemory(Number.POSITIVE_INFINITY);
+    const memory = new EvictingAccount<BodyReader>(Number.POSITIVE_INFINITY, "largest", () => undefined);
     const { outcome } = await upload(b, memory, { ...processClock, nextTurn }, lengthOf(bytes.length), bytes);
     expect(outcome).toEqual({ status: 204, text: "" });
     expect(turns).toBeGreaterThan(0);
@@ -113,7 +112,7 @@ describe("snapshots between members", () => {
     ["is malformed", concatBytes([lengthOf(10), new Uint8Array(10).fill(255)])],
   ])("an upload whose message %s leaves no memory behind", async (_what, bytes) => {
     const b = await scope.start(0xb2n);
-    const memory = new UploadMemory(Number.POSITIVE_INFINITY);
+    const memory = new EvictingAccount<BodyReader>(Number.POSITIVE_INFINITY, "largest", () => undefined);
     const release = vi.spyOn(memory, "release");
     const { body, outcome } = await upload(b, memory, processClock, bytes);
     expect(outcome.status).toBe(400);

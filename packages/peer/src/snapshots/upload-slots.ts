@@ -1,8 +1,9 @@
 import type { Clock } from "@quorate/base";
-import type { Upload } from "../serving/upload-memory.ts";
 
 /** An upload whose speed can be measured. */
-export interface MeasuredUpload extends Upload {
+export interface MeasuredUpload {
+  /** Refuses the upload. */
+  abort(cause: Error): void;
   readonly receivedBytes: number;
   /** The address of the sender. */
   readonly from: string;

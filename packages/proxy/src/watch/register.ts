@@ -1,16 +1,21 @@
 import { WatchMethods } from "@quorate/api";
+import { MemoryAccount } from "@quorate/base";
 import type { ProxyContext, ProxyRoutes } from "../context.ts";
 import type { LeaderMonitor } from "../leader-monitor.ts";
 import { CurrentRevision } from "./current-revision.ts";
 import { Users } from "./users.ts";
-import { WatchMemory } from "./watch-memory.ts";
 import { WatchStream } from "./watch-stream.ts";
 
 /** `etcdserverpb.Watch`. Watchers of the same keys share one watch at the cluster. */
-export function registerWatch(routes: ProxyRoutes, context: ProxyContext, leader: LeaderMonitor): void {
+export function registerWatch(
+  routes: ProxyRoutes,
+  context: ProxyContext,
+  leader: LeaderMonitor,
+  bytesMax: number,
+): void {
   const revision = new CurrentRevision(context);
   const users = new Users(context);
-  const memory = new WatchMemory();
+  const memory = new MemoryAccount(bytesMax);
   routes.stream(WatchMethods.watch, (stream) => {
     const { broadcasts, release } = users.open(stream);
     const watches = new WatchStream(stream, { ...context, broadcasts, revision, memory });

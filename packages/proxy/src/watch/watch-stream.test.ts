@@ -7,6 +7,7 @@ import {
   Status,
   type WatchResponse,
 } from "@quorate/api";
+import { largestLimits, MemoryAccount } from "@quorate/base";
 import { failed } from "@quorate/client/testing";
 import { VirtualClock } from "@quorate/base/testing";
 import type { ServerStream } from "@quorate/grpc";
@@ -16,7 +17,6 @@ import type { KeyRange } from "../key-range.ts";
 import { contextFor } from "../testing/context.ts";
 import { Broadcasts } from "./broadcasts.ts";
 import { CurrentRevision } from "./current-revision.ts";
-import { WatchMemory } from "./watch-memory.ts";
 import { type WatchParts, WatchStream } from "./watch-stream.ts";
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
@@ -24,7 +24,14 @@ const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resol
 function partsOf(context: ProxyContext): WatchParts & { revision: CurrentRevision } {
   const { clock, scheduler, namespace } = context;
   const revision = new CurrentRevision(context);
-  return { clock, scheduler, broadcasts: new Broadcasts(context, []), revision, memory: new WatchMemory(), namespace };
+  return {
+    clock,
+    scheduler,
+    broadcasts: new Broadcasts(context, []),
+    revision,
+    memory: new MemoryAccount(largestLimits.watches),
+    namespace,
+  };
 }
 
 test("requests for progress that arrive together get one answer, after the watches that were requested with them", async () => {
@@ -111,7 +118,7 @@ test("watches of a proxy keep only their keys in memory, and are refused when th
   const context = contextFor({ unary: () => ({ ok: true, message: encodeRangeResponse({ header }) }) });
   const ranges: KeyRange[] = [];
   const broadcasts = { add: (range: KeyRange) => ranges.push(range), remove: () => undefined, progress: { stop() {} } };
-  const memory = new WatchMemory(250_000);
+  const memory = new MemoryAccount(250_000);
   const parts = { ...partsOf(context), broadcasts: broadcasts as unknown as Broadcasts, memory };
   const responses: WatchResponse[] = [];
   const held: number[] = [];

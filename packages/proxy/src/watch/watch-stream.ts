@@ -7,12 +7,20 @@ import {
   type WatchRequest,
   type WatchResponse,
 } from "@quorate/api";
-import { type Clock, compareBytes, copyBytes, errorText, IdMap, type Scheduler, type StreamCall } from "@quorate/base";
+import {
+  type Clock,
+  compareBytes,
+  copyBytes,
+  errorText,
+  IdMap,
+  type MemoryAccount,
+  type Scheduler,
+  type StreamCall,
+} from "@quorate/base";
 import { isOpenEnd, type KeyRange } from "../key-range.ts";
 import type { Namespace } from "../namespace.ts";
 import type { Broadcasts } from "./broadcasts.ts";
 import type { CurrentRevision } from "./current-revision.ts";
-import type { WatchMemory } from "./watch-memory.ts";
 import { Watcher, type WatcherOwner } from "./watcher.ts";
 
 /** `watch_id` of responses that belong to no watcher. */
@@ -26,7 +34,7 @@ export interface WatchParts {
   readonly scheduler: Scheduler;
   readonly broadcasts: Broadcasts;
   readonly revision: CurrentRevision;
-  readonly memory: WatchMemory;
+  readonly memory: MemoryAccount;
   readonly namespace: Namespace;
 }
 
@@ -53,6 +61,9 @@ function withOwnKeys(request: WatchRequest): WatchRequest {
   const [key, rangeEnd] = [copyBytes(createRequest.key), copyBytes(createRequest.rangeEnd)];
   return { ...request, createRequest: { ...createRequest, key, rangeEnd } };
 }
+
+/** Estimated memory of a watch without its keys: 1 KB, or 4 KB if no other client watches the same range. */
+const watchBytes = 2048;
 
 const keyBytesOf = ({ key, rangeEnd }: KeyRange): number => key.length + rangeEnd.length;
 
@@ -155,7 +166,7 @@ export class WatchStream implements WatcherOwner {
     if (request.watchId !== 0 && this.#watchers.has(request.watchId)) {
       return refuse("mvcc: duplicate watch ID provided on the WatchStream");
     }
-    if (!this.#parts.memory.reserve(keyBytesOf(range))) {
+    if (!this.#parts.memory.tryAdd(watchBytes + keyBytesOf(range))) {
       return refuse("the watches of this proxy have reached their memory limit; cancel some watches and try again");
     }
     while (request.watchId === 0 && this.#watchers.has(this.#nextId)) this.#nextId += 1;
@@ -212,7 +223,7 @@ export class WatchStream implements WatcherOwner {
   }
 
   remove(watcher: Watcher): void {
-    if (this.#watchers.delete(watcher.id)) this.#parts.memory.release(keyBytesOf(watcher.range));
+    if (this.#watchers.delete(watcher.id)) this.#parts.memory.add(-watchBytes - keyBytesOf(watcher.range));
     this.#paused.delete(watcher);
     this.#parts.broadcasts.remove(watcher);
     this.#progress?.behind.delete(watcher);

@@ -52,7 +52,7 @@ export class Quota {
       details: { leases: String(count) },
       explanation:
         `The cluster has ${count} leases, and this member has no memory for more. Revoke some, or start all members ` +
-        "with a larger heap: NODE_OPTIONS=--max-old-space-size=MEGABYTES.",
+        "with a higher --memory-limit and a heap of this size: NODE_OPTIONS=--max-old-space-size=MEGABYTES.",
     });
   }
 }

@@ -1,5 +1,6 @@
 /** Builds the typed configuration from checked values. */
 import { settingItems } from "@quorate/base";
+import { parseMemoryLimit } from "@quorate/platform";
 import type { AuthToken, AutoCompaction, FeatureGate, LogConfig, ServerConfig, TlsConfig } from "./config.ts";
 import { goQuote, parseDurationMs, ValueError } from "./go-values.ts";
 import { FlagFailure } from "./outcome.ts";
@@ -213,6 +214,7 @@ export function buildConfig(v: FlagValues): ServerConfig {
     featureGates: gates(v),
     forceNewCluster: v.bool("force-new-cluster"),
     ignoreOpenPorts: v.bool("ignore-open-ports"),
+    memoryLimitBytes: parseMemoryLimit(v.string("memory-limit")) as number,
     zone: v.string("zone"),
     rejoin: v.bool("rejoin"),
     restored: v.bool("restored"),

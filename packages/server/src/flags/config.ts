@@ -152,6 +152,7 @@ export interface ServerConfig {
   readonly unsafeNoFsync: boolean;
   readonly forceNewCluster: boolean;
   readonly ignoreOpenPorts: boolean;
+  readonly memoryLimitBytes: number;
   /** Empty means that the member is a zone of its own. */
   readonly zone: string;
   readonly rejoin: boolean;

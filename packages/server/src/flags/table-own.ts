@@ -1,48 +1,58 @@
 import { define, type FlagDefinition } from "./definition.ts";
 
 /** Flags that etcd does not have. Their variables begin with `QUORATE_`. */
-export const ownFlags: readonly FlagDefinition[] = define("Safe membership", [
-  [
-    "zone",
-    "string",
-    "",
-    "Failure domain of this member, such as a rack or a data center. A member without a zone counts as a zone of its own.",
-  ],
-  [
-    "rejoin",
-    "bool",
-    "false",
-    "If the cluster knows another disk for this member, replace the old member by a new one. Otherwise start as usual, so the flag can stay in a service file.",
-  ],
-  [
-    "restored",
-    "bool",
-    "false",
-    "The data directory is an older copy, for example from a snapshot of the machine. The member does not vote until that is safe.",
-  ],
-  [
-    "trust-copy",
-    "bool",
-    "false",
-    "The data directory is a copy that lacks no acknowledged write, so the member votes without waiting for the others. With an older copy, this can lose writes.",
-  ],
-  [
-    "addresses-changed",
-    "bool",
-    "false",
-    "The members have moved to the peer URLs in --initial-cluster. They find each other there and record the new URLs.",
-  ],
-  [
-    "member-add-policy",
-    "string",
-    "learner-first",
-    "When a member from member add gets its vote. learner-first: when it runs and has caught up. immediate: at once, as in etcd.",
-    { choices: ["learner-first", "immediate"] },
-  ],
-  [
-    "ignore-open-ports",
-    "bool",
-    "false",
-    "Let --force-new-cluster go on although the peer port of another member accepts connections.",
-  ],
-]);
+export const ownFlags: readonly FlagDefinition[] = [
+  ...define("Safe membership", [
+    [
+      "zone",
+      "string",
+      "",
+      "Failure domain of this member, such as a rack or a data center. A member without a zone counts as a zone of its own.",
+    ],
+    [
+      "rejoin",
+      "bool",
+      "false",
+      "If the cluster knows another disk for this member, replace the old member by a new one. Otherwise start as usual, so the flag can stay in a service file.",
+    ],
+    [
+      "restored",
+      "bool",
+      "false",
+      "The data directory is an older copy, for example from a snapshot of the machine. The member does not vote until that is safe.",
+    ],
+    [
+      "trust-copy",
+      "bool",
+      "false",
+      "The data directory is a copy that lacks no acknowledged write, so the member votes without waiting for the others. With an older copy, this can lose writes.",
+    ],
+    [
+      "addresses-changed",
+      "bool",
+      "false",
+      "The members have moved to the peer URLs in --initial-cluster. They find each other there and record the new URLs.",
+    ],
+    [
+      "member-add-policy",
+      "string",
+      "learner-first",
+      "When a member from member add gets its vote. learner-first: when it runs and has caught up. immediate: at once, as in etcd.",
+      { choices: ["learner-first", "immediate"] },
+    ],
+    [
+      "ignore-open-ports",
+      "bool",
+      "false",
+      "Let --force-new-cluster go on although the peer port of another member accepts connections.",
+    ],
+  ]),
+  ...define("Member", [
+    [
+      "memory-limit",
+      "string",
+      "",
+      "Memory for this member, such as 384MiB. The limits of its queues and caches derive from it. Default: the limit of the container, or half of the machine.",
+    ],
+  ]),
+];

@@ -1,4 +1,5 @@
 /** Checks of the flags that etcd does not have. */
+import { parseMemoryLimit } from "@quorate/platform";
 import { goQuote, ValueError } from "./go-values.ts";
 import { parseInitialCluster } from "./urls.ts";
 import type { FlagValues } from "./values.ts";
@@ -38,6 +39,8 @@ function addressesProblem(v: FlagValues): string | undefined {
 export function verifyOwn(v: FlagValues, report: (flag: string, message: string) => void): void {
   const zone = v.isGiven("zone") ? zoneProblem(v.string("zone")) : undefined;
   if (zone !== undefined) report("--zone", zone);
+  const memory = parseMemoryLimit(v.string("memory-limit"));
+  if (typeof memory === "string") report("--memory-limit", memory);
   if (v.bool("ignore-open-ports") && !v.bool("force-new-cluster")) {
     report("--ignore-open-ports", "--ignore-open-ports has no effect without --force-new-cluster; leave it out");
   }

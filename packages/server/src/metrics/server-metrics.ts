@@ -12,6 +12,7 @@ import { leaseMetrics } from "./leases.ts";
 import { LoopMonitor } from "./loop.ts";
 import { serverMetrics } from "./member.ts";
 import { membershipMetrics } from "./membership.ts";
+import { memoryMetrics } from "./memory.ts";
 import { PeerMetrics } from "./peers.ts";
 import { processMetrics } from "./process.ts";
 import { RequestMetrics } from "./requests.ts";
@@ -63,6 +64,8 @@ export class ServerMetrics {
     this.snapshots.write(w);
     this.health.write(w);
     this.#writeScrapes(w);
+    const used = { ...grpc.memoryUsed(), ...member.memoryUsed(), ...transport.memoryUsed() };
+    memoryMetrics(w, config.memoryLimitBytes, member.options.memory, used);
     processMetrics(w);
     this.loop.write(w);
     certificates.write(w);

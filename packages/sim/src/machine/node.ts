@@ -1,5 +1,6 @@
 import {
   errorText,
+  largestLimits,
   type Logger,
   type LogLevel,
   type MemberId,
@@ -201,7 +202,7 @@ export class SimNode implements Host {
       walThreadBytesMin: plan.walThreadBytesMin,
       backendBatchMs: plan.backendBatchMs,
       backendBatchLimit: plan.backendBatchLimit,
-      pageCacheBytesMax: 4 * 1024 * 1024,
+      memory: { ...largestLimits, pageCache: 4 * 1024 * 1024 },
       quotaBytes: 0,
       requestBytesMax: 1024 * 1024,
       txnOpsMax: 128,

@@ -1,4 +1,5 @@
 /** Failing and slow disks: D18, D20, D21, D23, D24. */
+import { largestLimits } from "@quorate/base";
 import { busyPlan } from "./load.ts";
 import type { Scenario } from "./scenario-cluster.ts";
 
@@ -154,7 +155,7 @@ const failingPage: Scenario = {
   id: "D21b",
   title: "a member that cannot read a page of its database stops and names the file",
   members: 3,
-  options: { overrides: { pageCacheBytesMax: 65_536 } },
+  options: { overrides: { memory: { ...largestLimits, pageCache: 65_536 } } },
   run: async (cluster) => {
     const [, victim] = await cluster.ready();
     const node = cluster.node(victim);

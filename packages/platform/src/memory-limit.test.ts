@@ -1,0 +1,37 @@
+import { expect, test } from "vitest";
+import { defaultMemoryBytes, parseMemoryLimit } from "./memory-limit.ts";
+
+const mib = 1024 * 1024;
+
+test.each([
+  ["384MiB", 384 * mib],
+  ["384Mi", 384 * mib],
+  ["384 mib", 384 * mib],
+  ["1.5GiB", 1536 * mib],
+  ["400MB", 400_000_000],
+  ["2g", 2_000_000_000],
+  ["402653184", 384 * mib],
+])("the memory limit %s has %i bytes", (text, bytes) => {
+  expect(parseMemoryLimit(text)).toBe(bytes);
+});
+
+test.each([
+  ["384", "a number without a unit counts bytes; give at least 192MiB"],
+  ["100MiB", "is too small; give at least 192MiB"],
+  ["0", "is too small"],
+  ["1,5GiB", "is not a size"],
+  ["-1", "is not a size"],
+  ["50%", "is not a size"],
+  ["384MiBs", "is not a size"],
+])("the memory limit %s is refused", (text, message) => {
+  expect(parseMemoryLimit(text)).toContain(message);
+});
+
+test.each([
+  ["a container", 512 * mib, 512 * mib],
+  ["a very small container", 64 * mib, 192 * mib],
+  ["no container", 0, 4096 * mib],
+  ["a container without a limit", 2 ** 64, 4096 * mib],
+])("the default memory limit on a machine of 8 GiB with %s", (_title, container, wanted) => {
+  expect(defaultMemoryBytes(8192 * mib, container)).toBe(wanted);
+});
