@@ -37,9 +37,10 @@ export class Lane {
 
   /** Tells whether the caller may work now. Otherwise it calls `continue`. */
   tryStart(): boolean {
-    this.#schedule();
+    if (this.#budget.ms !== undefined) this.#schedule();
     if (this.#length > 0 || this.#isUsedUp) return false;
-    this.#starts += 1;
+    // A few callers need no turn. Their starts count until the next one.
+    if (++this.#starts === this.#budget.startsMax) this.#schedule();
     return true;
   }
 
@@ -121,13 +122,13 @@ export class Lane {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#starts = 0;
     if (this.#budget.ms !== undefined) this.#time = new TurnBudget(this.#clock, this.#budget as Budget);
     this.#clock.nextTurn(() => this.#runTurn());
   }
 
   #runTurn(): void {
     this.#isScheduled = false;
+    this.#starts = 0;
     this.#left = this.#length;
     if (this.#left === 0) return;
     this.#schedule();

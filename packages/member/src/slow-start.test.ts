@@ -73,5 +73,15 @@ test("a slow start logs the progress of opening the database and building its in
   expect(await start(disk, 0)).toEqual(new Map());
   const logged = await start(disk, 250);
   expect([...logged.keys()]).toEqual(["still opening the database", "still building the key index"]);
-  expect(logged.get("still building the key index")).toEqual(["11%", "22%", "34%", "45%", "57%", "68%", "79%", "91%"]);
+  expect(logged.get("still building the key index")).toEqual([
+    "8%",
+    "20%",
+    "31%",
+    "42%",
+    "54%",
+    "65%",
+    "77%",
+    "88%",
+    "99%",
+  ]);
 });

@@ -52,7 +52,7 @@ test("a database with large values is opened and restored in many turns, because
   const tables = tablesOf(first);
   const options = { learnersMax: 1, leaseTtlSecondsMin: 1, quotaBytes: 0, databaseSize: () => 0 };
   const written = new StateMachine(tables, new MvccStore(rowsOf(first), tables.meta, settings), options);
-  await restore({ machine: written, backend: first }, { ...settings, disk } as never);
+  await restore({ machine: written, backend: first }, { ...settings, scheduler: newScheduler(clock), disk } as never);
   const value = new Uint8Array(512 * 1024);
   for (let i = 0; i < 40; i++) {
     written.kv.put({ ...newPutRequest(), key: utf8Encode(`key${i}`), value, lease: 0n as LeaseId });
@@ -65,7 +65,7 @@ test("a database with large values is opened and restored in many turns, because
   clock.turns = 0;
   const again = tablesOf(backend);
   const machine = new StateMachine(again, new MvccStore(rowsOf(backend), again.meta, settings), options);
-  await restore({ machine, backend }, { ...settings, disk } as never);
+  await restore({ machine, backend }, { ...settings, scheduler: newScheduler(clock), disk } as never);
   expect(clock.turns).toBeGreaterThanOrEqual(8);
   expect(machine.store.revision).toBe(41);
   await backend.close();

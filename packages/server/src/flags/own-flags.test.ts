@@ -8,6 +8,7 @@ const cluster = "default=http://localhost:2380,b=http://b:2380";
 describe("flags for safe membership", () => {
   test.each([
     ["zone", "eu west/1", { zone: "eu west/1" }],
+    ["memory-limit", "384MiB", { memory: { log: 64 * 1024 * 1024 }, leasesMax: 191_739 }],
     ["rejoin", "true", { rejoin: true }],
     ["restored", "true", { restored: true }],
     ["trust-copy", "true", { trustCopy: true }],
@@ -38,6 +39,8 @@ describe("flags for safe membership", () => {
     [["--zone=a@b"], "a member has one zone"],
     [["--zone", "--rejoin"], "looks like a flag"],
     [["--member-add-policy=later"], "write learner-first or immediate"],
+    [["--memory-limit=384"], "a number without a unit counts bytes"],
+    [["--memory-limit=lots"], "write a number and a unit"],
     [["--ignore-open-ports"], "no effect without --force-new-cluster"],
     [["--restored", "--trust-copy"], "give only --restored"],
     [["--addresses-changed"], "it is not set"],
