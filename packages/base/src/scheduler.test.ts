@@ -98,11 +98,12 @@ test("a lane lets only its number of callers enter in each turn, also after an i
     const entries = Array.from({ length: 7 }, () => lane.enter());
     let entered = entries.filter((entry) => entry === undefined).length;
     const turns = [entered];
-    for (const entry of entries) void entry?.then(() => (entered += 1));
+    const all = Promise.all(entries.flatMap((entry) => entry?.then(() => (entered += 1)) ?? []));
     // This runs after the lane in each turn, but before the callers of this turn have continued.
     const look = (): void => void (turns.push(entered) < 4 && clock.nextTurn(look));
     clock.nextTurn(look);
     await clock.settle();
+    await all;
     expect(turns).toEqual([3, 3, 6, 7]);
   }
 });

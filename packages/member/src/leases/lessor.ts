@@ -344,7 +344,7 @@ export class Lessor implements LeaseListener {
     while (this.#time.isStalled || this.#confirmedStalls < this.#stalls) {
       if (this.#time.isStalled && !this.#time.tick()) this.#stalls += 1;
       const error = await new Promise<KvError | undefined>((resolve) => {
-        if (this.#confirming.push(resolve) === 1) void this.#confirm();
+        if (this.#confirming.push(resolve) === 1) this.#confirm().catch((cause: unknown) => this.#context.fail(cause));
       });
       if (error !== undefined) throw error;
     }

@@ -1,4 +1,4 @@
-import { type Call, type Lane, type Rank, type Steps, unfinished } from "@quorate/base";
+import { type Call, type Lane, type Steps, unfinished } from "@quorate/base";
 
 /** Number of waiting requests that keep the result of their first part, which can be megabytes. The others begin again. */
 const begunMax = 64;
@@ -6,7 +6,7 @@ const begunMax = 64;
 const outcomesMax = 4;
 
 /** Further entries wait for the responses to committed ones. Other responses have their data in memory already. */
-const ranks = { outcome: 0, response: 1, request: 2 } as const satisfies Record<string, Rank>;
+const ranks = { outcome: 0, response: 1, request: 2 } as const;
 
 /**
  * Does the work of large calls in parts. Each call starts at once, so small ones do not wait. The rest is done one call
