@@ -132,3 +132,15 @@ test("short jobs that have waited for a long one run in one turn", async () => {
   await clock.finish(Promise.all([4, 1, 1, 1].map((count) => lane.run(steps(clock, count)))));
   expect(clock.turnsMs.filter((ms) => ms > 0)).toEqual([3, 4]);
 });
+
+test("work that has waited can start further work in its turn", async () => {
+  const clock = new BusyClock();
+  const { watchRequests } = newScheduler(clock);
+  const next = (left: number): void => {
+    clock.spend(1);
+    if (left > 1) watchRequests.start(() => next(left - 1));
+  };
+  watchRequests.continue(() => next(12));
+  await clock.settle();
+  expect(clock.turnsMs.filter((ms) => ms > 0)).toEqual([5, 5, 2]);
+});

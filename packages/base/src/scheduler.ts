@@ -136,12 +136,14 @@ export class Lane {
       this.#starts += 1;
       const queue = this.#waiting.find(({ length }) => length > 0);
       let result: unknown;
+      // Running work does not wait, so it can start more if the turn has room.
+      this.#length -= 1;
       try {
         result = queue?.first?.();
       } finally {
-        if (result !== unfinished) {
+        if (result === unfinished) this.#length += 1;
+        else {
           queue?.shift();
-          this.#length -= 1;
           this.#left -= 1;
         }
       }
