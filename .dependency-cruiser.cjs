@@ -100,7 +100,7 @@ module.exports = {
       comment: "add a new library to docs/adr/0001 and to this rule",
       severity: "error",
       from: { path: "^packages/[^/]+/src/", pathNot: testCode },
-      to: { path: "node_modules/", pathNot: "node_modules/(@peculiar/x509|reflect-metadata|yaml)/" },
+      to: { path: "node_modules/", pathNot: "node_modules/(@peculiar/x509|bcryptjs|jose|reflect-metadata|ws|yaml)/" },
     },
     {
       name: "no-circle",

@@ -467,6 +467,60 @@ function generateMethods() {
   ].join("\n");
 }
 
+/** Returns the file that describes the messages of all methods, for their JSON form. */
+function generateSchemas() {
+  const messages = new Map();
+  const visit = (type) => {
+    if (messages.has(type.name)) return type.name;
+    const rows = [];
+    messages.set(type.name, rows);
+    for (const field of type.fieldsArray.filter(({ map }) => !map)) {
+      const { resolvedType: inner, partOf } = field.resolve();
+      const isEnum = inner instanceof protobuf.Enum;
+      rows.push({
+        no: field.id,
+        name: field.name,
+        type: isEnum ? "enum" : inner === null ? field.type : "message",
+        ...(isEnum ? { values: { ...inner.values } } : inner !== null && { message: visit(inner) }),
+        ...(field.repeated && { isRepeated: true }),
+        ...(partOf && { oneof: partOf.name }),
+      });
+    }
+    return type.name;
+  };
+  const methods = all
+    .filter((type) => type instanceof protobuf.Service)
+    .flatMap((service) =>
+      service.methodsArray.map(({ name, resolvedRequestType: request, resolvedResponseType: response }) => {
+        return `  "/${service.fullName.slice(1)}/${name}": ["${visit(request)}", "${visit(response)}"],`;
+      }),
+    );
+  return [
+    "// Generated from the services in proto/ by `npm run gen`. Do not edit.",
+    "",
+    "export interface FieldSchema {",
+    "  readonly no: number;",
+    "  /** As in the definition. */",
+    "  readonly name: string;",
+    '  readonly type: "bool" | "int32" | "uint32" | "int64" | "uint64" | "string" | "bytes" | "enum" | "message";',
+    "  readonly values?: Readonly<Record<string, number>>;",
+    "  readonly message?: string;",
+    "  readonly isRepeated?: true;",
+    "  readonly oneof?: string;",
+    "}",
+    "",
+    "/** The names of the request and the response of each method. */",
+    "export const methodSchemas: Readonly<Record<string, readonly [string, string]>> = {",
+    ...methods,
+    "};",
+    "",
+    "export const messageSchemas: Readonly<Record<string, readonly FieldSchema[]>> = {",
+    ...[...messages].map(([name, rows]) => `  ${name}: ${JSON.stringify(rows)},`),
+    "};",
+    "",
+  ].join("\n");
+}
+
 /** Returns the text of every generated file by its path. */
 export function generate() {
   const outputs = new Map();
@@ -506,6 +560,7 @@ export function generate() {
     }
     outputs.set(join(outDir, `${file}.gen.ts`), `${head.join("\n")}\n\n${text}`);
   }
+  outputs.set(join(outDir, "schemas.gen.ts"), generateSchemas());
   return outputs.set(join(outDir, "methods.gen.ts"), generateMethods());
 }
 

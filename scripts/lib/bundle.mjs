@@ -1,5 +1,6 @@
 // Bundles programs with esbuild.
 import { mkdirSync, readdirSync, readFileSync, renameSync, statSync, unlinkSync, writeFileSync } from "node:fs";
+import { isBuiltin } from "node:module";
 import { dirname, join } from "node:path";
 import { licensesOf } from "./licenses.mjs";
 import { root } from "./run.mjs";
@@ -7,11 +8,28 @@ import { root } from "./run.mjs";
 /** Old chunks are deleted after this time, because running processes may still load them. */
 const oldChunkMs = 600_000;
 
+/** Optional native parts of ws. It works without them. */
+const wsAddons = ["bufferutil", "utf-8-validate"];
+
 /** Imported late, because setup.mjs may have installed it just before. */
 async function esbuild(options) {
   const { build } = await import("esbuild");
   return await build(options);
 }
+
+/** Gives `require` to the CommonJS library ws, which needs it for the modules of Node. */
+const nodeRequire = {
+  name: "node-require",
+  setup(build) {
+    build.onResolve({ filter: /^[a-z]+$/ }, ({ kind, path }) => {
+      if (kind !== "require-call" || !isBuiltin(path)) return undefined;
+      return { path, namespace: "node-require" };
+    });
+    build.onLoad({ filter: /./, namespace: "node-require" }, ({ path }) => ({
+      contents: `import { createRequire } from "node:module"; module.exports = createRequire(import.meta.url)("${path}");`,
+    }));
+  },
+};
 
 const common = {
   absWorkingDir: root,
@@ -40,8 +58,8 @@ const common = {
  */
 export async function bundle(entry, outfile, plugins = []) {
   // These CommonJS libraries do not work in an ES module, and only tests and scripts use them.
-  const external = ["@grpc/grpc-js", "typescript"];
-  const { outputFiles } = await esbuild({ ...common, entryPoints: [entry], outfile, external, plugins: [...plugins] });
+  const external = ["@grpc/grpc-js", "typescript", ...wsAddons];
+  const { outputFiles } = await esbuild({ ...common, entryPoints: [entry], outfile, external, plugins: [nodeRequire, ...plugins] });
   outputFiles.forEach(replace);
 }
 
@@ -65,7 +83,8 @@ export async function bundleCommands(entries, outdir, plugins = [], keepOldMs = 
     metafile: true,
     chunkNames: "chunks/[name]-[hash]",
     outExtension: { ".js": ".mjs" },
-    plugins: [...plugins],
+    external: wsAddons,
+    plugins: [nodeRequire, ...plugins],
   });
   // Write chunks first, so that a new command finds all its chunks.
   const isEntry = (file) => dirname(file.path) === outdir;

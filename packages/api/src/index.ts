@@ -14,6 +14,7 @@ export * from "./gen/methods.gen.ts";
 export * from "./gen/quorate.gen.ts";
 export * from "./gen/raft_internal.gen.ts";
 export * from "./gen/rpc.gen.ts";
+export * from "./gen/schemas.gen.ts";
 export * from "./missing-quorum.ts";
 export * from "./planning/edits.ts";
 export * from "./planning/layout.ts";

@@ -193,3 +193,10 @@ export function textOfBytes(bytes: Uint8Array): string {
   }
   return text;
 }
+
+/** The reverse of `textOfBytes`. */
+export function bytesOfText(text: string): Uint8Array {
+  const bytes = new Uint8Array(text.length);
+  for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
+  return bytes;
+}

@@ -17,7 +17,8 @@ export interface Call {
   readonly metadata: { get(name: string): string | undefined; pairs(): readonly string[] };
   /** The deadline, comparable with `nowMs()` of the server's clock. Undefined if the call has none. */
   readonly deadlineMs: number | undefined;
-  readonly peer: { readonly address: string };
+  /** `commonName` is that of a verified client certificate. */
+  readonly peer: { readonly address: string; readonly commonName?: string | undefined };
   /** True if the client no longer waits for the response. Responding then has no effect. */
   readonly cancelled: boolean;
   /**

@@ -18,12 +18,21 @@ import {
 
 export type MethodPath = keyof MethodTypes;
 
+/**
+ * Who may call a method while authentication is on. `keys`: the handler checks the permissions of the user, or that there
+ * is one. `handler`: it also identifies the user, because a refusal has another form there.
+ */
+export type Access = "anybody" | "handler" | "keys" | "user" | "admin";
+
 export interface MethodRule {
+  readonly access: Access;
+  /** The paths of the JSON gateway, after `/v3/`. */
+  readonly http: readonly string[];
   /** A `read` may go to a second member if its outcome is unknown, and a `write` may not. */
   readonly repeat: "read" | "write";
   /** Whether a learner serves the method, or only its serializable requests. By default, it refuses. */
   readonly learner?: true | "serializable";
-  /** Served at once and without a leader, even if the client requires one. */
+  /** Served at once and without a leader, even if the client requires one. Then it needs no user, because nobody can log in. */
   readonly isLeaderless?: true;
   /** Can take long, and needs no other member. */
   readonly isLocal?: true;
@@ -38,56 +47,75 @@ export type Method<Path extends MethodPath = MethodPath> = MethodCodecs<Path> & 
 /** A longer request about members would have thousands of URLs, because an empty one needs only two bytes. */
 export const shortBytesMax: number = 64 * 1024;
 
-const read = { repeat: "read" } as const;
-const write = { repeat: "write" } as const;
+const read = (access: Access, ...http: string[]): MethodRule => ({ access, http, repeat: "read" });
+const write = (access: Access, ...http: string[]): MethodRule => ({ access, http, repeat: "write" });
 const withUrls = { ifLong: { code: "memberBadUrls", explanation: "The request has too many URLs." } } as const;
 const operation = {
   learner: true,
   ifLong: { code: "badEdits", explanation: "The request has more than 64 KiB." },
 } as const;
 
-function each<Path extends MethodPath>(service: Record<string, Path>, rule: MethodRule): Record<Path, MethodRule> {
-  return Object.fromEntries(Object.values(service).map((path) => [path, rule])) as Record<Path, MethodRule>;
-}
-
 const rules: Readonly<Record<MethodPath, MethodRule>> = {
-  [KVMethods.range]: { ...read, learner: "serializable" },
-  [KVMethods.rangeStream]: read,
-  [KVMethods.put]: write,
-  [KVMethods.deleteRange]: write,
-  [KVMethods.txn]: write,
-  [KVMethods.compact]: write,
-  [WatchMethods.watch]: read,
-  [LeaseMethods.leaseGrant]: { ...write, isBrief: true },
-  [LeaseMethods.leaseRevoke]: { ...write, isBrief: true },
-  [LeaseMethods.leaseKeepAlive]: read,
-  [LeaseMethods.leaseTimeToLive]: read,
-  [LeaseMethods.leaseLeases]: read,
-  [ClusterMethods.memberAdd]: { ...write, ...withUrls },
-  [ClusterMethods.memberRemove]: write,
-  [ClusterMethods.memberUpdate]: { ...write, ...withUrls },
-  [ClusterMethods.memberList]: read,
-  [ClusterMethods.memberPromote]: write,
-  ...each(AuthMethods, write),
-  [MaintenanceMethods.alarm]: write,
-  [MaintenanceMethods.status]: { ...read, learner: true },
-  [MaintenanceMethods.defragment]: { ...write, isLocal: true },
-  [MaintenanceMethods.hash]: { ...read, isLocal: true },
-  [MaintenanceMethods.hashKV]: { ...read, isLocal: true },
-  [MaintenanceMethods.snapshot]: { ...read, learner: true, isLocal: true },
-  [MaintenanceMethods.moveLeader]: write,
-  [MaintenanceMethods.downgrade]: write,
-  ...each(HealthMethods, read),
-  ...each(LockMethods, write),
-  ...each(ElectionMethods, write),
-  [MembershipMethods.status]: { ...read, learner: true, isLeaderless: true },
-  [MembershipMethods.plan]: { ...read, ...operation },
+  [KVMethods.range]: { ...read("keys", "kv/range"), learner: "serializable" },
+  [KVMethods.rangeStream]: read("keys"),
+  [KVMethods.put]: write("keys", "kv/put"),
+  [KVMethods.deleteRange]: write("keys", "kv/deleterange"),
+  [KVMethods.txn]: write("keys", "kv/txn"),
+  [KVMethods.compact]: write("admin", "kv/compaction"),
+  [WatchMethods.watch]: read("handler", "watch"),
+  [LeaseMethods.leaseGrant]: { ...write("user", "lease/grant"), isBrief: true },
+  [LeaseMethods.leaseRevoke]: { ...write("user", "lease/revoke", "kv/lease/revoke"), isBrief: true },
+  [LeaseMethods.leaseKeepAlive]: read("handler", "lease/keepalive"),
+  [LeaseMethods.leaseTimeToLive]: read("user", "lease/timetolive", "kv/lease/timetolive"),
+  [LeaseMethods.leaseLeases]: read("user", "lease/leases", "kv/lease/leases"),
+  [ClusterMethods.memberAdd]: { ...write("admin", "cluster/member/add"), ...withUrls },
+  [ClusterMethods.memberRemove]: write("admin", "cluster/member/remove"),
+  [ClusterMethods.memberUpdate]: { ...write("admin", "cluster/member/update"), ...withUrls },
+  [ClusterMethods.memberList]: read("user", "cluster/member/list"),
+  [ClusterMethods.memberPromote]: write("admin", "cluster/member/promote"),
+  [AuthMethods.authEnable]: write("admin", "auth/enable"),
+  [AuthMethods.authDisable]: write("admin", "auth/disable"),
+  [AuthMethods.authStatus]: read("keys", "auth/status"),
+  [AuthMethods.authenticate]: read("anybody", "auth/authenticate"),
+  [AuthMethods.userAdd]: write("admin", "auth/user/add"),
+  [AuthMethods.userGet]: read("keys", "auth/user/get"),
+  [AuthMethods.userList]: read("admin", "auth/user/list"),
+  [AuthMethods.userDelete]: write("admin", "auth/user/delete"),
+  [AuthMethods.userChangePassword]: write("admin", "auth/user/changepw"),
+  [AuthMethods.userGrantRole]: write("admin", "auth/user/grant"),
+  [AuthMethods.userRevokeRole]: write("admin", "auth/user/revoke"),
+  [AuthMethods.roleAdd]: write("admin", "auth/role/add"),
+  [AuthMethods.roleGet]: read("keys", "auth/role/get"),
+  [AuthMethods.roleList]: read("admin", "auth/role/list"),
+  [AuthMethods.roleDelete]: write("admin", "auth/role/delete"),
+  [AuthMethods.roleGrantPermission]: write("admin", "auth/role/grant"),
+  [AuthMethods.roleRevokePermission]: write("admin", "auth/role/revoke"),
+  [MaintenanceMethods.alarm]: write("user", "maintenance/alarm"),
+  [MaintenanceMethods.status]: { ...read("user", "maintenance/status"), learner: true },
+  [MaintenanceMethods.defragment]: { ...write("admin", "maintenance/defragment"), isLocal: true },
+  [MaintenanceMethods.hash]: { ...read("admin", "maintenance/hash"), isLocal: true },
+  [MaintenanceMethods.hashKV]: { ...read("admin", "maintenance/hashkv"), isLocal: true },
+  [MaintenanceMethods.snapshot]: { ...read("admin", "maintenance/snapshot"), learner: true, isLocal: true },
+  [MaintenanceMethods.moveLeader]: write("admin", "maintenance/transfer-leadership"),
+  [MaintenanceMethods.downgrade]: write("admin", "maintenance/downgrade"),
+  [HealthMethods.check]: read("anybody"),
+  [HealthMethods.list]: read("anybody"),
+  [HealthMethods.watch]: read("anybody"),
+  [LockMethods.lock]: write("handler", "lock/lock"),
+  [LockMethods.unlock]: write("handler", "lock/unlock"),
+  [ElectionMethods.campaign]: write("handler", "election/campaign"),
+  [ElectionMethods.proclaim]: write("handler", "election/proclaim"),
+  [ElectionMethods.leader]: write("handler", "election/leader"),
+  [ElectionMethods.observe]: read("handler", "election/observe"),
+  [ElectionMethods.resign]: write("handler", "election/resign"),
+  [MembershipMethods.status]: { ...read("user", "membership/status"), learner: true, isLeaderless: true },
+  [MembershipMethods.plan]: { ...read("user", "membership/plan"), ...operation },
   // Its ID makes it safe to repeat.
-  [MembershipMethods.apply]: { ...read, ...operation },
-  [MembershipMethods.watch]: { ...read, ...operation },
-  [MembershipMethods.cancel]: { ...write, ...operation },
-  [MembershipMethods.history]: { ...read, learner: true },
-  [MembershipMethods.checkPeer]: { ...read, ...operation },
+  [MembershipMethods.apply]: { ...read("admin", "membership/apply"), ...operation },
+  [MembershipMethods.watch]: { ...read("user", "membership/watch"), ...operation },
+  [MembershipMethods.cancel]: { ...write("admin", "membership/cancel"), ...operation },
+  [MembershipMethods.history]: { ...read("user", "membership/history"), learner: true },
+  [MembershipMethods.checkPeer]: { ...read("admin", "membership/checkpeer"), ...operation },
 };
 
 export function methodOf<Path extends MethodPath>(path: Path): Method<Path> {

@@ -9,7 +9,7 @@ function setup(admit: () => string = () => "alice") {
   const events: unknown[] = [];
   const handlers = new Map<string, (call: UnaryCall & StreamCall) => void>();
   const server: CallServer = { unary: handlers.set.bind(handlers), stream: handlers.set.bind(handlers) };
-  const routes = new Routes(server, { logger: silentLogger, refusals: { answer: () => false } }, admit);
+  const routes = new Routes([server], { logger: silentLogger, refusals: { answer: () => false } }, admit);
   const call = (path: string, message: Uint8Array = new Uint8Array()) => {
     const client = { send: (_bytes: Uint8Array): void => undefined, halfClose: (): void => undefined };
     handlers.get(path)?.({

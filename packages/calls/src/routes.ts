@@ -1,5 +1,5 @@
 import { KvError, type MethodTypes, ProtoError, Status } from "@quorate/api";
-import { type Call, type CallServer, copyBytes, type StreamCall, type UnaryCall } from "@quorate/base";
+import { AbortError, type Call, type CallServer, copyBytes, type StreamCall, type UnaryCall } from "@quorate/base";
 import { failCall, type FailContext } from "./failures.ts";
 import { type Method, methodOf, type MethodPath, methods, shortBytesMax } from "./methods.ts";
 
@@ -41,14 +41,18 @@ function decode<Path extends MethodPath>(method: Method<Path>, bytes: Uint8Array
  * client gets the error.
  */
 export class Routes<Who> {
-  readonly #server: CallServer;
+  readonly #servers: readonly CallServer[];
   readonly #context: FailContext;
-  readonly #admit: (call: Call, method: Method) => Who;
+  readonly #admit: (call: Call, method: Method) => Who | Promise<Who>;
   readonly #served: Set<string> = new Set();
 
-  /** @param admit returns who has made a call, or throws its refusal. */
-  constructor(server: CallServer, context: FailContext, admit: (call: Call, method: Method) => Who) {
-    this.#server = server;
+  /** @param admit returns who has made a call, or throws its refusal. It may take time for this. */
+  constructor(
+    servers: readonly CallServer[],
+    context: FailContext,
+    admit: (call: Call, method: Method) => Who | Promise<Who>,
+  ) {
+    this.#servers = servers;
     this.#context = context;
     this.#admit = admit;
   }
@@ -58,12 +62,26 @@ export class Routes<Who> {
     return [...methods.values()].filter(({ path }) => !this.#served.has(path));
   }
 
-  #entry<C extends Call>(path: MethodPath, handle: (call: C, who: Who) => void): (call: C) => void {
+  #entry<C extends Call & Partial<StreamCall>>(
+    path: MethodPath,
+    handle: (call: C, who: Who) => void,
+  ): (call: C) => void {
     const method = methodOf(path);
     this.#served.add(path);
     return (call) => {
       try {
-        handle(call, this.#admit(call, method));
+        const who = this.#admit(call, method);
+        if (!(who instanceof Promise)) return handle(call, who);
+        // Handlers expect no message before they have returned.
+        call.pause?.();
+        who
+          .then((admitted: Who) => {
+            // A cancelled call counts towards a limit of its connection until it is answered.
+            if (call.cancelled) throw new AbortError("the call was cancelled");
+            handle(call, admitted);
+            call.resume?.();
+          })
+          .catch((error: unknown) => failCall(this.#context, call, error));
       } catch (error) {
         failCall(this.#context, call, error);
       }
@@ -72,11 +90,11 @@ export class Routes<Who> {
 
   /** For a handler that reads the message itself, or passes it on. */
   rawUnary(path: MethodPath, handle: (call: UnaryCall, who: Who) => void): void {
-    this.#server.unary(path, this.#entry(path, handle));
+    for (const server of this.#servers) server.unary(path, this.#entry(path, handle));
   }
 
   rawStream(path: MethodPath, handle: (stream: StreamCall, who: Who) => void): void {
-    this.#server.stream(path, this.#entry(path, handle));
+    for (const server of this.#servers) server.stream(path, this.#entry(path, handle));
   }
 
   /** For frequent calls: creates no promise and no signal. The handler must answer the call, now or later. */
@@ -101,15 +119,12 @@ export class Routes<Who> {
     path: Path,
     open: (stream: StreamCall, who: Who) => StreamListener<RequestOf<Path>>,
   ): void {
-    const method = methodOf(path);
-    this.rawStream(path, (stream, who) => this.#listen(stream, method, open(stream, who)));
+    this.rawStream(path, (stream, who) => this.listen(path, stream, open(stream, who)));
   }
 
-  #listen<Path extends MethodPath>(
-    stream: StreamCall,
-    method: Method<Path>,
-    listener: StreamListener<RequestOf<Path>>,
-  ): void {
+  /** Passes the requests of an admitted stream to a listener. */
+  listen<Path extends MethodPath>(path: Path, stream: StreamCall, listener: StreamListener<RequestOf<Path>>): void {
+    const method = methods.get(path) as unknown as Method<Path>;
     let isOver = false;
     // The reader of the connection calls the listeners, so an error that escaped would end the process.
     const fail = (error: unknown): void => {

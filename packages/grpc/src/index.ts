@@ -1,4 +1,5 @@
 export * from "./deadline.ts";
+export { GrowingBuffer } from "./growing-buffer.ts";
 export * from "./h2/flood-guard.ts";
 export * from "./metadata.ts";
 export type { AnswerMemory } from "./server/answer-memory.ts";

@@ -64,7 +64,6 @@ export interface OldestKey {
 
 /** A client's place in the queue for a name. */
 export interface Entry {
-  readonly who: Requester;
   readonly key: Uint8Array;
   readonly lease: LeaseId;
   /** The lease was granted only for this call, so no other call can have the same key. */
@@ -161,7 +160,6 @@ export class Contest {
     const row = response.succeeded ? undefined : response.responses[0]?.responseRange?.kvs[0];
     const own = row === undefined ? undefined : decodeKeyValue(row);
     return {
-      who,
       key,
       lease,
       isAnonymous: asked === noLease,
@@ -232,12 +230,14 @@ export class Contest {
    * @returns false if the older key was deleted in the meantime.
    */
   async #tryToLeave(name: Uint8Array, entry: Entry): Promise<boolean> {
+    // The token of the client may have ended while it waited.
+    const { root } = this.#member.machine.auth;
     const success = [op({ requestDeleteRange: { ...newDeleteRangeRequest(), key: entry.key } })];
-    if (entry.isAnonymous) return (await this.txn(entry.who, { compare: [], success, failure: [] })).response.succeeded;
+    if (entry.isAnonymous) return (await this.txn(root, { compare: [], success, failure: [] })).response.succeeded;
     const { older } = await this.#places.ask(this.prefixOf(name), entry.revision);
     if (older === undefined) return true;
     const compare = [createdAt(older.key, older.createRevision)];
-    return (await this.txn(entry.who, { compare, success, failure: [] })).response.succeeded;
+    return (await this.txn(root, { compare, success, failure: [] })).response.succeeded;
   }
 
   async #wait(name: Uint8Array, entry: Entry, signal: AbortSignal): Promise<number | undefined> {

@@ -11,9 +11,6 @@ import {
   writeSync,
 } from "node:fs";
 import { join } from "node:path";
-import { Backend } from "@quorate/backend";
-import { silentLogger, utf8Encode } from "@quorate/base";
-import { NodeClock, NodeDisk } from "@quorate/platform";
 import { afterEach, describe, expect, test } from "vitest";
 import { copyGoldenSnapshot, type GoldenVersion, Scope, unpackGolden } from "../../../tests/support/index.ts";
 import { BootError } from "./data-dir/bootstrap.ts";
@@ -213,21 +210,6 @@ describe.each(versions)("damaged data directories of %s", (version) => {
     const it = await damaged();
     truncateSync(it.db, 4 * pageBytes);
     await it.expectRefusal(/snap\/db/);
-  });
-
-  test("a data directory with enabled authentication is refused", async () => {
-    const it = await damaged();
-    const backend = await Backend.open(new NodeDisk(), it.db, {
-      clock: new NodeClock(),
-      logger: silentLogger,
-      pageCacheBytesMax: 1 << 20,
-      batchIntervalMs: 100,
-      batchLimit: 100,
-      noSync: false,
-    });
-    backend.batch.put(backend.bucket(utf8Encode("auth")), utf8Encode("authEnabled"), Uint8Array.of(1));
-    await backend.close();
-    await it.expectRefusal(/authentication is enabled in this cluster/);
   });
 
   test("temporary files of a crash are removed at the start (D11)", async () => {

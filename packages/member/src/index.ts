@@ -45,4 +45,4 @@ export type {
 } from "./options.ts";
 export type { ReadWaiter } from "./requests/reads.ts";
 export type { Waiter } from "./requests/pending-proposals.ts";
-export { anonymous, type Requester } from "./requests/requests.ts";
+export { anonymous, type Requester } from "@quorate/state";

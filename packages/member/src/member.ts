@@ -13,7 +13,7 @@ import {
   toLeaseId,
 } from "@quorate/base";
 import type { Message, MessageChannel, Status } from "@quorate/raft";
-import { memberJson, type Outcome, reportedVersion, type StateMachine } from "@quorate/state";
+import { memberJson, type Outcome, reportedVersion, type Requester, type StateMachine } from "@quorate/state";
 import { WatchHub } from "@quorate/watch";
 import type { AttributePublisher } from "./membership/attribute-publisher.ts";
 import type { MembershipChanges } from "./membership/changes.ts";
@@ -34,7 +34,6 @@ import type { MemberOptions, MemberPorts, PeerLink } from "./options.ts";
 import { MemberParts } from "./parts.ts";
 import type { Waiter } from "./requests/pending-proposals.ts";
 import type { ReadWaiter } from "./requests/reads.ts";
-import type { Requester } from "./requests/requests.ts";
 
 /** Why a member stopped by itself. */
 export type StopReason =

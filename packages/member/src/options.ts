@@ -69,6 +69,10 @@ export interface MemberOptions {
   readonly addressesChanged?: boolean;
   /** How etcd's `MemberAdd` adds a voter. Default: `learner-first`. */
   readonly memberAddPolicy?: "learner-first" | "immediate";
+  /** A simple token ends after this time without a use. Default: 5 minutes. */
+  readonly tokenTtlMs?: number;
+  /** Hashes a password from an entry of etcd 3.4. Without this, no password of such a user matches. */
+  readonly hashPassword?: (password: Uint8Array) => string;
   readonly unsafeNoFsync: boolean;
 }
 
@@ -151,6 +155,8 @@ export interface RemoteVersions {
   readonly cluster: string;
   /** See `features.ts`. Absent if the server announces none: etcd, and Quorate up to b358a180. */
   readonly features?: readonly string[];
+  /** The response has a header that Node sends, but Go does not. */
+  readonly isFromNode?: boolean;
 }
 
 /** Sends requests to the peer URLs of members, outside the Raft streams. Errors have a text for the operator. */
@@ -168,7 +174,7 @@ export interface ClusterDirectory {
     timeoutMs: number,
   ): Promise<boolean>;
   /** Asks the leader at `urls` to promote a learner. */
-  promote(urls: readonly string[], id: MemberId, timeoutMs: number): Promise<PromoteAnswer>;
+  promote(urls: readonly string[], id: MemberId, timeoutMs: number, token?: string): Promise<PromoteAnswer>;
   /** Posts JSON to `/quorate/identity` at all `urls` of one member, over new connections. Never rejects. */
   identity(urls: readonly string[], body: string, timeoutMs: number): Promise<IdentityAnswer>;
   /** Sends a request about a lease to the leader at `urls`. */

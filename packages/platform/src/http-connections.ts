@@ -10,6 +10,13 @@ const connectionsMax = 4096;
 const unansweredMs = 60_000;
 const sweepMs = 5000;
 
+const lasting: WeakSet<Socket> = new WeakSet();
+
+/** Lets the current request of a connection take any time, as a watch does. */
+export function keepWhileAnswering(socket: Socket): void {
+  lasting.add(socket);
+}
+
 /**
  * Limits the connections of an HTTP server that gets them from another listener. Node itself limits connections and
  * ends slow ones only for servers with their own listener.
@@ -25,6 +32,8 @@ export class HttpConnections {
 
   constructor(server: HttpServer, clock: Clock) {
     this.#clock = clock;
+    // The sweep closes idle connections. Node would do so after 5 s, which is less than the pauses of many clients.
+    server.keepAliveTimeout = 0;
     const input = new InputBudget(clock);
     server.on("connection", (socket: Socket) => {
       this.#add(socket);
@@ -41,6 +50,7 @@ export class HttpConnections {
       this.#busy.add(socket);
       response.once("finish", () => {
         this.#busy.delete(socket);
+        lasting.delete(socket);
         if (this.#closed) socket.destroySoon();
         if (this.#since.has(socket)) this.#since.set(socket, this.#clock.nowMs());
       });
@@ -64,7 +74,7 @@ export class HttpConnections {
   #sweep(): void {
     this.#sweeper = undefined;
     const limit = this.#clock.nowMs() - unansweredMs;
-    for (const [socket, sinceMs] of this.#since) if (sinceMs <= limit) socket.destroy();
+    for (const [socket, sinceMs] of this.#since) if (sinceMs <= limit && !lasting.has(socket)) socket.destroy();
     if (this.#since.size > 0) this.#sweeper = this.#clock.startTimer(sweepMs, () => this.#sweep());
   }
 

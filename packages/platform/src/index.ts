@@ -2,7 +2,7 @@ export { ConnectionBudget, peerConnectionsMax } from "./connection-budget.ts";
 export { decodeText } from "./decode-text.ts";
 export { HostLookups } from "./host-lookups.ts";
 export { hostName, localAddresses } from "./host.ts";
-export { HttpConnections } from "./http-connections.ts";
+export { HttpConnections, keepWhileAnswering } from "./http-connections.ts";
 export { InputBudget } from "./input-budget.ts";
 export { mapKeyOf } from "./map-key.ts";
 export * from "./node-clock.ts";

@@ -24,7 +24,7 @@ export interface ProxyContext extends FailContext {
 export type ProxyRoutes = Routes<void>;
 
 export const proxyRoutes = (server: CallServer, context: FailContext): ProxyRoutes =>
-  new Routes(server, context, () => undefined);
+  new Routes([server], context, () => undefined);
 
 /** Tells whether a header belongs to the connection of the client. All others travel with the call. */
 function isOfConnection(name: string): boolean {

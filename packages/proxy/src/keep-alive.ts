@@ -1,8 +1,15 @@
-import { decodeLeaseKeepAliveResponse, encodeLeaseKeepAliveRequest, KvError, LeaseMethods } from "@quorate/api";
+import {
+  decodeLeaseKeepAliveResponse,
+  encodeLeaseKeepAliveRequest,
+  KvError,
+  type LeaseKeepAliveRequest,
+  LeaseMethods,
+} from "@quorate/api";
 import { IdMap, type LeaseId, type StreamCall } from "@quorate/base";
-import { failCall } from "@quorate/calls";
+import { failCall, type StreamListener } from "@quorate/calls";
 import type { CallerStream } from "@quorate/client";
-import type { ProxyContext, ProxyRoutes } from "./context.ts";
+import { credentialsOf, type ProxyContext, type ProxyRoutes } from "./context.ts";
+import { forwardStream } from "./forward.ts";
 import type { LeaderMonitor } from "./leader-monitor.ts";
 
 /** Maximum number of renewals of one client that wait for an answer. Then the proxy stops reading from it. */
@@ -104,10 +111,10 @@ class RenewalStream {
 
   #onEnded(error: Error): void {
     this.#retry();
-    if (!(error instanceof KvError) || error.code !== "noLeader") return;
+    if (!(error instanceof KvError) || (error.code !== "noLeader" && error.code !== "userEmpty")) return;
     const nowMs = this.#context.clock.nowMs();
     this.#leaderlessAtMs ??= nowMs;
-    if (nowMs - this.#leaderlessAtMs < leaderlessMs) return;
+    if (error.code === "noLeader" && nowMs - this.#leaderlessAtMs < leaderlessMs) return;
     for (const { id, sent, later } of [...this.#waiting.values()]) {
       this.#waiting.delete(id);
       for (const onAnswer of [...sent, ...later]) onAnswer(error);
@@ -201,7 +208,7 @@ class KeepAliveStream {
 /** `LeaseKeepAlive` of `etcdserverpb.Lease`. */
 export function registerKeepAlive(routes: ProxyRoutes, context: ProxyContext, leader: LeaderMonitor): void {
   const renewals = new RenewalStream(context);
-  routes.stream(LeaseMethods.leaseKeepAlive, (stream) => {
+  const shared = (stream: StreamCall): StreamListener<LeaseKeepAliveRequest> => {
     const client = new KeepAliveStream(stream, renewals);
     const close = leader.follow(stream, () => client.close());
     client.onCompleted = close;
@@ -210,5 +217,10 @@ export function registerKeepAlive(routes: ProxyRoutes, context: ProxyContext, le
       failCall(context, stream, error);
     };
     return { take: ({ id }) => client.take(id), close };
+  };
+  // The cluster checks the user of each stream, so a client with credentials needs its own.
+  routes.rawStream(LeaseMethods.leaseKeepAlive, (stream) => {
+    if (credentialsOf(stream).length > 0) forwardStream(context, stream);
+    else routes.listen(LeaseMethods.leaseKeepAlive, stream, shared(stream));
   });
 }

@@ -30,8 +30,11 @@ export function createDirectory(scheduler: Scheduler, logger: Logger, dial: Dial
     runsAs: async (urls, who, timeoutMs) =>
       (await findRunning(urls, { ...who, serverVersion: etcdVersion }, options(timeoutMs))) !== undefined,
     sameUrls: async (a, b) => await sameUrls(a, b, { clock: scheduler.clock, timeoutMs: resolveMs }),
-    promote: async (urls, id, timeoutMs): Promise<PromoteAnswer> => {
-      const answer = await postPromote(urls, id, options(timeoutMs));
+    promote: async (urls, id, timeoutMs, token): Promise<PromoteAnswer> => {
+      const answer = await postPromote(urls, id, {
+        ...options(timeoutMs),
+        ...(token !== undefined && { authorization: token }),
+      });
       if (answer === undefined) throw new Error(`no answer from ${urls.join(",")}`);
       return answer;
     },

@@ -1,6 +1,7 @@
-import { type Disk, memoryLimits } from "@quorate/base";
+import { type Disk, memoryLimits, utf8Decode } from "@quorate/base";
 import { BootError, type MemberOptions, toBootError } from "@quorate/member";
 import { heapBytesMax } from "@quorate/platform";
+import { hashPassword } from "./auth/bcrypt.ts";
 import { etcdVersion, type MemberUrl, parseInitialCluster, type ServerConfig, ValueError } from "./flags/index.ts";
 
 /**
@@ -88,6 +89,10 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     trustCopy: config.trustCopy,
     addressesChanged: config.addressesChanged,
     memberAddPolicy: config.memberAddPolicy,
+    // 0 means the default, as in etcd.
+    tokenTtlMs: 1000 * ((config.authToken.kind === "simple" && config.authToken.ttlSeconds) || 300),
+    // This blocks the event loop, so a high cost would end the leadership.
+    hashPassword: (password) => hashPassword(utf8Decode(password), Math.min(config.bcryptCost, 10)),
     unsafeNoFsync: config.unsafeNoFsync,
   };
 }

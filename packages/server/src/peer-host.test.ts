@@ -16,6 +16,7 @@ test("a promotion for another member ends with its time limit, so that it does n
   const member = { isLeader: true, requestTimeoutMs: 50, changes: { promoteAsLeader } } as unknown as Member;
   const host = new MemberPeerHost({
     statusView: () => new Uint8Array(),
+    admitAdmin: () => Promise.resolve(),
     memberId: 1n as MemberId,
     clusterId: 1n as ClusterId,
     peerUrls: [],

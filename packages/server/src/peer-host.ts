@@ -17,6 +17,7 @@ export class MemberPeerHost implements PeerHost {
   readonly #member: () => Member;
   readonly #metrics: ServerMetrics;
   readonly #versionJson: () => string;
+  readonly #admitAdmin: (authorization: string | undefined) => Promise<void>;
 
   constructor(parts: {
     readonly memberId: MemberId;
@@ -26,6 +27,7 @@ export class MemberPeerHost implements PeerHost {
     readonly metrics: ServerMetrics;
     readonly versionJson: () => string;
     readonly statusView: () => Uint8Array;
+    readonly admitAdmin: (authorization: string | undefined) => Promise<void>;
   }) {
     this.memberId = parts.memberId;
     this.clusterId = parts.clusterId;
@@ -34,6 +36,7 @@ export class MemberPeerHost implements PeerHost {
     this.#metrics = parts.metrics;
     this.#versionJson = parts.versionJson;
     this.statusView = parts.statusView;
+    this.#admitAdmin = parts.admitAdmin;
   }
 
   get serverVersion(): string {
@@ -89,10 +92,11 @@ export class MemberPeerHost implements PeerHost {
     return this.#versionJson();
   }
 
-  async promote(id: MemberId): Promise<PeerAnswer> {
+  async promote(id: MemberId, authorization?: string): Promise<PeerAnswer> {
     const member = this.#member();
     try {
       if (!member.isLeader) throw new KvError("notLeader");
+      await this.#admitAdmin(authorization);
       // The other member gives up after this time. Without a quorum, the learner would otherwise be promoted much later.
       await promoteHere(member, this.#metrics.requests, id, AbortSignal.timeout(member.requestTimeoutMs));
       const list = member.machine.membership.list();

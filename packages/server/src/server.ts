@@ -9,11 +9,24 @@ import {
   whyUnreachable,
 } from "@quorate/member";
 import { type DialSettings, listenAsApplicant, peerMemory, PeerTransport } from "@quorate/peer";
-import { NodeClock, NodeDisk, NodeRandom, peerConnectionsMax, type ZapLogger } from "@quorate/platform";
+import {
+  NodeClock,
+  NodeDisk,
+  NodeRandom,
+  peerConnectionsMax,
+  processors,
+  readBytes,
+  type ZapLogger,
+} from "@quorate/platform";
+import type { JwtTokens } from "./auth/jwt.ts";
+import { admitHttpAdmin } from "./auth/login.ts";
+import { Passwords, startPasswordThread } from "./auth/passwords.ts";
+import { Users } from "./auth/users.ts";
 import { ClientListeners } from "./client-listeners.ts";
 import { logClusterVersion } from "./cluster-version-log.ts";
 import { createDirectory } from "./directory.ts";
 import { etcdVersion, type ServerConfig } from "./flags/index.ts";
+import { Gateway } from "./gateway/gateway.ts";
 import { Router } from "./http/router.ts";
 import type { Joining } from "./joining.ts";
 import { checkAddresses } from "./listen-addresses.ts";
@@ -36,6 +49,8 @@ import { checkInitialData, defragmentAtStart, startUpkeep } from "./upkeep/upkee
 /** Time for the clients of a removed member to receive their last responses. */
 const removedGraceMs = 500;
 
+const passwordThreadsMax = 4;
+
 const noFlockAdvice =
   "the lock keeps out a second Quorate, but not etcd; do not start etcd with this --data-dir meanwhile";
 
@@ -57,6 +72,7 @@ interface ServerParts {
   readonly tls: TlsPolicies;
   readonly dial: DialSettings;
   readonly metrics: ServerMetrics;
+  readonly jwt: JwtTokens | undefined;
 }
 
 /** A running server: one member and its listeners. */
@@ -70,6 +86,9 @@ export class QuorateServer {
   readonly #metrics: ServerMetrics;
   readonly #certificates: CertificateWatch;
   readonly #status: StatusMonitor;
+  readonly #users: Users;
+  readonly #gateway: Gateway | undefined;
+  readonly #passwords: Passwords;
   #upkeep: Repeated | undefined;
   #isRetired = false;
   #closing: Promise<void> | undefined;
@@ -77,7 +96,7 @@ export class QuorateServer {
   private constructor(
     config: ServerConfig,
     logger: ZapLogger,
-    { options, ports, storage, tls, dial, metrics }: ServerParts,
+    { options, ports, storage, tls, dial, metrics, jwt }: ServerParts,
     onStop: (reason: StopReason) => void,
   ) {
     this.config = config;
@@ -91,6 +110,12 @@ export class QuorateServer {
       member: () => this.member,
       metrics,
       versionJson,
+      admitAdmin: (authorization) =>
+        admitHttpAdmin(this.#users, this.#passwords, {
+          authorization,
+          peer: { address: "" },
+          signal: AbortSignal.timeout(this.member.requestTimeoutMs),
+        }),
       statusView: () => this.#status.ownView(),
     });
     this.#transport = new PeerTransport(host, {
@@ -103,6 +128,9 @@ export class QuorateServer {
       ...dial,
     });
     this.member = new Member(options, ports, storage, metrics.snapshots.watching(this.#transport), onStop);
+    this.#users = new Users(this.member, jwt, config.clientTls.clientCertAuth);
+    const threads = Math.min(processors().usable, passwordThreadsMax);
+    this.#passwords = new Passwords(ports.clock, config.bcryptCost, threads, startPasswordThread);
     this.#status = new StatusMonitor(this.member, {
       logger,
       post: (...request) => ports.directory.lease(...request),
@@ -117,6 +145,13 @@ export class QuorateServer {
       hosts: config.hostWhitelist,
       versionJson,
       metricsText: () => this.#metricsText(),
+      gateway: () => this.#gateway,
+      admitAdmin: (call) =>
+        admitHttpAdmin(this.#users, this.#passwords, {
+          authorization: call.header("authorization"),
+          peer: call.peer,
+          signal: call.signal,
+        }),
       notReady: () => this.#whyNotReady(),
     });
     const { clock, scheduler } = ports;
@@ -128,6 +163,8 @@ export class QuorateServer {
       tls,
       observer: metrics.calls,
     });
+    const namesUsers = (): boolean => config.clientTls.clientCertAuth && this.#users.auth.isEnabled;
+    this.#gateway = config.enableGrpcGateway ? new Gateway(this.#listeners.grpc, namesUsers) : undefined;
     this.#certificates = new CertificateWatch(clock, logger, { client: tls.client, peer: tls.peer });
     this.#certificates.start();
     // A removed member keeps running until the other members know of the removal. Its clients are disconnected at once.
@@ -156,12 +193,14 @@ export class QuorateServer {
       });
     };
     grpc.beforeDeadline = (call) => refusals.beforeDeadline(call);
-    const streams = registerServices(grpc, {
+    const streams = registerServices(this.#gateway === undefined ? [grpc] : [grpc, this.#gateway], {
       member: this.member,
       config: this.config,
       logger: this.#logger,
       metrics: this.#metrics.requests,
       status: this.#status,
+      users: this.#users,
+      passwords: this.#passwords,
       answers: grpc.answers,
       clock,
       scheduler,
@@ -192,6 +231,11 @@ export class QuorateServer {
     logLocalAddress(config, logger);
     const slowMs = config.warningApplyDurationMs;
     const clock = new NodeClock();
+    const { authToken } = config;
+    const jwt =
+      authToken.kind === "jwt"
+        ? await (await import("./auth/jwt.ts")).openJwt(authToken.options, readBytes, () => clock.wallMs())
+        : undefined;
     const metrics = new ServerMetrics(slowMs, slowRequestLog(logger, clock, slowMs));
     clock.onTurn = (ms) => metrics.loop.onTurn(ms);
     const scheduler = newScheduler(clock);
@@ -225,7 +269,7 @@ export class QuorateServer {
       await storage.close();
       throw error;
     }
-    const server = new QuorateServer(config, logger, { options, ports, storage, tls, dial, metrics }, onStop);
+    const server = new QuorateServer(config, logger, { options, ports, storage, tls, dial, metrics, jwt }, onStop);
     try {
       await server.#listenToPeers();
       await server.#listeners.openMetrics();
@@ -294,6 +338,7 @@ export class QuorateServer {
     return this.#metrics.text({
       member: this.member,
       grpc: this.#listeners.grpc,
+      gatewayBytes: this.#gateway?.unreadBytes ?? 0,
       transport: this.#transport,
       config: this.config,
       certificates: this.#certificates,
@@ -332,6 +377,7 @@ export class QuorateServer {
     await this.#transport.close();
     this.#metrics.stop();
     this.#certificates.stop();
+    this.#passwords.close();
     this.#logger.log("info", "closed etcd server", facts);
   }
 }

@@ -21,3 +21,8 @@ export { decodeTxn, encodeTxn, txnBytesAtOnce } from "./large-txn.ts";
 export { readsTooMuch } from "./txn-work.ts";
 export * from "./v2-store.ts";
 export * from "./version.ts";
+export * from "./auth/auth.ts";
+export { checkAuthRequest, isAuthChange, nameBytesMax } from "./auth/changes.ts";
+export { encodeFields, type FieldValue } from "./auth/fields.ts";
+export { encodePermission } from "./auth/records.ts";
+export { indexOfToken } from "./auth/simple-tokens.ts";

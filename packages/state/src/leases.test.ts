@@ -245,15 +245,6 @@ describe("leases", () => {
   });
 });
 
-test("the state machine refuses a database with enabled authentication", () => {
-  const state = new TestState();
-  const key = bytes("authEnabled");
-  state.tables.auth.put(key, new Uint8Array([0]));
-  state.restart();
-  state.tables.auth.put(key, new Uint8Array([1]));
-  expect(() => state.restart()).toThrow("authentication is enabled in this cluster");
-});
-
 type Op =
   | { kind: "grant" | "revoke"; id: number }
   | { kind: "put"; key: string; id: number }

@@ -1,6 +1,7 @@
 import {
   AlarmAction,
   decodeCommitted,
+  type KvErrorCode,
   readAlarmRequest,
   readCompactionRequest,
   readDeleteRangeRequest,
@@ -12,11 +13,13 @@ import {
   readTxnRequest,
   type TxnRequest,
 } from "@quorate/api";
-import { type LogIndex, parseHexId, type Steps, type Term, toMemberId, utf8Encode } from "@quorate/base";
+import { type LogIndex, parseHexId, type Steps, type Term, toMemberId } from "@quorate/base";
 import type { MvccStore } from "@quorate/mvcc";
 import type { ConfState } from "@quorate/raft";
 import { announcementOf } from "./announcement.ts";
 import { Alarms } from "./alarms.ts";
+import { Auth, type AuthOptions, offlineAuth, type Requester } from "./auth/auth.ts";
+import { applyAuthChange, applyLogin, isAuthChange } from "./auth/changes.ts";
 import { Downgrade } from "./downgrade.ts";
 import type { JointChange } from "./joint-change.ts";
 import { KvMachine } from "./kv.ts";
@@ -35,10 +38,6 @@ import { compareMinor, parseVersion, type Version } from "./version.ts";
 /** From this version on, a transaction changes nothing if a top-level range cannot be read. */
 const strictTxns: Version = { major: 3, minor: 7, patch: 0 };
 const keysAtOnceDefault = 1000;
-const authEnabledKey = utf8Encode("authEnabled");
-
-/** Tells whether authentication is enabled. This version refuses such a database. */
-export const usesAuthentication = ({ auth }: Pick<Tables, "auth">): boolean => auth.get(authEnabledKey)?.[0] === 1;
 
 /** From this version on, all members store the remaining time of leases. */
 const withRemainingTtl: Version = { major: 3, minor: 6, patch: 0 };
@@ -50,6 +49,8 @@ export class UnsupportedEntryError extends Error {
 
 /** Options of the state machine. */
 export interface MachineOptions {
+  /** Default: `offlineAuth`. */
+  readonly auth?: AuthOptions;
   readonly learnersMax: number;
   /** Minimum time to live of leases. */
   readonly leaseTtlSecondsMin: number;
@@ -76,27 +77,19 @@ export class StateMachine {
   readonly downgrade: Downgrade;
   readonly alarms: Alarms;
   readonly leases: Leases;
+  readonly auth: Auth;
   readonly appliedState: AppliedState;
   readonly own: OwnState;
   readonly kv: KvMachine;
   readonly #options: MachineOptions;
 
-  /**
-   * Call `load` before the first use if the database may have rows.
-   *
-   * @throws UnsupportedEntryError if authentication is enabled, because this version does not support it.
-   */
+  /** Call `load` before the first use if the database may have rows. */
   constructor(tables: Tables, store: MvccStore, options: MachineOptions) {
-    if (usesAuthentication(tables)) {
-      throw new UnsupportedEntryError(
-        "authentication is enabled in this cluster, but this version does not support it; " +
-          "run the member with a version that does, or disable authentication first",
-      );
-    }
     this.membership = new Membership(tables, options.learnersMax);
     this.downgrade = new Downgrade(tables.cluster);
     this.alarms = new Alarms(tables.alarm);
     this.leases = new Leases(tables.lease, store.index, options.leaseTtlSecondsMin);
+    this.auth = new Auth(tables, this.leases, options.auth ?? offlineAuth);
     this.appliedState = new AppliedState(tables.meta);
     this.own = new OwnState((hex) => this.membership.isRemoved(toMemberId(parseHexId(hex) ?? 0n)));
     this.kv = new KvMachine(store, this.leases, options.keysAtOnce ?? keysAtOnceDefault);
@@ -160,9 +153,11 @@ export class StateMachine {
         return this.#put(request);
       case RequestKind.txn:
         return this.#txn(request, needsResponse);
-      case RequestKind.deleteRange:
-        if (this.alarms.corrupt) return this.#refused("corrupt");
-        return this.kv.deleteRange(decodeCommitted(readDeleteRangeRequest, request.body), needsResponse);
+      case RequestKind.deleteRange: {
+        const deletion = decodeCommitted(readDeleteRangeRequest, request.body);
+        const denial = this.alarms.corrupt ? "corrupt" : this.auth.checkDelete(request, deletion);
+        return denial === undefined ? this.kv.deleteRange(deletion, needsResponse) : this.#refused(denial);
+      }
       case RequestKind.range:
         if (!needsResponse || request.own !== undefined) return { kind: "done", revision: 0 };
         return this.kv.range(decodeCommitted(readRangeRequest, request.body));
@@ -171,9 +166,15 @@ export class StateMachine {
         return this.kv.compact(decodeCommitted(readCompactionRequest, request.body));
       case RequestKind.leaseGrant:
         return this.#grantLease(request);
-      case RequestKind.leaseRevoke:
-        if (this.alarms.corrupt) return this.#refused("corrupt");
-        return this.kv.revokeLease(decodeCommitted(readLeaseRevokeRequest, request.body).id);
+      case RequestKind.leaseRevoke: {
+        const { id } = decodeCommitted(readLeaseRevokeRequest, request.body);
+        const denial = this.alarms.corrupt ? "corrupt" : this.auth.checkLease(request, "write", id);
+        return denial === undefined ? this.kv.revokeLease(id) : this.#refused(denial);
+      }
+      case RequestKind.authenticate: {
+        const denial = applyLogin(this.auth, request.body, index);
+        return denial === undefined ? { kind: "login", revision: this.kv.revision, index } : this.#refused(denial);
+      }
       case RequestKind.leaseCheckpoint:
         return this.#checkpointLeases(request);
       case RequestKind.alarm:
@@ -192,6 +193,7 @@ export class StateMachine {
       case RequestKind.authRoleList:
         return this.#done();
       default:
+        if (isAuthChange(request.kind)) return this.#changeAuth(request);
         throw new UnsupportedEntryError(
           `this version does not support request ${request.kind} of a committed entry; ` +
             "run the member with a version that does, otherwise its data would differ from the other members",
@@ -203,7 +205,12 @@ export class StateMachine {
     return { kind: "done", revision: this.kv.revision };
   }
 
-  #refused(code: "corrupt" | "noSpace"): Outcome {
+  #changeAuth(request: RaftRequest): Outcome {
+    const denial = applyAuthChange(this.auth, request, this.#options.auth ?? offlineAuth);
+    return denial === undefined ? this.#done() : this.#refused(denial);
+  }
+
+  #refused(code: KvErrorCode): Outcome {
     return { kind: "refused", revision: this.kv.revision, code };
   }
 
@@ -211,16 +218,18 @@ export class StateMachine {
     const put = decodeCommitted(readPutRequest, request.body);
     if (this.alarms.corrupt) return this.#refused("corrupt");
     if (this.alarms.noSpace) return this.#refused("noSpace");
-    return this.#withQuota(putCost(put), this.kv.put(put));
+    const denial = this.auth.checkPut(request, put);
+    return denial === undefined ? this.#withQuota(putCost(put), this.kv.put(put)) : this.#refused(denial);
   }
 
-  #txn({ body }: RaftRequest, needsResponse: boolean): Outcome | LongChange {
-    if (body.length > txnBytesAtOnce) return inSteps(this.#largeTxn(body, needsResponse));
-    return this.#execute(decodeCommitted(readTxnRequest, body), needsResponse);
+  #txn(request: RaftRequest, needsResponse: boolean): Outcome | LongChange {
+    const { body } = request;
+    if (body.length > txnBytesAtOnce) return inSteps(this.#largeTxn(request, needsResponse));
+    return this.#execute(request, decodeCommitted(readTxnRequest, body), needsResponse);
   }
 
-  *#largeTxn(body: Uint8Array, needsResponse: boolean): Steps<Outcome> {
-    const result = this.#execute(yield* decodeCommittedTxn(body), needsResponse);
+  *#largeTxn(request: RaftRequest, needsResponse: boolean): Steps<Outcome> {
+    const result = this.#execute(request, yield* decodeCommittedTxn(request.body), needsResponse);
     if ("kind" in result) return result;
     for (;;) {
       yield;
@@ -229,10 +238,12 @@ export class StateMachine {
     }
   }
 
-  #execute(txn: TxnRequest, needsResponse: boolean): Outcome | LongChange {
+  #execute(who: Requester, txn: TxnRequest, needsResponse: boolean): Outcome | LongChange {
     const cost = txnCost(txn);
     if (this.alarms.corrupt) return this.#refused("corrupt");
     if (this.alarms.noSpace && cost > 0) return this.#refused("noSpace");
+    const denial = this.auth.checkTxn(who, txn);
+    if (denial !== undefined) return this.#refused(denial);
     const result = this.kv.txn(txn, needsResponse, this.#clusterIs(strictTxns));
     if ("kind" in result) return this.#withQuota(cost, result);
     return {

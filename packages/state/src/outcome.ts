@@ -23,5 +23,6 @@ export type Outcome =
   | { readonly kind: "leaseGrant"; readonly revision: number; readonly response: Partial<LeaseGrantResponse> }
   | { readonly kind: "leaseRevoke"; readonly revision: number; readonly response: Partial<LeaseRevokeResponse> }
   | { readonly kind: "alarm"; readonly revision: number; readonly response: Partial<AlarmResponse> }
+  | { readonly kind: "login"; readonly revision: number; readonly index: number }
   | { readonly kind: "done"; readonly revision: number }
   | { readonly kind: "refused"; readonly revision: number; readonly code: KvErrorCode };

@@ -1,5 +1,5 @@
 import { ProtoError, startReader, startWriter } from "@quorate/api";
-import { concatBytes, emptyBytes, utf8Decode } from "@quorate/base";
+import { bytesOfText, concatBytes, emptyBytes, textOfBytes, utf8Decode } from "@quorate/base";
 import { entryData } from "@quorate/raft";
 
 /**
@@ -23,10 +23,19 @@ export const RequestKind = {
   authDisable: 1011,
   authenticate: 1012,
   authStatus: 1013,
+  authUserAdd: 1100,
+  authUserDelete: 1101,
   authUserGet: 1102,
+  authUserChangePassword: 1103,
+  authUserGrantRole: 1104,
+  authUserRevokeRole: 1105,
   authUserList: 1106,
   authRoleList: 1107,
+  authRoleAdd: 1200,
+  authRoleDelete: 1201,
   authRoleGet: 1202,
+  authRoleGrantPermission: 1203,
+  authRoleRevokePermission: 1204,
   clusterVersionSet: 1300,
   clusterMemberAttrSet: 1301,
   downgradeInfoSet: 1302,
@@ -45,10 +54,11 @@ export interface RaftRequest {
   readonly origin: number;
   /** Lower 48 bits of the request ID. */
   readonly serial: number;
-  /** A field number of `InternalRaftRequest`, one of `RequestKind` or of the auth requests. */
+  /** A field number of `InternalRaftRequest`: one of `RequestKind`, or an unknown one. */
   readonly kind: number;
   /** The encoded message of this field. For `v2`, the whole entry. */
   readonly body: Uint8Array;
+  /** One character for each byte. */
   readonly username: string;
   readonly authRevision: number;
   /** An encoded `OwnChange`. */
@@ -140,7 +150,7 @@ function withHeader(
           serial = low;
           origin = r.highPart;
         }
-      } else if (tag === 18) username = r.string();
+      } else if (tag === 18) username = textOfBytes(r.bytes());
       else if (tag === 24) authRevision = r.uint64();
       else r.skip(tag);
     }
@@ -250,7 +260,7 @@ export function encodeRaftRequest(kind: number, body: Uint8Array, from: RequestO
     w.uvarint(24);
   }
   if (from.username !== "") {
-    w.string(from.username);
+    w.bytes(bytesOfText(from.username));
     w.uvarint(18);
   }
   w.parts64(from.origin, from.serial);

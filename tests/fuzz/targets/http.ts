@@ -120,6 +120,7 @@ async function openClientPort(): Promise<ClientPort> {
     cors: ["http://a"],
     hosts: ["a"],
     versionJson: () => "{}",
+    admitAdmin: () => Promise.resolve(),
     metricsText: () => "",
   });
   return {

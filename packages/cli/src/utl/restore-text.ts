@@ -56,10 +56,7 @@ export function contentLines(content: BackupContent, bump: number): string[] {
         "their keys.",
     ...alarmLines(alarms),
     ...(content.usesAuthentication
-      ? [
-          "Users      The backup has authentication enabled, so members of Quorate refuse to start with it. Start members of " +
-            "etcd, and run 'etcdctl auth disable' before you change to Quorate.",
-        ]
+      ? ["Users      Authentication is enabled, with the users and passwords of the backup. All clients log in again."]
       : []),
   ];
 }

@@ -65,6 +65,7 @@ export interface CallSession extends StreamSession {
 export abstract class GrpcStream extends Http2Stream implements CallBase, Expiring, MessageSink {
   declare readonly session: CallSession;
   readonly head: RequestHead;
+  readonly startedMs: number;
   /** When the wheel calls `onDeadline`: first shortly before `deadlineMs`, then at it. */
   deadlineAtMs = 0;
   /** Whether `deadlineAtMs` is the earlier time. */
@@ -93,9 +94,10 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
   constructor(session: CallSession, id: number, head: RequestHead) {
     super(session, id);
     this.head = head;
+    this.startedMs = session.clock.nowMs();
     this.declaredBytes = head.contentLength;
     if (head.timeoutMs !== noTimeout) {
-      this.deadlineAtMs = session.clock.nowMs() + head.timeoutMs - this.#earlyMs;
+      this.deadlineAtMs = this.startedMs + head.timeoutMs - this.#earlyMs;
       session.deadlines.add(this);
     }
   }

@@ -19,7 +19,7 @@ export interface GrpcServerObserver {
   connectionFailed?(peer: Peer, http2Code: number, reason: string): void;
   callStarted?(path: string, streaming: boolean): void;
   /** @param code the status of the call. For a cancelled call, the status that would have been sent. */
-  callEnded?(path: string, streaming: boolean, code: number): void;
+  callEnded?(path: string, streaming: boolean, code: number, tookMs: number): void;
 }
 
 export interface KeepaliveOptions {

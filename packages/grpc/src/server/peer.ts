@@ -25,6 +25,12 @@ export class Peer {
     return this.#socket instanceof TLSSocket && this.#socket.authorized;
   }
 
+  get commonName(): string | undefined {
+    // A subject can have several. As in Go, the last one counts.
+    const names: string | string[] | undefined = this.isVerified ? (this.certificate?.subject?.CN ?? "") : undefined;
+    return Array.isArray(names) ? (names.at(-1) as string) : names;
+  }
+
   /** The client's certificate, or undefined if it has sent none. */
   get certificate(): PeerCertificate | undefined {
     if (this.#certificate === null) {

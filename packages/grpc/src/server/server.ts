@@ -250,7 +250,12 @@ export class GrpcServer implements PrefaceOutcome {
   }
 
   callEnded(call: GrpcStream, code: number): void {
-    this.settings.observer.callEnded?.(call.path, call instanceof StreamCall, code);
+    this.settings.observer.callEnded?.(
+      call.path,
+      call instanceof StreamCall,
+      code,
+      this.settings.clock.nowMs() - call.startedMs,
+    );
   }
 
   // Listeners

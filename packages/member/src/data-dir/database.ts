@@ -1,6 +1,7 @@
 import { Backend, type Bucket } from "@quorate/backend";
 import {
   budgets,
+  type Clock,
   CorruptError,
   DiskError,
   InvariantError,
@@ -104,7 +105,12 @@ export interface StorageEvents {
   onClusterVersion?: (version: string) => void;
 }
 
-export const machineOptionsOf = (options: MemberOptions, backend: Backend): MachineOptions => ({
+export const machineOptionsOf = (options: MemberOptions, backend: Backend, clock: Clock): MachineOptions => ({
+  auth: {
+    tokenTtlMs: options.tokenTtlMs ?? 300_000,
+    nowMs: () => clock.nowMs(),
+    hashPassword: options.hashPassword ?? (() => ""),
+  },
   learnersMax: options.learnersMax,
   leaseTtlSecondsMin: leaseTtlSecondsMin(options),
   persistCheckpoints: options.leaseCheckpointPersist === true,
@@ -132,7 +138,7 @@ export async function openState(
   });
   logger.log("info", "opened backend db", { path, took: `${(clock.nowMs() - startedMs).toFixed(3)}ms` });
   const machineOptions: MachineOptions = {
-    ...machineOptionsOf(options, backend),
+    ...machineOptionsOf(options, backend, clock),
     onClusterVersion: (version) => events().onClusterVersion?.(version),
     onQuotaExceeded: () => events().onQuotaExceeded?.(),
   };

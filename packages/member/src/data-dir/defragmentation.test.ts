@@ -2,11 +2,10 @@ import { encodeCompactionRequest, KvError } from "@quorate/api";
 import { check } from "@quorate/backend";
 import { DiskError, type LogFields, type Logger } from "@quorate/base";
 import { type DiskStep, MemoryDisk } from "@quorate/base/testing";
-import { RequestKind } from "@quorate/state";
+import { anonymous, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import type { Member } from "../member.ts";
 import { Node, TestCluster } from "../testing/cluster.ts";
-import { anonymous } from "../requests/requests.ts";
 
 /** A disk with adjustable free space and a callback before each operation. */
 class WatchedDisk extends MemoryDisk {

@@ -77,7 +77,11 @@ export async function checkReceivedDatabase(
   try {
     const tables = readOnlyTablesOf(backend);
     const store = new MvccStore(rowsOf(backend), tables.meta, { logger: ports.logger });
-    const { appliedState, membership } = new StateMachine(tables, store, machineOptionsOf(options, backend));
+    const { appliedState, membership } = new StateMachine(
+      tables,
+      store,
+      machineOptionsOf(options, backend, ports.clock),
+    );
     const applied = appliedState.index;
     if (applied <= 0 || applied > index) {
       throw new CorruptError(

@@ -1,9 +1,8 @@
 import { encodeLeaseGrantRequest, encodeLeaseRevokeRequest } from "@quorate/api";
 import { type LeaseId, toLeaseId } from "@quorate/base";
-import { type Outcome, RequestKind } from "@quorate/state";
+import { anonymous, type Outcome, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import type { Member } from "../member.ts";
-import { anonymous } from "../requests/requests.ts";
 import { TestCluster } from "../testing/cluster.ts";
 
 const propose = (member: Member, kind: number, body: Uint8Array): Promise<Outcome> =>

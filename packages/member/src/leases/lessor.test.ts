@@ -1,14 +1,14 @@
 import { encodeLeaseGrantRequest, encodeLeaseRevokeRequest, encodePutRequest, KvError, leasepb } from "@quorate/api";
 import { type LeaseId, toLeaseId, utf8Encode } from "@quorate/base";
 import { largestMapIn, TurnCounter, VirtualClock, VisitedEntries } from "@quorate/base/testing";
-import { type Outcome, RequestKind } from "@quorate/state";
+import { anonymous, type Outcome, RequestKind } from "@quorate/state";
 import { describe, expect, test, vi } from "vitest";
 import { LeaseClock } from "./lease-clock.ts";
 import { leasePaths } from "./lease-paths.ts";
 import type { Member } from "../member.ts";
 import { PendingProposals, type Waiter } from "../requests/pending-proposals.ts";
 import { TestCluster } from "../testing/cluster.ts";
-import { anonymous, Requests } from "../requests/requests.ts";
+import { Requests } from "../requests/requests.ts";
 
 const id = toLeaseId(7n);
 

@@ -1,12 +1,12 @@
 import { encodeLeaseRevokeRequest, KvError, type KvErrorCode } from "@quorate/api";
 import { IdMap, type LeaseId, type Steps, type Term } from "@quorate/base";
 import { SortedRuns } from "@quorate/mvcc";
-import { type LeaseListener, type Leases, type LeaseState, type Outcome, RequestKind } from "@quorate/state";
+import { anonymous, type LeaseListener, type Leases, type LeaseState, type Outcome, RequestKind } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { LeaseCheckpoints } from "./lease-checkpoints.ts";
 import { LeaseClock } from "./lease-clock.ts";
 import type { Waiter } from "../requests/pending-proposals.ts";
-import { anonymous, type Requests } from "../requests/requests.ts";
+import type { Requests } from "../requests/requests.ts";
 
 /** Leases that end within the same interval of this length are checked together. */
 const bucketMs = 100;
@@ -280,7 +280,7 @@ export class Lessor implements LeaseListener {
       fail: () => done(false),
     };
     const body = encodeLeaseRevokeRequest({ id: deadline.id });
-    this.#requests.propose(RequestKind.leaseRevoke, body, waiter, anonymous, term);
+    this.#requests.propose(RequestKind.leaseRevoke, body, waiter, this.#context.storage.machine.auth.root, term);
   }
 
   /** Repeats a failed revocation later. It may still be applied, so the lease cannot be renewed any more. */

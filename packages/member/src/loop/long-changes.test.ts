@@ -9,12 +9,11 @@ import {
   newRequestOp,
 } from "@quorate/api";
 import { toLeaseId, utf8Encode } from "@quorate/base";
-import { type Outcome, RequestKind } from "@quorate/state";
+import { anonymous, type Outcome, RequestKind } from "@quorate/state";
 import { describe, expect, test } from "vitest";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../options.ts";
 import { TestCluster } from "../testing/cluster.ts";
-import { anonymous } from "../requests/requests.ts";
 
 const keys = 2000;
 const all = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };

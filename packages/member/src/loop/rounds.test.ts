@@ -1,9 +1,8 @@
 import { encodeLeaseGrantRequest } from "@quorate/api";
 import { AbortError, DiskError, largestLimits, toLeaseId, toMemberId } from "@quorate/base";
-import { RequestKind } from "@quorate/state";
+import { anonymous, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import type { Member } from "../member.ts";
-import { anonymous } from "../requests/requests.ts";
 import { Node, TestCluster } from "../testing/cluster.ts";
 import { isSwap, type Lagging, lagging, startBeforeLag, valueAt, WatchedDisk } from "../testing/lagging.ts";
 

@@ -1,13 +1,11 @@
 import { encodeCompactionRequest } from "@quorate/api";
-import type { DiskStep } from "@quorate/base/testing";
-import { MemoryDisk } from "@quorate/base/testing";
-import { RequestKind } from "@quorate/state";
+import { type DiskStep, MemoryDisk } from "@quorate/base/testing";
+import { anonymous, RequestKind } from "@quorate/state";
 import { describe, expect, test } from "vitest";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../options.ts";
 import { Node, TestCluster } from "../testing/cluster.ts";
 import { putMany } from "../testing/lagging.ts";
-import { anonymous } from "../requests/requests.ts";
 
 /** Starts one member. The test sets how long a sync of its database takes. Its log is fast. */
 async function oneMember(

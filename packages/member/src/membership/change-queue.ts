@@ -17,7 +17,7 @@ export type ChangeOutcome = { readonly refused: KvErrorCode } | { readonly refus
 export const changesMax = 64;
 
 /** The signal of a request. `by` names its client for the history. */
-export type ChangeSignal = Signal & { readonly by?: string };
+export type ChangeSignal = Signal & { readonly by?: string; readonly token?: string | undefined };
 
 /** A change that a caller wants. */
 export interface WantedChange extends Pick<ConfChange, "type" | "nodeId"> {

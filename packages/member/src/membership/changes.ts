@@ -7,7 +7,7 @@ import type { Leadership } from "../elections/leadership.ts";
 import type { Requests } from "../requests/requests.ts";
 import { checkKeepsQuorum, checkPending, checkRemovedCount, marginAfterAddition, newMemberId } from "./additions.ts";
 import type { Refusal } from "./advice.ts";
-import { type ChangeQueue, changesMax } from "./change-queue.ts";
+import { type ChangeQueue, type ChangeSignal, changesMax } from "./change-queue.ts";
 import {
   appliedRefusal,
   badUrls,
@@ -239,11 +239,11 @@ export class MembershipChanges {
   }
 
   /** Promotes a learner, or a pending voter before its time. A follower forwards the request to the leader. */
-  async promote(id: MemberId, signal?: Signal): Promise<void> {
+  async promote(id: MemberId, signal?: ChangeSignal): Promise<void> {
     await this.#counted(() => this.#promote(id, signal));
   }
 
-  async #promote(id: MemberId, signal: Signal | undefined): Promise<void> {
+  async #promote(id: MemberId, signal: ChangeSignal | undefined): Promise<void> {
     const deadlineMs = this.#context.clock.nowMs() + this.#context.requestTimeoutMs;
     for (;;) {
       this.#queue.checkWanted(signal);
@@ -251,7 +251,9 @@ export class MembershipChanges {
       if (lead === this.#context.localId) return await this.promoteAsLeader(id, signal);
       const leader = this.#context.membership.get(lead);
       if (leader !== undefined) {
-        const outcome = await this.#forwardPromotion(leader, id, deadlineMs);
+        // The leader checks the user again, and cannot see the certificate of the client.
+        if (this.#context.storage.machine.auth.isEnabled && signal?.token === undefined) throw new KvError("notLeader");
+        const outcome = await this.#forwardPromotion(leader, id, deadlineMs, signal?.token);
         if (outcome === "promoted") return;
       }
       if (this.#context.clock.nowMs() >= deadlineMs) throw new KvError(leader === undefined ? "noLeader" : "timeout");
@@ -306,13 +308,18 @@ export class MembershipChanges {
     while (node.applied < commit) await this.#pause(10, signal);
   }
 
-  async #forwardPromotion(leader: MemberRecord, id: MemberId, deadlineMs: number): Promise<"promoted" | "retry"> {
+  async #forwardPromotion(
+    leader: MemberRecord,
+    id: MemberId,
+    deadlineMs: number,
+    token?: string,
+  ): Promise<"promoted" | "retry"> {
     const context = this.#context;
     const leftMs = Math.max(1, deadlineMs - context.clock.nowMs());
     const wasPending = isPendingVoter(context.storage.machine, id);
     let answer: { readonly status: number; readonly body: string };
     try {
-      answer = await context.directory.promote(leader.peerUrls, id, leftMs);
+      answer = await context.directory.promote(leader.peerUrls, id, leftMs, token);
     } catch (error) {
       this.#log.log("warn", "failed to forward a promotion to the leader", { error: String(error) });
       return "retry";

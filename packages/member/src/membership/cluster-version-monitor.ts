@@ -1,6 +1,7 @@
 import { membershippb } from "@quorate/api";
 import { errorText, type Timer } from "@quorate/base";
 import {
+  anonymous,
   clusterVersionText,
   compareMinor,
   type Outcome,
@@ -11,7 +12,7 @@ import {
 import type { MemberContext } from "../context.ts";
 import { memberVersions, needsV2Requests } from "./member-versions.ts";
 import type { Waiter } from "../requests/pending-proposals.ts";
-import { anonymous, type Requests } from "../requests/requests.ts";
+import type { Requests } from "../requests/requests.ts";
 
 const intervalMs = 4000;
 

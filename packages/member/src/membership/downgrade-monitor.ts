@@ -1,9 +1,9 @@
 import { membershippb } from "@quorate/api";
 import { errorText, type Timer } from "@quorate/base";
-import { compareMinor, type Outcome, parseVersion, RequestKind } from "@quorate/state";
+import { anonymous, compareMinor, type Outcome, parseVersion, RequestKind } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { memberVersions } from "./member-versions.ts";
-import { anonymous, type Requests } from "../requests/requests.ts";
+import type { Requests } from "../requests/requests.ts";
 
 /** As leader, ends a downgrade when all members run the target version. */
 export class DowngradeMonitor {

@@ -1,9 +1,8 @@
 import { membershippb } from "@quorate/api";
 import { InvariantError } from "@quorate/base";
-import { type Outcome, RequestKind } from "@quorate/state";
+import { anonymous, type Outcome, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import type { Member } from "../member.ts";
-import { anonymous } from "../requests/requests.ts";
 import { type Node, TestCluster } from "../testing/cluster.ts";
 
 const f625f28: Node["program"] = { server: "3.6.14", hasLeases: false };

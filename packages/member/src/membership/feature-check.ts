@@ -76,7 +76,13 @@ export class FeatureCheck {
       if (answer.features.includes(feature)) return undefined;
       return { isCertain: true, reason: "runs a release of Quorate without this feature" };
     }
-    if (!features[feature].isImpliedBy(version)) return { isCertain: true, reason: `runs version ${answer.server}` };
+    const isFromNode = answer.isFromNode === true;
+    if (!features[feature].isImpliedBy(version, isFromNode)) {
+      return {
+        isCertain: true,
+        reason: isFromNode ? "runs an early release of Quorate" : `runs version ${answer.server}`,
+      };
+    }
     // f625f28 reports the same version as etcd 3.6, but it alone has no leases. No lease has the ID 0 of this renewal.
     const renewal = await directory.lease(peerUrls, leasePaths.renew, emptyBytes, timeoutMs).catch(() => undefined);
     if (renewal === undefined) return silent;

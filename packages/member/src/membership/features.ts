@@ -9,7 +9,7 @@ import { invariant } from "@quorate/base";
 import { compareMinor, RequestKind, type StateMachine, type Version } from "@quorate/state";
 
 /** Members announce these names to each other. Never change the meaning of one. */
-export type Feature = "downgrade" | "large-entries" | "operations" | "pending-voters";
+export type Feature = "auth" | "downgrade" | "large-entries" | "operations" | "pending-voters";
 
 interface FeatureRule {
   /** For the text of a refusal. */
@@ -18,12 +18,17 @@ interface FeatureRule {
    * Tells whether a server that announces nothing has the feature. This is etcd, or the release b358a180, which reports
    * the version 3.6. A feature that b358a180 lacks must not be concluded from this version.
    */
-  isImpliedBy(version: Version): boolean;
+  isImpliedBy(version: Version, isFromNode: boolean): boolean;
   /** Tells whether the log may have such entries already. Then a member that does not answer is no obstacle. */
   isInUse(machine: StateMachine): boolean;
 }
 
 export const features: Readonly<Record<Feature, FeatureRule>> = {
+  auth: {
+    description: "users and roles",
+    isImpliedBy: (_version, isFromNode) => !isFromNode,
+    isInUse: ({ auth }) => auth.revision > 1,
+  },
   downgrade: {
     description: "a downgrade",
     isImpliedBy: (version) => compareMinor(version, { major: 3, minor: 5, patch: 0 }) >= 0,
@@ -62,9 +67,19 @@ const featureByKind: Readonly<Record<keyof typeof RequestKind, Feature | "common
   alarm: "common",
   leaseCheckpoint: "common",
   header: "unused",
-  authEnable: "unused",
-  authDisable: "unused",
-  authenticate: "unused",
+  authEnable: "auth",
+  authDisable: "auth",
+  authUserAdd: "auth",
+  authUserDelete: "auth",
+  authUserChangePassword: "auth",
+  authUserGrantRole: "auth",
+  authUserRevokeRole: "auth",
+  authRoleAdd: "auth",
+  authRoleDelete: "auth",
+  authRoleGrantPermission: "auth",
+  authRoleRevokePermission: "auth",
+  // A member without the feature has stopped before authentication was enabled.
+  authenticate: "common",
   authStatus: "unused",
   authUserGet: "unused",
   authUserList: "unused",

@@ -14,7 +14,9 @@ import { PartMeter, type Steps } from "@quorate/base";
 import { type Entry, EntryType, type Message, type MessageChannel, MessageType } from "@quorate/raft";
 import {
   announcementOf,
+  checkAuthRequest,
   decodeTxn,
+  isAuthChange,
   isDowngradeTarget,
   parseRaftRequest,
   parseVersion,
@@ -44,7 +46,7 @@ const workPerPart = 1000;
 const bytesPerWork = 16;
 
 /** The decoders of the other requests that the state machine can apply. */
-const decoders: Readonly<Partial<Record<number, (body: Uint8Array) => unknown>>> = {
+const decoders: Readonly<Partial<Record<number, (body: Uint8Array, kind: number) => unknown>>> = {
   [RequestKind.put]: decodePutRequest,
   [RequestKind.deleteRange]: decodeDeleteRangeRequest,
   [RequestKind.range]: decodeRangeRequest,
@@ -52,6 +54,7 @@ const decoders: Readonly<Partial<Record<number, (body: Uint8Array) => unknown>>>
   [RequestKind.leaseGrant]: decodeLeaseGrantRequest,
   [RequestKind.leaseRevoke]: decodeLeaseRevokeRequest,
   [RequestKind.alarm]: decodeAlarmRequest,
+  [RequestKind.authenticate]: checkAuthRequest,
 };
 
 /** Requests without effect. Their bodies are never decoded. */
@@ -110,9 +113,9 @@ function* requestFault(request: RaftRequest, { txnOpsMax, alarms }: EntryContext
     return (yield* decodeTxn(body, txnOpsMax)) === undefined ? "the transaction has too many operations" : undefined;
   }
   if (kind === RequestKind.leaseCheckpoint) return checkpointFault(body);
-  const decode = decoders[kind];
+  const decode = isAuthChange(kind) ? checkAuthRequest : decoders[kind];
   if (decode !== undefined) {
-    decode(body);
+    decode(body, kind);
     return undefined;
   }
   return withoutEffect.has(kind) ? undefined : announcementFault(request);

@@ -1,3 +1,4 @@
+import { anonymous } from "@quorate/state";
 import type { Member } from "../member.ts";
 import { KvError } from "@quorate/api";
 import { type Clock, type MemberId, newScheduler } from "@quorate/base";
@@ -6,7 +7,6 @@ import { expect, test } from "vitest";
 import { RequestIds } from "./ids.ts";
 import { TestCluster } from "../testing/cluster.ts";
 import { type Waiter, PendingProposals } from "./pending-proposals.ts";
-import { anonymous } from "./requests.ts";
 
 test("a proposal counts towards the byte limit until its outcome, and each waiter receives exactly one outcome", async () => {
   const clock = new VirtualClock();

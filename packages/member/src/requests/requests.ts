@@ -1,11 +1,13 @@
 import { encodeRequest, KvError, type KvErrorCode, newRequest } from "@quorate/api";
 import { copyBytes, emptyBytes, type LogIndex, type Term, toRequestId } from "@quorate/base";
 import {
+  anonymous,
   encodeOwnChange,
   encodeRaftRequest,
   type Outcome,
   type OwnChange,
   type OwnRow,
+  type Requester,
   RequestKind,
   withOwnChange,
 } from "@quorate/state";
@@ -16,15 +18,6 @@ import { neededFeature } from "../membership/features.ts";
 import { PendingProposals, type Waiter } from "./pending-proposals.ts";
 import type { ProposalErrors } from "./proposal-errors.ts";
 import { Reads, type ReadWaiter } from "./reads.ts";
-
-/** The user of a request. It is part of the log entry. */
-export interface Requester {
-  readonly username: string;
-  readonly authRevision: number;
-}
-
-/** The requester for the member itself, and for all clients while authentication is off. */
-export const anonymous: Requester = { username: "", authRevision: 0 };
 
 /** Requests are refused while more than this number of committed entries wait to be applied. */
 const applyGapMax = 5000;

@@ -1,7 +1,6 @@
 import { membershippb } from "@quorate/api";
-import { type Outcome, RequestKind } from "@quorate/state";
+import { anonymous, type Outcome, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
-import { anonymous } from "./requests.ts";
 import { TestCluster } from "../testing/cluster.ts";
 
 test("after an upgrade from etcd 3.5, the log has no requests that would end members of etcd 3.7", async () => {

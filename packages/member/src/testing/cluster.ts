@@ -11,12 +11,11 @@ import {
 } from "@quorate/base";
 import { MemoryDisk, type Unsynced, VirtualClock } from "@quorate/base/testing";
 import { decodeMessage, encodeMessage, type Message } from "@quorate/raft";
-import { type Outcome, RequestKind } from "@quorate/state";
+import { anonymous, type Outcome, RequestKind } from "@quorate/state";
 import { ownFeatures } from "../membership/features.ts";
 import { Member, type StopReason } from "../member.ts";
 import type { ClusterDirectory, MemberOptions, OutgoingDatabase, PeerLink, RemoteCluster } from "../options.ts";
 import { Storage } from "../data-dir/storage.ts";
-import { anonymous } from "../requests/requests.ts";
 
 /** Delivery time of a message. */
 const deliveryMs = 1;

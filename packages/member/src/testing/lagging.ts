@@ -2,11 +2,10 @@ import { encodeTxnRequest, newPutRequest, newRequestOp, newTxnRequest, type Requ
 import { utf8Decode, utf8Encode } from "@quorate/base";
 import { type DiskStep, MemoryDisk } from "@quorate/base/testing";
 import { valueOf } from "@quorate/mvcc";
-import { RequestKind } from "@quorate/state";
+import { anonymous, RequestKind } from "@quorate/state";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../options.ts";
 import { Node, TestCluster } from "./cluster.ts";
-import { anonymous } from "../requests/requests.ts";
 
 /** A disk with a callback before each operation and with adjustable sync times. */
 export class WatchedDisk {

@@ -42,6 +42,8 @@ export interface PeerVersions {
   readonly storage?: string;
   /** Absent if the server announces no features, like etcd. */
   readonly features?: readonly string[];
+  /** True for a server without features that sends `Keep-Alive`, as Node does. Go never sends it. */
+  readonly isFromNode?: boolean;
 }
 
 /** The response to a query. */
@@ -77,7 +79,7 @@ export async function fetchVersions(
   peerUrls: readonly string[],
   options: QueryOptions,
 ): Promise<PeerVersions | undefined> {
-  return await firstOf(peerUrls, "/version", options, {}, (answer) => {
+  return await firstOf(peerUrls, "/version", options, { headers: { Connection: "keep-alive" } }, (answer) => {
     const fields = JSON.parse(answer.body) as Partial<Record<string, unknown>> | null;
     const text = (name: string): string => (typeof fields?.[name] === "string" ? fields[name] : "");
     const storage = text("storage");
@@ -87,6 +89,7 @@ export async function fetchVersions(
       cluster: text("etcdcluster"),
       ...(storage === "" ? {} : { storage }),
       ...(features === undefined ? {} : { features }),
+      ...(headerOf(answer.headers, "keep-alive") === undefined || features !== undefined ? {} : { isFromNode: true }),
     };
   });
 }

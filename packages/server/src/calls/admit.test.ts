@@ -1,14 +1,8 @@
-import {
-  AuthMethods,
-  encodeRangeRequest,
-  KvError,
-  KVMethods,
-  MaintenanceMethods,
-  MembershipMethods,
-} from "@quorate/api";
+import { encodeRangeRequest, KvError, MaintenanceMethods, MembershipMethods } from "@quorate/api";
 import { type LogFields, noMember, toMemberId } from "@quorate/base";
 import { methodOf, type MethodPath, methods } from "@quorate/calls";
 import { Metadata } from "@quorate/grpc";
+import { anonymous } from "@quorate/state";
 import { expect, test, vi } from "vitest";
 import { ApplyMetrics } from "../metrics/applies.ts";
 import { RequestMetrics } from "../metrics/requests.ts";
@@ -26,13 +20,14 @@ function refusal(
   message: Uint8Array = new Uint8Array(),
 ): string | undefined {
   const context = {
-    member: { isLearner: false, lead: toMemberId(1n), ...member },
+    member: { isLearner: false, lead: toMemberId(1n), earlyElection: { isRunning: false }, ...member },
+    users: { admit: () => anonymous },
     metrics: new RequestMetrics(new ApplyMetrics(100)),
   } as unknown as CallContext;
   const { serverCall } = new TestCall(path, message);
   for (const [name, value] of Object.entries(metadata)) serverCall.metadata.add(name, value);
   try {
-    admit(context, serverCall, methodOf(path));
+    void admit(context, serverCall, methodOf(path));
     return undefined;
   } catch (error) {
     return (error as KvError).code;
@@ -49,7 +44,7 @@ test("each route of a member passes admit before its handler runs", async () => 
   const text = new KvError("invalidClientApiVersion").message;
   expect(refused).toEqual(served.paths.map((path) => [path, text]));
   const missing = [...methods.keys()].filter((path) => !served.paths.includes(path));
-  expect(missing.sort()).toEqual([KVMethods.rangeStream, ...Object.values(AuthMethods)].sort());
+  expect(missing).toEqual([]);
 });
 
 test("a learner serves only its status, snapshots, the membership service and serializable ranges", () => {

@@ -1,5 +1,5 @@
 import { decodeRangeRequest, KvError } from "@quorate/api";
-import { type Call, isUtf8, noMember, type UnaryCall } from "@quorate/base";
+import { bytesOfText, type Call, isUtf8, noMember, type UnaryCall, utf8Decode } from "@quorate/base";
 import { type Method, requiresLeader } from "@quorate/calls";
 import { anonymous, type Requester } from "@quorate/member";
 import type { CallContext } from "./context.ts";
@@ -12,13 +12,21 @@ const claimedNameMax = 100;
  * @returns the user of the call.
  * @throws KvError if the call is refused.
  */
-export function admit({ member, metrics }: CallContext, call: Call, method: Method): Requester {
+export function admit(context: CallContext, call: Call, method: Method): Requester | Promise<Requester> {
+  const mustWait = context.member.earlyElection.isRunning && requiresLeader(call) && method.isLeaderless !== true;
+  return mustWait ? context.whenElected().then(() => admitNow(context, call, method)) : admitNow(context, call, method);
+}
+
+function admitNow({ member, metrics, users }: CallContext, call: Call, method: Method): Requester | Promise<Requester> {
   if (member.isLearner && !isForLearner(call, method)) throw new KvError("notSupportedForLearner");
   const version = call.metadata.get("client-api-version");
   if (version !== undefined && !isUtf8Text(version)) throw new KvError("invalidClientApiVersion");
   metrics.onRequest(method.kind === "unary" ? "unary" : "stream", version);
-  if (member.lead === noMember && requiresLeader(call) && method.isLeaderless !== true) throw new KvError("noLeader");
-  return anonymous;
+  if (member.lead === noMember) {
+    if (method.isLeaderless === true) return anonymous;
+    if (requiresLeader(call)) throw new KvError("noLeader");
+  }
+  return users.admit(call, method.access);
 }
 
 function isForLearner(call: Call, { learner }: Method): boolean {
@@ -32,7 +40,9 @@ function isUtf8Text(value: string): boolean {
 }
 
 /** Names the client of a call, for the history. @param claimed what the client says about itself. */
-export function clientName({ peer }: Call, claimed = ""): string {
+export function clientName({ peer }: Call, who: Requester, claimed = ""): string {
   const address = peer.address === "" ? "a local socket" : peer.address;
-  return claimed === "" ? address : `${claimed.slice(0, claimedNameMax)} (${address})`;
+  const user = who.username === "" ? "" : `user ${utf8Decode(bytesOfText(who.username.slice(0, claimedNameMax)))}`;
+  const names = [user, claimed.slice(0, claimedNameMax)].filter((name) => name !== "").join(", ");
+  return names === "" ? address : `${names} (${address})`;
 }

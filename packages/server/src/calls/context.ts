@@ -1,6 +1,7 @@
 import type { Clock, Scheduler } from "@quorate/base";
 import type { FailContext, Routes } from "@quorate/calls";
 import type { Member, Requester } from "@quorate/member";
+import type { Users } from "../auth/users.ts";
 import type { RequestMetrics } from "../metrics/requests.ts";
 import type { Headers } from "./header.ts";
 import type { OpenStreams } from "./open-streams.ts";
@@ -14,6 +15,8 @@ export interface CallContext extends FailContext {
   readonly scheduler: Scheduler;
   readonly metrics: RequestMetrics;
   readonly refusals: Refusals;
+  readonly users: Users;
+  whenElected(): Promise<void>;
   readonly headers: Headers;
   readonly quota: Quota;
   readonly streams: OpenStreams;

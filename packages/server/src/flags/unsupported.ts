@@ -25,17 +25,13 @@ const withoutEffect: readonly (readonly [flag: string, isUsed: (v: FlagValues) =
 
 /** Accepted without a warning and without effect: they only tune features that do not exist here. */
 const withoutEffectSilently: ReadonlySet<string> = new Set([
-  "auth-token",
-  "auth-token-ttl",
   "backend-bbolt-freelist-type",
-  "bcrypt-cost",
   "client-key-file",
   "discovery-proxy",
   "distributed-tracing-address",
   "distributed-tracing-instance-id",
   "distributed-tracing-sampling-rate",
   "distributed-tracing-service-name",
-  "enable-grpc-gateway",
   "log-rotation-config-json",
   "metrics",
   "raft-read-timeout",

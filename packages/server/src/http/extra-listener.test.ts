@@ -60,6 +60,7 @@ describe("a listener for metrics", () => {
       cors: [],
       hosts: [],
       versionJson: () => "{}",
+      admitAdmin: () => Promise.resolve(),
       metricsText: () => "metrics",
     });
     const metrics = listener(metricsOnly(router.handleFromAnywhere));

@@ -1,5 +1,7 @@
+import type { Call } from "@quorate/base";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { HttpExchange } from "@quorate/grpc";
+import { type HttpExchange, Peer } from "@quorate/grpc";
+import { Http1Stream, Http2Stream, type HttpStream } from "./http-stream.ts";
 
 /** An HTTP request and its response, over HTTP/1.1 or HTTP/2. Header names are in lower case. */
 export interface HttpCall {
@@ -18,21 +20,24 @@ export interface HttpCall {
   readonly answered: boolean;
   /** Fires when the client disconnects before it got a response. */
   readonly signal: AbortSignal;
+  /** `commonName` is that of a verified client certificate. */
+  readonly peer: Call["peer"];
+  /** Use this instead of `body` and `answer` to read and to respond in parts. */
+  stream(): HttpStream;
+  /** Completes the handshake of a WebSocket. Undefined if the request is malformed. Absent over HTTP/2. */
+  webSocket?(messageBytesMax: number): Promise<HttpStream | undefined>;
 }
 
 /** A request from `node:http`. */
 export class NodeHttpCall implements HttpCall {
   readonly #req: IncomingMessage;
   readonly #res: ServerResponse;
-  readonly #gone: AbortController = new AbortController();
+  #gone: AbortController | undefined;
 
   constructor(req: IncomingMessage, res: ServerResponse) {
     this.#req = req;
     this.#res = res;
     res.on("error", () => undefined);
-    res.on("close", () => {
-      if (!res.writableEnded) this.#gone.abort();
-    });
   }
 
   get method(): string {
@@ -44,7 +49,24 @@ export class NodeHttpCall implements HttpCall {
   }
 
   get signal(): AbortSignal {
+    if (this.#gone === undefined) {
+      const gone = (this.#gone = new AbortController());
+      if (this.#res.destroyed) gone.abort();
+      this.#res.on("close", () => this.#res.writableEnded || gone.abort());
+    }
     return this.#gone.signal;
+  }
+
+  get peer(): Call["peer"] {
+    return new Peer(this.#req.socket);
+  }
+
+  stream(): HttpStream {
+    return new Http1Stream(this.#req, this.#res);
+  }
+
+  async webSocket(messageBytesMax: number): Promise<HttpStream | undefined> {
+    return await (await import("./web-socket.ts")).acceptWebSocket(this.#req, this.#res, messageBytesMax);
   }
 
   get answered(): boolean {
@@ -112,6 +134,14 @@ export class Http2Call implements HttpCall {
 
   get signal(): AbortSignal {
     return this.#gone.signal;
+  }
+
+  get peer(): Call["peer"] {
+    return this.#exchange.peer;
+  }
+
+  stream(): HttpStream {
+    return new Http2Stream(this.#exchange, this.#headers);
   }
 
   header(name: string): string | undefined {

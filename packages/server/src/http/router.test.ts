@@ -12,6 +12,7 @@ const parts: RouterParts = {
   cors: [],
   hosts: ["etcd.example", "::1"],
   versionJson: () => "{}",
+  admitAdmin: () => Promise.resolve(),
   metricsText: () => "",
 };
 

@@ -3,6 +3,7 @@ import { TLSSocket } from "node:tls";
 import { type Logger, noMember } from "@quorate/base";
 import type { HttpExchange } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
+import { type Gateway, gatewayPath } from "../gateway/gateway.ts";
 import type { HealthCounters } from "../metrics/health.ts";
 import { debugVars } from "./debug-vars.ts";
 import { metricsPath } from "./extra-listener.ts";
@@ -24,6 +25,10 @@ export interface RouterParts {
   readonly hosts: readonly string[];
   versionJson(): string;
   metricsText(): string;
+  /** Undefined with `--enable-grpc-gateway=false`. */
+  gateway?(): Gateway | undefined;
+  /** Rejects with `KvError` unless the request comes from an administrator, or authentication is off. */
+  admitAdmin(call: HttpCall): Promise<void>;
   /** Returns why the member is fenced, or has not begun to serve clients. Undefined if it serves them. */
   notReady?(): string | undefined;
 }
@@ -92,7 +97,7 @@ export class Router {
     }
     this.#route(call, forPages).catch((error: unknown) => {
       this.#parts.logger.log("warn", "an HTTP request failed with an internal error", {
-        path: call.url,
+        path: call.url.replace(/\?.*/s, ""),
         error: String(error),
       });
       if (call.answered) call.abandon();
@@ -105,6 +110,9 @@ export class Router {
     // Without a leader, the checks on a metrics port have etcd's own texts.
     const isExplained = isClientPort || member.lead !== noMember || member.identity.fence !== undefined;
     const notReady = isExplained ? this.#parts.notReady?.() : undefined;
+    const gateway = isClientPort && notReady === undefined ? this.#parts.gateway?.() : undefined;
+    const method = gatewayPath(call.url);
+    if (gateway !== undefined && method !== undefined) return await gateway.handle(call, method);
     const at = requestUrl(call.url);
     if (at === undefined) {
       sendError(call, 400, "400 Bad Request");
@@ -139,7 +147,7 @@ export class Router {
         call.answer(200, debugVars(member), { "Content-Type": "application/json; charset=utf-8" });
       }
     } else if (this.#parts.enableV2 && (path === "/v2/members" || path.startsWith("/v2/members/"))) {
-      await handleV2Members(member, path, call);
+      await handleV2Members(member, path, call, () => this.#parts.admitAdmin(call));
     } else {
       sendError(call, 404, "404 page not found");
     }

@@ -46,7 +46,7 @@ async function answerOf(method: string, body: string, handle: (call: HttpCall) =
 }
 
 const ask = (method: string, path: string, body = ""): Promise<Said> =>
-  answerOf(method, body, (call) => handleV2Members(member, `/v2/members${path}`, call));
+  answerOf(method, body, (call) => handleV2Members(member, `/v2/members${path}`, call, () => Promise.resolve()));
 
 test("the v2 members API refuses unsupported methods first", async () => {
   const refused = await ask("PATCH", "/ab");

@@ -24,12 +24,23 @@ function v2Member(member: MemberRecord): string {
  * Responses are those of etcd 3.4. A refused change gets status 500 without a reason, so a header carries the
  * explanation.
  */
-export async function handleV2Members(member: Member, path: string, call: HttpCall): Promise<void> {
+export async function handleV2Members(
+  member: Member,
+  path: string,
+  call: HttpCall,
+  admitAdmin: () => Promise<void>,
+): Promise<void> {
   if (!["GET", "POST", "DELETE", "PUT"].includes(call.method)) {
     sendError(call, 405, "Method Not Allowed", { Allow: "GET,POST,DELETE,PUT" });
     return;
   }
   call.setHeader("X-Etcd-Cluster-ID", hexId(member.clusterId));
+  try {
+    if (call.method !== "GET") await admitAdmin();
+  } catch (error) {
+    explain(call, error);
+    return v2Error(call, 401, "Insufficient credentials");
+  }
   try {
     await route(member, path.slice(prefix.length).replace(/^\//, ""), call);
   } catch (error) {

@@ -24,6 +24,8 @@ import { watchMetrics } from "./watches.ts";
 export interface MetricsSources {
   readonly member: Member;
   readonly grpc: GrpcServer;
+  /** Responses of the JSON gateway that clients have not read. */
+  readonly gatewayBytes: number;
   readonly transport: PeerTransport;
   readonly config: ServerConfig;
   readonly certificates: CertificateWatch;
@@ -50,7 +52,7 @@ export class ServerMetrics {
   }
 
   /** Returns the metrics in Prometheus' text format. */
-  text({ member, grpc, transport, config, certificates, status }: MetricsSources): string {
+  text({ member, grpc, gatewayBytes, transport, config, certificates, status }: MetricsSources): string {
     const w = new MetricsWriter();
     serverMetrics(w, member, config);
     membershipMetrics(w, member, status.latest);
@@ -65,7 +67,11 @@ export class ServerMetrics {
     this.health.write(w);
     this.#writeScrapes(w);
     const used = { ...grpc.memoryUsed(), ...member.memoryUsed(), ...transport.memoryUsed() };
-    memoryMetrics(w, config.memoryLimitBytes, member.options.memory, used);
+    memoryMetrics(w, config.memoryLimitBytes, member.options.memory, {
+      ...used,
+      responses: (used.responses ?? 0) + gatewayBytes,
+    });
+    w.gauge("etcd_debugging_auth_revision", "The current revision of auth store.", member.machine.auth.revision);
     processMetrics(w);
     this.loop.write(w);
     certificates.write(w);

@@ -9,10 +9,11 @@ import {
   type LeaseKeepAliveRequest,
   LeaseMethods,
 } from "@quorate/api";
-import type { LeaseId, StreamCall, UnaryCall } from "@quorate/base";
+import type { Call, LeaseId, Steps, StreamCall, UnaryCall } from "@quorate/base";
 import { failCall, type StreamListener } from "@quorate/calls";
 import type { Waiter } from "@quorate/member";
 import { type Outcome, RequestKind } from "@quorate/state";
+import { refuse } from "../auth/users.ts";
 import type { CallContext, ServiceRoutes } from "../calls/context.ts";
 
 const noLease = 0n as LeaseId;
@@ -32,9 +33,17 @@ function answerWhenApplied(
   };
 }
 
+/** @throws KvError unless the user may read the keys of all leases. */
+function* checkAllLeases({ member, users }: CallContext, call: Call): Steps<void> {
+  for (const { id } of member.machine.leases.all()) {
+    refuse(users.auth.checkLease(users.identify(call), "read", id));
+    yield;
+  }
+}
+
 /** `etcdserverpb.Lease`. */
 export function registerLease(routes: ServiceRoutes, context: CallContext): void {
-  const { member, headers, quota } = context;
+  const { member, headers, quota, users } = context;
   routes.unary(LeaseMethods.leaseGrant, ({ id: asked, ttl }, call, who) => {
     quota.checkLease();
     const id = asked === noLease ? member.newLeaseId() : asked;
@@ -48,12 +57,14 @@ export function registerLease(routes: ServiceRoutes, context: CallContext): void
     const waiter = answerWhenApplied(context, call, () => encodeLeaseRevokeResponse({ header: headers.now() }));
     member.propose(RequestKind.leaseRevoke, call.message, waiter, who);
   });
-  routes.async(LeaseMethods.leaseTimeToLive, async ({ id, keys: withKeys }, { signal }) => {
+  routes.async(LeaseMethods.leaseTimeToLive, async ({ id, keys: withKeys }, { signal, call }) => {
     const { ttlSeconds, grantedTtlSeconds, encodedKeys } = await member.leases.timeToLive(id, withKeys, signal);
+    if (withKeys) refuse(users.auth.checkLease(users.identify(call), "read", id));
     const response = { header: headers.now(), id, ttl: ttlSeconds, grantedTtl: grantedTtlSeconds };
     return [encodeLeaseTimeToLiveResponse(response), ...encodedKeys];
   });
-  routes.async(LeaseMethods.leaseLeases, async () => {
+  routes.async(LeaseMethods.leaseLeases, async (_request, { call, who }) => {
+    if (users.auth.checkAdmin(who) !== undefined) await context.scheduler.clients.run(checkAllLeases(context, call));
     const parts = await member.leases.list();
     return [encodeLeaseLeasesResponse({ header: headers.now() }), ...parts];
   });
@@ -102,7 +113,10 @@ class KeepAliveStream implements StreamListener<LeaseKeepAliveRequest> {
         const later = this.#context.scheduler.renewals.enter();
         if (later !== undefined) await later;
         if (this.#controller.signal.aborted) return;
-        const header = this.#context.headers.now();
+        const { headers, users } = this.#context;
+        if (users.auth.isEnabled)
+          await users.permitted(this.#stream, (auth, who) => auth.checkUser(who) ?? auth.checkLease(who, "write", id));
+        const header = headers.now();
         const ttl = await this.#context.member.leases.keepAlive(id, this.#controller.signal);
         if (this.#controller.signal.aborted) return;
         takesMore = this.#stream.write(encodeLeaseKeepAliveResponse({ header, id, ttl }));

@@ -1,17 +1,20 @@
 import type { Answers, CallServer, Random } from "@quorate/base";
 import { Routes } from "@quorate/calls";
 import { Contest } from "@quorate/locks";
+import type { Passwords } from "../auth/passwords.ts";
 import { admit } from "../calls/admit.ts";
 import type { CallContext } from "../calls/context.ts";
-import { afterEarlyElection } from "../calls/election-wait.ts";
+import { electionWait } from "../calls/election-wait.ts";
 import { Headers } from "../calls/header.ts";
 import { OpenStreams } from "../calls/open-streams.ts";
 import { Quota } from "../calls/quota.ts";
 import type { ServerConfig } from "../flags/index.ts";
 import type { StatusMonitor } from "../status/monitor.ts";
+import { registerAuth } from "./auth.ts";
 import { registerHealth } from "./health/health.ts";
 import { Serving } from "./health/serving.ts";
 import { KvService } from "./kv/kv.ts";
+import { registerRangeStream } from "./kv/range-stream.ts";
 import { registerLease } from "./lease.ts";
 import { registerElection } from "./locks/election.ts";
 import { registerLock } from "./locks/lock.ts";
@@ -25,11 +28,12 @@ import { registerWatch } from "./watch/watch.ts";
 import { watchOptions } from "./watch/watch-options.ts";
 
 /** What the services need of their server. */
-export interface ServiceParts extends Omit<CallContext, "headers" | "quota" | "streams"> {
+export interface ServiceParts extends Omit<CallContext, "headers" | "quota" | "streams" | "whenElected"> {
   readonly config: ServerConfig;
   readonly random: Random;
   readonly answers: Answers;
   readonly status: StatusMonitor;
+  readonly passwords: Passwords;
 }
 
 /**
@@ -37,19 +41,25 @@ export interface ServiceParts extends Omit<CallContext, "headers" | "quota" | "s
  *
  * @returns the streaming calls. Close them when the server closes.
  */
-export function registerServices(server: CallServer, parts: ServiceParts): OpenStreams {
+export function registerServices(servers: readonly CallServer[], parts: ServiceParts): OpenStreams {
   const { member, config } = parts;
   const streams = new OpenStreams(member, parts);
-  const context: CallContext = { ...parts, headers: new Headers(member), quota: new Quota(member), streams };
+  const context: CallContext = {
+    ...parts,
+    headers: new Headers(member),
+    quota: new Quota(member),
+    streams,
+    whenElected: electionWait(member),
+  };
   member.storage.events.onQuotaExceeded = () => context.quota.raiseNoSpace();
-  const routes = new Routes(afterEarlyElection(server, context), context, (call, method) =>
-    admit(context, call, method),
-  );
+  const routes = new Routes(servers, context, (call, method) => admit(context, call, method));
   const serving = new Serving();
   const contest = new Contest(member, context);
   new KvService(context, parts.answers).register(routes);
   registerWatch(routes, context, parts.random, watchOptions(config));
   registerLease(routes, context);
+  registerAuth(routes, context, parts.passwords);
+  registerRangeStream(routes, context);
   registerCluster(routes, context);
   registerMembership(routes, context, parts.status);
   registerMaintenance(routes, context, {

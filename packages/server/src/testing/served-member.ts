@@ -10,6 +10,9 @@ import {
   type UnaryHandler,
 } from "@quorate/grpc";
 import { type ClusterDirectory, Member, type PeerLink, Storage } from "@quorate/member";
+import { runJob } from "../auth/bcrypt.ts";
+import { Passwords } from "../auth/passwords.ts";
+import { Users } from "../auth/users.ts";
 import { memberOptions } from "../member-options.ts";
 import { MetricsWriter } from "../metrics/exposition.ts";
 import { ServerMetrics } from "../metrics/server-metrics.ts";
@@ -187,7 +190,7 @@ export class ServedMember {
     });
     this.refusals = new Refusals(member, status, logger);
     this.answers = new GrpcServer({ clock, answerBytesMax }).answers;
-    this.streams = registerServices(server, {
+    this.streams = registerServices([server], {
       member,
       logger,
       clock,
@@ -197,6 +200,10 @@ export class ServedMember {
       onFatal: (error) => {
         throw error;
       },
+      users: new Users(member, undefined, false),
+      passwords: new Passwords(clock, 4, 1, () =>
+        Promise.resolve({ run: (job) => Promise.resolve(runJob(job)), close: () => undefined }),
+      ),
       config,
       status,
       random: new SeededRandom(2),

@@ -14,25 +14,28 @@ import {
   type RangeRequest,
   type TxnRequest,
 } from "@quorate/api";
-import type { Answers, Steps, UnaryCall } from "@quorate/base";
+import { AbortError, type Answers, type Steps, type UnaryCall } from "@quorate/base";
 import { failCall } from "@quorate/calls";
 import type { ReadWaiter, Requester, Waiter } from "@quorate/member";
 import {
+  type Auth,
   checkDeleteRange,
   checkPut,
   checkRange,
   checkTxn,
   decodeTxn,
+  type Denial,
   encodeTxn,
+  hasRangeRevision,
   isReadOnlyTxn,
   isSerializableTxn,
-  hasRangeRevision,
   type Outcome,
   putCost,
   readsTooMuch,
   RequestKind,
   txnCost,
 } from "@quorate/state";
+import { refuse } from "../../auth/users.ts";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { LargeCalls } from "./large-calls.ts";
 import { sliceRange, type SlicesWorld } from "./range-slices.ts";
@@ -67,10 +70,18 @@ class WriteCall implements Waiter<Outcome> {
 class ReadCall implements ReadWaiter {
   readonly #service: KvService;
   readonly #call: UnaryCall;
+  readonly #who: Requester;
   readonly #range: RangeRequest | undefined;
   readonly #txn: TxnRequest | undefined;
 
-  constructor(service: KvService, call: UnaryCall, range: RangeRequest | undefined, txn: TxnRequest | undefined) {
+  constructor(
+    service: KvService,
+    call: UnaryCall,
+    who: Requester,
+    range: RangeRequest | undefined,
+    txn: TxnRequest | undefined,
+  ) {
+    this.#who = who;
     this.#service = service;
     this.#call = call;
     this.#range = range;
@@ -78,8 +89,8 @@ class ReadCall implements ReadWaiter {
   }
 
   ready(): void {
-    if (this.#range !== undefined) this.#service.read(this.#call, this.#range);
-    else if (this.#txn !== undefined) this.#service.readTxn(this.#call, this.#txn);
+    if (this.#range !== undefined) this.#service.read(this.#call, this.#who, this.#range);
+    else if (this.#txn !== undefined) this.#service.readTxn(this.#call, this.#who, this.#txn);
   }
 
   fail(error: KvError): void {
@@ -104,7 +115,7 @@ export class KvService {
   }
 
   register(routes: ServiceRoutes): void {
-    routes.unary(KVMethods.range, (request, call) => this.#range(request, call));
+    routes.unary(KVMethods.range, (request, call, who) => this.#range(request, call, who));
     routes.unary(KVMethods.put, (request, call, who) => this.#put(request, call, who));
     routes.unary(KVMethods.deleteRange, (request, call, who) => this.#deleteRange(request, call, who));
     routes.rawUnary(KVMethods.txn, (call, who) => this.#txn(call, who));
@@ -137,17 +148,38 @@ export class KvService {
     this.#context.member.propose(kind, body, new WriteCall(this, call), who);
   }
 
-  #range(request: RangeRequest, call: UnaryCall): void {
+  /** Checks a write before it is proposed, so that strangers cannot fill the log. All members check it again. */
+  #ifPermitted(
+    call: UnaryCall,
+    who: Requester,
+    check: (auth: Auth, who: Requester) => Denial,
+    write: (who: Requester) => void,
+  ): void {
+    const { users } = this.#context;
+    if (check(users.auth, who) === undefined) return write(who);
+    users
+      .permitted(call, check)
+      .then((user) => {
+        // The call has forgotten its message then.
+        if (call.cancelled) throw new AbortError("the call was cancelled");
+        write(user);
+      })
+      .catch((error: unknown) => failCall(this.#context, call, error));
+  }
+
+  #range(request: RangeRequest, call: UnaryCall, who: Requester): void {
     const code = checkRange(request);
     if (code !== undefined) throw new KvError(code);
-    if (request.serializable) this.read(call, request);
-    else this.#context.member.linearizable(new ReadCall(this, call, request, undefined));
+    if (request.serializable) this.read(call, who, request);
+    else this.#context.member.linearizable(new ReadCall(this, call, who, request, undefined));
   }
 
   /** Reads at once and answers. A large response is built in slices. */
-  read(call: UnaryCall, request: RangeRequest): void {
+  read(call: UnaryCall, who: Requester, request: RangeRequest): void {
     this.#guard(call, () => {
-      const { member, metrics } = this.#context;
+      const { member, metrics, users } = this.#context;
+      const { auth } = users;
+      if (auth.isEnabled) refuse(auth.checkKeys(users.current(call, who), "read", request.key, request.rangeEnd));
       const startedMs = performance.now();
       if (request.rangeEnd.length > 0 && this.#readInSlices(call, request, startedMs)) return;
       const outcome = member.machine.kv.range(request);
@@ -167,9 +199,13 @@ export class KvService {
     });
   }
 
-  readTxn(call: UnaryCall, request: TxnRequest): void {
-    const begin = (): Steps<Outcome> => this.#context.member.machine.kv.readOnlyTxn(request);
-    this.#large.start("request", call, begin, (outcome) => this.answer(call, outcome));
+  readTxn(call: UnaryCall, who: Requester, request: TxnRequest): void {
+    const { member, users } = this.#context;
+    const begin = (): Steps<Outcome> => member.machine.kv.readOnlyTxn(request);
+    this.#guard(call, () => {
+      refuse(users.auth.checkTxn(users.current(call, who), request));
+      this.#large.start("request", call, begin, (outcome) => this.answer(call, outcome));
+    });
   }
 
   /** Encodes and sends a large response. */
@@ -186,22 +222,38 @@ export class KvService {
     this.#context.quota.check(putCost(request));
     const code = checkPut(request);
     if (code !== undefined) throw new KvError(code);
-    this.#propose(call, who, RequestKind.put);
+    this.#ifPermitted(
+      call,
+      who,
+      (auth, user) => auth.checkKeys(user, "write", request.key),
+      (user) => this.#propose(call, user, RequestKind.put),
+    );
   }
 
   #deleteRange(request: DeleteRangeRequest, call: UnaryCall, who: Requester): void {
     const code = checkDeleteRange(request);
     if (code !== undefined) throw new KvError(code);
-    this.#propose(call, who, RequestKind.deleteRange, encodeDeleteRangeRequest(request));
+    this.#ifPermitted(
+      call,
+      who,
+      (auth, user) => auth.checkDelete(user, request),
+      (user) => this.#propose(call, user, RequestKind.deleteRange, encodeDeleteRangeRequest(request)),
+    );
   }
 
   #txn(call: UnaryCall, who: Requester): void {
     const { message } = call;
     const begin = (): Steps<CheckedTxn> => this.#checkedTxn(message);
     this.#large.start("request", call, begin, ({ request, body }) => {
-      if (body !== undefined) this.#writeTxn(call, who, request, body);
-      else if (isSerializableTxn(request)) this.readTxn(call, request);
-      else this.#context.member.linearizable(new ReadCall(this, call, undefined, request));
+      if (body !== undefined) {
+        this.#ifPermitted(
+          call,
+          who,
+          (auth, user) => auth.checkTxn(user, request),
+          (user) => this.#writeTxn(call, user, request, body),
+        );
+      } else if (isSerializableTxn(request)) this.readTxn(call, who, request);
+      else this.#context.member.linearizable(new ReadCall(this, call, who, undefined, request));
     });
   }
 

@@ -6,11 +6,12 @@ import {
   newDeleteRangeRequest,
   newPutRequest,
 } from "@quorate/api";
-import { copyBytes, emptyBytes, equalBytes, type LeaseId, type StreamCall } from "@quorate/base";
+import { type Call, copyBytes, emptyBytes, equalBytes, type LeaseId, type StreamCall } from "@quorate/base";
 import type { Requester } from "@quorate/member";
 import { decodeKeyValue, encodeKeyValue, type KeyValue } from "@quorate/mvcc";
 import { type Contest, ContestError, createdAt, endOf, type Entry, op, putOp } from "@quorate/locks";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
+import { whenDrained } from "../../calls/drain.ts";
 import type { Headers } from "../../calls/header.ts";
 import { contestRoutes, failContest } from "./errors.ts";
 
@@ -43,6 +44,10 @@ async function enterElection(
 /** `v3electionpb.Election`. */
 export function registerElection(routes: ServiceRoutes, context: CallContext, contest: Contest): void {
   const { headers, streams } = context;
+  const mayRead = (call: Call, name: Uint8Array): Promise<unknown> => {
+    const prefix = contest.prefixOf(name);
+    return context.users.permitted(call, (auth, who) => auth.checkKeys(who, "read", prefix, endOf(prefix)));
+  };
   const serve = contestRoutes(routes, context);
   serve(ElectionMethods.campaign, async (request, { signal, call, who }) => {
     const name = copyBytes(request.name);
@@ -71,7 +76,8 @@ export function registerElection(routes: ServiceRoutes, context: CallContext, co
     if (!response.succeeded) throw new ContestError("election: not leader");
     return { header: headers.at(revision) };
   });
-  serve(ElectionMethods.leader, async ({ name }) => {
+  serve(ElectionMethods.leader, async ({ name }, { call }) => {
+    await mayRead(call, name);
     const { row, revision } = await contest.oldest(name);
     if (row === undefined) throw new ContestError("election: no leader");
     return { header: headers.at(revision), kv: encodeRow(row) };
@@ -83,11 +89,14 @@ export function registerElection(routes: ServiceRoutes, context: CallContext, co
     return { header: headers.at(revision) };
   });
   routes.stream(ElectionMethods.observe, (stream) =>
-    streams.serve(stream, ({ name }, signal) =>
-      new Observer(stream, headers, contest, signal)
-        .run(name)
-        .catch((error: unknown) => failContest(context, stream, error)),
-    ),
+    streams.serve(stream, async ({ name }, signal) => {
+      try {
+        await mayRead(stream, name);
+        await new Observer(stream, headers, contest, signal).run(name);
+      } catch (error) {
+        failContest(context, stream, error);
+      }
+    }),
   );
 }
 
@@ -154,13 +163,6 @@ class Observer {
 
   async #send(kv: Uint8Array, revision: number): Promise<void> {
     if (this.#stream.write(encodeLeaderResponse({ header: this.#headers.at(revision), kv }))) return;
-    await new Promise<void>((resolve) => {
-      const end = (): void => {
-        this.#signal.removeEventListener("abort", end);
-        resolve();
-      };
-      this.#stream.onDrain(end);
-      this.#signal.addEventListener("abort", end);
-    });
+    await whenDrained(this.#stream, this.#signal);
   }
 }

@@ -17,7 +17,15 @@ export function failContest({ refusals }: Pick<CallContext, "refusals">, call: C
 /** Returns a function that registers the methods of the lock service and the election service. */
 export function contestRoutes(routes: ServiceRoutes, context: CallContext): ServiceRoutes["async"] {
   return (path, run) =>
-    routes.async(path, (request, parts) =>
-      run(request, parts).catch((error: unknown) => failContest(context, parts.call, error)),
-    );
+    routes.async(path, async (request, parts) => {
+      try {
+        const { users } = context;
+        const who = users.auth.isEnabled
+          ? await users.permitted(parts.call, (auth, user) => auth.checkUser(user))
+          : parts.who;
+        return await run(request, { ...parts, who });
+      } catch (error) {
+        return failContest(context, parts.call, error);
+      }
+    });
 }

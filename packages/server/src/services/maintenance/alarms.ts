@@ -8,6 +8,7 @@ import {
 } from "@quorate/api";
 import type { Member, Requester } from "@quorate/member";
 import { parseVersion, RequestKind } from "@quorate/state";
+import { refuse } from "../../auth/users.ts";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 
 /**
@@ -24,7 +25,7 @@ function checkType({ machine }: Member, type: number): void {
 }
 
 /** `etcdserverpb.Maintenance/Alarm`. */
-export function registerAlarm(routes: ServiceRoutes, { member, headers }: CallContext): void {
+export function registerAlarm(routes: ServiceRoutes, { member, headers, users }: CallContext): void {
   /** Activations of alarms that are not applied yet. */
   let activations = 0;
   const propose = async (request: Uint8Array, who: Requester): Promise<readonly AlarmMember[]> => {
@@ -47,6 +48,7 @@ export function registerAlarm(routes: ServiceRoutes, { member, headers }: CallCo
     });
   };
   routes.async(MaintenanceMethods.alarm, async ({ action, alarm }, { call: { message }, who }) => {
+    if (action !== AlarmAction.GET) refuse(users.auth.checkAdmin(who));
     const alarms = await (action === AlarmAction.ACTIVATE ? activate(alarm, message, who) : propose(message, who));
     return { header: headers.now(), alarms: [...alarms] };
   });

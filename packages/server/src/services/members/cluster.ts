@@ -1,7 +1,8 @@
 import { ClusterMethods, type Member as ApiMember, type MemberListResponse } from "@quorate/api";
 import type { Call } from "@quorate/base";
 import { asRequested, type Member } from "@quorate/member";
-import type { MemberRecord } from "@quorate/state";
+import type { MemberRecord, Requester } from "@quorate/state";
+import { tokenOf } from "../../auth/users.ts";
 import { clientName } from "../../calls/admit.ts";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { promoteHere } from "./promotion.ts";
@@ -19,27 +20,28 @@ const toApiMember = (member: MemberRecord): ApiMember => ({
 const apiMembers = (member: Member): ApiMember[] =>
   member.machine.membership.list().map((record) => toApiMember(asRequested(member.machine, record)));
 
-/** Lets the history show the client of a change. */
-const named = (signal: AbortSignal, call: Call): AbortSignal => Object.assign(signal, { by: clientName(call) });
+/** Lets the history show the client of a change, and the leader check its user. */
+const named = ({ signal, call, who }: { signal: AbortSignal; call: Call; who: Requester }): AbortSignal =>
+  Object.assign(signal, { by: clientName(call, who), token: tokenOf(call) });
 
 /** `etcdserverpb.Cluster`. */
 export function registerCluster(routes: ServiceRoutes, { member, headers, metrics }: CallContext): void {
   const list = (): MemberListResponse => ({ header: headers.ofCluster(), members: apiMembers(member) });
-  routes.async(ClusterMethods.memberAdd, async ({ peerUrls, isLearner }, { signal, call }) => {
-    const added = await member.changes.add(peerUrls, isLearner, named(signal, call));
+  routes.async(ClusterMethods.memberAdd, async ({ peerUrls, isLearner }, parts) => {
+    const added = await member.changes.add(peerUrls, isLearner, named(parts));
     return { ...list(), member: toApiMember(added) };
   });
-  routes.async(ClusterMethods.memberRemove, async ({ id }, { signal, call }) => {
-    await member.changes.remove(id, named(signal, call));
+  routes.async(ClusterMethods.memberRemove, async ({ id }, parts) => {
+    await member.changes.remove(id, named(parts));
     return list();
   });
-  routes.async(ClusterMethods.memberUpdate, async ({ id, peerUrls }, { signal, call }) => {
-    await member.changes.update(id, peerUrls, named(signal, call));
+  routes.async(ClusterMethods.memberUpdate, async ({ id, peerUrls }, parts) => {
+    await member.changes.update(id, peerUrls, named(parts));
     return list();
   });
-  routes.async(ClusterMethods.memberPromote, async ({ id }, { signal, call }) => {
-    if (member.isLeader) await promoteHere(member, metrics, id, named(signal, call));
-    else await member.changes.promote(id, signal);
+  routes.async(ClusterMethods.memberPromote, async ({ id }, parts) => {
+    if (member.isLeader) await promoteHere(member, metrics, id, named(parts));
+    else await member.changes.promote(id, named(parts));
     return list();
   });
   routes.async(ClusterMethods.memberList, async ({ linearizable }) => {

@@ -40,8 +40,8 @@ export function registerMembership(routes: ServiceRoutes, context: CallContext, 
   const { operations } = member;
   routes.async(MembershipMethods.status, () => monitor.read());
   routes.async(MembershipMethods.plan, ({ edits }, { signal }) => operations.plan(edits, signal));
-  routes.async(MembershipMethods.apply, (request, { signal, call }) =>
-    operations.apply({ ...request, requestedBy: clientName(call, request.requestedBy) }, signal),
+  routes.async(MembershipMethods.apply, (request, { signal, call, who }) =>
+    operations.apply({ ...request, requestedBy: clientName(call, who, request.requestedBy) }, signal),
   );
   routes.async(MembershipMethods.cancel, ({ id }, { signal }) => operations.cancel(id, signal));
   routes.async(MembershipMethods.history, async () => ({ operations: await operations.history() }));

@@ -7,6 +7,7 @@ import {
 } from "@quorate/api";
 import { budgets, IdMap, type Random, type StreamCall, type Timer, TurnBudget } from "@quorate/base";
 import type { EventBatch, WatchChannel, Watcher, WatchRefusal, WatchSink } from "@quorate/watch";
+import { refuse } from "../../auth/users.ts";
 import type { CallContext } from "../../calls/context.ts";
 import type { EncodedHeaders, Headers } from "../../calls/header.ts";
 import type { WatchOptions } from "./watch-options.ts";
@@ -22,6 +23,12 @@ const refusals: Readonly<Record<WatchRefusal, string>> = {
   longKey: "the key of a watch can have at most 64 KiB",
   noMemory: "the watches of this server have reached their memory limit; cancel some watches and try again",
   duplicateId: "mvcc: duplicate watch ID provided on the WatchStream",
+};
+
+const denialStatuses: Readonly<Record<number, string>> = {
+  3: "InvalidArgument",
+  7: "PermissionDenied",
+  16: "Unauthenticated",
 };
 
 /** What all watch streams share. */
@@ -108,11 +115,17 @@ export class WatchStream implements WatchSink {
       this.#refuse(new KvError("compacted").message);
       return;
     }
+    const key = request.key.length === 0 ? zeroKey : request.key;
+    const denial = this.#denial(key, request.rangeEnd);
+    if (denial !== undefined) {
+      this.#refuse(`rpc error: code = ${denialStatuses[denial.status]} desc = ${denial.message}`);
+      return;
+    }
     const { filters, watchId } = request;
     const { revision } = this.#parts.context.member.machine.store;
     const watcher = this.#channel.create(
       {
-        key: request.key.length === 0 ? zeroKey : request.key,
+        key,
         rangeEnd: rangeEndOf(request),
         startRevision: request.startRevision,
         id: watchId,
@@ -129,6 +142,18 @@ export class WatchStream implements WatchSink {
     if (request.fragment) this.#fragmented.set(watcher.id, watcher);
     if (request.progressNotify) this.#notifyProgress(watcher);
     this.#answer({ watchId: watcher.id, created: true });
+  }
+
+  /** As in etcd, a watch continues when its permission is revoked later. */
+  #denial(key: Uint8Array, rangeEnd: Uint8Array): KvError | undefined {
+    const { users } = this.#parts.context;
+    try {
+      refuse(users.auth.checkKeys(users.identify(this.#stream), "read", key, rangeEnd));
+      return undefined;
+    } catch (error) {
+      if (error instanceof KvError) return error;
+      throw error;
+    }
   }
 
   #refuse(cancelReason: string): void {

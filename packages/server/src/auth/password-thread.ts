@@ -1,0 +1,9 @@
+/** The main module of a thread for bcrypt. */
+import { parentPort, workerData } from "node:worker_threads";
+import { type PasswordJob, runJob } from "./bcrypt.ts";
+
+/** The bundle has this module in a file of its own, because it is imported only with `await import(…)`. */
+export const threadUrl: URL = new URL(import.meta.url);
+
+if (workerData === "quorate passwords")
+  parentPort?.on("message", (job: PasswordJob) => parentPort?.postMessage(runJob(job)));

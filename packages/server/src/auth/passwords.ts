@@ -1,0 +1,130 @@
+import { createHash } from "node:crypto";
+import { once } from "node:events";
+import { KvError } from "@quorate/api";
+import { AbortError, type Clock, Fifo, type Signal, type Timer } from "@quorate/base";
+import type { PasswordJob } from "./bcrypt.ts";
+
+/** More jobs would wait longer than their clients. */
+const waitingMax = 500;
+/** A thread needs about 10 MB, so it ends after this time without work. */
+const idleMs = 10_000;
+/** bcrypt ignores further bytes. */
+const passwordBytesMax = 72;
+
+export interface PasswordThread {
+  run(job: PasswordJob): Promise<string | boolean>;
+  close(): void;
+}
+
+interface Task {
+  readonly job: PasswordJob;
+  /** Those of all callers. If all have fired, the job is skipped. */
+  readonly signals: Signal[];
+  readonly result: Promise<string | boolean>;
+  settle(result: Promise<string | boolean>): void;
+}
+
+export async function startPasswordThread(): Promise<PasswordThread> {
+  const [{ Worker }, { threadUrl }] = await Promise.all([
+    import("node:worker_threads"),
+    import("./password-thread.ts"),
+  ]);
+  const worker = new Worker(threadUrl, { workerData: "quorate passwords", execArgv: [] });
+  worker.unref();
+  return {
+    run: async (job) => {
+      worker.postMessage(job);
+      return (await once(worker, "message"))[0] as string | boolean;
+    },
+    close: () => void worker.terminate().catch(() => undefined),
+  };
+}
+
+/** Hashes and compares passwords in other threads, so that logins delay no heartbeat. */
+export class Passwords {
+  readonly #clock: Clock;
+  readonly #cost: number;
+  readonly #threadsMax: number;
+  readonly #startThread: () => Promise<PasswordThread>;
+  readonly #waiting: Fifo<Task> = new Fifo();
+  /** Comparisons that wait or run. The replicas of a program often log in together, with the same password. */
+  readonly #shared: Map<string, Task> = new Map();
+  readonly #idle: { readonly thread: PasswordThread; readonly timer: Timer }[] = [];
+  #busy = 0;
+
+  constructor(clock: Clock, cost: number, threadsMax: number, startThread: () => Promise<PasswordThread>) {
+    this.#clock = clock;
+    this.#cost = cost;
+    this.#threadsMax = threadsMax;
+    this.#startThread = startThread;
+  }
+
+  /** Returns the bcrypt text. Rejects with `KvError` if the password is too long, or if too many wait. */
+  async hash(password: string, signal: Signal): Promise<string> {
+    if (Buffer.byteLength(password) > passwordBytesMax) throw new KvError("passwordTooLong");
+    return (await this.#add({ password, cost: this.#cost }, signal).result) as string;
+  }
+
+  async matches(password: string, hash: string, signal: Signal): Promise<boolean> {
+    const key = createHash("sha256")
+      .update(JSON.stringify([password, hash]))
+      .digest("base64");
+    const shared = this.#shared.get(key);
+    shared?.signals.push(signal);
+    const task = shared ?? this.#add({ password, hash }, signal);
+    this.#shared.set(key, task);
+    try {
+      return (await task.result) === true;
+    } finally {
+      if (shared === undefined) this.#shared.delete(key);
+    }
+  }
+
+  #add(job: PasswordJob, signal: Signal): Task {
+    if (this.#waiting.length >= waitingMax) {
+      throw new KvError("tooManyRequests", {
+        explanation: `${waitingMax} passwords wait for their check. Try again later, and keep the token.`,
+      });
+    }
+    let settle: Task["settle"] = () => undefined;
+    const result = new Promise<string | boolean>((resolve) => {
+      settle = resolve;
+    });
+    const task = { job, signals: [signal], result, settle };
+    this.#waiting.push(task);
+    this.#next();
+    return task;
+  }
+
+  #next(): void {
+    while (this.#busy < this.#threadsMax) {
+      const task = this.#waiting.shift();
+      if (task === undefined) return;
+      const isWanted = task.signals.some(({ aborted }) => !aborted);
+      task.settle(isWanted ? this.#run(task.job) : Promise.reject(new AbortError("the caller gave up")));
+    }
+  }
+
+  async #run(job: PasswordJob): Promise<string | boolean> {
+    this.#busy += 1;
+    try {
+      const idle = this.#idle.pop();
+      idle?.timer.cancel();
+      const thread = idle?.thread ?? (await this.#startThread());
+      const result = await thread.run(job);
+      // The thread that has been idle longest is first.
+      this.#idle.push({ thread, timer: this.#clock.startTimer(idleMs, () => this.#idle.shift()?.thread.close()) });
+      return result;
+    } finally {
+      this.#busy -= 1;
+      this.#next();
+    }
+  }
+
+  close(): void {
+    for (const { thread, timer } of this.#idle.splice(0)) {
+      timer.cancel();
+      thread.close();
+    }
+  }
+}

@@ -1,0 +1,112 @@
+import { KvError } from "@quorate/api";
+import { type Call, noMember, textOfBytes, utf8Encode } from "@quorate/base";
+import type { Access } from "@quorate/calls";
+import type { Member } from "@quorate/member";
+import { anonymous, type Auth, type Denial, indexOfToken, type Requester } from "@quorate/state";
+import type { JwtTokens } from "./jwt.ts";
+
+/** What tells the user of a call. */
+export type Credentials = Pick<Call, "peer"> & { readonly metadata: Pick<Call["metadata"], "get"> };
+
+/** Converts a name to the form in which the state has it: one character for each byte. */
+export const storedName = (name: string): string => textOfBytes(utf8Encode(name));
+
+export function tokenOf({ metadata }: Credentials): string | undefined {
+  const token = metadata.get("token") ?? metadata.get("authorization");
+  return token?.startsWith("Bearer ") === true ? token.slice("Bearer ".length) : token;
+}
+
+export function refuse(denial: Denial): void {
+  if (denial !== undefined) throw new KvError(denial);
+}
+
+/** Finds out who has made a call, from its token or its client certificate. */
+export class Users {
+  /** Undefined with simple tokens. */
+  readonly jwt: JwtTokens | undefined;
+  readonly #member: Member;
+  readonly #usesCertificates: boolean;
+
+  /** @param usesCertificates whether the common name of a client certificate is a user. */
+  constructor(member: Member, jwt: JwtTokens | undefined, usesCertificates: boolean) {
+    this.#member = member;
+    this.jwt = jwt;
+    this.#usesCertificates = usesCertificates;
+  }
+
+  get auth(): Auth {
+    return this.#member.machine.auth;
+  }
+
+  /** Returns undefined for a token that is invalid, or that `admit` has not seen. */
+  #find(call: Credentials): Requester | undefined {
+    const { auth } = this;
+    if (!auth.isEnabled) return anonymous;
+    const token = tokenOf(call);
+    if (token === undefined) {
+      // A gateway of etcd would lend its own certificate to its clients.
+      const isOwn = this.#usesCertificates && call.metadata.get("grpcgateway-accept") === undefined;
+      const name = isOwn ? call.peer.commonName : undefined;
+      return name === undefined ? anonymous : { username: storedName(name), authRevision: auth.revision };
+    }
+    if (this.jwt !== undefined) return this.jwt.known(token, call);
+    const username = auth.tokens.use(token);
+    return username === undefined ? undefined : { username, authRevision: auth.revision };
+  }
+
+  /** Returns the user of an admitted call as it is now. @throws KvError if its token is not valid any more. */
+  identify(call: Credentials): Requester {
+    const who = this.#find(call);
+    if (who === undefined) throw new KvError("invalidAuthToken");
+    return who;
+  }
+
+  /** Identifies the user again if users or roles have changed since `who` was found. */
+  current(call: Credentials, who: Requester): Requester {
+    return who.authRevision === this.auth.revision ? who : this.identify(call);
+  }
+
+  #denial(who: Requester | undefined, access: Access): Denial {
+    if (who === undefined) return "invalidAuthToken";
+    return access === "admin" ? this.auth.checkAdmin(who) : access === "user" ? this.auth.checkUser(who) : undefined;
+  }
+
+  /** Returns the user of a new call. @throws KvError, or rejects with it, if the user may not make such a call. */
+  admit(call: Credentials, access: Access): Requester | Promise<Requester> {
+    if (access === "anybody") return anonymous;
+    const who = this.#find(call);
+    return who !== undefined && this.#denial(who, access) === undefined ? who : this.#admitLater(call, access);
+  }
+
+  async #admitLater(call: Credentials, access: Access): Promise<Requester> {
+    const token = tokenOf(call);
+    if (token !== undefined) await this.jwt?.verify(token, call);
+    let who = this.#find(call);
+    // The entry that issues a simple token follows the index in it.
+    const mayChange = who !== undefined || (indexOfToken(token ?? "") ?? -1) >= this.#member.applied;
+    if (mayChange && this.#denial(who, access) !== undefined) {
+      await this.catchUp();
+      who = this.#find(call);
+    }
+    if (access !== "handler") refuse(this.#denial(who, access));
+    return who ?? anonymous;
+  }
+
+  /**
+   * Waits until this member knows all acknowledged changes, before it refuses a call: another member may just have issued
+   * the token, or granted the permission. Without a quorum, what it knows counts.
+   */
+  async catchUp(): Promise<void> {
+    if (this.#member.lead !== noMember) await this.#member.whenLinearizable().catch(() => undefined);
+  }
+
+  /** Returns the user of an admitted call if `check` permits it, at the latest after `catchUp`. Rejects with `KvError`. */
+  async permitted(call: Credentials, check: (auth: Auth, who: Requester) => Denial): Promise<Requester> {
+    const first = this.identify(call);
+    if (check(this.auth, first) === undefined) return first;
+    await this.catchUp();
+    const who = this.identify(call);
+    refuse(check(this.auth, who));
+    return who;
+  }
+}

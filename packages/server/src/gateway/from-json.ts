@@ -1,0 +1,87 @@
+/** Encodes a parsed request as protobuf, by the JSON mapping of proto3. Unknown fields are ignored, as in etcd. */
+import { startWriter, type Writer } from "@quorate/api";
+import { JsonError } from "./json-values.ts";
+import type { Field, Schema } from "./schema.ts";
+
+const ranges = {
+  enum: [-(2n ** 31n), 2n ** 31n],
+  int32: [-(2n ** 31n), 2n ** 31n],
+  uint32: [0n, 2n ** 32n],
+  int64: [-(2n ** 63n), 2n ** 63n],
+  uint64: [0n, 2n ** 64n],
+} as const;
+
+/** The message names no value, because it may be a password. */
+const wrong = ({ name }: Field, wanted: string): JsonError =>
+  new JsonError(`invalid value for field ${name}: it must be ${wanted}`);
+
+const isObject = (value: unknown): value is object =>
+  typeof value === "object" && value !== null && !Array.isArray(value);
+
+function integerOf(field: Field, type: keyof typeof ranges, value: unknown): bigint {
+  const { values } = field;
+  if (values !== undefined && typeof value === "string" && Object.hasOwn(values, value))
+    return BigInt(values[value] as number);
+  const isInteger = typeof value === "string" ? /^-?\d{1,20}$/.test(value) : Number.isSafeInteger(value);
+  const integer = isInteger ? BigInt(value as string | number) : undefined;
+  if (integer !== undefined && integer >= ranges[type][0] && integer < ranges[type][1]) return integer;
+  throw wrong(
+    field,
+    values === undefined ? `a whole number of type ${type}` : `one of ${Object.keys(values).join(", ")}`,
+  );
+}
+
+function bytesOf(field: Field, value: unknown): Uint8Array {
+  const text = typeof value === "string" ? value : "?";
+  const isPadded = text.endsWith("=");
+  // Files that `base64` has written have line breaks.
+  const isValid = /^[\w+/-]*={0,2}$/.test(text) && (isPadded ? text.length % 4 === 0 : text.length % 4 !== 1);
+  if (isValid) return Buffer.from(text, "base64");
+  if (/[\r\n]/.test(text)) return bytesOf(field, text.replace(/[\r\n]/g, ""));
+  throw wrong(field, "a text in base64");
+}
+
+function writeValue(w: Writer, field: Field, value: unknown): void {
+  const { type, inner } = field;
+  const isOptional = field.oneof === undefined && field.isRepeated === undefined;
+  let wireType = 2;
+  if (type === "message") {
+    if (!isObject(value)) throw wrong(field, "an object");
+    const end = w.mark();
+    writeFields(w, inner as Schema, value);
+    w.uvarint(end - w.mark());
+  } else if (value === "" && isOptional && (type === "bytes" || type === "string")) return;
+  else if (type === "bytes") w.bytes(bytesOf(field, value));
+  else if (type === "string") {
+    if (typeof value !== "string") throw wrong(field, "a text");
+    w.bytes(Buffer.from(value));
+  } else {
+    wireType = 0;
+    if (type !== "bool") w.bigVarint(integerOf(field, type, value));
+    else if (typeof value === "boolean") w.bool(value);
+    else throw wrong(field, "true or false");
+  }
+  w.uvarint((field.no << 3) | wireType);
+}
+
+function writeFields(w: Writer, schema: Schema, message: object): void {
+  const given: Field[] = [];
+  // The writer goes backwards.
+  for (const [name, value] of Object.entries(message).reverse() as [string, unknown][]) {
+    const field = schema.byName.get(name);
+    if (field === undefined || value === null) continue;
+    const rival = given.find((other) => other === field || (field.oneof !== undefined && other.oneof === field.oneof));
+    if (rival !== undefined) throw new JsonError(`the fields ${name} and ${rival.name} exclude each other`);
+    given.push(field);
+    if (field.isRepeated === undefined) writeValue(w, field, value);
+    else if (Array.isArray(value)) for (const item of value.toReversed()) writeValue(w, field, item);
+    else throw wrong(field, "a list");
+  }
+}
+
+/** @throws JsonError that names the field. */
+export function fromJson(schema: Schema, message: object): Uint8Array {
+  const writer = startWriter();
+  writeFields(writer, schema, message);
+  return writer.finish();
+}

@@ -1,0 +1,88 @@
+import { methodSchemas, Status } from "@quorate/api";
+import { type Call, type CallServer, EvictingAccount, type StreamCall, type UnaryCall } from "@quorate/base";
+import { methods } from "@quorate/calls";
+import { type GrpcServer, parseTimeout } from "@quorate/grpc";
+import type { HttpCall } from "../http/http-call.ts";
+import type { HttpStream } from "../http/http-stream.ts";
+import { sendError } from "../http/responses.ts";
+import { jsonFailure } from "./errors.ts";
+import { GatewayCall, type GatewayParts, type GatewayRoute, jsonBytesOf } from "./gateway-call.ts";
+import { schemaOf } from "./schema.ts";
+
+const ignoredName = "CommonName of client sending a request against gateway will be ignored and not used as expected";
+
+/** Returns the path after `/v3/`, or undefined if the URL is not one of the gateway. */
+export const gatewayPath = (url: string): string | undefined => /^\/v3(?:beta)?\/([^?]*)/.exec(url)?.[1];
+
+function refuse(call: HttpCall, code: number, message: string): void {
+  const { status, headers, body } = jsonFailure(code, message, false);
+  call.answer(status, body, headers);
+}
+
+/** Browsers cannot give a WebSocket headers. */
+function webSocketToken(call: HttpCall): string | undefined {
+  const protocol = /^Bearer, *(\S+)$/.exec(call.header("sec-websocket-protocol") ?? "")?.[1];
+  return protocol ?? /(?:^|; *)token=([^;]+)/.exec(call.header("cookie") ?? "")?.[1];
+}
+
+/** Serves the methods as JSON over HTTP, with the handlers and the limits of the gRPC server. */
+export class Gateway implements CallServer {
+  readonly #handlers: Map<string, Pick<GatewayRoute, "method" | "handler">> = new Map();
+  readonly #routes: Map<string, GatewayRoute> = new Map();
+  readonly #parts: GatewayParts;
+  readonly #namesUsers: () => boolean;
+
+  /** @param namesUsers tells whether the common name of a client certificate is a user over gRPC now. */
+  constructor({ settings, incoming, requests }: GrpcServer, namesUsers: () => boolean) {
+    const { clock, observer, scheduler, receiveMessageBytesMax: messageBytesMax } = settings;
+    const unread = new EvictingAccount<HttpStream>(settings.answerBytesMax, "older", (http) => http.destroy());
+    this.#parts = { clock, observer, lane: scheduler.clients, messageBytesMax, incoming, requests, unread };
+    this.#namesUsers = namesUsers;
+  }
+
+  get unreadBytes(): number {
+    return this.#parts.unread.bytes;
+  }
+
+  unary(path: string, handler: (call: UnaryCall & StreamCall) => void): void {
+    const method = methods.get(path);
+    if (method !== undefined) for (const http of method.http) this.#handlers.set(http, { method, handler });
+  }
+
+  stream(path: string, handler: (stream: StreamCall) => void): void {
+    this.unary(path, handler);
+  }
+
+  /** Prepares a route at its first use, because most members never get such a request. */
+  #route(path: string): GatewayRoute | undefined {
+    const [known, found] = [this.#routes.get(path), this.#handlers.get(path)];
+    if (known !== undefined || found === undefined) return known;
+    const [request = "", response = ""] = methodSchemas[found.method.path] ?? [];
+    const route = { ...found, request: schemaOf(request), response: schemaOf(response) };
+    this.#routes.set(path, route);
+    return route;
+  }
+
+  /** @param path the result of `gatewayPath`. */
+  async handle(call: HttpCall, path: string): Promise<void> {
+    const { peer } = call;
+    if (this.#namesUsers() && (peer.commonName ?? "") !== "") return sendError(call, 400, ignoredName);
+    const route = this.#route(path);
+    const isWebSocket = call.webSocket !== undefined && call.header("upgrade")?.toLowerCase() === "websocket";
+    if (route === undefined) return refuse(call, Status.notFound, "Not Found");
+    if (call.method !== "POST" && !isWebSocket) return refuse(call, Status.unimplemented, "Method Not Allowed");
+    const timeout = call.header("grpc-timeout");
+    const timeoutMs = timeout === undefined ? undefined : parseTimeout(timeout);
+    if (timeoutMs !== undefined && !(timeoutMs >= 0))
+      return refuse(call, Status.invalidArgument, `invalid grpc-timeout: ${timeout}`);
+    const authorization = call.header("authorization") ?? (isWebSocket ? webSocketToken(call) : undefined);
+    const metadata: Call["metadata"] = {
+      get: (name) => (name === "authorization" ? authorization : undefined) ?? call.header(`grpc-metadata-${name}`),
+      pairs: () => [],
+    };
+    const http = isWebSocket ? await call.webSocket?.(jsonBytesOf(this.#parts.messageBytesMax)) : call.stream();
+    // As in etcd, a certificate names no user here.
+    if (http !== undefined)
+      new GatewayCall(http, route, this.#parts, { metadata, peer: { address: peer.address }, timeoutMs }).start();
+  }
+}

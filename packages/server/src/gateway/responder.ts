@@ -1,0 +1,129 @@
+import { concatBytes, type EvictingAccount, type Lane, PartMeter, type Steps } from "@quorate/base";
+import type { Body, HttpStream } from "../http/http-stream.ts";
+import { type JsonFailure, jsonType } from "./errors.ts";
+import type { Schema } from "./schema.ts";
+import { partBytes, toJson, toJsonInParts } from "./to-json.ts";
+
+const okHeaders = { ...jsonType, "Grpc-Metadata-Content-Type": "application/grpc" };
+const [resultStart, resultEnd] = ['{"result":', "}\n"];
+
+export interface ResponderParts {
+  readonly lane: Lane;
+  /** Responses that wait for their conversion or their client. Above its limit, the oldest one loses its connection. */
+  readonly unread: EvictingAccount<HttpStream>;
+}
+
+/** Sends the responses of one call as JSON, in their order. A long one takes several turns. */
+export class Responder {
+  /** Called when the next message may follow. */
+  onDrain: (() => void) | undefined;
+  readonly #http: HttpStream;
+  readonly #schema: Schema;
+  readonly #parts: ResponderParts;
+  /** The end of the work for earlier messages. Undefined if there is none. */
+  #last: Promise<void> | undefined;
+  #waitingBytes = 0;
+  #isStarted = false;
+  #takesMore = true;
+  #isClosed = false;
+
+  constructor(http: HttpStream, schema: Schema, parts: ResponderParts) {
+    this.#http = http;
+    this.#schema = schema;
+    this.#parts = parts;
+  }
+
+  respond(message: Uint8Array | readonly Uint8Array[]): void {
+    this.#convert(message, (body) => this.#http.respond(200, okHeaders, body));
+  }
+
+  /** @returns false if the next message must wait for `onDrain`. */
+  write(message: Uint8Array | readonly Uint8Array[]): boolean {
+    this.#convert(message, (body) => {
+      this.#start();
+      const whole =
+        typeof body === "string"
+          ? resultStart + body + resultEnd
+          : [Buffer.from(resultStart), ...body, Buffer.from(resultEnd)];
+      this.#takesMore = this.#http.write(whole);
+    });
+    return this.#takesMore && this.#last === undefined;
+  }
+
+  end(failure?: JsonFailure): void {
+    this.#inOrder(() => {
+      if (failure !== undefined && !this.#isStarted)
+        return this.#http.respond(failure.status, failure.headers, failure.body);
+      this.#start();
+      if (failure !== undefined) this.#http.write(failure.body);
+      this.#http.end();
+    });
+  }
+
+  drained(): void {
+    this.#takesMore = true;
+    this.#count(0);
+    if (this.#last === undefined) this.onDrain?.();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#parts.unread.release(this.#http);
+  }
+
+  #start(): void {
+    if (!this.#isStarted) this.#http.start(200, okHeaders);
+    this.#isStarted = true;
+  }
+
+  #count(change: number): void {
+    this.#waitingBytes += change;
+    if (!this.#isClosed) this.#parts.unread.set(this.#http, this.#waitingBytes + this.#http.unreadBytes);
+  }
+
+  #convert(message: Uint8Array | readonly Uint8Array[], send: (body: Body) => void): void {
+    const parts = message instanceof Uint8Array ? [message] : message;
+    const bytes = parts.reduce((sum, part) => sum + part.length, 0);
+    if (bytes <= partBytes && this.#last === undefined) {
+      send(toJson(this.#schema, message instanceof Uint8Array ? message : concatBytes(parts)));
+      if (this.#http.unreadBytes > partBytes) this.#count(0);
+      return;
+    }
+    this.#count(bytes);
+    this.#later(async () => {
+      const body = await this.#parts.lane.run(this.#steps(parts, bytes));
+      if (!this.#isClosed) send(body);
+      this.#count(-bytes);
+    });
+  }
+
+  *#steps(parts: readonly Uint8Array[], bytes: number): Steps<Buffer[]> {
+    if (this.#isClosed) return [];
+    const message = Buffer.allocUnsafe(bytes);
+    const meter = new PartMeter(1024 * 1024);
+    let at = 0;
+    for (const part of parts) {
+      message.set(part, at);
+      at += part.length;
+      if (meter.add(part.length)) yield;
+    }
+    return yield* toJsonInParts(this.#schema, message);
+  }
+
+  #inOrder(act: () => void): void {
+    if (this.#last !== undefined) this.#later(act);
+    else if (!this.#isClosed) act();
+  }
+
+  #later(act: () => Promise<void> | void): void {
+    const last = (this.#last ?? Promise.resolve())
+      .then(() => (this.#isClosed ? undefined : act()))
+      .then(() => {
+        if (this.#last !== last) return;
+        this.#last = undefined;
+        if (this.#takesMore) this.onDrain?.();
+      })
+      .catch(() => this.#http.destroy());
+    this.#last = last;
+  }
+}

@@ -1,0 +1,152 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { HttpExchange } from "@quorate/grpc";
+import { keepWhileAnswering } from "@quorate/platform";
+
+export type HeaderValues = Readonly<Record<string, string>>;
+export type Body = string | readonly Buffer[];
+
+export interface HttpStreamListener {
+  onData(chunk: Buffer): void;
+  /** The request is complete. */
+  onEnd(): void;
+  /** Called after `write` has returned false. */
+  onDrained(): void;
+  /** The response was sent, or the client is gone. */
+  onClose(): void;
+}
+
+/** The body of a request and its response, for a handler that takes and sends them in parts. */
+export interface HttpStream {
+  /** The bytes of the response that wait in memory, unless the gRPC server counts them. */
+  readonly unreadBytes: number;
+  listen(listener: HttpStreamListener): void;
+  pause(): void;
+  resume(): void;
+  /** The request may now take any time. */
+  keepOpen(): void;
+  /** Sends a complete response. */
+  respond(status: number, headers: HeaderValues, body: Body): void;
+  start(status: number, headers: HeaderValues): void;
+  /** Sends one chunk. Some clients parse each chunk alone. @returns false if the client must read first. */
+  write(body: Body): boolean;
+  end(): void;
+  destroy(): void;
+}
+
+export const joined = (body: Body): string | Buffer => (typeof body === "string" ? body : Buffer.concat(body));
+
+export class Http1Stream implements HttpStream {
+  readonly #req: IncomingMessage;
+  readonly #res: ServerResponse;
+
+  constructor(req: IncomingMessage, res: ServerResponse) {
+    this.#req = req;
+    this.#res = res;
+  }
+
+  get unreadBytes(): number {
+    return this.#res.writableLength;
+  }
+
+  listen(listener: HttpStreamListener): void {
+    if (this.#req.socket.destroyed) return listener.onClose();
+    this.#req.on("data", (chunk: Buffer) => listener.onData(chunk)).on("end", () => listener.onEnd());
+    this.#res.on("drain", () => listener.onDrained()).on("close", () => listener.onClose());
+  }
+
+  pause(): void {
+    this.#req.pause();
+  }
+
+  resume(): void {
+    this.#req.resume();
+  }
+
+  keepOpen(): void {
+    keepWhileAnswering(this.#req.socket);
+  }
+
+  respond(status: number, headers: HeaderValues, body: Body): void {
+    const length =
+      typeof body === "string" ? Buffer.byteLength(body) : body.reduce((sum, part) => sum + part.length, 0);
+    this.#res.writeHead(status, { ...headers, "Content-Length": length });
+    if (typeof body === "string") return void this.#res.end(body);
+    for (const part of body) this.#res.write(part);
+    this.#res.end();
+  }
+
+  start(status: number, headers: HeaderValues): void {
+    this.#res.writeHead(status, headers);
+  }
+
+  write(body: Body): boolean {
+    return this.#res.write(joined(body));
+  }
+
+  end(): void {
+    this.#res.end();
+  }
+
+  destroy(): void {
+    this.#res.destroy();
+  }
+}
+
+/** The whole body has arrived before. */
+export class Http2Stream implements HttpStream {
+  readonly unreadBytes: number = 0;
+  readonly #exchange: HttpExchange;
+  readonly #headers: readonly (readonly [string, string])[];
+  #listener: HttpStreamListener | undefined;
+
+  /** @param headers are added to the response. */
+  constructor(exchange: HttpExchange, headers: readonly (readonly [string, string])[]) {
+    this.#exchange = exchange;
+    this.#headers = headers;
+  }
+
+  listen(listener: HttpStreamListener): void {
+    const { body } = this.#exchange;
+    this.#listener = listener;
+    this.#exchange.onCancel(() => listener.onClose());
+    this.#exchange.onDrain(() => listener.onDrained());
+    listener.onData(Buffer.from(body.buffer, body.byteOffset, body.length));
+    listener.onEnd();
+  }
+
+  pause(): void {}
+
+  resume(): void {}
+
+  keepOpen(): void {}
+
+  #fields(headers: HeaderValues): (readonly [string, string])[] {
+    return [...this.#headers, ...Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value] as const)];
+  }
+
+  respond(status: number, headers: HeaderValues, body: Body): void {
+    this.#exchange.respond(
+      status,
+      this.#fields(headers),
+      typeof body === "string" ? Buffer.from(body) : Buffer.concat(body),
+    );
+    this.#listener?.onClose();
+  }
+
+  start(status: number, headers: HeaderValues): void {
+    this.#exchange.start(status, this.#fields(headers));
+  }
+
+  write(body: Body): boolean {
+    return this.#exchange.write(typeof body === "string" ? Buffer.from(body) : Buffer.concat(body));
+  }
+
+  end(): void {
+    this.#exchange.end();
+    this.#listener?.onClose();
+  }
+
+  destroy(): void {
+    this.end();
+  }
+}

@@ -1,0 +1,151 @@
+import type { PathOf, RequestOf } from "@quorate/calls";
+import { randomInt } from "node:crypto";
+import {
+  AuthMethods,
+  encodeAuthUserAddRequest,
+  encodeAuthUserChangePasswordRequest,
+  encodeInternalAuthenticateRequest,
+  encodeResponseHeader,
+  KvError,
+} from "@quorate/api";
+import { emptyBytes, LogLimit } from "@quorate/base";
+import {
+  anonymous,
+  type Auth,
+  checkAuthRequest,
+  type Denial,
+  encodeFields,
+  encodePermission,
+  type FieldValue,
+  nameBytesMax,
+  parseVersion,
+  RequestKind,
+  type Requester,
+  rootName,
+} from "@quorate/state";
+import { checkPassword } from "../auth/login.ts";
+import type { Passwords } from "../auth/passwords.ts";
+import { refuse, storedName } from "../auth/users.ts";
+import type { CallContext, ServiceRoutes } from "../calls/context.ts";
+
+const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+const everything = encodePermission({ type: 2, key: emptyBytes, rangeEnd: Uint8Array.of(0) });
+
+/** The changes whose requests go into the log as they are. */
+const plainChanges = [
+  [AuthMethods.authEnable, RequestKind.authEnable],
+  [AuthMethods.authDisable, RequestKind.authDisable],
+  [AuthMethods.userDelete, RequestKind.authUserDelete],
+  [AuthMethods.userGrantRole, RequestKind.authUserGrantRole],
+  [AuthMethods.userRevokeRole, RequestKind.authUserRevokeRole],
+  [AuthMethods.roleAdd, RequestKind.authRoleAdd],
+  [AuthMethods.roleDelete, RequestKind.authRoleDelete],
+  [AuthMethods.roleGrantPermission, RequestKind.authRoleGrantPermission],
+  [AuthMethods.roleRevokePermission, RequestKind.authRoleRevokePermission],
+] as const;
+
+const minorOf = ({ member }: CallContext): number => parseVersion(member.machine.membership.clusterVersion)?.minor ?? 0;
+
+function registerChanges(routes: ServiceRoutes, context: CallContext, passwords: Passwords): void {
+  const { member, headers } = context;
+  const change = async (kind: number, body: Uint8Array, who: Requester, name = ""): Promise<object> => {
+    if (storedName(name).length > nameBytesMax) {
+      throw new KvError("requestTooLarge", { explanation: `A name can have at most ${nameBytesMax} bytes.` });
+    }
+    checkAuthRequest(body, kind);
+    return { header: headers.at((await member.whenProposed(kind, body, who)).revision) };
+  };
+  for (const [path, kind] of plainChanges) {
+    routes.async(path, (request, { call, who }) =>
+      change(kind, call.message, who, "name" in request ? request.name : ""),
+    );
+  }
+  const hashed = async (
+    password: string,
+    signal: AbortSignal,
+  ): Promise<{ password: string; hashedPassword: string }> => ({
+    hashedPassword: Buffer.from(await passwords.hash(password, signal)).toString("base64"),
+    // etcd 3.4 ignores the hash. Without the password, it would let the user log in with an empty one.
+    password: minorOf(context) < 5 ? password : "",
+  });
+  routes.async(AuthMethods.userAdd, async ({ name, password, options }, { who, signal }) => {
+    const secret = options?.noPassword === true ? {} : await hashed(password, signal);
+    return await change(RequestKind.authUserAdd, encodeAuthUserAddRequest({ name, options, ...secret }), who, name);
+  });
+  routes.async(AuthMethods.userChangePassword, async (request, { who, signal }) => {
+    const secret = request.password === "" ? {} : await hashed(request.password, signal);
+    const body = encodeAuthUserChangePasswordRequest({ ...request, ...secret });
+    return await change(RequestKind.authUserChangePassword, body, who);
+  });
+}
+
+/** The reads are linearizable. They need no log entry, although etcd writes one. */
+function registerReads(routes: ServiceRoutes, context: CallContext): void {
+  const { member, headers, users } = context;
+  const serve = <Path extends PathOf<"unary">>(
+    path: Path,
+    read: (auth: Auth, who: Requester, request: RequestOf<Path>) => readonly FieldValue[],
+  ): void =>
+    routes.async(path, async (request, { call }) => {
+      await member.whenLinearizable();
+      const fields = read(users.auth, users.identify(call), request);
+      return [encodeFields(encodeResponseHeader(headers.now()), ...fields)];
+    });
+  const adminOr = (isOwn: boolean, auth: Auth, who: Requester): Denial => (isOwn ? undefined : auth.checkAdmin(who));
+  serve(AuthMethods.authStatus, (auth, who) => {
+    refuse(adminOr(minorOf(context) >= 7, auth, who));
+    return [Number(auth.isEnabled), auth.revision];
+  });
+  serve(AuthMethods.userList, (auth, who) => {
+    refuse(auth.checkAdmin(who));
+    return [auth.users.all().map(({ name }) => name)];
+  });
+  serve(AuthMethods.roleList, (auth, who) => {
+    refuse(auth.checkAdmin(who));
+    return [auth.roles.all().map(({ name }) => name)];
+  });
+  serve(AuthMethods.userGet, (auth, who, request) => {
+    const name = storedName(request.name);
+    refuse(adminOr(name === who.username, auth, who));
+    const user = auth.users.get(name);
+    if (user === undefined) throw new KvError("userNotFound");
+    return [user.roles];
+  });
+  serve(AuthMethods.roleGet, (auth, who, request) => {
+    const name = storedName(request.role);
+    refuse(adminOr(auth.users.get(who.username)?.roles.includes(name) === true, auth, who));
+    const role = auth.roles.get(name);
+    if (role === undefined) throw new KvError("roleNotFound");
+    return [name === rootName ? [everything] : role.permissions.map(encodePermission)];
+  });
+}
+
+/** `etcdserverpb.Auth`. */
+export function registerAuth(routes: ServiceRoutes, context: CallContext, passwords: Passwords): void {
+  const { member, headers, users } = context;
+  const log = new LogLimit(context.logger, context.clock);
+  const simpleToken = async (name: string): Promise<string> => {
+    const prefix = Array.from({ length: 16 }, () => letters[randomInt(letters.length)]).join("");
+    const body = encodeInternalAuthenticateRequest({ name, simpleToken: prefix });
+    const outcome = await member.whenProposed(RequestKind.authenticate, body, anonymous);
+    const index = outcome.kind === "login" ? outcome.index : 0;
+    // The form that the members of etcd in this cluster know.
+    return `${prefix}.${minorOf(context) < 5 ? index : index - 1}`;
+  };
+  routes.async(AuthMethods.authenticate, async ({ name, password }, { call, signal }) => {
+    await member.whenLinearizable();
+    for (;;) {
+      const { who, hash } = await checkPassword(users, passwords, name, password, signal).catch((error: unknown) => {
+        // The log has no name, because people also type their password there.
+        const isWrong = error instanceof KvError && error.code === "authFailed";
+        if (isWrong) log.log("warn", "invalid authentication was requested", { "remote-addr": call.peer.address });
+        throw error;
+      });
+      const token = await (users.jwt?.sign(who) ?? simpleToken(name));
+      // The password may have changed meanwhile.
+      if (users.auth.users.get(who.username)?.hash === hash) return { header: headers.now(), token };
+    }
+  });
+  registerChanges(routes, context, passwords);
+  registerReads(routes, context);
+}

@@ -1,0 +1,177 @@
+import type { DeleteRangeRequest, KvErrorCode, PutRequest, RequestOp, TxnRequest } from "@quorate/api";
+import { emptyBytes, type LeaseId, utf8Encode } from "@quorate/base";
+import type { Leases } from "../leases.ts";
+import type { Tables } from "../ports.ts";
+import { PermittedKeys } from "./permitted-keys.ts";
+import { type Records, type RoleRecord, roleRecords, type UserRecord, userRecords } from "./records.ts";
+import { SimpleTokens } from "./simple-tokens.ts";
+
+/** The user of a request. It is part of the log entry. */
+export interface Requester {
+  /** One character for each byte. */
+  readonly username: string;
+  /** The revision of users and roles with which the user was identified. 0 without a user. */
+  readonly authRevision: number;
+}
+
+/** The requester for the member itself, and for all clients while authentication is off. */
+export const anonymous: Requester = { username: "", authRevision: 0 };
+
+/** The name of the first user, and of the role that may do everything. */
+export const rootName = "root";
+
+/** Why a request is refused. Undefined if it is permitted. */
+export type Denial = KvErrorCode | undefined;
+
+export interface AuthOptions {
+  /** A simple token ends after this time without a use. */
+  readonly tokenTtlMs: number;
+  nowMs(): number;
+  /** Returns the bcrypt text of a password. Only entries of etcd 3.4 need this. */
+  hashPassword(password: Uint8Array): string;
+}
+
+/** For a state machine that serves no clients. Its tokens never end, and a password of etcd 3.4 matches nothing. */
+export const offlineAuth: AuthOptions = { tokenTtlMs: 0, nowMs: () => 0, hashPassword: () => "" };
+
+interface Rights {
+  readonly isRoot: boolean;
+  readonly read: PermittedKeys;
+  readonly write: PermittedKeys;
+}
+
+const enabledKey = utf8Encode("authEnabled");
+const revisionKey = utf8Encode("authRevision");
+const noLease = 0n as LeaseId;
+
+/** Tells whether a database has authentication enabled. */
+export const usesAuthentication = ({ auth }: Pick<Tables, "auth">): boolean => auth.get(enabledKey)?.[0] === 1;
+
+/** The users and roles, and what they permit. All checks permit everything while authentication is off. */
+export class Auth {
+  readonly users: Records<UserRecord>;
+  readonly roles: Records<RoleRecord>;
+  readonly tokens: SimpleTokens;
+  readonly #table: Tables["auth"];
+  readonly #leases: Leases;
+  /** Of the users that have made a request since the last change. */
+  readonly #rights: Map<string, Rights> = new Map();
+  #isEnabled: boolean;
+  #revision: number;
+
+  constructor(tables: Tables, leases: Leases, options: AuthOptions) {
+    this.users = userRecords(tables.authUsers);
+    this.roles = roleRecords(tables.authRoles);
+    this.tokens = new SimpleTokens(options.tokenTtlMs, () => options.nowMs());
+    this.#table = tables.auth;
+    this.#leases = leases;
+    this.#isEnabled = usesAuthentication(tables);
+    this.#revision = Math.max(1, tables.auth.get(revisionKey)?.reduce((sum, byte) => sum * 256 + byte, 0) ?? 0);
+  }
+
+  get isEnabled(): boolean {
+    return this.#isEnabled;
+  }
+
+  /** Starts at 1, and grows with each change of users or roles. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** The requester for what a member does by itself, such as revoking an ended lease. */
+  get root(): Requester {
+    return this.#isEnabled ? { username: rootName, authRevision: this.#revision } : anonymous;
+  }
+
+  setEnabled(isEnabled: boolean): void {
+    this.#isEnabled = isEnabled;
+    this.#table.put(enabledKey, Uint8Array.of(Number(isEnabled)));
+  }
+
+  /** Call this after each change of users or roles. */
+  onChange(): void {
+    this.#revision += 1;
+    this.#rights.clear();
+    const bytes = new Uint8Array(8);
+    new DataView(bytes.buffer).setBigUint64(0, BigInt(this.#revision));
+    this.#table.put(revisionKey, bytes);
+  }
+
+  #rightsOf(name: string): Rights | undefined {
+    let rights = this.#rights.get(name);
+    if (rights !== undefined) return rights;
+    const user = this.users.get(name);
+    if (user === undefined) return undefined;
+    const all = user.roles.flatMap((role) => this.roles.get(role)?.permissions ?? []);
+    const keysFor = (own: number): PermittedKeys =>
+      new PermittedKeys(all.filter(({ type }) => type === own || type === 2));
+    rights = { isRoot: user.roles.includes(rootName), read: keysFor(0), write: keysFor(1) };
+    this.#rights.set(name, rights);
+    return rights;
+  }
+
+  checkUser({ authRevision }: Requester): Denial {
+    return this.#isEnabled && authRevision === 0 ? "userEmpty" : undefined;
+  }
+
+  /** As in etcd, an old revision does not matter here. */
+  checkAdmin({ username }: Requester): Denial {
+    if (!this.#isEnabled) return undefined;
+    if (username === "") return "userEmpty";
+    const rights = this.#rightsOf(username);
+    return rights === undefined ? "userNotFound" : rights.isRoot ? undefined : "permissionDenied";
+  }
+
+  checkKeys(who: Requester, access: "read" | "write", key: Uint8Array, rangeEnd: Uint8Array = emptyBytes): Denial {
+    if (!this.#isEnabled) return undefined;
+    if (who.authRevision < this.#revision) return who.authRevision === 0 ? "userEmpty" : "authOldRevision";
+    const rights = this.#rightsOf(who.username);
+    return rights !== undefined && (rights.isRoot || rights[access].contains(key, rangeEnd))
+      ? undefined
+      : "permissionDenied";
+  }
+
+  /** Checks all keys of a lease. */
+  checkLease(who: Requester, access: "read" | "write", id: LeaseId): Denial {
+    if (id === noLease || this.checkAdmin(who) === undefined) return undefined;
+    for (const slot of this.#leases.slotsOf(id)) {
+      const denial = this.checkKeys(who, access, this.#leases.keyAt(slot, id) ?? emptyBytes);
+      if (denial !== undefined) return denial;
+    }
+    return undefined;
+  }
+
+  checkPut(who: Requester, { key, lease, prevKv }: PutRequest): Denial {
+    return (
+      this.checkKeys(who, "write", key) ??
+      this.checkLease(who, "write", lease) ??
+      (prevKv ? this.checkKeys(who, "read", key) : undefined)
+    );
+  }
+
+  checkDelete(who: Requester, { key, rangeEnd, prevKv }: DeleteRangeRequest): Denial {
+    return (
+      this.checkKeys(who, "write", key, rangeEnd) ?? (prevKv ? this.checkKeys(who, "read", key, rangeEnd) : undefined)
+    );
+  }
+
+  /** Checks both branches, whichever is taken. @param checked leases whose keys the user may write. */
+  checkTxn(who: Requester, { compare, success, failure }: TxnRequest, checked: Set<LeaseId> = new Set()): Denial {
+    if (!this.#isEnabled) return undefined;
+    let denial: Denial;
+    for (const { key, rangeEnd } of compare) denial ??= this.checkKeys(who, "read", key, rangeEnd);
+    for (const op of success) denial ??= this.#checkOp(who, op, checked);
+    for (const op of failure) denial ??= this.#checkOp(who, op, checked);
+    return denial;
+  }
+
+  #checkOp(who: Requester, op: RequestOp, checked: Set<LeaseId>): Denial {
+    const { requestRange: range, requestPut: put, requestDeleteRange: deletion, requestTxn: txn } = op;
+    if (range !== undefined) return this.checkKeys(who, "read", range.key, range.rangeEnd);
+    if (deletion !== undefined) return this.checkDelete(who, deletion);
+    if (put === undefined) return txn && this.checkTxn(who, txn, checked);
+    if (checked.has(put.lease)) return this.checkPut(who, { ...put, lease: noLease });
+    checked.add(put.lease);
+    return this.checkPut(who, put);
+  }
+}
