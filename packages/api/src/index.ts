@@ -27,3 +27,4 @@ export * from "./status-details.ts";
 export * from "./tolerance.ts";
 export * from "./txn-size.ts";
 export * from "./wire.ts";
+export { newPermission, type Permission, PermissionType } from "./gen/auth.gen.ts";

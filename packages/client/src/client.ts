@@ -5,17 +5,11 @@ import {
   type ClusterStatusResponse,
   type CompactionRequest,
   type CompactionResponse,
-  type DefragmentResponse,
-  type DeleteRangeRequest,
-  type DeleteRangeResponse,
   decodeAlarmResponse,
   decodeCompactionResponse,
   decodeDefragmentResponse,
-  decodeDowngradeResponse,
-  DowngradeAction,
-  type DowngradeResponse,
-  encodeDowngradeRequest,
   decodeDeleteRangeResponse,
+  decodeDowngradeResponse,
   decodeHashKVResponse,
   decodeHealthCheckResponse,
   decodeLeaseGrantResponse,
@@ -30,12 +24,20 @@ import {
   decodeMoveLeaderResponse,
   decodePutResponse,
   decodeRangeResponse,
+  decodeRangeStreamResponse,
+  decodeSnapshotResponse,
   decodeStatusResponse,
   decodeTxnResponse,
+  type DefragmentResponse,
+  type DeleteRangeRequest,
+  type DeleteRangeResponse,
+  DowngradeAction,
+  type DowngradeResponse,
   encodeAlarmRequest,
   encodeCompactionRequest,
   encodeDefragmentRequest,
   encodeDeleteRangeRequest,
+  encodeDowngradeRequest,
   encodeHashKVRequest,
   encodeHealthCheckRequest,
   encodeLeaseGrantRequest,
@@ -50,13 +52,14 @@ import {
   encodeMoveLeaderRequest,
   encodePutRequest,
   encodeRangeRequest,
+  encodeSnapshotRequest,
   encodeStatusRequest,
   encodeTxnRequest,
   type HashKVResponse,
   type HealthCheckResponse,
   HealthMethods,
-  KVMethods,
   KvError,
+  KVMethods,
   type LeaseGrantResponse,
   type LeaseKeepAliveResponse,
   type LeaseLeasesResponse,
@@ -70,6 +73,7 @@ import {
   type MemberRemoveResponse,
   type MemberUpdateResponse,
   type MoveLeaderResponse,
+  newRangeResponse,
   type PutRequest,
   type PutResponse,
   type RangeRequest,
@@ -80,13 +84,14 @@ import {
   type TxnResponse,
 } from "@quorate/api";
 import { copyBytes, type LeaseId, type MemberId } from "@quorate/base";
+import { Auth } from "./auth.ts";
 import { Caller, type CallerOptions, type RequestOptions } from "./caller.ts";
 import { readClusterStatus } from "./cluster-status.ts";
 import { type KeepAliveOptions, keepAlive, renew } from "./keep-alive.ts";
 import { Membership } from "./membership/membership.ts";
 import { Outage, outageTimeoutMs } from "./outage.ts";
 import { expectManyListeners, throwIfAborted } from "./signals.ts";
-import { receiveSnapshot } from "./snapshot.ts";
+import { receiveStream } from "./server-stream.ts";
 import type { WatchBatch, WatchOptions, WatchRequest } from "./watch/watcher.ts";
 import { WatchStream } from "./watch/watch-stream.ts";
 
@@ -108,6 +113,8 @@ function isReadOnly(txn: Partial<TxnRequest>): boolean {
 export class Client {
   /** Plans and executes changes of members. */
   readonly membership: Membership;
+  /** Manages users and roles. */
+  readonly auth: Auth;
   readonly #caller: Caller;
   readonly #watches: WatchStream;
 
@@ -115,6 +122,7 @@ export class Client {
   constructor(options: CallerOptions | Caller) {
     this.#caller = options instanceof Caller ? options : new Caller(options);
     this.membership = new Membership(this.#caller);
+    this.auth = new Auth(this.#caller);
     this.#watches = new WatchStream(this.#caller);
     const outage = new Outage(
       () => this.clusterStatus({ timeoutMs: outageTimeoutMs }),
@@ -150,6 +158,20 @@ export class Client {
 
   async range(request: Partial<RangeRequest>, options?: RequestOptions): Promise<RangeResponse> {
     return decodeRangeResponse(await this.#caller.call(KVMethods.range, encodeRangeRequest(request), "read", options));
+  }
+
+  /**
+   * Reads a range in parts, all at one revision. Only the last part has `header`, `count` and `more`. Needs Quorate or
+   * etcd 3.7, and neither sorts nor filters.
+   */
+  rangeStream(
+    request: Partial<RangeRequest>,
+    options: Pick<RequestOptions, "signal"> = {},
+  ): AsyncGenerator<RangeResponse, void, undefined> {
+    this.#caller.throwIfClosed();
+    const decode = (message: Uint8Array): RangeResponse =>
+      decodeRangeStreamResponse(message).rangeResponse ?? newRangeResponse();
+    return receiveStream(this.#caller, KVMethods.rangeStream, encodeRangeRequest(request), decode, options.signal);
   }
 
   async put(request: Partial<PutRequest>, options?: RequestOptions): Promise<PutResponse> {
@@ -360,7 +382,13 @@ export class Client {
    */
   snapshot(options: Pick<RequestOptions, "signal"> = {}): AsyncGenerator<SnapshotResponse, void, undefined> {
     this.#caller.throwIfClosed();
-    return receiveSnapshot(this.#caller, options.signal);
+    return receiveStream(
+      this.#caller,
+      MaintenanceMethods.snapshot,
+      encodeSnapshotRequest({}),
+      decodeSnapshotResponse,
+      options.signal,
+    );
   }
 
   /** Refuses new calls, ends all watches and snapshots, waits for the other calls, and closes all connections. Idempotent. */

@@ -6,6 +6,11 @@ export {
   type AlarmResponse,
   AlarmType,
   type ApplyRequest,
+  type AuthRoleGetResponse,
+  type AuthRoleListResponse,
+  type AuthStatusResponse,
+  type AuthUserGetResponse,
+  type AuthUserListResponse,
   type CanLose,
   type CatchUp,
   type ClusterStatusResponse,
@@ -55,6 +60,8 @@ export {
   newRequestOp,
   newTxnRequest,
   type Operation,
+  type Permission,
+  PermissionType,
   type Plan,
   type PlanStep,
   ProtoError,
@@ -93,6 +100,7 @@ export {
   utf8Decode,
   utf8Encode,
 } from "@quorate/base";
+export { Auth, type AuthChange } from "./auth.ts";
 export {
   Caller,
   type CallerOptions,

@@ -1,27 +1,23 @@
-/** Receives the copy of a member's database. */
-import {
-  decodeSnapshotResponse,
-  encodeSnapshotRequest,
-  type KvError,
-  MaintenanceMethods,
-  type SnapshotResponse,
-} from "@quorate/api";
+import type { KvError } from "@quorate/api";
 import { AbortError } from "@quorate/base";
 import type { Caller } from "./caller.ts";
 import { type ClientError, closedError } from "./errors.ts";
 import { firstOf, throwIfAborted } from "./signals.ts";
 
-/** Number of messages of 32 KiB that may wait for the reader. */
+/** Number of messages that may wait for the reader. */
 const waitingMax = 32;
 
-/** Calls the service and yields its messages in order. */
-export async function* receiveSnapshot(
+/** Sends one request, and yields the responses in order. A slow loop holds back the server. */
+export async function* receiveStream<Response>(
   caller: Caller,
+  path: string,
+  request: Uint8Array,
+  decode: (message: Uint8Array) => Response,
   signal: AbortSignal | undefined,
-): AsyncGenerator<SnapshotResponse, void, undefined> {
+): AsyncGenerator<Response, void, undefined> {
   throwIfAborted(signal);
   if (caller.hasUser) await caller.logIn();
-  let waiting: SnapshotResponse[] = [];
+  let waiting: Response[] = [];
   let end: { readonly error: KvError | ClientError | AbortError | undefined } | undefined;
   let wake = (): void => undefined;
   const finish = (error: KvError | ClientError | AbortError | undefined): void => {
@@ -29,10 +25,10 @@ export async function* receiveSnapshot(
     wake();
   };
   const stream = caller.stream(
-    MaintenanceMethods.snapshot,
+    path,
     {
       message: (message) => {
-        waiting.push(decodeSnapshotResponse(message));
+        waiting.push(decode(message));
         if (waiting.length >= waitingMax) stream.pause();
         wake();
       },
@@ -50,7 +46,7 @@ export async function* receiveSnapshot(
   };
   abandoned.signal.addEventListener("abort", abort, { once: true });
   try {
-    stream.write(encodeSnapshotRequest({}));
+    stream.write(request);
     stream.end();
     for (;;) {
       const messages = waiting;
