@@ -59,7 +59,13 @@ const common = {
 export async function bundle(entry, outfile, plugins = []) {
   // These CommonJS libraries do not work in an ES module, and only tests and scripts use them.
   const external = ["@grpc/grpc-js", "typescript", ...wsAddons];
-  const { outputFiles } = await esbuild({ ...common, entryPoints: [entry], outfile, external, plugins: [nodeRequire, ...plugins] });
+  const { outputFiles } = await esbuild({
+    ...common,
+    entryPoints: [entry],
+    outfile,
+    external,
+    plugins: [nodeRequire, ...plugins],
+  });
   outputFiles.forEach(replace);
 }
 

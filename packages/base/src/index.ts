@@ -25,3 +25,4 @@ export * from "./typed-text.ts";
 export * from "./sparse-bytes.ts";
 export * from "./integer-map.ts";
 export * from "./id-map.ts";
+export * from "./secrets.ts";

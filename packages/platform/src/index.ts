@@ -16,3 +16,4 @@ export * from "./small-files.ts";
 export * from "./tls/index.ts";
 export { LogOutputs, type LogStyle, ZapLogger } from "./zap-logger.ts";
 export * from "./memory-limit.ts";
+export type { Rotation } from "./rotating-file.ts";

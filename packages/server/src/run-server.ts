@@ -1,4 +1,4 @@
-import { errorText } from "@quorate/base";
+import { errorText, hideSecrets } from "@quorate/base";
 import { BootError, type StopReason } from "@quorate/member";
 import { decodeText, LogOutputs, NodeDisk, notifyReady, readBytes, ZapLogger } from "@quorate/platform";
 import { findMember, type FlagProblem, loadServerConfig, type ServerConfig, versionText } from "./flags/index.ts";
@@ -76,7 +76,7 @@ export async function runServer(args: readonly string[], env: Environment, joini
         process.stderr.write(`${logger}\n`);
         return 1;
       }
-      logger.log("info", "Running: ", { args: ["quorate", ...args] });
+      logger.log("info", "Running: ", { args: ["quorate", ...hideSecrets(args)] });
       for (const notice of command.notices) logger.log(notice.level, notice.message, notice.fields);
       return await serve(command.config, logger, env, joining);
     }
@@ -92,7 +92,7 @@ function reportProblems(logger: ZapLogger, problems: readonly FlagProblem[]): vo
 
 function openLogger(config: ServerConfig): ZapLogger | string {
   try {
-    return new ZapLogger(new LogOutputs(config.log.outputs), config.log, "etcdmain/etcd.go:1");
+    return new ZapLogger(new LogOutputs(config.log.outputs, config.log.rotation), config.log, "etcdmain/etcd.go:1");
   } catch (error) {
     return `--log-outputs ${config.log.outputs.join(",")}: ${systemText(error)}`;
   }

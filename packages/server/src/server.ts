@@ -33,7 +33,7 @@ import { checkAddresses } from "./listen-addresses.ts";
 import { localAddress, logLocalAddress } from "./local-address.ts";
 import { hasLog, memberOptions } from "./member-options.ts";
 import { ServerMetrics } from "./metrics/server-metrics.ts";
-import { slowRequestLog } from "./metrics/slow-requests.ts";
+import { slowCallLog, slowRequestLog } from "./metrics/slow-requests.ts";
 import { MemberPeerHost } from "./peer-host.ts";
 import { checkRunsOnce } from "./runs-once.ts";
 import type { OpenStreams } from "./calls/open-streams.ts";
@@ -237,6 +237,8 @@ export class QuorateServer {
         ? await (await import("./auth/jwt.ts")).openJwt(authToken.options, readBytes, () => clock.wallMs())
         : undefined;
     const metrics = new ServerMetrics(slowMs, slowRequestLog(logger, clock, slowMs));
+    metrics.calls.hasHistograms = config.hasExtensiveMetrics;
+    metrics.calls.onSlow = slowCallLog(logger, clock, config.warningUnaryRequestDurationMs);
     clock.onTurn = (ms) => metrics.loop.onTurn(ms);
     const scheduler = newScheduler(clock);
     const ports: MemberPorts = {
@@ -251,8 +253,13 @@ export class QuorateServer {
       observer: metrics.store.observer,
     };
     warnOfMode(config.dataDir, ports.disk, logger);
-    const options = memberOptions(config, ports.disk);
     const isNew = !hasLog(config, ports.disk);
+    const discovers =
+      isNew && joining === undefined && (config.discovery.srv !== "" || config.discovery.endpoints.length > 0);
+    const complete = discovers
+      ? await (await import("./discovery/discover.ts")).discover(config, ports.directory, logger)
+      : config;
+    const options = memberOptions(complete, ports.disk);
     const listenUrls = config.listenPeerUrls.map((url) => url.text);
     const joiner = joining?.joiner({
       config,

@@ -1,3 +1,4 @@
+import { hideSecret } from "@quorate/base";
 import { processors } from "@quorate/platform";
 import { concurrentStreamsMax } from "./client-listeners.ts";
 import { etcdVersion, featureGates, formatDurationMs, type MemberUrl, type ServerConfig } from "./flags/index.ts";
@@ -32,7 +33,7 @@ function discovery({ discovery: d }: ServerConfig): Record<string, string | bool
     "discovery-cert": d.certFile,
     "discovery-key": d.keyFile,
     "discovery-cacert": d.caCertFile,
-    "discovery-user": d.user,
+    "discovery-user": hideSecret("user", d.user),
   };
 }
 

@@ -27,10 +27,11 @@ function refusal(
   const { serverCall } = new TestCall(path, message);
   for (const [name, value] of Object.entries(metadata)) serverCall.metadata.add(name, value);
   try {
-    void admit(context, serverCall, methodOf(path));
+    expect(admit(context, serverCall, methodOf(path))).toBe(anonymous);
     return undefined;
   } catch (error) {
-    return (error as KvError).code;
+    if (!(error instanceof KvError)) throw error;
+    return error.code;
   }
 }
 

@@ -4,6 +4,7 @@ import { parseMemoryLimit } from "@quorate/platform";
 import type { AuthToken, AutoCompaction, FeatureGate, LogConfig, ServerConfig, TlsConfig } from "./config.ts";
 import { goQuote, parseDurationMs, ValueError } from "./go-values.ts";
 import { FlagFailure } from "./outcome.ts";
+import { rotationOf } from "./rotation.ts";
 import { featureGates, stageGates } from "./table-service.ts";
 import type { FlagValues } from "./values.ts";
 
@@ -86,8 +87,7 @@ function log(v: FlagValues): LogConfig {
     level: (v.string("log-level").toLowerCase() || "info") as LogConfig["level"],
     format: v.string("log-format") as LogConfig["format"],
     outputs: v.strings("log-outputs"),
-    enableRotation: v.bool("enable-log-rotation"),
-    rotationConfigJson: v.string("log-rotation-config-json"),
+    rotation: v.bool("enable-log-rotation") ? rotationOf(v) : undefined,
   };
 }
 
@@ -196,6 +196,7 @@ export function buildConfig(v: FlagValues): ServerConfig {
     metrics: v.string("metrics"),
     log: log(v),
     warningApplyDurationMs: v.number("warning-apply-duration"),
+    hasExtensiveMetrics: v.string("metrics") === "extensive",
     warningUnaryRequestDurationMs: orElse(v.number("warning-unary-request-duration"), 300),
     tracing: {
       enabled: v.bool("enable-distributed-tracing"),

@@ -1,4 +1,5 @@
 /** The server's configuration: all options, typed and immutable. */
+import type { Rotation } from "@quorate/platform";
 import type { MemberUrl } from "./urls.ts";
 
 /** TLS settings for clients or for peers. An empty string means "not set". */
@@ -59,8 +60,8 @@ export interface LogConfig {
   readonly format: "json" | "console";
   /** `default`, `stderr`, `stdout`, `systemd/journal` or file names. */
   readonly outputs: readonly string[];
-  readonly enableRotation: boolean;
-  readonly rotationConfigJson: string;
+  /** Undefined without `--enable-log-rotation`. */
+  readonly rotation: Rotation | undefined;
 }
 
 /** etcd's feature gates. `AllAlpha` and `AllBeta` switch all gates of a stage. */
@@ -139,6 +140,7 @@ export interface ServerConfig {
   readonly metrics: string;
   readonly log: LogConfig;
   readonly warningApplyDurationMs: number;
+  readonly hasExtensiveMetrics: boolean;
   readonly warningUnaryRequestDurationMs: number;
   readonly tracing: TracingConfig;
   readonly corruptCheckTimeMs: number;

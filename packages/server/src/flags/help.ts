@@ -1,6 +1,6 @@
 import type { FlagDefinition, FlagGroup } from "./definition.ts";
 import { serverFlags } from "./table.ts";
-import { hasNoEffect, isUnsupported } from "./unsupported.ts";
+import { hasNoEffect } from "./unsupported.ts";
 
 /** Printed to stderr after the error when the command line is invalid. */
 export const usageText = `Usage:
@@ -43,7 +43,7 @@ function entry(flag: FlagDefinition): string {
   const quoted = flag.kind === "int" || flag.kind === "uint" || flag.kind === "uint32" || flag.kind === "bool";
   const fallback = quoted ? flag.fallback : `'${flag.fallback}'`;
   const choices = flag.choices === undefined ? "" : ` One of: ${flag.choices.join(", ")}.`;
-  const use = isUnsupported(flag.name) ? " Not supported." : hasNoEffect(flag.name) ? " Accepted without effect." : "";
+  const use = hasNoEffect(flag.name) ? " Accepted without effect." : "";
   return `  --${flag.name} ${fallback}\n    ${flag.help}${choices}${use}`;
 }
 

@@ -9,7 +9,7 @@ import { FlagFailure, type FlagProblem, type Notice, type ServerCommand } from "
 import { configFilePath, HelpAsked, parseFlags, parseOwnVariables, parseVariables } from "./parse.ts";
 import { findFlag, serverFlags, variableOf } from "./table.ts";
 import { ownFlags } from "./table-own.ts";
-import { unsupportedNotices, verifySupported } from "./unsupported.ts";
+import { unsupportedNotices } from "./unsupported.ts";
 import type { MemberUrl } from "./urls.ts";
 import { FlagValues } from "./values.ts";
 import { advertiseMissing, verify, verifyOlderNames } from "./verify.ts";
@@ -166,8 +166,6 @@ function load(args: readonly string[], env: FlagEnvironment, notices: Notice[]):
     return refused(problems, notices);
   }
   notices.push(...configNotices(used));
-  const unsupported = verifySupported(used);
-  if (unsupported !== undefined) return refused([unsupported], notices);
   notices.push(...unsupportedNotices(used));
   const config = buildConfig(used);
   const tls = verifyTls(config, env.fileProblem);

@@ -1,5 +1,5 @@
 /** Reads flags and variables like Go's `flag` package. */
-import { cleanSetting, typedVariableName } from "@quorate/base";
+import { cleanSetting, hideSecret, typedVariableName } from "@quorate/base";
 import type { FlagDefinition } from "./definition.ts";
 import { goQuote, ValueError } from "./go-values.ts";
 import { FlagFailure, type Notice } from "./outcome.ts";
@@ -129,7 +129,7 @@ function takeVariables(env: Environment, values: FlagValues, flags: readonly Fla
       throw new FlagFailure({ stage: "verify", flag: `--${flag.name}`, message });
     }
     takeVariable(values, flag, variable, text);
-    const fields = { "variable-name": variable, "variable-value": text };
+    const fields = { "variable-name": variable, "variable-value": hideSecret(variable, text) };
     notices.push({ level: "info", message: "recognized and used environment variable", fields });
   }
   return notices;

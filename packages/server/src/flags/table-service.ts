@@ -8,7 +8,12 @@ export const serviceFlags: readonly FlagDefinition[] = [
     ["cert-file", "string", "", "File with the certificate for https client URLs."],
     ["key-file", "string", "", "File with the key of the certificate for https client URLs."],
     ["client-cert-auth", "bool", "false", "Require a valid certificate from clients."],
-    ["client-cert-file", "string", "", "File with the certificate that the JSON gateway shows to the member."],
+    [
+      "client-cert-file",
+      "string",
+      "",
+      "File with the certificate that 'quorate join' shows. The JSON gateway needs none.",
+    ],
     ["client-key-file", "string", "", "File with the key of that certificate."],
     ["client-crl-file", "string", "", "File with the revocation list for certificates of clients."],
     [

@@ -1,5 +1,5 @@
 import { getHeapStatistics } from "node:v8";
-import { hexId } from "@quorate/base";
+import { hexId, hideSecrets } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { processFacts, residentBytes } from "@quorate/platform";
 
@@ -47,7 +47,7 @@ function raftStatus(status: RaftStatus): Record<string, unknown> {
 /** Returns the body of `/debug/vars` in the format of Go's expvar: one variable per line, sorted by name. */
 export function debugVars(member: Member): string {
   const variables = {
-    cmdline: process.argv,
+    cmdline: hideSecrets(process.argv),
     file_descriptor_limit: processFacts().descriptorsMax ?? 0,
     memstats: memoryStatistics(),
     "raft.status": raftStatus(member.raftStatus()),

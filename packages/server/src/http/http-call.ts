@@ -66,7 +66,7 @@ export class NodeHttpCall implements HttpCall {
   }
 
   async webSocket(messageBytesMax: number): Promise<HttpStream | undefined> {
-    return await (await import("./web-socket.ts")).acceptWebSocket(this.#req, this.#res, messageBytesMax);
+    return (await import("./web-socket.ts")).acceptWebSocket(this.#req, this.#res, messageBytesMax);
   }
 
   get answered(): boolean {

@@ -7,7 +7,7 @@ test("calls are counted by method, except invented methods, which could have any
   const metrics = new CallMetrics();
   const call = (path: string): void => {
     metrics.callStarted(path);
-    metrics.callEnded(path, false, 12);
+    metrics.callEnded(path, false, 12, 1);
   };
   for (let i = 0; i < 300; i++) call(`/made.up/${i}`);
   call(KVMethods.put);

@@ -1,6 +1,7 @@
 import { methods } from "@quorate/calls";
 import type { GrpcServerObserver } from "@quorate/grpc";
-import type { MetricsWriter } from "./exposition.ts";
+import { Histogram, type MetricsWriter } from "./exposition.ts";
+import type { SlowCalls } from "./slow-requests.ts";
 
 const codeNames = [
   "OK",
@@ -26,13 +27,20 @@ interface Method {
   readonly labels: { readonly grpc_type: string; readonly grpc_service: string; readonly grpc_method: string };
   started: number;
   readonly ended: number[];
+  readonly seconds: Histogram;
 }
 
 /** As in etcd, the methods of these services appear from the start, so that rates are correct from the first call on. */
 const declaredServices = /^\/(etcdserverpb|grpc\.health)\./;
 
+const secondsBounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
+
 /** Counts gRPC calls by method and code. */
 export class CallMetrics implements GrpcServerObserver {
+  /** For `--metrics=extensive`. */
+  hasHistograms = false;
+  /** Told about each unary call that has taken longer than `ms`. */
+  onSlow: SlowCalls | undefined;
   readonly #methods: Map<string, Method> = new Map();
 
   constructor() {
@@ -45,7 +53,7 @@ export class CallMetrics implements GrpcServerObserver {
     if (kind === undefined) return undefined;
     const [, service = "", method = ""] = path.split("/");
     const labels = { grpc_type: kind, grpc_service: service, grpc_method: method };
-    const made: Method = { labels, started: 0, ended: codeNames.map(() => 0) };
+    const made: Method = { labels, started: 0, ended: codeNames.map(() => 0), seconds: new Histogram(secondsBounds) };
     this.#methods.set(path, made);
     return made;
   }
@@ -55,9 +63,13 @@ export class CallMetrics implements GrpcServerObserver {
     if (method !== undefined) method.started += 1;
   }
 
-  callEnded(path: string, _isStream: boolean, code: number): void {
+  callEnded(path: string, isStream: boolean, code: number, tookMs: number): void {
     const method = this.#methods.get(path) ?? this.#add(path);
-    if (method !== undefined) method.ended[code] = (method.ended[code] ?? 0) + 1;
+    if (method === undefined) return;
+    method.ended[code] = (method.ended[code] ?? 0) + 1;
+    if (this.hasHistograms) method.seconds.observe(tookMs / 1000);
+    if (!isStream && this.onSlow !== undefined && tookMs > this.onSlow.ms)
+      this.onSlow.report(path, codeNames[code] ?? "", tookMs);
   }
 
   /** @param bytes total of all connections since the start. */
@@ -89,6 +101,11 @@ export class CallMetrics implements GrpcServerObserver {
       "counter",
       "Total number of RPCs completed on the server, regardless of success or failure.",
       handled,
+    );
+    w.histogram(
+      "grpc_server_handling_seconds",
+      "Histogram of response latency (seconds) of gRPC that had been application-level handled by the server.",
+      this.hasHistograms ? counted.map(({ labels, seconds }) => [labels, seconds] as const) : [],
     );
     // etcd counts a unary call as one message received at its start and one sent at its end, even after a failure.
     const unary = counted.filter(({ labels }) => labels.grpc_type === "unary");

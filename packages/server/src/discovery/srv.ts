@@ -1,0 +1,57 @@
+/** Finds the first members of a cluster in the SRV records of a domain. */
+import type { SrvRecord } from "node:dns";
+import { errorText } from "@quorate/base";
+import { BootError } from "@quorate/member";
+
+export interface SrvSearch {
+  readonly domain: string;
+  /** Suffix of the names of the services. Empty for none. */
+  readonly serviceName: string;
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+}
+
+export interface SrvTools {
+  resolveSrv(name: string): Promise<readonly SrvRecord[]>;
+  /** Tells whether two URLs have the same scheme, address and port. */
+  isSame(a: string, b: string): Promise<boolean>;
+}
+
+async function urlsOf(scheme: string, service: string, tools: SrvTools): Promise<string[]> {
+  try {
+    return (await tools.resolveSrv(service)).map(({ name, port }) => `${scheme}://${name.replace(/\.$/, "")}:${port}`);
+  } catch (error) {
+    if (["ENOTFOUND", "ENODATA"].includes((error as NodeJS.ErrnoException).code ?? "")) return [];
+    // With only a part of the records, this member would found a second cluster.
+    throw new BootError(`error querying DNS SRV records for ${service}: ${errorText(error)} (--discovery-srv)`, {
+      cause: error,
+    });
+  }
+}
+
+/** Returns the text for `--initial-cluster`. The other members have numbers as names, until they tell their own. */
+export async function clusterFromSrv(
+  { domain, serviceName, name, peerUrls }: SrvSearch,
+  tools: SrvTools,
+): Promise<string> {
+  const suffix = `${serviceName === "" ? "" : `-${serviceName}`}._tcp.${domain}`;
+  const [secure, plain] = [`_etcd-server-ssl${suffix}`, `_etcd-server${suffix}`];
+  const urls = [
+    ...new Set((await Promise.all([urlsOf("https", secure, tools), urlsOf("http", plain, tools)])).flat()),
+  ].sort();
+  if (urls.length === 0) throw new BootError(`DNS has no SRV records ${secure} or ${plain} (--discovery-srv)`);
+  let own = urls.filter((url) => peerUrls.includes(url));
+  if (own.length < peerUrls.length) {
+    const matches = await Promise.all(
+      urls.map((url) => Promise.all(peerUrls.map((peerUrl) => tools.isSame(url, peerUrl)))),
+    );
+    own = urls.filter((_url, at) => matches[at]?.includes(true));
+  }
+  if (own.length === 0) {
+    throw new BootError(
+      `cannot find local etcd member "${name}" in SRV records: they have ${urls.join(",")}, but --initial-advertise-peer-urls is ${peerUrls.join(",")}`,
+    );
+  }
+  const numbers = Array.from(urls, (_url, at) => String(at)).filter((number) => number !== name);
+  return urls.map((url) => `${own.includes(url) ? name : numbers.shift()}=${url}`).join(",");
+}
