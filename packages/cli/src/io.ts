@@ -20,6 +20,8 @@ export interface Io {
    * Reads the next line of standard input, without its newline. Undefined at the end, also for text without a newline.
    */
   readLine(): Promise<string | undefined>;
+  /** Asks for a password. A terminal does not show it. Without one, this reads a line, which may lack its newline. */
+  readSecret(prompt: string): Promise<string>;
   readonly variables: Readonly<Record<string, string | undefined>>;
   /** Throws an error with the operating system's text: `open x: no such file or directory`. */
   readFile(path: string): Uint8Array;

@@ -4,7 +4,7 @@ import { setTimeout } from "node:timers/promises";
 import type { Connect } from "@quorate/client";
 import { bytesToText } from "./byte-text.ts";
 import { fileOutput } from "./file-output.ts";
-import type { Io } from "./io.ts";
+import { CommandError, Exit, type Io } from "./io.ts";
 import { runProgram } from "./run-program.ts";
 import { systemWords } from "./system-words.ts";
 
@@ -57,6 +57,24 @@ class Input {
   }
 }
 
+/** Reads a line from the terminal without showing it. */
+async function askHidden(prompt: string): Promise<string> {
+  const { createInterface } = await import("node:readline");
+  // Without an output, there is no echo.
+  const lines = createInterface({ input: process.stdin, terminal: true, historySize: 0 });
+  process.stderr.write(prompt);
+  const answer = await new Promise<string | undefined>((resolve) => {
+    lines
+      .once("line", resolve)
+      .once("close", () => resolve(""))
+      .once("SIGINT", () => resolve(undefined));
+  });
+  lines.close();
+  process.stderr.write("\n");
+  if (answer === undefined) throw new CommandError(Exit.interrupted, "");
+  return answer;
+}
+
 const interrupts = ["SIGINT", "SIGTERM"] as const;
 /** The exit status of a program that SIGPIPE ended, as shells report it. */
 const brokenPipe = 141;
@@ -74,6 +92,10 @@ export function nodeIo(connect: Connect): Io {
     err: (text) => void process.stderr.write(text),
     readAll: () => input.readAll(),
     readLine: () => input.readLine(),
+    readSecret: async (prompt) => {
+      if (process.stdin.isTTY) return await askHidden(prompt);
+      return ((await input.readLine()) ?? bytesToText(await input.readAll())).replace(/\r$/, "");
+    },
     variables: process.env,
     readFile: readFileOrThrow,
     connect,

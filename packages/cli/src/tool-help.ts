@@ -10,14 +10,14 @@ export type Found<T> =
   | { readonly kind: "unknown"; readonly word: string };
 
 /** Tells whether the next argument is the value of this flag. */
-function takesNext(arg: string, options: readonly Option[]): boolean {
+export function takesNext(arg: string, options: readonly Option[]): boolean {
   if (arg.includes("=")) return false;
   if (arg.startsWith("--")) return options.some((option) => `--${option.name}` === arg && option.kind !== "bool");
   return arg.length === 2 && options.some((option) => `-${option.letter}` === arg && option.kind !== "bool");
 }
 
 /** Returns the positions of the arguments that are neither flags nor their values. */
-function wordsAt(args: readonly string[], options: readonly Option[]): number[] {
+export function wordsAt(args: readonly string[], options: readonly Option[]): number[] {
   const words: number[] = [];
   for (let at = 0; at < args.length; at++) {
     const arg = args[at] as string;

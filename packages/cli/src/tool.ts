@@ -2,6 +2,7 @@
  * The common part of the tools: find the command, parse the flags, and convert errors to messages and exit statuses.
  */
 import { DiskError, splitListAdvice, splitListIn } from "@quorate/base";
+import { completionRequest, completions } from "./completion.ts";
 import { CommandError, Exit, type Io } from "./io.ts";
 import { type Option, Options, parseOptions, UsageError, warnOfStrayCharacters } from "./pflag.ts";
 import { diskText } from "./system-words.ts";
@@ -16,7 +17,7 @@ export interface Command<C> extends CommandShape {
 
 export interface Tool<C> extends ToolShape<Command<C>> {
   /** Creates the context of a command after the flags were parsed. */
-  prepare(io: Io, options: Options, words: readonly string[]): C;
+  prepare(io: Io, options: Options, words: readonly string[]): C | Promise<C>;
   /** Changes the explanation of an error before it is printed. */
   adapt?(context: C, explanation: string): string;
   /** Closes everything that `prepare` and the command opened. */
@@ -64,7 +65,7 @@ async function runCommand<C>(tool: Tool<C>, command: Command<C>, args: readonly 
     io.err(`Error: required flag(s) ${names} not set\n\n`);
     return Exit.error;
   }
-  const context = tool.prepare(io, options, words);
+  const context = await tool.prepare(io, options, words);
   for (const { name, isExact } of options.list) {
     if (isExact === true) warnOfStrayCharacters(`the value of --${name}`, options.string(name), (text) => io.err(text));
   }
@@ -87,6 +88,10 @@ export function warnOfSplitList(args: readonly string[], io: Io): void {
 /** Runs one invocation. `args` are the arguments without the program's name. Returns the exit status. */
 export async function runTool<C>(tool: Tool<C>, args: readonly string[], io: Io): Promise<number> {
   try {
+    if (args[0] === completionRequest) {
+      io.out(completions({ ...tool, options: [...tool.options, help] }, args.slice(1)));
+      return Exit.success;
+    }
     const found = findCommand(args, { ...tool, options: [...tool.options, help] });
     if (found.kind === "help") {
       io.out(found.text);

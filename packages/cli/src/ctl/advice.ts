@@ -2,6 +2,7 @@
 import { shellWord } from "@quorate/api";
 import type { Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
+import { userName } from "./credentials.ts";
 
 const variableOf = (flag: string): string => `ETCDCTL_${flag.toUpperCase().replaceAll("-", "_")}`;
 
@@ -9,13 +10,14 @@ const variableOf = (flag: string): string => `ETCDCTL_${flag.toUpperCase().repla
 const commandStart = /`quoratectl((?: --(?:endpoints|command-timeout) (?:'[^' ]*'|[^' `]+))*)(?= )/g;
 
 /**
- * A server does not know the TLS flags of its caller, so they are added. A flag is refused if its environment variable
+ * A server does not know the TLS flags of its caller, so they are added, with the name of the user. A flag is refused if its environment variable
  * is set too, so then the command sets the variable instead.
  */
 export function adaptAdvice(explanation: string, options: Options, variables: Io["variables"]): string {
   const isSet = (flag: string): boolean => (variables[variableOf(flag)] ?? "") !== "";
   const isTyped = (flag: string): boolean => options.given(flag) && !isSet(flag);
   const tls = [
+    ...(isTyped("user") ? [`--user ${shellWord(userName(options))}`] : []),
     ...["cacert", "cert", "key"].filter(isTyped).map((flag) => `--${flag} ${shellWord(options.string(flag))}`),
     ...["insecure-skip-tls-verify", "insecure-transport"]
       .filter(isTyped)

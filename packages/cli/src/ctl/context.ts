@@ -1,13 +1,13 @@
 import { KvError, Status } from "@quorate/api";
-import { errorText, AbortError } from "@quorate/base";
-import { type CallerOptions, Client, ClientError, EndpointError, type TlsOptions } from "@quorate/client";
-import { keyPairProblem, parseCertificates, pemText } from "@quorate/platform";
+import { AbortError } from "@quorate/base";
+import { type CallerOptions, Client, ClientError, EndpointError, type User } from "@quorate/client";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
 import { makePrinter } from "../print/forms.ts";
 import type { Printer } from "../print/printer.ts";
 import { renewedTls } from "../renewed-tls.ts";
 import { adaptAdvice } from "./advice.ts";
+import { readTls, readUser, type Side } from "./credentials.ts";
 
 const statusNames: readonly string[] = Object.keys(Status).map((name) => name[0]?.toUpperCase() + name.slice(1));
 
@@ -34,10 +34,20 @@ export class Context {
   readonly io: Io;
   readonly options: Options;
   readonly args: readonly string[];
+  /** From the command line or from DNS. */
+  readonly endpoints: readonly string[];
   readonly #open: { close(): Promise<void> }[] = [];
+  /** A password is asked for only once. */
+  readonly #users: Partial<Record<Side, Promise<User | undefined>>> = {};
   readonly #explained: Set<string> = new Set();
 
-  constructor(io: Io, options: Options, args: readonly string[]) {
+  constructor(
+    io: Io,
+    options: Options,
+    args: readonly string[],
+    endpoints: readonly string[] = options.strings("endpoints"),
+  ) {
+    this.endpoints = endpoints;
     this.io = io;
     this.options = options;
     this.args = args;
@@ -64,49 +74,10 @@ export class Context {
     return printer;
   }
 
-  #file(option: string): string | undefined {
-    const path = this.options.string(option);
-    if (path === "") {
-      if (!this.options.given(option)) return undefined;
-      throw new CommandError(Exit.badArgs, `empty string is passed to --${option} option`);
-    }
-    try {
-      return pemText(this.io.readFile(path));
-    } catch (error) {
-      throw new CommandError(Exit.badArgs, errorText(error));
-    }
-  }
-
-  #tls(): TlsOptions | undefined {
-    const cert = this.#file("cert");
-    const key = this.#file("key");
-    const ca = this.#file("cacert");
-    try {
-      // Without a certificate in the file, Node would trust its own list of authorities.
-      if (ca !== undefined) parseCertificates(ca);
-    } catch (error) {
-      throw new CommandError(Exit.badArgs, `--cacert ${this.options.string("cacert")}: ${errorText(error)}`);
-    }
-    const insecureSkipVerify = this.options.bool("insecure-skip-tls-verify");
-    const secured = cert !== undefined || key !== undefined || ca !== undefined || insecureSkipVerify;
-    if (!secured && this.options.bool("insecure-transport")) return undefined;
-    if ((cert === undefined) !== (key === undefined)) {
-      const paths = `key: ${this.options.string("key")}, cert: ${this.options.string("cert")}`;
-      throw new CommandError(Exit.badArgs, `KeyFile and CertFile must both be present[${paths}]`);
-    }
-    const problem = cert === undefined || key === undefined ? undefined : keyPairProblem(cert, key);
-    if (problem !== undefined) throw new CommandError(Exit.badArgs, problem);
-    return { ca, cert, key, insecureSkipVerify };
-  }
-
-  /** The endpoints from the command line. Makes no request. */
-  get endpoints(): readonly string[] {
-    return this.options.strings("endpoints");
-  }
-
-  #callerOptions(endpoints: readonly string[], followMembers: boolean): CallerOptions {
+  async #callerOptions(endpoints: readonly string[], followMembers: boolean, side: Side): Promise<CallerOptions> {
     if (endpoints.length === 0) throw new CommandError(Exit.badConnection, "etcdclient: no available endpoints");
     const { io, timeoutMs } = this;
+    const token = side === "" ? this.options.string("auth-jwt-token") : "";
     const requestBytesMax = this.options.number("max-request-bytes");
     const responseBytesMax = this.options.number("max-recv-bytes");
     const dialTimeoutMs = this.options.number("dial-timeout");
@@ -115,7 +86,7 @@ export class Context {
       followMembers,
       connect: io.connect,
       tls: renewedTls(
-        () => this.#tls(),
+        () => readTls(io, this.options, side),
         (problem) =>
           io.err(`Warning: cannot use the renewed TLS files, so the previous ones stay in use: ${problem}\n`),
       ),
@@ -125,34 +96,30 @@ export class Context {
       keepaliveTimeoutMs: this.options.number("keepalive-timeout"),
       ...(requestBytesMax > 0 ? { requestBytesMax } : {}),
       ...(responseBytesMax > 0 ? { responseBytesMax } : {}),
-      user: this.#user(),
+      ...(token === ""
+        ? { user: await (this.#users[side] ??= readUser(io, this.options, side)) }
+        : { metadata: [["token", token]] }),
       nowMs: () => io.nowMs(),
       pause: (ms, signal) => io.sleep(ms, signal),
     };
   }
 
-  /** The user of `--user`. Undefined for requests without authentication. */
-  #user(): CallerOptions["user"] {
-    const user = this.options.string("user");
-    if (user === "") return undefined;
-    const colon = user.indexOf(":");
-    const name = colon < 0 ? user : user.slice(0, colon);
-    const password = colon < 0 ? this.options.string("password") : user.slice(colon + 1);
-    if (password !== "") return { name, password };
-    throw new CommandError(Exit.badArgs, "--user has no password; use --user=name:password or --password");
-  }
-
   /** Opens a client of `endpoints`. It is closed together with this context. */
-  client(endpoints: readonly string[] = this.endpoints): Promise<Client> {
-    return this.#client(this.#callerOptions(endpoints, false));
+  async client(endpoints: readonly string[] = this.endpoints): Promise<Client> {
+    return await this.#loggedIn(await this.#callerOptions(endpoints, false, ""));
   }
 
   /** Opens a client for a command that may run for days. It also uses members that are added meanwhile. */
-  lastingClient(): Promise<Client> {
-    return this.#client(this.#callerOptions(this.endpoints, true));
+  async lastingClient(endpoints: readonly string[] = this.endpoints, side: Side = ""): Promise<Client> {
+    return await this.#loggedIn(await this.#callerOptions(endpoints, true, side));
   }
 
-  async #client(options: CallerOptions): Promise<Client> {
+  /** Opens a client that logs in only when a member requires it. A login needs a quorum. */
+  async statusClient(): Promise<Client> {
+    return this.#client(await this.#callerOptions(this.endpoints, false, ""));
+  }
+
+  #client(options: CallerOptions): Client {
     let client: Client;
     try {
       client = new Client(options);
@@ -160,6 +127,11 @@ export class Context {
       throw toCommandError(error);
     }
     this.#open.push(client);
+    return client;
+  }
+
+  async #loggedIn(options: CallerOptions): Promise<Client> {
+    const client = this.#client(options);
     try {
       await client.logIn();
     } catch (error) {

@@ -1,9 +1,11 @@
 /** The commands put, get, del and compaction. */
+import { newRangeResponse, type RangeResponse } from "@quorate/api";
 import { CommandError, Exit } from "../io.ts";
 import { goQuote } from "../print/go-text.ts";
 import type { CtlCommand } from "./command.ts";
 import { delOptions, delRequest, getOptions, getRequest, putOptions, putRequest } from "./kv-requests.ts";
 import { parseDecimal } from "../numbers.ts";
+import { bool } from "./options.ts";
 
 const delPauseMs = 2000;
 
@@ -20,15 +22,25 @@ const put: CtlCommand = {
   },
 };
 
+async function joinParts(parts: AsyncIterable<RangeResponse>): Promise<RangeResponse> {
+  const kvs: Uint8Array[] = [];
+  let last = newRangeResponse();
+  for await (last of parts) for (const kv of last.kvs) kvs.push(kv);
+  return { ...last, kvs };
+}
+
 const get: CtlCommand = {
   path: ["get"],
   usage: "[options] <key> [range_end]",
   help: "Gets a key or a range of keys",
-  options: getOptions,
+  options: [...getOptions, bool("stream", "false", "Receive the keys in parts; needs Quorate or etcd 3.7")],
   async run(c) {
     const valueOnly = c.options.bool("print-value-only");
     const printer = c.printer(valueOnly);
-    const response = await c.ask((await c.client()).range(getRequest(c.args, c.options)));
+    const [client, request] = [await c.client(), getRequest(c.args, c.options)];
+    const response = await c.ask(
+      c.options.bool("stream") ? joinParts(client.rangeStream(request)) : client.range(request),
+    );
     const form = c.options.string("write-out");
     if (c.options.bool("count-only") && form !== "fields") {
       throw new CommandError(Exit.badArgs, "--count-only is only for `--write-out=fields`");

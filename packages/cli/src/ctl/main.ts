@@ -1,20 +1,28 @@
 /** quoratectl has the commands of etcdctl v3. */
+import { hideSecret } from "@quorate/base";
+import { completionScripts } from "../completion.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
 import { type Option, Options, takeVariables } from "../pflag.ts";
 import { runTool, type Tool, warnOfSplitList } from "../tool.ts";
 import { etcdVersion, etcdVersionLine, quorateVersion } from "../version.ts";
+import { authCommands } from "./auth.ts";
+import { checkPerf } from "./check-perf.ts";
 import type { CtlCommand } from "./command.ts";
 import { Context } from "./context.ts";
 import { downgradeCommands } from "./downgrade.ts";
 import { endpointCommands } from "./endpoint.ts";
 import { kvCommands } from "./kv.ts";
+import { makeMirror } from "./make-mirror.ts";
 import { memberCommands } from "./member.ts";
+import { bool, exact, string } from "./options.ts";
+import { roleCommands } from "./role.ts";
 import { txnCommands } from "./txn.ts";
 import { electCommands } from "./elect.ts";
 import { leaseCommands } from "./lease.ts";
 import { lockCommands } from "./lock.ts";
 import { snapshotCommands } from "./snapshot.ts";
 import { upkeepCommands } from "./upkeep.ts";
+import { userCommands } from "./user.ts";
 import { watchCommands } from "./watch.ts";
 
 const version: CtlCommand = {
@@ -24,6 +32,20 @@ const version: CtlCommand = {
   options: [],
   async run(c) {
     c.io.out(`etcdctl version: ${etcdVersion}\nAPI version: ${etcdVersionLine}\nQuorate version: ${quorateVersion}\n`);
+    return Exit.success;
+  },
+};
+
+const completion: CtlCommand = {
+  path: ["completion"],
+  usage: "bash|zsh|fish|powershell",
+  help: "Prints the script that completes commands and options in a shell",
+  options: [],
+  async run(c) {
+    const script = completionScripts("quoratectl").get(c.args.join(" "));
+    if (script === undefined)
+      throw new CommandError(Exit.error, "completion needs one of bash, zsh, fish and powershell");
+    c.io.out(script);
     return Exit.success;
   },
 };
@@ -40,12 +62,16 @@ export const ctlCommands: readonly CtlCommand[] = [
   ...upkeepCommands,
   ...snapshotCommands,
   ...downgradeCommands,
+  ...authCommands,
+  ...userCommands,
+  ...roleCommands,
+  makeMirror,
+  checkPerf,
+  completion,
   version,
 ];
 
-const string = (name: string, help: string): Option => ({ name, kind: "string", fallback: "", help });
 const duration = (name: string, fallback: string, help: string): Option => ({ name, kind: "duration", fallback, help });
-const bool = (name: string, fallback: string, help: string): Option => ({ name, kind: "bool", fallback, help });
 
 export const globalOptions: readonly Option[] = [
   { name: "endpoints", kind: "list", fallback: "127.0.0.1:2379", help: "Client URLs of members, separated by commas" },
@@ -66,17 +92,18 @@ export const globalOptions: readonly Option[] = [
   string("cacert", "File with the certificate authorities that sign the servers' certificates"),
   bool("insecure-transport", "true", "Connect without TLS, unless a certificate or an https endpoint is given"),
   bool("insecure-skip-tls-verify", "false", "Do not verify the server's certificate; only for tests"),
-  { ...string("user", "User name, or name:password"), isExact: true },
-  { ...string("password", "Password, if --user does not contain it"), isExact: true },
+  exact("user", "User name, or name:password; a missing password is asked for"),
+  exact("password", "Password, if --user does not contain it"),
+  string("auth-jwt-token", "A token to use instead of a user"),
   {
     name: "discovery-srv",
     letter: "d",
     kind: "string",
     fallback: "",
-    help: "DNS domain whose SRV records name the endpoints; not supported",
+    help: "DNS domain whose SRV records name the endpoints",
   },
-  string("discovery-srv-name", "Suffix of the service name in the SRV records; not supported"),
-  bool("insecure-discovery", "true", "Accept endpoints without TLS from the SRV records; not supported"),
+  string("discovery-srv-name", "Suffix of the service name in the SRV records"),
+  bool("insecure-discovery", "true", "Accept endpoints without TLS from the SRV records"),
   bool("debug", "false", "Print the value of every global option"),
   { name: "max-request-bytes", kind: "int", fallback: "0", help: "Maximum size of a request in bytes; 0 means 2 MiB" },
   { name: "max-recv-bytes", kind: "int", fallback: "0", help: "Maximum size of a response in bytes; 0 means no limit" },
@@ -98,7 +125,7 @@ function printOptions(io: Io, options: Options): void {
   const names = globalOptions.map((option) => option.name).sort();
   for (const name of names) {
     const option = options.find(name) as Option;
-    const shown = name === "password" && options.string(name) !== "" ? "***" : valueText(options, option);
+    const shown = hideSecret(name, valueText(options, option));
     io.err(`ETCDCTL_${name.toUpperCase().replaceAll("-", "_")}=${shown}\n`);
   }
 }
@@ -121,13 +148,11 @@ class GlobalOptions extends Options {
   }
 }
 
-function prepare(io: Io, options: Options, words: readonly string[]): Context {
+async function prepare(io: Io, options: Options, words: readonly string[]): Promise<Context> {
   takeVariables("ETCDCTL_", new GlobalOptions(options), io.variables, (text) => io.err(text));
   if (options.bool("debug")) printOptions(io, options);
-  if (options.string("discovery-srv") !== "") {
-    throw new CommandError(Exit.badFeature, "quoratectl does not support --discovery-srv; set --endpoints");
-  }
-  return new Context(io, options, words);
+  if (options.string("discovery-srv") === "") return new Context(io, options, words);
+  return new Context(io, options, words, await (await import("./discovery.ts")).discoverEndpoints(io, options));
 }
 
 const quoratectl: Tool<Context> = {

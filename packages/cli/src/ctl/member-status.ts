@@ -4,12 +4,14 @@ import { CommandError, Exit } from "../io.ts";
 import { statusJson, statusText } from "../print/cluster-status.ts";
 import type { CtlCommand } from "./command.ts";
 import type { Context } from "./context.ts";
+import { userName } from "./credentials.ts";
 
 /** Returns the options that an advised command needs to connect like this one. It leaves out passwords. */
 function tlsOptions({ options }: Context): string[] {
   const files = ["cacert", "cert", "key"].filter((name) => options.string(name) !== "");
   const skip = options.bool("insecure-skip-tls-verify") ? ["--insecure-skip-tls-verify"] : [];
-  return [...files.flatMap((name) => [`--${name}`, options.string(name)]), ...skip];
+  const user = userName(options) === "" ? [] : ["--user", userName(options)];
+  return [...user, ...files.flatMap((name) => [`--${name}`, options.string(name)]), ...skip];
 }
 
 export const memberStatus: CtlCommand = {
@@ -23,7 +25,7 @@ export const memberStatus: CtlCommand = {
       throw new CommandError(Exit.badFeature, "unsupported output format", "Use -w simple, table, json or protobuf.");
     }
     if (c.args.length > 0) throw new CommandError(Exit.badArgs, "member status command accepts no arguments");
-    const status = await c.ask((await c.client()).clusterStatus());
+    const status = await c.ask((await c.statusClient()).clusterStatus());
     if (form === "json") c.io.out(statusJson(status));
     else if (form === "protobuf") c.io.out(encodeClusterStatusResponse(status));
     else c.io.out(statusText(status, { isBoxed: form === "table", endpoints: c.endpoints, options: tlsOptions(c) }));

@@ -13,7 +13,15 @@ import {
   survivesLess,
 } from "@quorate/api";
 import { errorText, hexId, type MemberId, RepeatFilter } from "@quorate/base";
-import { Client, ClientError, type Edit, isTemporary, isUnsupported, type TlsOptions } from "@quorate/client";
+import {
+  Client,
+  ClientError,
+  type Edit,
+  isTemporary,
+  isUnsupported,
+  type TlsOptions,
+  type User,
+} from "@quorate/client";
 import { BootError, type Joiner, type RemoteMember, unreachable } from "@quorate/member";
 import { pemText, readBytes } from "@quorate/platform";
 import type { JoinParts, ServerConfig } from "@quorate/server";
@@ -23,6 +31,7 @@ export interface JoinWish {
   readonly endpoints: readonly string[];
   readonly replace: string | undefined;
   readonly isLearner: boolean;
+  readonly user?: User | undefined;
 }
 
 type Admission = Awaited<ReturnType<Joiner["admit"]>>;
@@ -72,8 +81,8 @@ export class ClusterJoiner implements Joiner {
   }
 
   #connect(): Client {
-    const { endpoints } = this.#wish;
-    return new Client({ endpoints, tls: tlsOf(this.#parts.config, endpoints) });
+    const { endpoints, user } = this.#wish;
+    return new Client({ endpoints, user, tls: tlsOf(this.#parts.config, endpoints) });
   }
 
   async members(): Promise<readonly RemoteMember[]> {
@@ -94,6 +103,12 @@ export class ClusterJoiner implements Joiner {
     } catch (error) {
       await client.close();
       if (!(error instanceof KvError || error instanceof ClientError)) throw error;
+      if (error instanceof KvError && ["userEmpty", "userNotFound", "permissionDenied"].includes(error.code)) {
+        const advice = "Pass a user with the role root in --user NAME:PASSWORD, or in QUORATE_USER.";
+        throw new BootError(`cannot join the cluster at ${this.#wish.endpoints.join()}: ${error.message}. ${advice}`, {
+          cause: error,
+        });
+      }
       const advice = this.#adviceOn(error);
       // The last sentence of these explanations names a flag of `member apply`.
       const text =

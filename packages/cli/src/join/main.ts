@@ -1,11 +1,11 @@
 /** The command `quorate join`. */
 import { cleanSetting, settingItems } from "@quorate/base";
-import { type Endpoint, EndpointError, parseEndpoint } from "@quorate/client";
+import { type Endpoint, EndpointError, parseEndpoint, type User } from "@quorate/client";
 import { runServer } from "@quorate/server";
 import { completeFlags, localAddressTo } from "./addresses.ts";
 import { ClusterJoiner, type JoinWish } from "./joiner.ts";
 
-const usage = `Usage: quorate join CLIENT_URL[,CLIENT_URL...] --name NAME [--replace OLD] [--learner] [flags]
+const usage = `Usage: quorate join CLIENT_URL[,CLIENT_URL...] --name NAME [--replace OLD] [--learner] [--user NAME:PASSWORD] [flags]
 
 Starts a new member of the running cluster at CLIENT_URL. It joins as a learner, and gets its vote when it has caught up.
 With data in its directory, the same line is an ordinary start.
@@ -13,6 +13,8 @@ With data in its directory, the same line is an ordinary start.
   --name NAME      The name of the new member.
   --replace OLD    Swap this member for OLD, a name or an ID, in one change. Also QUORATE_REPLACE.
   --learner        Stay a learner. Also QUORATE_LEARNER=true.
+  --user NAME:PASSWORD
+                   A user with the role root, if the cluster uses authentication. Also QUORATE_USER, which ps does not show.
 
 All flags of 'quorate --help' apply, such as --data-dir and --zone. The URL flags have these defaults:
 
@@ -32,9 +34,16 @@ interface JoinLine extends JoinWish {
   readonly rest: readonly string[];
 }
 
+function parseUser(text: string): User | undefined {
+  if (text === "") return undefined;
+  const [, name, password] = /^([^:]+):(.+)$/s.exec(text) ?? [];
+  if (name === undefined || password === undefined) throw new JoinUsageError("--user needs the form NAME:PASSWORD");
+  return { name, password };
+}
+
 function parseLine(
   args: readonly string[],
-  { QUORATE_REPLACE = "", QUORATE_LEARNER = "" }: NodeJS.ProcessEnv,
+  { QUORATE_REPLACE = "", QUORATE_LEARNER = "", QUORATE_USER = "" }: NodeJS.ProcessEnv,
 ): JoinLine {
   const [urls = "", ...typed] = args;
   const ofVariables = Object.entries({ replace: QUORATE_REPLACE, learner: QUORATE_LEARNER }).flatMap(([name, value]) =>
@@ -48,10 +57,12 @@ function parseLine(
   const rest: string[] = [];
   let replace: string | undefined;
   let isLearner = false;
+  let user = QUORATE_USER;
   for (let at = 0; at < flags.length; at++) {
     const { name, value } =
-      /^--?(?<name>replace|learner)(?:=(?<value>.*))?$/.exec((flags[at] as string).trimEnd())?.groups ?? {};
+      /^--?(?<name>replace|learner|user)(?:=(?<value>.*))?$/.exec((flags[at] as string).trimEnd())?.groups ?? {};
     if (name === undefined) rest.push(flags[at] as string);
+    else if (name === "user") user = value ?? flags[++at] ?? ":";
     else if (name === "learner") {
       if (!["true", "false"].includes(value ?? "true")) throw new JoinUsageError("--learner is true or false");
       isLearner = value !== "false";
@@ -62,7 +73,7 @@ function parseLine(
       replace = old;
     }
   }
-  return { endpoints, first, replace, isLearner, rest };
+  return { endpoints, first, replace, isLearner, user: parseUser(cleanSetting(user)), rest };
 }
 
 /** @param args the arguments after `join`. Returns the exit code. */
@@ -81,7 +92,7 @@ export async function runJoin(args: readonly string[]): Promise<number> {
   }
   const hasPeerUrl = line.rest.some((arg) => /^--?initial-advertise-peer-urls/.test(arg));
   const localAddress = hasPeerUrl ? undefined : await localAddressTo(line.first);
-  const { QUORATE_REPLACE: _replace, QUORATE_LEARNER: _learner, ...variables } = process.env;
+  const { QUORATE_REPLACE: _replace, QUORATE_LEARNER: _learner, QUORATE_USER: _user, ...variables } = process.env;
   return await runServer(line.rest, variables, {
     completeFlags: (flags) => completeFlags(flags, localAddress, line.first.tls),
     joiner: (parts) => new ClusterJoiner(line, parts),

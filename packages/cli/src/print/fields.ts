@@ -15,6 +15,7 @@ import {
 } from "@quorate/api";
 import { hexId, type LeaseId } from "@quorate/base";
 import { alarmName } from "./alarms.ts";
+import type { AuthOutput } from "./auth.ts";
 import { goQuote, goQuoteBytes, leaseHex } from "./go-text.ts";
 import type { MembersResponse, WatchAnswer } from "./messages.ts";
 import type { EndpointHash, EndpointStatus, Health, Printer, Sink } from "./printer.ts";
@@ -147,6 +148,12 @@ export class FieldsPrinter implements Printer {
 
   downgrade(): never {
     return unsupported("fields");
+  }
+
+  auth({ header, fields }: AuthOutput): void {
+    if (fields === undefined) unsupported("fields");
+    this.#header(header);
+    this.#sink.out(fields);
   }
 
   moveLeader(): never {

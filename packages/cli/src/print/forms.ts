@@ -27,6 +27,7 @@ import {
   type WatchResponse,
 } from "@quorate/api";
 import type { LeaseId } from "@quorate/base";
+import type { AuthOutput } from "./auth.ts";
 import { FieldsPrinter } from "./fields.ts";
 import { JsonObject, jsonString } from "./json.ts";
 import {
@@ -130,6 +131,10 @@ class JsonPrinter implements Printer {
     this.#line(new JsonObject().object("header", headerJson(header)).string("version", version).text());
   }
 
+  auth({ json }: AuthOutput): void {
+    this.#line(json.text());
+  }
+
   watch(r: WatchAnswer): void {
     this.#line(watchJson(r).text());
   }
@@ -214,6 +219,10 @@ class TablePrinter implements Printer {
     return unsupported("table");
   }
 
+  auth(): never {
+    return unsupported("table");
+  }
+
   watch(): never {
     return unsupported("table");
   }
@@ -292,6 +301,10 @@ class ProtobufPrinter implements Printer {
 
   downgrade(_action: string, r: DowngradeResponse): void {
     this.#sink.out(encodeDowngradeResponse(r));
+  }
+
+  auth({ encoded }: AuthOutput): void {
+    this.#sink.out(encoded);
   }
 
   watch({ header, events, compactRevision, canceled }: WatchAnswer): void {

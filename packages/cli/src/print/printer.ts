@@ -15,6 +15,7 @@ import type {
   TxnResponse,
 } from "@quorate/api";
 import type { LeaseId } from "@quorate/base";
+import type { AuthOutput } from "./auth.ts";
 import type { MembersResponse, WatchAnswer } from "./messages.ts";
 
 /** Health of one endpoint. `error` is empty if it is healthy. */
@@ -72,4 +73,5 @@ export interface Printer {
   /** @param withKeys the request asked for the keys of the lease. */
   leaseTimeToLive(r: LeaseTimeToLiveResponse, withKeys: boolean): void;
   leases(r: LeaseLeasesResponse): void;
+  auth(output: AuthOutput): void;
 }

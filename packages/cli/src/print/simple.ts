@@ -14,7 +14,9 @@ import {
   type TxnResponse,
 } from "@quorate/api";
 import { hexId, type LeaseId } from "@quorate/base";
+import { textToBytes } from "../byte-text.ts";
 import { alarmText } from "./alarms.ts";
+import type { AuthOutput } from "./auth.ts";
 import { leaseHex } from "./go-text.ts";
 import type { MembersResponse, WatchAnswer } from "./messages.ts";
 import type { EndpointHash, EndpointStatus, Health, MemberChange, Printer, Sink } from "./printer.ts";
@@ -60,6 +62,10 @@ export class SimplePrinter implements Printer {
 
   get(r: RangeResponse): void {
     this.#pairs(r.kvs);
+  }
+
+  auth({ simple }: AuthOutput): void {
+    this.#sink.out(textToBytes(simple));
   }
 
   put(r: PutResponse): void {

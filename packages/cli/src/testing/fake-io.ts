@@ -62,6 +62,10 @@ export class FakeIo implements Io {
     return line;
   }
 
+  async readSecret(): Promise<string> {
+    return (await this.readLine()) ?? this.#rest;
+  }
+
   readFile(path: string): Uint8Array {
     throw new Error(`open ${path}: no such file or directory`);
   }

@@ -1,0 +1,24 @@
+import { resolveSrv } from "node:dns/promises";
+import { silentLogger } from "@quorate/base";
+import { discover, GatewayError } from "@quorate/proxy";
+import { CommandError, Exit, type Io } from "../io.ts";
+import type { Options } from "../pflag.ts";
+
+/** Returns the endpoints of `--discovery-srv`. Their certificates are verified when the client connects. */
+export async function discoverEndpoints(io: Io, options: Options): Promise<string[]> {
+  const discovery = {
+    domain: options.string("discovery-srv"),
+    serviceName: options.string("discovery-srv-name"),
+    isInsecure: true,
+  };
+  const found = await discover(discovery, { resolveSrv, verify: () => Promise.resolve(), logger: silentLogger }).catch(
+    (error: unknown) => {
+      throw error instanceof GatewayError ? new CommandError(Exit.error, error.message) : error;
+    },
+  );
+  return found.flatMap(({ url }) => {
+    if (options.bool("insecure-discovery") || url.startsWith("https:")) return url;
+    io.err(`ignoring discovered insecure endpoint "${url}"\n`);
+    return [];
+  });
+}
