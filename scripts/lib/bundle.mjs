@@ -26,7 +26,7 @@ const nodeRequire = {
       return { path, namespace: "node-require" };
     });
     build.onLoad({ filter: /./, namespace: "node-require" }, ({ path }) => ({
-      contents: `import { createRequire } from "node:module"; module.exports = createRequire(import.meta.url)("${path}");`,
+      contents: `module.exports = process.getBuiltinModule("${path}");`,
     }));
   },
 };

@@ -89,7 +89,7 @@ export class StateMachine {
     this.downgrade = new Downgrade(tables.cluster);
     this.alarms = new Alarms(tables.alarm);
     this.leases = new Leases(tables.lease, store.index, options.leaseTtlSecondsMin);
-    this.auth = new Auth(tables, this.leases, options.auth ?? offlineAuth);
+    this.auth = new Auth(tables, this.leases, this.membership, options.auth ?? offlineAuth);
     this.appliedState = new AppliedState(tables.meta);
     this.own = new OwnState((hex) => this.membership.isRemoved(toMemberId(parseHexId(hex) ?? 0n)));
     this.kv = new KvMachine(store, this.leases, options.keysAtOnce ?? keysAtOnceDefault);

@@ -1,7 +1,9 @@
 import type { DeleteRangeRequest, KvErrorCode, PutRequest, RequestOp, TxnRequest } from "@quorate/api";
 import { emptyBytes, type LeaseId, utf8Encode } from "@quorate/base";
 import type { Leases } from "../leases.ts";
+import type { Membership } from "../membership.ts";
 import type { Tables } from "../ports.ts";
+import { parseVersion } from "../version.ts";
 import { PermittedKeys } from "./permitted-keys.ts";
 import { type Records, type RoleRecord, roleRecords, type UserRecord, userRecords } from "./records.ts";
 import { SimpleTokens } from "./simple-tokens.ts";
@@ -54,17 +56,19 @@ export class Auth {
   readonly tokens: SimpleTokens;
   readonly #table: Tables["auth"];
   readonly #leases: Leases;
+  readonly #isVersion37: () => boolean;
   /** Of the users that have made a request since the last change. */
   readonly #rights: Map<string, Rights> = new Map();
   #isEnabled: boolean;
   #revision: number;
 
-  constructor(tables: Tables, leases: Leases, options: AuthOptions) {
+  constructor(tables: Tables, leases: Leases, membership: Pick<Membership, "clusterVersion">, options: AuthOptions) {
     this.users = userRecords(tables.authUsers);
     this.roles = roleRecords(tables.authRoles);
     this.tokens = new SimpleTokens(options.tokenTtlMs, () => options.nowMs());
     this.#table = tables.auth;
     this.#leases = leases;
+    this.#isVersion37 = () => (parseVersion(membership.clusterVersion)?.minor ?? 0) >= 7;
     this.#isEnabled = usesAuthentication(tables);
     this.#revision = Math.max(1, tables.auth.get(revisionKey)?.reduce((sum, byte) => sum * 256 + byte, 0) ?? 0);
   }
@@ -104,7 +108,10 @@ export class Auth {
     if (user === undefined) return undefined;
     const all = user.roles.flatMap((role) => this.roles.get(role)?.permissions ?? []);
     const keysFor = (own: number): PermittedKeys =>
-      new PermittedKeys(all.filter(({ type }) => type === own || type === 2));
+      new PermittedKeys(
+        all.filter(({ type }) => type === own || type === 2),
+        this.#isVersion37,
+      );
     rights = { isRoot: user.roles.includes(rootName), read: keysFor(0), write: keysFor(1) };
     this.#rights.set(name, rights);
     return rights;

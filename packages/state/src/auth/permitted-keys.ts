@@ -1,11 +1,6 @@
 import { compareBytes, concatBytes } from "@quorate/base";
 import type { PermissionRecord } from "./records.ts";
-
-/** `[from, to)`. Without `to`, it has all further keys. */
-interface Span {
-  readonly from: Uint8Array;
-  to: Uint8Array | undefined;
-}
+import { permitsEmptyRange, type Span, type SpanNode, spanTree } from "./span-tree.ts";
 
 const isOpenEnd = (rangeEnd: Uint8Array): boolean => rangeEnd.length === 1 && rangeEnd[0] === 0;
 
@@ -18,20 +13,28 @@ export function isValidRange({ key, rangeEnd }: PermissionRecord): boolean {
 export class PermittedKeys {
   /** Sorted, with gaps between them. */
   readonly #spans: Span[] = [];
+  readonly #tree: () => SpanNode | undefined;
 
-  constructor(permissions: readonly PermissionRecord[]) {
-    for (const { key, rangeEnd } of permissions.filter(isValidRange).sort((a, b) => compareBytes(a.key, b.key))) {
-      const to =
-        rangeEnd.length === 0 ? concatBytes([key, Uint8Array.of(0)]) : isOpenEnd(rangeEnd) ? undefined : rangeEnd;
+  /** @param isVersion37 tells whether the cluster has version 3.7 or a later one. */
+  constructor(permissions: readonly PermissionRecord[], isVersion37: () => boolean) {
+    const spans = permissions.filter(isValidRange).map(({ key: from, rangeEnd }) => ({
+      from,
+      to: rangeEnd.length === 0 ? concatBytes([from, Uint8Array.of(0)]) : isOpenEnd(rangeEnd) ? undefined : rangeEnd,
+    }));
+    const trees: (SpanNode | undefined)[] = [];
+    this.#tree = () => (trees[Number(isVersion37())] ??= spanTree(spans, isVersion37()));
+    for (const { from, to } of spans.toSorted((a, b) => compareBytes(a.from, b.from))) {
       const last = this.#spans.at(-1);
       if (last !== undefined && last.to === undefined) break;
-      if (last?.to === undefined || compareBytes(last.to, key) < 0) this.#spans.push({ from: key, to });
-      else if (to === undefined || compareBytes(last.to, to) < 0) last.to = to;
+      if (last?.to === undefined || compareBytes(last.to, from) < 0) this.#spans.push({ from, to });
+      else if (to === undefined || compareBytes(last.to, to) < 0) this.#spans.splice(-1, 1, { from: last.from, to });
     }
   }
 
-  /** @param rangeEnd as in a request. If the range has no keys, only its start counts. */
+  /** @param rangeEnd as in a request. */
   contains(key: Uint8Array, rangeEnd: Uint8Array): boolean {
+    const isEmpty = rangeEnd.length > 0 && !isOpenEnd(rangeEnd) && compareBytes(rangeEnd, key) <= 0;
+    if (isEmpty) return permitsEmptyRange(this.#tree(), key, rangeEnd);
     let [low, high] = [0, this.#spans.length];
     while (low < high) {
       const middle = (low + high) >>> 1;

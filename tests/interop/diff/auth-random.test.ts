@@ -1,0 +1,44 @@
+/** Compares random requests of several users with etcd, over gRPC and JSON. DIFF_SEEDS=1..50 chooses the seeds. */
+import { AuthMethods } from "@quorate/api";
+import { afterAll, expect, test } from "vitest";
+import { realBinary, Scope } from "../../support/index.ts";
+import { enableAuth, randomAuthRequest, Tokens } from "./auth-requests.ts";
+import { chosenSeeds, Dice } from "./generate.ts";
+import { overGrpc, overJson } from "./json-calls.ts";
+import { Pair } from "./pair.ts";
+
+const scope = new Scope();
+afterAll(() => scope.close());
+
+const runs = chosenSeeds("1..2").map((seed) => ({ seed, oracle: seed % 2 === 0 ? "etcd-3.6" : "etcd-3.7" }));
+
+test.each(runs.filter(({ oracle }) => realBinary(oracle) !== undefined))(
+  "users, roles and permissions have the same effects as in $oracle (seed $seed)",
+  async ({ seed, oracle }) => {
+    const pair = await Pair.start(scope, { oracle, flags: ["--bcrypt-cost=4", "--unsafe-no-fsync"] });
+    await Promise.all(pair.sides.map(enableAuth));
+    const [dice, tokens, seen] = [new Dice(seed), [new Tokens(), new Tokens()], new Set<string>()];
+    for (let count = 0; count < 1200; count++) {
+      const request = randomAuthRequest(dice);
+      const send = dice.chance(50) ? overGrpc : overJson;
+      const [theirs, ours] = await Promise.all(
+        pair.sides.map(async (side, at) => {
+          const own = tokens[at] as Tokens;
+          const token = await own.of(side, request.user);
+          if (token.includes(" ")) return { message: token };
+          const reply = await send(side, request.path, request.body, token);
+          if (reply.code === 16) own.forget(request.user);
+          const status = await overJson(side, AuthMethods.authStatus, {}, await own.of(side, "root"));
+          return { ...reply, authRevision: status.body?.["authRevision"] };
+        }),
+      );
+      expect(ours, `request ${count}: ${JSON.stringify(request)}`).toEqual(theirs);
+      seen.add(`${request.user === "root" ? "root" : "user"}: ${ours?.message}`);
+    }
+    expect([...seen]).toEqual(
+      expect.arrayContaining(["user: ", "user: etcdserver: permission denied", "user: etcdserver: invalid auth token"]),
+    );
+    await pair.stop();
+  },
+  120_000,
+);
