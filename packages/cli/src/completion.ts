@@ -1,4 +1,5 @@
 /** Completion in shells. The scripts ask the tool itself, so they stay right after an upgrade. */
+import { CommandError, Exit, type Io } from "./io.ts";
 import { takesNext, wordsAt } from "./tool-help.ts";
 import type { CommandShape, ToolShape } from "./tool-shape.ts";
 
@@ -26,7 +27,7 @@ export function completions<T extends CommandShape>(tool: ToolShape<T>, args: re
 }
 
 /** The script for each shell. */
-export const completionScripts = (tool: string): ReadonlyMap<string, string> =>
+const completionScripts = (tool: string): ReadonlyMap<string, string> =>
   new Map([
     [
       "bash",
@@ -74,3 +75,19 @@ Register-ArgumentCompleter -Native -CommandName ${tool} -ScriptBlock {
 `,
     ],
   ]);
+
+type Run = (context: { readonly io: Io; readonly args: readonly string[] }) => Promise<number>;
+
+export const completionCommand = (tool: string): CommandShape & { readonly run: Run } => ({
+  path: ["completion"],
+  usage: "bash|zsh|fish|powershell",
+  help: "Prints the script that completes commands and options in a shell",
+  options: [],
+  async run({ io, args }) {
+    const script = completionScripts(tool).get(args.join(" "));
+    if (script === undefined)
+      throw new CommandError(Exit.error, "completion needs one of bash, zsh, fish and powershell");
+    io.out(script);
+    return Exit.success;
+  },
+});

@@ -29,6 +29,9 @@ export function wordsAt(args: readonly string[], options: readonly Option[]): nu
   return words;
 }
 
+/** These do not make a prefix ambiguous that worked before them, such as `comp` for `compaction`. */
+const laterCommands: ReadonlySet<string> = new Set(["auth", "check", "completion", "make-mirror", "role", "user"]);
+
 /** Finds commands by one word of their path: an exact match, or a prefix that only one name has. */
 function candidates<T extends CommandShape>(commands: readonly T[], depth: number, word: string): readonly T[] {
   const names = (command: T): string[] => {
@@ -38,7 +41,9 @@ function candidates<T extends CommandShape>(commands: readonly T[], depth: numbe
   };
   const exact = commands.filter((command) => names(command).includes(word));
   if (exact.length > 0) return exact;
-  const begun = commands.filter((command) => names(command).some((name) => name.startsWith(word)));
+  const all = commands.filter((command) => names(command).some((name) => name.startsWith(word)));
+  const older = all.filter(({ path }) => !laterCommands.has(path[0] as string));
+  const begun = depth === 0 && older.length > 0 ? older : all;
   return new Set(begun.map((command) => command.path[depth])).size === 1 ? begun : [];
 }
 

@@ -1,7 +1,7 @@
 /** quoratectl has the commands of etcdctl v3. */
 import { hideSecret } from "@quorate/base";
-import { completionScripts } from "../completion.ts";
-import { CommandError, Exit, type Io } from "../io.ts";
+import { completionCommand } from "../completion.ts";
+import { Exit, type Io } from "../io.ts";
 import { type Option, Options, takeVariables } from "../pflag.ts";
 import { runTool, type Tool, warnOfSplitList } from "../tool.ts";
 import { etcdVersion, etcdVersionLine, quorateVersion } from "../version.ts";
@@ -36,20 +36,6 @@ const version: CtlCommand = {
   },
 };
 
-const completion: CtlCommand = {
-  path: ["completion"],
-  usage: "bash|zsh|fish|powershell",
-  help: "Prints the script that completes commands and options in a shell",
-  options: [],
-  async run(c) {
-    const script = completionScripts("quoratectl").get(c.args.join(" "));
-    if (script === undefined)
-      throw new CommandError(Exit.error, "completion needs one of bash, zsh, fish and powershell");
-    c.io.out(script);
-    return Exit.success;
-  },
-};
-
 export const ctlCommands: readonly CtlCommand[] = [
   ...kvCommands,
   ...txnCommands,
@@ -67,7 +53,7 @@ export const ctlCommands: readonly CtlCommand[] = [
   ...roleCommands,
   makeMirror,
   checkPerf,
-  completion,
+  completionCommand("quoratectl"),
   version,
 ];
 

@@ -1,5 +1,6 @@
 /** quorateutl works on the files of a stopped member. */
 import type { Disk } from "@quorate/base";
+import { completionCommand } from "../completion.ts";
 import { Exit, type Io } from "../io.ts";
 import { runTool, type Tool, warnOfSplitList } from "../tool.ts";
 import { etcdVersion, etcdVersionLine, quorateVersion } from "../version.ts";
@@ -26,7 +27,14 @@ export function runUtl(args: readonly string[], io: Io, disk: Disk): Promise<num
     name: "quorateutl",
     summary: "Reads and checks the files of a stopped member.",
     note: "",
-    commands: [...snapshotCommands, ...restoreCommands, ...offlineCommands, ...walCommands, version],
+    commands: [
+      ...snapshotCommands,
+      ...restoreCommands,
+      ...offlineCommands,
+      ...walCommands,
+      completionCommand("quorateutl"),
+      version,
+    ],
     options: [
       {
         name: "write-out",
