@@ -1,0 +1,76 @@
+# Alert rules for Prometheus. Give each cluster its own job, with "quorate" in its name. Adapt the thresholds.
+groups:
+  - name: quorate
+    rules:
+      - alert: QuorateNoQuorum
+        expr: max by (job) (quorate_cluster_has_quorum) == 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "Too few voters of {{ $labels.job }} are healthy, so all writes fail. See docs/operations/lost-quorum.md"
+      - alert: QuorateCanLoseNoMember
+        expr: max by (job) (quorate_cluster_can_lose_members) == 0 and max by (job) (quorate_cluster_has_quorum) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} can lose no member: the next failure stops it. Repair the members that `quoratectl member status` names"
+      - alert: QuorateCanLoseNoZone
+        expr: max by (job) (quorate_cluster_can_lose_zones) == 0 and max by (job) (quorate_cluster_can_lose_members) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The loss of one zone stops {{ $labels.job }}. Spread the voters over three zones"
+      - alert: QuorateMemberDown
+        expr: up{job=~".*quorate.*"} == 0
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not answer. Read its log"
+      - alert: QuorateNoLeader
+        expr: etcd_server_has_leader == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach a quorum. Check its network"
+      - alert: QuorateMemberFenced
+        expr: quorate_member_fenced == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not vote, because its disk is in doubt. See docs/operations/lost-disk.md"
+      - alert: QuorateFrequentElections
+        expr: increase(etcd_server_leader_changes_seen_total[1h]) > 3
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Disks, network or CPU of {{ $labels.job }} are too slow for --election-timeout"
+      - alert: QuorateDatabaseNearlyFull
+        expr: etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The database of {{ $labels.instance }} will be full. Compact and defragment it"
+      - alert: QuorateSlowDisk
+        expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is slow, and each write waits for it"
+      - alert: QuorateLoopOverloaded
+        expr: histogram_quantile(0.99, rate(quorate_loop_turn_duration_seconds_bucket[5m])) > 0.05
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Heartbeats and requests wait for the event loop of {{ $labels.instance }}. Give it more CPU"
+      - alert: QuorateFewDescriptors
+        expr: process_open_fds / process_max_fds > 0.8 and on (job, instance) quorate_memory_limit_bytes
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} will refuse new connections. Raise its limit of open files"
+      - alert: QuorateCertificateEnds
+        expr: quorate_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} ends within 14 days. Replace its file"

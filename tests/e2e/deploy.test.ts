@@ -1,0 +1,117 @@
+/** Checks the files in deploy/ against the server, without a container. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { load } from "@quorate/server/testing";
+import { afterAll, expect, test } from "vitest";
+import { parse, parseAllDocuments } from "yaml";
+import {
+  ctlOk,
+  ownBinary,
+  realBinary,
+  repositoryRoot,
+  runProgram,
+  Scope,
+  ServerCluster,
+  waitFor,
+} from "../support/index.ts";
+
+const scope = new Scope();
+afterAll(() => scope.close());
+
+const pathOf = (name: string): string => join(repositoryRoot, "deploy", name);
+const read = (name: string): string => readFileSync(pathOf(name), "utf8");
+const dashboardQueries = (): string[] =>
+  (JSON.parse(read("grafana-dashboard.json")) as { panels: { targets: { expr: string }[] }[] }).panels.flatMap(
+    ({ targets }) => targets.map(({ expr }) => expr),
+  );
+
+function expectFounder(args: readonly string[], variables: Record<string, string>): void {
+  const command = load(args, variables);
+  if (command.kind !== "serve") return expect.unreachable(JSON.stringify(command));
+  const { name, initialAdvertisePeerUrls, initialCluster, rejoin } = command.config;
+  expect(initialCluster.split(",")).toContain(`${name}=${initialAdvertisePeerUrls[0]?.text}`);
+  // Quorate repeats this warning of etcd for all usual settings.
+  expect([rejoin, command.notices.filter(({ level, message }) => level !== "info" && !message.includes("on single port"))]).toEqual([true, []]);
+}
+
+test("each member of the Compose file and of the StatefulSet has valid settings, and is in its initial cluster", () => {
+  const { services } = parse(read("compose.yaml"), { merge: true }) as {
+    services: Record<string, { environment: Record<string, string> }>;
+  };
+  expect(Object.keys(services)).toHaveLength(3);
+  for (const { environment } of Object.values(services)) expectFounder([], environment);
+  const args = parseAllDocuments(read("kubernetes.yaml"))
+    .at(-1)
+    ?.getIn(["spec", "template", "spec", "containers", 0, "args"]);
+  for (const pod of ["quorate-0", "quorate-1", "quorate-2"]) {
+    expectFounder(
+      JSON.parse(
+        JSON.stringify(args).replaceAll("$(POD)", pod).replaceAll("$(DOMAIN)", "quorate.default.svc"),
+      ) as string[],
+      { QUORATE_ZONE: "" },
+    );
+  }
+});
+
+/** What the alerts and the dashboard that etcd publishes need. */
+const ofEtcd = `etcd_disk_backend_commit_duration_seconds_bucket etcd_network_client_grpc_received_bytes_total
+  etcd_network_client_grpc_sent_bytes_total etcd_network_peer_received_bytes_total etcd_network_peer_sent_bytes_total
+  etcd_network_peer_sent_failures_total etcd_server_proposals_failed_total etcd_server_proposals_pending
+  grpc_server_handling_seconds_bucket`;
+
+test("a member has each metric that the alerts and dashboards of Quorate and of etcd use", async () => {
+  const cluster = await ServerCluster.start(scope, { program: "quorate", flags: ["--metrics=extensive"] });
+  const leader = await cluster.leader();
+  await cluster.members.find((member) => member !== leader)?.kill();
+  await ctlOk(["put", "k", "v"], { program: ownBinary("quoratectl"), endpoints: [leader.clientUrl] });
+  const used = new Set(
+    [read("alerts.yaml"), ...dashboardQueries(), ofEtcd].join(" ").match(/\b(?:etcd|quorate|process|grpc_server)_\w+/g),
+  );
+  // This cluster has no certificates.
+  expect(used.delete("quorate_tls_certificate_expiry_timestamp_seconds")).toBe(true);
+  const text = await waitFor("a failed message and a round trip", async () => {
+    const metrics = await (await fetch(`${leader.clientUrl}/metrics`)).text();
+    return /peer_sent_failures_total/.test(metrics) && /peer_round_trip/.test(metrics) && metrics;
+  });
+  expect([...used].filter((name) => !new RegExp(`^${name}[{ ]`, "m").test(text))).toEqual([]);
+  expect(text).toMatch(/^grpc_server_handling_seconds_count\{grpc_method="Put",.*\} 1$/m);
+  expect(text).toMatch(/^quorate_memory_account_used_bytes\{account=/m);
+});
+
+const promtool = realBinary("promtool");
+
+test.skipIf(promtool === undefined)(
+  "Prometheus accepts all queries, and raises one alert after each loss of a member",
+  async () => {
+    const dir = scope.dir();
+    const rules = dashboardQueries().map((expr, at) => ({
+      record: `panel${at}`,
+      expr: expr.replaceAll("$__rate_interval", "1m"),
+    }));
+    writeFileSync(join(dir, "panels.yaml"), JSON.stringify({ groups: [{ name: "panels", rules }] }));
+    const series = (name: string, values: string): object => ({
+      series: `quorate_cluster_${name}{job="quorate",instance="m1"}`,
+      values,
+    });
+    const firing = (minute: number, ...names: string[]): object => ({
+      expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
+      eval_time: `${minute}m`,
+      exp_samples: names.map((name) => ({ labels: `{alertname="${name}"}`, value: 1 })),
+    });
+    const story = {
+      interval: "1m",
+      input_series: [
+        series("has_quorum", "1+0x9 0+0x4"),
+        series("can_lose_members", "1+0x4 0+0x9"),
+        series("can_lose_zones", "1+0x4 0+0x9"),
+      ],
+      promql_expr_test: [firing(4), firing(9, "QuorateCanLoseNoMember"), firing(14, "QuorateNoQuorum")],
+    };
+    writeFileSync(
+      join(dir, "story.yaml"),
+      JSON.stringify({ rule_files: [pathOf("alerts.yaml"), "panels.yaml"], tests: [story] }),
+    );
+    const { code, stdout, stderr } = await runProgram(promtool as string, ["test", "rules", join(dir, "story.yaml")]);
+    expect(code, stdout + stderr).toBe(0);
+  },
+);
