@@ -5,6 +5,7 @@ import { writeFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { ctlOk, realBinary, Scope, ServerCluster, type ServerMember } from "../support/index.ts";
 import { newDataDir, quotaFlag } from "./bench-data.ts";
+import { runAccess } from "./access.ts";
 import { checkAnswers } from "./answers.ts";
 import { runBackup } from "./backup.ts";
 import { runCosts } from "./costs.ts";
@@ -52,6 +53,9 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   if (values["turns"] === true) return () => runTurns(readTurnOptions(values));
   if (values["backup"] === true) return () => runBackup(readBackupOptions(values));
   if (values["replace"] === true) return () => runReplace(readReplaceOptions(values));
+  if (values["access"] === true)
+    return () =>
+      runAccess({ rounds: Number(values["rounds"] ?? 5), requests: values["quick"] === true ? 3000 : 20_000 });
   if (values["proxy"] === true) return () => runProxies(readProxyOptions(values));
   if (values["costs"] === true) return () => runCosts(readCostOptions(values));
   if (values["growth"] === true) return () => runGrowth(readGrowthOptions(values));

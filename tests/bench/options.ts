@@ -46,6 +46,7 @@ export function readValues(): Values {
       turns: { type: "boolean", default: false },
       backup: { type: "boolean", default: false },
       replace: { type: "boolean", default: false },
+      access: { type: "boolean", default: false },
       proxy: { type: "boolean", default: false },
       costs: { type: "boolean", default: false },
       growth: { type: "boolean", default: false },

@@ -1,7 +1,7 @@
 /** Follows flags from the command line to their effect in a running member. */
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { connect as connectHttp2 } from "node:http2";
 import { connect as connectTcp } from "node:net";
 import { join } from "node:path";
@@ -217,5 +217,29 @@ describe("TLS", () => {
       const { validTo } = new X509Certificate(readFileSync(join(dataDir, "fixtures", side, "cert.pem")));
       expect((Date.parse(validTo) - Date.now()) / (365 * 86_400_000)).toBeCloseTo(3, 1);
     }
+  });
+});
+
+describe("logs and the gateway", () => {
+  test("--enable-log-rotation renames a full log, and --warning-unary-request-duration reports slow calls there", async () => {
+    const dir = scope.dir();
+    writeFileSync(join(dir, "m.log"), Buffer.alloc(2 ** 20 - 100, "\n"));
+    const rotation = ["--enable-log-rotation", '--log-rotation-config-json={"maxsize": 1, "compress": true}'];
+    const member = await startOne(
+      `--log-outputs=${join(dir, "m.log")}`,
+      ...rotation,
+      "--warning-unary-request-duration=1us",
+    );
+    await clientOf(scope, [member]).put({ key });
+    await waitFor("the warning", () => /request stats.*KV\/Put/.test(readFileSync(join(dir, "m.log"), "utf8")));
+    await waitFor("the compressed log", () => /^m-[\dT.-]+\.log\.gz,m\.log$/.test(readdirSync(dir).sort().join()));
+  });
+
+  test.each([
+    [true, 200],
+    [false, 404],
+  ])("with --enable-grpc-gateway=%s, a JSON request gets the status %i", async (isOn, status) => {
+    const { clientUrl } = await startOne(`--enable-grpc-gateway=${isOn}`);
+    expect((await fetch(`${clientUrl}/v3/maintenance/status`, { method: "POST" })).status).toBe(status);
   });
 });

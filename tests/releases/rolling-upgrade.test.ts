@@ -1,5 +1,6 @@
 /** Follows docs/operations/upgrade.md with the release b358a180, which knows neither zones nor identities. */
 import { afterAll, describe, expect, test } from "vitest";
+import { addUsers, clientAs } from "../e2e/support/users.ts";
 import { Writers } from "../e2e/support/writers.ts";
 import { assignZones, expectAgreement, quickElections, swapProgram } from "../interop/etcd/mixed-states.ts";
 import { allKeys, haveCtl, putMany, shortLog, transferLeadership } from "../interop/etcd/support.ts";
@@ -62,4 +63,16 @@ describe.skipIf(!haveCtl || !hasRelease(release))(`a cluster of ${release}`, () 
     await expectAgreement(cluster);
     await roll(cluster, [m3], "quorate", "kill");
   }, 180_000);
+
+  test(`users are refused while a member runs ${release}, which would stop at their entries`, async () => {
+    const members = ["quorate", "quorate", await buildRelease(scope, release)];
+    const cluster = await ServerCluster.start(scope, { program: "quorate", members, flags: quickElections });
+    const [m1, , m3] = cluster.members as [ServerMember, ServerMember, ServerMember];
+    const client = clientAs(scope, [m1.clientUrl]);
+    await expect(addUsers(client)).rejects.toMatchObject({
+      explanation: expect.stringMatching(/m3.*early release/) as unknown,
+    });
+    await swapProgram(m3, "quorate", "stop");
+    await waitFor("the users", () => addUsers(client).then(() => true));
+  }, 120_000);
 });

@@ -7,9 +7,11 @@ import { protobufMessages } from "./protobuf.ts";
 import { database } from "./database.ts";
 import { log, snapshotFile } from "./files.ts";
 import { peerPort, routes } from "./http.ts";
+import { jsonRequests } from "./json-requests.ts";
 import { posts } from "./posts.ts";
 import { services } from "./services.ts";
 import { texts } from "./texts.ts";
+import { tokens } from "./tokens.ts";
 import { uploads } from "./uploads.ts";
 
 /** All targets. */
@@ -28,6 +30,8 @@ export const targets: readonly Target[] = [
   texts,
   peerPort,
   routes,
+  jsonRequests,
+  tokens,
   services,
   posts,
   uploads,

@@ -5,3 +5,8 @@ export { Router, type RouterParts } from "../http/router.ts";
 export { HealthCounters } from "../metrics/health.ts";
 export { load } from "./flags.ts";
 export { ServedMember, type TestCall, type TestStream } from "./served-member.ts";
+export { openJwt } from "../auth/jwt.ts";
+export { fromJson } from "../gateway/from-json.ts";
+export { JsonError, JsonValues } from "../gateway/json-values.ts";
+export { schemaOf } from "../gateway/schema.ts";
+export { toJson } from "../gateway/to-json.ts";

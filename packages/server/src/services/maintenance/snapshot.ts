@@ -118,8 +118,13 @@ class DatabaseStream {
   }
 
   #write(blob: Uint8Array): boolean {
-    const head = encodeSnapshotResponse({ remainingBytes: this.size - this.#sent, version: this.#version });
-    return this.#stream.write([head, blobHeader(blob.length), blob]);
+    const head = encodeSnapshotResponse({ remainingBytes: this.size - this.#sent });
+    return this.#stream.write([
+      head,
+      blobHeader(blob.length),
+      blob,
+      encodeSnapshotResponse({ version: this.#version }),
+    ]);
   }
 
   #sendHash(): void {

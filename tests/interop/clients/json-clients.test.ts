@@ -1,0 +1,157 @@
+/** Debian's Patroni and etcd3gw, unchanged, at the JSON gateway. QUORATE_PROGRAM=etcd-3.6 tests etcd instead. */
+import { chmodSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { addUsers, cheapHashes, clientAs, root } from "../../e2e/support/users.ts";
+import { freePorts, type Program, realBinary, runProgram, Scope, ServerCluster, waitFor } from "../../support/index.ts";
+
+const scope = new Scope();
+afterAll(() => scope.close());
+
+const program = process.env["QUORATE_PROGRAM"] ?? "quorate";
+const patroni = realBinary("patroni");
+/** The interpreter that finds Debian's libraries. */
+const python = "/usr/bin/python3";
+const hasEtcd3gw = await runProgram(python, ["-c", "import etcd3gw"]).then(
+  ({ code }) => code === 0,
+  () => false,
+);
+
+const script = `
+import sys, etcd3gw
+c = etcd3gw.Etcd3Client(host="127.0.0.1", port=int(sys.argv[1]), api_path="/v3/")
+print(len(c.members()), "version" in c.status())
+print(c.create("a/1", "x"), c.create("a/1", "y"), c.replace("a/1", "x", "z"), c.get("a/1"))
+lease = c.lease(ttl=60)
+c.put("a/2", "leased", lease=lease)
+print(lease.id > 2**53, lease.refresh(), lease.keys(), [value for value, _ in c.get_prefix("a/")])
+events, cancel = c.watch_prefix("a/", start_revision=4)
+lease.revoke()
+print([(event.get("type"), event["kv"]["key"]) for event in [next(events)]], next(events).get("type"))
+cancel()
+with c.lock("l", ttl=10) as lock:
+    print(lock.is_acquired(), c.lock("l").acquire())
+print(c.delete_prefix("a/"), c.get("a/1"))
+`;
+
+test.skipIf(!hasEtcd3gw && process.env["CI"] !== "true")(
+  "etcd3gw reads, writes, watches, and uses leases and locks",
+  async () => {
+    const { endpoints } = await ServerCluster.start(scope, { program, members: 1 });
+    const { stdout, stderr } = await runProgram(python, ["-c", script, new URL(endpoints[0] as string).port]);
+    expect(stdout.split("\n"), stderr).toEqual([
+      "1 True",
+      "True False True [b'z']",
+      "True 60 [b'a/2'] [b'z', b'leased']",
+      "[(None, b'a/2')] DELETE",
+      "True False",
+      "True []",
+      "",
+    ]);
+  },
+);
+
+interface Node {
+  readonly process: Program;
+  /** The role of a running PostgreSQL. */
+  role(): Promise<string | undefined>;
+  sql(text: string): Promise<string>;
+}
+
+async function startNode(name: string, endpoints: readonly string[]): Promise<Node> {
+  const [dir, [apiPort, port]] = [scope.dir(name), await freePorts(2)];
+  const bin = `/usr/lib/postgresql/${readdirSync("/usr/lib/postgresql").sort().at(-1)}/bin`;
+  const [api, address] = [`127.0.0.1:${apiPort}`, `127.0.0.1:${port}`];
+  const settings = {
+    scope: "db",
+    name,
+    restapi: { listen: api, connect_address: api },
+    // This version would list the members before it has a token.
+    etcd3: {
+      hosts: endpoints.map((url) => new URL(url).host),
+      use_proxies: true,
+      username: root.name,
+      password: root.password,
+    },
+    bootstrap: { dcs: { ttl: 20, loop_wait: 1, retry_timeout: 6 }, initdb: ["no-sync", { auth: "trust" }] },
+    postgresql: {
+      listen: address,
+      connect_address: address,
+      bin_dir: bin,
+      data_dir: join(dir, "data"),
+      pgpass: join(dir, "pgpass"),
+      authentication: { superuser: { username: "postgres" }, replication: { username: "replicator" } },
+      parameters: { unix_socket_directories: dir, fsync: "off" },
+      basebackup: { checkpoint: "fast" },
+    },
+    watchdog: { mode: "off" },
+  };
+  writeFileSync(join(dir, "patroni.yml"), JSON.stringify(settings));
+  // PostgreSQL does not run as root.
+  const [command = "", ...args] = [
+    ...(process.getuid?.() === 0 ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"] : []),
+    patroni as string,
+    "patroni.yml",
+  ];
+  chmodSync(dir, 0o777);
+  const started = scope.spawn({ name, command, args, cwd: dir, env: { HOME: dir } });
+  // Only Patroni stops its PostgreSQL.
+  scope.defer(async () => void (await started.stop(30_000)));
+  return {
+    process: started,
+    role: async () => {
+      const { state, role } = (await (await fetch(`http://${api}/patroni`)).json()) as Record<string, string>;
+      return state === "running" ? role?.replace("master", "primary") : undefined;
+    },
+    sql: async (text) =>
+      (
+        await runProgram(join(bin, "psql"), [
+          "-XAt",
+          "-h",
+          "127.0.0.1",
+          "-p",
+          String(port),
+          "-U",
+          "postgres",
+          "-c",
+          text,
+        ])
+      ).stdout.trim(),
+  };
+}
+
+const becomes = (node: Node, role: string): Promise<unknown> =>
+  waitFor(`${node.process.name} to be ${role}`, async () => (await node.role()) === role, {
+    timeoutMs: 60_000,
+    intervalMs: 200,
+  }).catch((error: unknown) => {
+    throw new Error(`${String(error)}\n${node.process.tail()}`);
+  });
+
+test.skipIf(patroni === undefined)(
+  "Patroni keeps its primary when a member fails, and promotes its replica when the primary fails",
+  async () => {
+    const cluster = await ServerCluster.start(scope, { program, flags: [cheapHashes] });
+    await addUsers(clientAs(scope, cluster.endpoints));
+    const first = await startNode("pg1", cluster.endpoints);
+    await becomes(first, "primary");
+    const second = await startNode("pg2", cluster.endpoints);
+    await becomes(second, "replica");
+
+    const status = await clientAs(scope, cluster.endpoints, root).clusterStatus();
+    const leader = status.members.find(({ id }) => id === status.leader)?.name;
+    await cluster.members.find(({ name }) => name === leader)?.kill();
+    const loops = (): number => first.process.output.split("the leader with the lock").length;
+    const before = loops();
+    await waitFor("Patroni to renew its lock", () => loops() > before + 3, { timeoutMs: 30_000 });
+    expect(await first.sql("create table t as select 42 as answer")).toBe("SELECT 1");
+    await waitFor("the replication", async () => (await second.sql("select answer from t")) === "42");
+
+    // A frozen Patroni releases nothing, so its lease must end.
+    first.process.signal("SIGSTOP");
+    await becomes(second, "primary").finally(() => first.process.signal("SIGCONT"));
+    expect(await second.sql("update t set answer = 43")).toBe("UPDATE 1");
+    await becomes(first, "replica");
+  },
+  180_000,
+);
