@@ -10,10 +10,8 @@ import type { Caller, CallerRequest } from "./caller.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { ClientError, isTemporary, toError } from "./errors.ts";
 import { statusFromEtcd, withLagFromEtcd } from "./etcd-status.ts";
-import { isStaleToken } from "./login.ts";
 import { throwIfAborted } from "./signals.ts";
 import { StatusCalls } from "./status-calls.ts";
-import type { Outcome } from "./transport.ts";
 
 /** After an answer without a quorum, the other endpoints have this time to show one. */
 const graceMs = 500;
@@ -21,10 +19,7 @@ const graceMs = 500;
 const retryMs = 200;
 
 async function askEndpoint(calls: StatusCalls, endpoint: Endpoint): Promise<ClusterStatusResponse> {
-  const ask = (): Promise<Outcome> => calls.send(endpoint, MembershipMethods.status, encodeClusterStatusRequest({}));
-  let outcome = await ask();
-  // A login needs a quorum, so it comes only after a member has asked for it.
-  if (!outcome.ok && isStaleToken(toError(outcome, endpoint.text))) outcome = await calls.logIn().then(ask);
+  const outcome = await calls.send(endpoint, MembershipMethods.status, encodeClusterStatusRequest({}));
   if (outcome.ok) return withLagFromEtcd(calls, endpoint, decodeClusterStatusResponse(outcome.message));
   if (outcome.status === Status.unimplemented) return statusFromEtcd(calls, endpoint);
   throw toError(outcome, endpoint.text);

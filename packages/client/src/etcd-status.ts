@@ -7,23 +7,20 @@ import {
   decodeMemberListResponse,
   decodeStatusResponse,
   decodeTxnResponse,
-  encodeClusterStatusRequest,
   encodeMemberListRequest,
   encodeRangeRequest,
-  encodeStatusRequest,
-  encodeTxnRequest,
   KVMethods,
   MaintenanceMethods,
   type Member,
   type MemberHealth,
-  type MemberState,
   MembershipMethods,
+  type MemberState,
   newMemberHealth,
   ProtoError,
   quorumOf,
   type StatusResponse,
 } from "@quorate/api";
-import { type ClusterId, type MemberId, noMember, utf8Encode } from "@quorate/base";
+import { type ClusterId, emptyBytes, type MemberId, noMember, utf8Encode } from "@quorate/base";
 import { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
 import { codeOfMessage, toError } from "./errors.ts";
 import type { StatusCalls } from "./status-calls.ts";
@@ -31,7 +28,6 @@ import type { Outcome } from "./transport.ts";
 
 /** A member that needs longer for its own status counts as unreachable. */
 const probe = { timeoutMs: 1000 } as const;
-const anonymousProbe = { ...probe, isAnonymous: true } as const;
 /** Members answer at different moments, so a busy cluster always shows some lag. */
 const lagEntriesMax = 1000;
 
@@ -68,18 +64,29 @@ function decoded<Answer>(outcome: Outcome, decode: (message: Uint8Array) => Answ
   }
 }
 
+/** Sends an empty request. The address gets no credentials before it is known to be a member. */
+async function askListed(
+  calls: StatusCalls,
+  to: Endpoint,
+  clusterId: ClusterId,
+  path: string,
+  timeoutMs: number,
+): Promise<Outcome> {
+  const anonymous = await calls.send(to, path, emptyBytes, { timeoutMs, isAnonymous: true });
+  if (anonymous.ok || codeOfMessage(anonymous.message) !== "userEmpty") return anonymous;
+  // An empty transaction needs no user. A learner refuses it, and has no other way to show its cluster.
+  const empty = await calls.send(to, KVMethods.txn, emptyBytes, { ...probe, isAnonymous: true });
+  const isLearner = !empty.ok && codeOfMessage(empty.message) === "notSupportedForLearner";
+  if (!isLearner && decoded(empty, decodeTxnResponse)?.header?.clusterId !== clusterId) return anonymous;
+  const outcome = await calls.send(to, path, emptyBytes, { timeoutMs });
+  // Without the right to ask, every member would look unreachable.
+  const code = outcome.ok ? undefined : codeOfMessage(outcome.message);
+  if (!outcome.ok && (code === "userEmpty" || code === "permissionDenied")) throw toError(outcome, to.text);
+  return outcome;
+}
+
 async function statusAt(calls: StatusCalls, to: Endpoint, clusterId: ClusterId): Promise<StatusResponse | undefined> {
-  const request = encodeStatusRequest({});
-  let outcome = await calls.send(to, MaintenanceMethods.status, request, anonymousProbe);
-  if (!outcome.ok && codeOfMessage(outcome.message) === "userEmpty") {
-    // The address gets no credentials before it is known to be a member. An empty transaction needs no user.
-    const empty = await calls.send(to, KVMethods.txn, encodeTxnRequest({}), anonymousProbe);
-    if (decoded(empty, decodeTxnResponse)?.header?.clusterId !== clusterId) return undefined;
-    outcome = await calls.send(to, MaintenanceMethods.status, request, probe);
-    // Without the right to ask, every member would look unreachable.
-    const code = outcome.ok ? undefined : codeOfMessage(outcome.message);
-    if (!outcome.ok && (code === "userEmpty" || code === "permissionDenied")) throw toError(outcome, to.text);
-  }
+  const outcome = await askListed(calls, to, clusterId, MaintenanceMethods.status, probe.timeoutMs);
   const status = decoded(outcome, decodeStatusResponse);
   return status?.header?.clusterId === clusterId ? status : undefined;
 }
@@ -100,8 +107,7 @@ async function quorateStatusAt(
   clusterId: ClusterId,
 ): Promise<ClusterStatusResponse | undefined> {
   // The member itself waits up to a second for a silent one.
-  const options = { timeoutMs: 2 * probe.timeoutMs, isAnonymous: true };
-  const outcome = await calls.send(to, MembershipMethods.status, encodeClusterStatusRequest({}), options);
+  const outcome = await askListed(calls, to, clusterId, MembershipMethods.status, 2 * probe.timeoutMs);
   const status = decoded(outcome, decodeClusterStatusResponse);
   return status?.header?.clusterId === clusterId ? status : undefined;
 }
@@ -159,7 +165,6 @@ export async function withLagFromEtcd(
 
 /** Returns the status of the cluster of `from`, which does not have Quorate's call. */
 export async function statusFromEtcd(calls: StatusCalls, from: Endpoint): Promise<ClusterStatusResponse> {
-  await calls.logIn();
   const listed = await calls.send(from, ClusterMethods.memberList, encodeMemberListRequest({}));
   if (!listed.ok && codeOfMessage(listed.message) === "notSupportedForLearner") {
     const explanation = `${from.text} is a learner of etcd, which does not list the members. Ask a voter instead.`;

@@ -1,6 +1,8 @@
 /** The connections and calls of one attempt to read the status of a cluster. */
 import type { Caller, CallerRequest } from "./caller.ts";
 import type { Endpoint } from "./endpoint.ts";
+import { toError } from "./errors.ts";
+import { isStaleToken } from "./login.ts";
 import { expectManyListeners, firstOf, throwIfAborted } from "./signals.ts";
 import type { Outcome, Transport } from "./transport.ts";
 
@@ -11,7 +13,7 @@ export interface SendOptions {
   readonly isAnonymous?: boolean;
 }
 
-/** Sends each call once, to one address. */
+/** Sends each call to one address, and repeats it only with a new token. */
 export class StatusCalls {
   /** The addresses that the client uses for its other calls. */
   readonly endpoints: readonly Endpoint[];
@@ -36,12 +38,16 @@ export class StatusCalls {
     return this.#end.signal;
   }
 
-  /** Gets a token, if the client has a user. */
-  logIn(): Promise<void> {
-    return this.#caller.logIn();
+  /** A login needs a quorum, so it comes only after a member has asked for it. */
+  async send(to: Endpoint, path: string, message: Uint8Array, options: SendOptions = {}): Promise<Outcome> {
+    const outcome = await this.#send(to, path, message, options);
+    if (outcome.ok || options.isAnonymous === true || !this.#caller.hasUser || !isStaleToken(toError(outcome, to.text)))
+      return outcome;
+    await this.#caller.logIn();
+    return await this.#send(to, path, message, options);
   }
 
-  send(to: Endpoint, path: string, message: Uint8Array, options: SendOptions = {}): Promise<Outcome> {
+  #send(to: Endpoint, path: string, message: Uint8Array, options: SendOptions): Promise<Outcome> {
     throwIfAborted(this.signal);
     const transport = this.#transports.get(to.text) ?? this.#caller.connectForStatus(to);
     this.#transports.set(to.text, transport);

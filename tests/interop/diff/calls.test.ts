@@ -8,7 +8,6 @@ import { type Answer, masked } from "./answers.ts";
 import { comparable, difference } from "./compare.ts";
 import { Pair, type Request, type Side } from "./pair.ts";
 import type { Tree } from "./schema.ts";
-import { via } from "./via.ts";
 
 const oracle = process.env["DIFF_ETCD"] ?? "etcd-3.6";
 const scope = new Scope();
@@ -221,13 +220,11 @@ describe.skipIf(realBinary(oracle) === undefined)(`Quorate answers chosen calls 
       "a/b/c",
       "/",
     ];
-    // etcd 3.7 added this method. The proxy refuses it with another text.
-    const added = oracle === "etcd-3.7" || via === "grpc-proxy" ? [] : ["etcdserverpb.KV/RangeStream"];
     const at = (metadata: Record<string, string>): Request => ({ ...kv("Range", { key: "a" }), metadata });
     const versions = oracle === "etcd-3.5" ? [] : [at({ "client-api-version": "\xff\xfe" })];
     expect(
       await differences([
-        ...[...paths, ...added].map((method) => ({ method, body: {} })),
+        ...paths.map((method) => ({ method, body: {} })),
         ...["true", "false", "TRUE", "1", ""].map((hasleader) => at({ hasleader })),
         at({ token: "nobody" }),
         at({ authorization: "Bearer nobody" }),

@@ -95,7 +95,7 @@ test("a request of 10 MiB is refused next to f625f28, whose log cannot take it, 
 test("a kind of request without a recorded feature cannot be proposed", async () => {
   const { leader } = await start();
   const waiter = { settle: () => undefined, fail: () => undefined };
-  for (const kind of [RequestKind.authEnable, 4711]) {
+  for (const kind of [RequestKind.authUserGet, 4711]) {
     expect(() => leader.propose(kind, new Uint8Array(0), waiter, anonymous)).toThrow(InvariantError);
   }
 });

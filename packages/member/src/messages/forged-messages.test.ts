@@ -52,7 +52,7 @@ const unappliable: Readonly<Record<string, Entry>> = {
   "a truncated transaction": request(RequestKind.txn, "\u0012\u0005a"),
   "a transaction with a million operations": request(RequestKind.txn, "\u0012\0".repeat(1_000_000)),
   "an unknown request": request(999, ""),
-  "a request for authentication": request(RequestKind.authEnable, ""),
+  "a truncated permission": request(RequestKind.authRoleGrantPermission, "\u0012\u0002\u0012\u0005"),
   "a future cluster version": request(RequestKind.clusterVersionSet, "\n\u000699.0.0"),
   "a downgrade to a future version": request(RequestKind.downgradeInfoSet, "\b\u0001\u0012\u000699.0.0"),
   "a downgrade to etcd 3.4": request(RequestKind.downgradeInfoSet, "\b\u0001\u0012\u00053.4.0"),
@@ -399,7 +399,6 @@ const unusable: Readonly<Record<string, (batch: BatchTx) => void>> = {
   "a future cluster version": (batch) => {
     batch.put(utf8Encode("cluster"), utf8Encode("clusterVersion"), utf8Encode("99.0.0"));
   },
-  authentication: (batch) => batch.put(utf8Encode("auth"), utf8Encode("authEnabled"), Uint8Array.of(1)),
 };
 
 test("a received database that this member could not use is refused before Raft gets its snapshot (S14, D11)", async () => {

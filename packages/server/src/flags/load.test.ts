@@ -65,18 +65,27 @@ describe("the configuration", () => {
     expect(warnings).toContain("--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8.");
   });
 
-  test("an unsupported flag is refused if ignoring it would do harm, else it gives a warning", () => {
-    expect(refusal(["--discovery-srv=example.com"])).toEqual([
-      "Quorate does not support --discovery-srv; list the members in --initial-cluster",
-      1,
-      "--discovery-srv",
+  test.each([
+    ["stderr", "{}", "requires a single file path"],
+    ["a.log", "{maxsize: 1}", "put it in single quotation marks"],
+    ["a.log", '{"maxsize": "1"}', '"maxsize" must be a whole number'],
+    ["a.log", '{"max_size": 1}', 'unknown setting "max_size"'],
+  ])("the rotation of %s with the settings %s is refused", (output, settings, text) => {
+    const [message] = refusal([
+      "--enable-log-rotation",
+      `--log-outputs=${output}`,
+      `--log-rotation-config-json=${settings}`,
     ]);
+    expect(message).toContain(text);
+  });
+
+  test("a flag without effect gives a warning", () => {
     const flags = (...args: string[]): unknown[] => {
       const command = load(args);
       if (command.kind !== "serve") throw new Error(command.kind);
       return command.notices.flatMap((notice) => notice.fields["flag"] ?? []);
     };
-    expect(flags("--enable-pprof", "--enable-log-rotation")).toEqual(["--enable-pprof", "--enable-log-rotation"]);
+    expect(flags("--enable-pprof", "--memory-mlock")).toEqual(["--enable-pprof", "--memory-mlock"]);
     expect(flags()).toEqual([]);
   });
 

@@ -106,12 +106,11 @@ describe("Go's flag syntax", () => {
     expect(load(["--version", "--no-such"]).kind).toBe("refused");
   });
 
-  test("--help says which flags have no effect or are not supported", () => {
+  test("--help says which flags have no effect", () => {
     const command = load(["--help"]);
     const help = command.kind === "help" ? command.stdout : "";
     expect(help).toMatch(/--enable-pprof false\n.* Accepted without effect\.\n/);
-    expect(help).toMatch(/--discovery-srv ''\n.* Not supported\.\n/);
-    expect(help).not.toMatch(/--data-dir ''\n.* (Accepted without effect|Not supported)\.\n/);
+    expect(help).not.toMatch(/--data-dir ''\n.* Accepted without effect\.\n/);
   });
 
   test("--help lists every flag except those of older etcd versions", () => {
