@@ -1,6 +1,6 @@
 /**
- * Requests and responses of etcd clients: the input of the history checker. docs/history-format.md describes the same
- * data as JSON lines.
+ * Requests and responses of etcd clients: the input of the history checker. docs/history-format.md describes the
+ * file with them.
  *
  * Keys and values are strings, either text or raw bytes with one character per byte (U+0000 to U+00FF). Keys are
  * ordered by code point, which is the order of their bytes in both cases.
@@ -64,6 +64,7 @@ export interface DeleteRequest {
 
 export interface TxnRequest {
   readonly kind: "txn";
+  /** A file may leave out empty lists. */
   readonly compares: readonly Compare[];
   readonly success: readonly TxnStep[];
   readonly failure: readonly TxnStep[];
