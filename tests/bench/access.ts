@@ -152,9 +152,13 @@ export async function runAccess(options: AccessOptions): Promise<readonly Access
   const results: AccessResult[] = [];
   for (const part of parts) {
     const scope = new Scope();
-    for (const result of await part(scope).finally(() => scope.close())) {
-      results.push(result);
-      console.log(`${result.what.padEnd(48)} ${result.value.toFixed(2)}`);
+    try {
+      for (const result of await part(scope)) {
+        results.push(result);
+        console.log(`${result.what.padEnd(48)} ${result.value.toFixed(2)}`);
+      }
+    } finally {
+      await scope.close();
     }
   }
   return results;

@@ -55,7 +55,7 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   if (values["replace"] === true) return () => runReplace(readReplaceOptions(values));
   if (values["access"] === true)
     return () =>
-      runAccess({ rounds: Number(values["rounds"] ?? 5), requests: values["quick"] === true ? 3000 : 20_000 });
+      runAccess({ rounds: Number(values["rounds"] ?? 5), requests: values["quick"] === true ? 3000 : 10_000 });
   if (values["proxy"] === true) return () => runProxies(readProxyOptions(values));
   if (values["costs"] === true) return () => runCosts(readCostOptions(values));
   if (values["growth"] === true) return () => runGrowth(readGrowthOptions(values));

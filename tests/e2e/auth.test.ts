@@ -3,7 +3,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import http2 from "node:http2";
 import { join } from "node:path";
-import { Client, Mutex, Session } from "@quorate/client";
+import { Client, type Member, Mutex, Session } from "@quorate/client";
 import { Certificates } from "@quorate/platform/testing";
 import { afterEach, expect, test } from "vitest";
 import { pause, Scope, ServerCluster, type ServerMember, startFront, waitFor } from "../support/index.ts";
@@ -129,6 +129,24 @@ test("a change of members needs root and is recorded with the user; --rejoin nee
     /no quorum/i.test((await ctlAs(root, m1, "member", "status")).stdout),
   );
 }, 120_000);
+
+test("a follower passes a promotion to the leader only for root (M20)", async () => {
+  const [cluster] = await start(3, "--strict-reconfig-check=false");
+  const leader = await waitFor("the leader", async () => {
+    const status = await clientAs(scope, cluster.endpoints, app).clusterStatus();
+    return cluster.members.find(({ name }) => name === status.members.find(({ id }) => id === status.leader)?.name);
+  });
+  const endpoints = cluster.endpoints.filter((url) => url !== leader.clientUrl);
+  const [admin, m4] = [clientAs(scope, endpoints, root), await cluster.join()];
+  const { id } = (await admin.memberAdd([m4.peerUrl], true)).member as Member;
+  m4.start();
+  await m4.ready();
+  await expect(clientAs(scope, endpoints, app).memberPromote(id)).rejects.toThrow("permission denied");
+  const direct = await fetch(`${leader.peerUrl}/members/promote/${id}`, { method: "POST" });
+  expect([direct.ok, await direct.text()]).toEqual([false, expect.stringContaining("user name is empty")]);
+  const { members } = await waitFor("the promotion", () => admin.memberPromote(id));
+  expect(members.filter(({ isLearner }) => !isLearner)).toHaveLength(4);
+});
 
 test("the v2 members API changes members only for root", async () => {
   const [, m1] = await start(1, "--enable-v2");

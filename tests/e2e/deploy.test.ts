@@ -31,7 +31,10 @@ function expectFounder(args: readonly string[], variables: Record<string, string
   const { name, initialAdvertisePeerUrls, initialCluster, rejoin } = command.config;
   expect(initialCluster.split(",")).toContain(`${name}=${initialAdvertisePeerUrls[0]?.text}`);
   // Quorate repeats this warning of etcd for all usual settings.
-  expect([rejoin, command.notices.filter(({ level, message }) => level !== "info" && !message.includes("on single port"))]).toEqual([true, []]);
+  expect([
+    rejoin,
+    command.notices.filter(({ level, message }) => level !== "info" && !message.includes("on single port")),
+  ]).toEqual([true, []]);
 }
 
 test("each member of the Compose file and of the StatefulSet has valid settings, and is in its initial cluster", () => {

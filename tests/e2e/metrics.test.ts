@@ -99,7 +99,6 @@ const missingMetrics: readonly (readonly [reason: string, names: readonly string
       (name) => `etcd_grpc_proxy_${name}_total`,
     ),
   ],
-  ["authentication, which does not exist yet", ["etcd_debugging_auth_revision"]],
   [
     "not measured yet: compactions and sizes of puts",
     [

@@ -88,7 +88,7 @@ async function startNode(name: string, endpoints: readonly string[]): Promise<No
   };
   writeFileSync(join(dir, "patroni.yml"), JSON.stringify(settings));
   // PostgreSQL does not run as root.
-  const [command = "", ...args] = [
+  const [command, ...args] = [
     ...(process.getuid?.() === 0 ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"] : []),
     patroni as string,
     "patroni.yml",

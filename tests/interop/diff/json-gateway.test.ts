@@ -92,7 +92,10 @@ function comparable([status, text]: readonly [number, string]): unknown {
 }
 
 /** Opens a stream whose request stays open. Collects the chunks of the response. */
-function openStream(side: Side, route: string): { request: http.ClientRequest; chunks: string[]; isOver(): boolean } {
+function openStream(
+  side: Side,
+  route: string,
+): { request: http.ClientRequest; chunks: string[]; isOver: () => boolean } {
   const chunks: string[] = [];
   let isOver = false;
   const request = http.request(`${side.member.clientUrl}/v3/${route}`, { method: "POST", agent: false }, (response) => {

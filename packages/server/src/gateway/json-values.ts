@@ -123,6 +123,7 @@ export class JsonValues {
     this.#cuts = [];
     this.#items = 0;
     try {
+      if (ends.length === 1) return JSON.parse(bytes.toString()) as object;
       return JSON.parse(ends.map((end, i) => bytes.toString("utf8", ends[i - 1] ?? 0, end)).join('"')) as object;
     } catch (error) {
       // Some messages quote the input, which may have a password.

@@ -32,6 +32,8 @@ export interface HttpCall {
 export class NodeHttpCall implements HttpCall {
   readonly #req: IncomingMessage;
   readonly #res: ServerResponse;
+  /** Names and values in turn. Node writes such a list faster than headers that were set one by one. */
+  readonly #headers: string[] = [];
   #gone: AbortController | undefined;
 
   constructor(req: IncomingMessage, res: ServerResponse) {
@@ -62,7 +64,7 @@ export class NodeHttpCall implements HttpCall {
   }
 
   stream(): HttpStream {
-    return new Http1Stream(this.#req, this.#res);
+    return new Http1Stream(this.#req, this.#res, this.#headers);
   }
 
   async webSocket(messageBytesMax: number): Promise<HttpStream | undefined> {
@@ -95,11 +97,13 @@ export class NodeHttpCall implements HttpCall {
   }
 
   setHeader(name: string, value: string): void {
-    if (!this.answered) this.#res.setHeader(name, value);
+    this.#headers.push(name, value);
   }
 
   answer(status: number, body: string | Uint8Array, headers: Readonly<Record<string, string>>): void {
     if (this.answered) return;
+    for (let at = 0; at < this.#headers.length; at += 2)
+      this.#res.setHeader(this.#headers[at] as string, this.#headers[at + 1] as string);
     this.#res.writeHead(
       status,
       status === 204 ? headers : { ...headers, "Content-Length": String(Buffer.byteLength(body)) },

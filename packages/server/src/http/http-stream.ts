@@ -38,8 +38,11 @@ export const joined = (body: Body): string | Buffer => (typeof body === "string"
 export class Http1Stream implements HttpStream {
   readonly #req: IncomingMessage;
   readonly #res: ServerResponse;
+  readonly #headers: string[];
 
-  constructor(req: IncomingMessage, res: ServerResponse) {
+  /** @param headers names and values in turn, which are added to the response. */
+  constructor(req: IncomingMessage, res: ServerResponse, headers: string[]) {
+    this.#headers = headers;
     this.#req = req;
     this.#res = res;
   }
@@ -69,14 +72,16 @@ export class Http1Stream implements HttpStream {
   respond(status: number, headers: HeaderValues, body: Body): void {
     const length =
       typeof body === "string" ? Buffer.byteLength(body) : body.reduce((sum, part) => sum + part.length, 0);
-    this.#res.writeHead(status, { ...headers, "Content-Length": length });
+    this.#headers.push("Content-Length", String(length));
+    this.start(status, headers);
     if (typeof body === "string") return void this.#res.end(body);
     for (const part of body) this.#res.write(part);
     this.#res.end();
   }
 
   start(status: number, headers: HeaderValues): void {
-    this.#res.writeHead(status, headers);
+    for (const name in headers) this.#headers.push(name, headers[name] as string);
+    this.#res.writeHead(status, this.#headers);
   }
 
   write(body: Body): boolean {

@@ -78,8 +78,9 @@ export class Router {
    */
   #isHost(header: string): boolean {
     const { hosts, logger } = this.#parts;
+    if (hosts.length === 0 || hosts.includes("*")) return true;
     const host = hostName(header);
-    if (hosts.length === 0 || hosts.includes("*") || hosts.includes(host)) return true;
+    if (hosts.includes(host)) return true;
     logger.log("warn", "rejecting HTTP request to prevent DNS rebinding attacks", {
       host: host.slice(0, hostLengthMax),
     });
