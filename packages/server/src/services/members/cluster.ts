@@ -41,7 +41,11 @@ export function registerCluster(routes: ServiceRoutes, { member, headers, metric
   });
   routes.async(ClusterMethods.memberPromote, async ({ id }, parts) => {
     if (member.isLeader) await promoteHere(member, metrics, id, named(parts));
-    else await member.changes.promote(id, named(parts));
+    else {
+      await member.changes.promote(id, named(parts));
+      // The leader has applied the change. The list of this member should show it too.
+      await member.whenLinearizable().catch(() => undefined);
+    }
     return list();
   });
   routes.async(ClusterMethods.memberList, async ({ linearizable }) => {
