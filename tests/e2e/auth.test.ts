@@ -6,7 +6,15 @@ import { join } from "node:path";
 import { Client, type Member, Mutex, Session } from "@quorate/client";
 import { Certificates } from "@quorate/platform/testing";
 import { afterEach, expect, test } from "vitest";
-import { pause, Scope, ServerCluster, type ServerMember, startFront, waitFor } from "../support/index.ts";
+import {
+  pause,
+  planDevCluster,
+  Scope,
+  ServerCluster,
+  type ServerMember,
+  startFront,
+  waitFor,
+} from "../support/index.ts";
 import { quickElections } from "./support/operations.ts";
 import { addUsers, app, cheapHashes, clientAs, ctlAs, root } from "./support/users.ts";
 
@@ -147,6 +155,18 @@ test("a follower passes a promotion to the leader only for root (M20)", async ()
   const { members } = await waitFor("the promotion", () => admin.memberPromote(id));
   expect(members.filter(({ isLearner }) => !isLearner)).toHaveLength(4);
 });
+
+test("quorate dev continues a cluster in which authentication was enabled", async () => {
+  const dataDir = scope.dir("dev");
+  await planDevCluster(dataDir);
+  for (let round = 0; round < 2; round++) {
+    const dev = scope.spawn({ name: "dev", command: ownBinary("quorate"), args: ["dev", "--data-dir", dataDir] });
+    const [, endpoints = ""] = await dev.waitForOutput(/ETCDCTL_ENDPOINTS=(\S+)\n/);
+    if (round === 0) await addUsers(clientAs(scope, endpoints.split(",")));
+    await expect(clientAs(scope, endpoints.split(",")).put(own)).rejects.toThrow("user name is empty");
+    await dev.stop();
+  }
+}, 60_000);
 
 test("the v2 members API changes members only for root", async () => {
   const [, m1] = await start(1, "--enable-v2");

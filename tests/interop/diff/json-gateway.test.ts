@@ -238,6 +238,10 @@ describe.skipIf(realBinary("etcd-3.7") === undefined)("the JSON gateway", () => 
       400,
       expect.stringContaining("field key: it must be a text in base64"),
     ]);
+    expect(await post(pair.ours, "kv/range", `\ufeff${range.body}`)).toEqual([
+      400,
+      expect.stringContaining("byte order mark"),
+    ]);
     expect((await post(pair.ours, "kv/range", range.body))[0]).toBe(200);
   });
 

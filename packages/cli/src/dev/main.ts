@@ -8,8 +8,9 @@ import { CommandError, Exit } from "../io.ts";
 import { systemText } from "../node-io.ts";
 import { type Option, Options, parseOptions, UsageError } from "../pflag.ts";
 import { DevMembers, launcher } from "./members.ts";
-import { type DevMember, type DevPlan, makePlan, parsePlan } from "./plan.ts";
+import { clientUrl, type DevMember, type DevPlan, makePlan, parsePlan } from "./plan.ts";
 import { Screen } from "./screen.ts";
+import { statusOf } from "./status.ts";
 import { adviceText, stoppedText, type MemberState, statusLine, statusTable } from "./view.ts";
 
 const options: readonly Option[] = [
@@ -141,26 +142,11 @@ class DevCluster {
     this.#show();
   }
 
-  async #ask(at: number): Promise<MemberState["status"]> {
-    const client = this.#clients[at] as Client;
-    try {
-      const status = await client.status();
-      return {
-        isLeader: status.leader !== 0n && status.leader === status.header?.memberId,
-        hasLeader: status.leader !== 0n,
-        revision: status.header?.revision ?? 0,
-        dbSize: status.dbSize,
-      };
-    } catch {
-      return undefined; // The member has stopped or is still starting.
-    }
-  }
-
   async #poll(stopping: Promise<void>): Promise<void> {
     while (!this.#stopped) {
       await Promise.all(
         this.#plan.members.map(async (member, at) => {
-          const status = await this.#ask(at);
+          const status = await statusOf(this.#clients[at] as Client, clientUrl(member));
           const [pid, ended] = [this.#members.pid(member), this.#members.ended(member)];
           if (status?.isLeader === true) this.#leader = member.name;
           this.#states[at] = { name: member.name, pid, status, ended };

@@ -2,6 +2,7 @@
 import { cleanSetting, settingItems } from "@quorate/base";
 import { type Endpoint, EndpointError, parseEndpoint, type User } from "@quorate/client";
 import { runServer } from "@quorate/server";
+import { warnOfStrayCharacters } from "../pflag.ts";
 import { completeFlags, localAddressTo } from "./addresses.ts";
 import { ClusterJoiner, type JoinWish } from "./joiner.ts";
 
@@ -35,7 +36,8 @@ interface JoinLine extends JoinWish {
 }
 
 function parseUser(text: string): User | undefined {
-  if (text === "") return undefined;
+  if (cleanSetting(text) === "") return undefined;
+  warnOfStrayCharacters("the value of --user", text, (warning) => process.stderr.write(warning));
   const [, name, password] = /^([^:]+):(.+)$/s.exec(text) ?? [];
   if (name === undefined || password === undefined) throw new JoinUsageError("--user needs the form NAME:PASSWORD");
   return { name, password };
@@ -73,7 +75,7 @@ function parseLine(
       replace = old;
     }
   }
-  return { endpoints, first, replace, isLearner, user: parseUser(cleanSetting(user)), rest };
+  return { endpoints, first, replace, isLearner, user: parseUser(user), rest };
 }
 
 /** @param args the arguments after `join`. Returns the exit code. */

@@ -91,7 +91,8 @@ export class JsonValues {
   /** Returns the position after the current object, or the end of the chunk. */
   #scan(chunk: Buffer, from: number): number {
     if (this.#depth === 0 && from < chunk.length && chunk[from] !== 0x7b) {
-      throw new JsonError("the request must be a JSON object, which begins with {");
+      const advice = (chunk[from] as number) >= 0xef ? "; save it as UTF-8 without a byte order mark" : "";
+      throw new JsonError(`the request must be a JSON object, which begins with {${advice}`);
     }
     for (let at = from; at < chunk.length; at++) {
       const byte = chunk[at] as number;
