@@ -124,7 +124,9 @@ export class JsonValues {
     this.#cuts = [];
     this.#items = 0;
     try {
-      if (ends.length === 1) return JSON.parse(bytes.toString()) as object;
+      // Quotation marks would also make a malformed number valid, or one in place of a name.
+      const rounded = JSON.parse(bytes.toString()) as object;
+      if (ends.length === 1) return rounded;
       return JSON.parse(ends.map((end, i) => bytes.toString("utf8", ends[i - 1] ?? 0, end)).join('"')) as object;
     } catch (error) {
       // Some messages quote the input, which may have a password.
