@@ -280,7 +280,7 @@ describe("snapshot restore", () => {
     }
   });
 
-  test("the plan for a backup with authentication says that only etcd can start with it", async () => {
+  test("the plan for a backup with authentication says that its users stay", async () => {
     const file = join(scratch.dataDir("etcd-3.6/single.data.tar.gz"), "member/snap/db");
     const args = ["snapshot", "restore", file, "--skip-hash-check", "--cluster", threeMembers];
     expect((await quorateutl(...args)).out).not.toContain("authentication");
@@ -293,7 +293,9 @@ describe("snapshot restore", () => {
     });
     backend.batch.put(backend.bucket(utf8Encode("auth")), utf8Encode("authEnabled"), Uint8Array.of(1));
     await backend.close();
-    expect((await quorateutl(...args)).out).toContain("members of Quorate refuse to start with it");
+    expect((await quorateutl(...args)).out).toContain(
+      "Authentication is enabled, with the users and passwords of the backup",
+    );
   });
 
   test("--skip-hash-check restores a copied database file", async () => {
