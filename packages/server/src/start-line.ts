@@ -85,7 +85,6 @@ export function startFields(config: ServerConfig, isInitialized: boolean): Recor
     "initial-cluster": isInitialized ? "" : config.initialCluster,
     "initial-cluster-state": config.initialClusterState,
     "initial-cluster-token": isInitialized ? "" : config.initialClusterToken,
-    "memory-limit": config.memoryLimitBytes,
     "quota-backend-bytes": Number.isFinite(config.quotaBackendBytes) ? config.quotaBackendBytes : -1,
     "max-request-bytes": config.maxRequestBytes,
     "max-concurrent-streams": Math.min(config.maxConcurrentStreams, concurrentStreamsMax),

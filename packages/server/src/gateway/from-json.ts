@@ -50,11 +50,11 @@ function writeValue(w: Writer, field: Field, value: unknown): void {
     const end = w.mark();
     writeFields(w, inner as Schema, value);
     w.uvarint(end - w.mark());
-  } else if (value === "" && isOptional && (type === "bytes" || type === "string")) return;
-  else if (type === "bytes") w.bytes(bytesOf(field, value));
-  else if (type === "string") {
-    if (typeof value !== "string") throw wrong(field, "a text");
-    w.bytes(Buffer.from(value));
+  } else if (type === "bytes" || type === "string") {
+    if (type === "string" && typeof value !== "string") throw wrong(field, "a text");
+    const bytes = type === "bytes" ? bytesOf(field, value) : Buffer.from(value as string);
+    if (bytes.length === 0 && isOptional) return;
+    w.bytes(bytes);
   } else {
     wireType = 0;
     if (type !== "bool") w.bigVarint(integerOf(field, type, value));
