@@ -79,6 +79,11 @@ describe("the configuration", () => {
     expect(message).toContain(text);
   });
 
+  test("the feature gates of etcd 3.7 are accepted", () => {
+    const gates = "--feature-gates=FastLeaseKeepAlive=false,PriorityRequest=true,InitialCorruptCheck=true";
+    expect(config([gates]).featureGates.InitialCorruptCheck).toBe(true);
+  });
+
   test("a flag without effect gives a warning", () => {
     const flags = (...args: string[]): unknown[] => {
       const command = load(args);

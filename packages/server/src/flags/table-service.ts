@@ -121,6 +121,9 @@ export const featureGates: ReadonlyMap<string, boolean> = new Map([
   ["SetMemberLocalAddr", false],
 ]);
 
+/** etcd 3.7 has added these. They are accepted without effect. */
+export const laterGates: ReadonlySet<string> = new Set(["FastLeaseKeepAlive", "PriorityRequest"]);
+
 /** Gates that switch all gates of a stage. */
 export const stageGates: ReadonlyMap<string, readonly string[]> = new Map([
   ["AllAlpha", [...featureGates.keys()].filter((name) => name !== "TxnModeWriteWithSharedBuffer")],

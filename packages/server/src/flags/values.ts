@@ -4,7 +4,7 @@ import type { FlagDefinition } from "./definition.ts";
 import { goQuote, integerValue, parseBool, parseDurationMs, ValueError } from "./go-values.ts";
 import type { Notice } from "./outcome.ts";
 import { fileSettings, findSetting, serverFlags } from "./table.ts";
-import { featureGates, stageGates } from "./table-service.ts";
+import { featureGates, laterGates, stageGates } from "./table-service.ts";
 import { meantText, typingNotices } from "./typed-value.ts";
 import { type MemberUrl, parseMemberUrls } from "./urls.ts";
 
@@ -47,7 +47,8 @@ export function parseGates(text: string): Gates {
   for (const pair of settingItems(text)) {
     const equals = pair.indexOf("=");
     const name = (equals < 0 ? pair : pair.slice(0, equals)).trim();
-    if (!featureGates.has(name) && !stageGates.has(name)) throw new ValueError(`unrecognized feature gate: ${name}`);
+    if (![featureGates, stageGates, laterGates].some((known) => known.has(name)))
+      throw new ValueError(`unrecognized feature gate: ${name}`);
     if (equals < 0) throw new ValueError(`missing bool value for ${name}`);
     const word = pair.slice(equals + 1).trim();
     const value = parseBool(word);
