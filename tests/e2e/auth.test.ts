@@ -7,6 +7,7 @@ import { Client, type Member, Mutex, Session } from "@quorate/client";
 import { Certificates } from "@quorate/platform/testing";
 import { afterEach, expect, test } from "vitest";
 import {
+  ownBinary,
   pause,
   planDevCluster,
   Scope,
