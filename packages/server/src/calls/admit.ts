@@ -7,7 +7,7 @@ import type { CallContext } from "./context.ts";
 const claimedNameMax = 100;
 
 /**
- * Each call of a client passes this function before its handler runs, whatever its transport.
+ * Checks a call before its handler runs. The routes use this function for all calls, over gRPC and over JSON.
  *
  * @returns the user of the call.
  * @throws KvError if the call is refused.
