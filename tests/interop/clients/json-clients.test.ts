@@ -56,6 +56,8 @@ interface Node {
   /** The role of a running PostgreSQL. */
   role(): Promise<string | undefined>;
   sql(text: string): Promise<string>;
+  /** Starts another Patroni for the same PostgreSQL. */
+  again(): Node;
 }
 
 async function startNode(name: string, endpoints: readonly string[]): Promise<Node> {
@@ -94,11 +96,15 @@ async function startNode(name: string, endpoints: readonly string[]): Promise<No
     "patroni.yml",
   ];
   chmodSync(dir, 0o777);
-  const started = scope.spawn({ name, command, args, cwd: dir, env: { HOME: dir } });
-  // Only Patroni stops its PostgreSQL.
-  scope.defer(async () => void (await started.stop(30_000)));
-  return {
-    process: started,
+  const spawn = (): Program => {
+    const started = scope.spawn({ name, command, args, cwd: dir, env: { HOME: dir } });
+    // Only Patroni stops its PostgreSQL.
+    scope.defer(async () => void (await started.stop(30_000)));
+    return started;
+  };
+  const node: Node = {
+    process: spawn(),
+    again: () => ({ ...node, process: spawn() }),
     role: async () => {
       const { state, role } = (await (await fetch(`http://${api}/patroni`)).json()) as Record<string, string>;
       return state === "running" ? role?.replace("master", "primary") : undefined;
@@ -118,6 +124,7 @@ async function startNode(name: string, endpoints: readonly string[]): Promise<No
         ])
       ).stdout.trim(),
   };
+  return node;
 }
 
 const becomes = (node: Node, role: string): Promise<unknown> =>
@@ -140,18 +147,27 @@ test.skipIf(patroni === undefined)(
 
     const status = await clientAs(scope, cluster.endpoints, root).clusterStatus();
     const leader = status.members.find(({ id }) => id === status.leader)?.name;
-    await cluster.members.find(({ name }) => name === leader)?.kill();
+    const failed = cluster.members.find(({ name }) => name === leader);
+    await failed?.kill();
     const loops = (): number => first.process.output.split("the leader with the lock").length;
     const before = loops();
     await waitFor("Patroni to renew its lock", () => loops() > before + 3, { timeoutMs: 30_000 });
     expect(await first.sql("create table t as select 42 as answer")).toBe("SELECT 1");
     await waitFor("the replication", async () => (await second.sql("select answer from t")) === "42");
 
-    // A frozen Patroni releases nothing, so its lease must end.
-    first.process.signal("SIGSTOP");
-    await becomes(second, "primary").finally(() => first.process.signal("SIGCONT"));
+    // Patroni does not start unless the member that it picks runs.
+    failed?.start();
+    await failed?.ready();
+
+    // A killed Patroni releases nothing, so its lease must end. A paused one would be no fair test: when version 3.0
+    // continues, it may overwrite the key of the new leader without a comparison.
+    first.process.signal("SIGKILL");
+    let restarted = first;
+    await becomes(second, "primary").finally(() => {
+      restarted = first.again();
+    });
     expect(await second.sql("update t set answer = 43")).toBe("UPDATE 1");
-    await becomes(first, "replica");
+    await becomes(restarted, "replica");
   },
   180_000,
 );
