@@ -22,7 +22,7 @@ for (const layer of layers) {
 below.raft = ["base"]; // The Raft algorithm needs nothing else.
 below.calls = ["base", "api"]; // Knows no transport and no member.
 below.grpc = ["base"]; // Knows nothing about etcd.
-below.client = ["base", "api", "grpc"]; // Users install it without the server.
+below.client = ["base", "api", "grpc", "platform"]; // Users install it without the server.
 below.proxy = ["base", "api", "platform", "calls", "grpc", "client"]; // Knows no member, only etcd's API.
 below.history = ["base"]; // Checks recordings of any etcd.
 below.sim.push("history");
@@ -32,8 +32,9 @@ below.crash.push("sim"); // For the model of the store.
 const core = "^packages/(base|api|raft|mvcc|state|wal|backend|watch|member)/";
 /** Files for tests and benchmarks only. */
 const testCode = "\\.(test|bench)\\.ts$|/(testing|conformance|test|testdata|fixtures)/";
-/** Files that other packages may import: index.ts, helpers for tests, and the version of the server. */
-const entryPoints = "^packages/([^/]+/(src/index\\.ts|(src/)?(testing|conformance)/.*)|server/src/flags/version\\.ts)$";
+/** Files that other packages may import: index.ts, helpers for tests, and the other entries in a package.json. */
+const entryPoints =
+  "^packages/([^/]+/(src/index\\.ts|(src/)?(testing|conformance)/.*)|server/src/flags/version\\.ts|cli/src/library/[^/]+/index\\.ts|api/src/protocol\\.ts|platform/src/tls/pem\\.ts|client/src/typed/input\\.ts)$";
 
 /** @type {import("dependency-cruiser").IConfiguration} */
 module.exports = {

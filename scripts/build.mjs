@@ -1,16 +1,16 @@
 // Bundles the commands: packages/cli/src/bin/X.ts becomes packages/cli/dist/X.mjs, which packages/cli/bin/X.mjs starts.
-// Modules imported with `await import(…)` are loaded only when needed. This takes a tenth of a second, so it runs
+// Modules imported with `await import(…)` are loaded only when needed. This takes less than a second, so it runs
 // before every start.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { bundleCommands } from "./lib/bundle.mjs";
+import { bundleCommands, bundleLibraries, bundleThread, nextToBundle } from "./lib/bundle.mjs";
 import { root, since } from "./lib/run.mjs";
 
 export const commands = ["quorate", "quoratectl", "quorateutl"];
 
 /**
- * Builds every command whose source exists, and the client.
+ * Builds every command whose source exists, the client, and the libraries `quorate/testing` and `quorate/embed`.
  *
  * @param {{ quiet: boolean, forPacking?: boolean }} options quiet: print only changed commands. forPacking: leave no
  * files of earlier builds.
@@ -28,9 +28,22 @@ export async function buildAll({ quiet, forPacking = false }) {
   try {
     const keepOldMs = forPacking ? 0 : undefined;
     const client = { index: "packages/client/src/index.ts", testing: "packages/client/src/testing/index.ts" };
+    const library = "packages/cli/src/library";
+    const libraries = { testing: `${library}/test-cluster/index.ts`, embed: `${library}/embed/index.ts` };
+    const dist = join(root, "packages/cli/dist");
     const [built] = await Promise.all([
-      bundleCommands(entries, join(root, "packages/cli/dist"), [], keepOldMs),
-      bundleCommands(client, join(root, "packages/client/dist"), [], keepOldMs),
+      bundleCommands(entries, dist, [], keepOldMs),
+      bundleThread(`${library}/thread-main.ts`, dist),
+      bundleLibraries(libraries, dist, "esm"),
+      bundleLibraries(libraries, dist, "cjs"),
+      // For Jest, which cannot load an ES module.
+      bundleLibraries(client, join(root, "packages/client/dist"), "cjs"),
+      bundleCommands(
+        { ...client, protocol: "packages/client/src/protocol.ts" },
+        join(root, "packages/client/dist"),
+        [nextToBundle(/^\.\/protocol\.ts$/, "./protocol.mjs")],
+        keepOldMs,
+      ),
     ]);
     for (const { name, bytes, changed } of built) {
       const state = changed ? "built" : "is current";

@@ -1,4 +1,4 @@
-// npm run check-history FILE: checks recorded requests of etcd clients (docs/history-format.md) for linearizability.
+// npm run check-history FILE: checks recorded requests of etcd clients (history/src/json-lines.ts) for linearizability.
 //
 // The last line is the result: `FILE: 12,345 operations, linearizable`, or the lines of a few operations that
 // contradict each other. The exit code is 0 for a linearizable history, 1 for another, and 2 for an invalid file.

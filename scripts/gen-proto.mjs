@@ -236,22 +236,12 @@ function writeField(f) {
     lines.push(`    w.uvarint(${tag});`, "  }", "}");
     return lines;
   }
-  let condition;
-  if (f.message || f.oneof || f.nullable) condition = `${at} !== undefined`;
-  else if (f.always) condition = undefined;
-  else if (f.brand) condition = `${at} !== undefined && ${at} !== 0n`;
-  else
-    switch (scalarType(f)) {
-      case "boolean":
-        condition = `${at} === true`;
-        break;
-      case "string":
-      case "Uint8Array":
-        condition = `${at} !== undefined && ${at}.length > 0`;
-        break;
-      default:
-        condition = `${at} !== undefined && ${at} !== 0`;
-    }
+  const isOptional = f.message || f.oneof || f.nullable;
+  if (!isOptional && !f.always) {
+    const kind = f.brand ? "big" : { boolean: "bool", Uint8Array: "bytes" }[scalarType(f)];
+    return [`w.${kind ?? scalarType(f)}Field(${tag}, ${at});`];
+  }
+  const condition = isOptional ? `${at} !== undefined` : undefined;
   const value = f.always ? `${at} ?? ${defaultOf(f)}` : at;
   lines.push(condition ? `if (${condition}) {` : "{");
   for (const l of writeValue(f, value)) lines.push(`  ${l}`);
@@ -348,6 +338,40 @@ function isRecursive(type) {
   return inside.has(type);
 }
 
+/** Messages that a busy client or member handles all the time, or that can be large. They get code of their own. */
+const frequent =
+  /^(ResponseHeader|(Range|Put|DeleteRange|Txn|Watch|LeaseKeepAlive)Re|RequestOp|ResponseOp|Compare$|LeaseStatus|LeaseCheckpoint)/;
+
+/** Tells whether a message is left to the codec in `field-table.ts`. */
+function usesTable(type) {
+  const fields = type.fieldsArray.map((f) => fieldInfo(type, f));
+  const isPlain = (f) => !f.map && !f.oneof && !f.raw && !(f.repeated && wireTypeOf(f) === 0);
+  const isRare = ["rpc", "quorate", "health"].includes(fileOf(type)) && !frequent.test(type.name);
+  return isRare && fields.every(isPlain) && !isRecursive(type);
+}
+
+function generateByTable(type, fields) {
+  const n = type.name;
+  const table = `fieldsOf${n}`;
+  const typeOf = ({ message, ...f }) => {
+    if (message === undefined) return `"${/^r\.(\w+)/.exec(readValue(f))[1]}"`;
+    const isNear = fileOf(message) === fileOf(type) && usesTable(message);
+    return isNear ? `() => fieldsOf${message.name}` : `[read${message.name}, write${message.name}]`;
+  };
+  const define = (signature, body) => [`export function ${signature} {`, `  ${body};`, "}", ""];
+  return [
+    `const ${table}: FieldTable = [`,
+    ...fields.map((f) => `  [${f.id}, "${f.name}", ${typeOf(f)}${f.repeated ? ", true" : ""}],`),
+    "];",
+    "",
+    ...define(`new${n}(): ${n}`, `return newByTable(${table})`),
+    ...define(`write${n}(w: Writer, m: Partial<${n}>): void`, `writeByTable(${table}, w, m)`),
+    ...define(`encode${n}(m: Partial<${n}>): Uint8Array`, `return encodeByTable(${table}, m)`),
+    ...define(`read${n}(r: Reader, end: number): ${n}`, `return readByTable(${table}, r, end)`),
+    ...define(`decode${n}(bytes: Uint8Array): ${n}`, `return decodeByTable(${table}, bytes)`),
+  ];
+}
+
 function generateMessage(type) {
   const fields = type.fieldsArray.map((f) => fieldInfo(type, f)).sort((a, b) => a.id - b.id);
   const n = type.name;
@@ -355,6 +379,7 @@ function generateMessage(type) {
   out.push(`/** \`${type.fullName.slice(1)}\` */`, `export interface ${n} {`);
   for (const f of fields) out.push(`  ${f.name}: ${tsType(f)};`);
   out.push("}", "");
+  if (usesTable(type)) return [...out, ...generateByTable(type, fields)];
   out.push(`/** Returns a \`${n}\` with every field at its default. */`);
   out.push(`export function new${n}(): ${n} {`);
   out.push(fields.length === 0 ? "  return {};" : "  return {");
@@ -540,6 +565,10 @@ export function generate() {
     const wire = ["numbersMax", "type Reader", "startReader", "startWriter", "type Writer"].filter((n) =>
       new RegExp(`\\b${n.replace("type ", "")}\\b`).test(text),
     );
+    if (text.includes("FieldTable")) {
+      const names = ["decode", "encode", "new", "read", "write"].map((verb) => `${verb}ByTable`);
+      head.push(`import { ${names.join(", ")}, type FieldTable } from "../field-table.ts";`);
+    }
     if (wire.length > 0) head.push(`import { ${wire.join(", ")} } from "../wire.ts";`);
     for (const other of files) {
       if (other === file) continue;

@@ -109,6 +109,47 @@ export async function bundleCommands(entries, outdir, plugins = [], keepOldMs = 
   });
 }
 
+/**
+ * Returns a plugin that leaves an import to a file next to the bundle.
+ *
+ * @param {RegExp} filter
+ * @param {string} path
+ * @returns {import("esbuild").Plugin}
+ */
+export const nextToBundle = (filter, path) => ({
+  name: "next-to-bundle",
+  setup: (build) => build.onResolve({ filter }, () => ({ path, external: true })),
+});
+
+const threadSource = nextToBundle(/\/thread-source\.cjs$/, "./thread-source.cjs");
+
+/**
+ * Bundles libraries into one file each, without chunks.
+ *
+ * @param {Readonly<Record<string, string>>} entries source by name
+ * @param {string} outdir
+ * @param {"esm" | "cjs"} format
+ */
+export async function bundleLibraries(entries, outdir, format) {
+  const outExtension = { ".js": format === "esm" ? ".mjs" : ".cjs" };
+  const options = { ...common, entryPoints: entries, outdir, format, outExtension, sourcemap: false };
+  (await esbuild({ ...options, plugins: [threadSource] })).outputFiles.forEach(replace);
+}
+
+/**
+ * Bundles the main module of a thread into `thread-source.cjs`, which exports it as a text for `new Worker`.
+ *
+ * @param {string} entry
+ * @param {string} outdir
+ */
+export async function bundleThread(entry, outdir) {
+  const options = { ...common, entryPoints: [entry], format: "cjs", sourcemap: false, minifyWhitespace: true };
+  // With lines, a stack trace does not print the whole text.
+  const { outputFiles } = await esbuild({ ...options, lineLimit: 200, external: wsAddons });
+  const text = JSON.stringify(`${outputFiles[0]?.text}//# sourceURL=quorate-thread\n`);
+  replace({ path: join(outdir, "thread-source.cjs"), contents: Buffer.from(`module.exports = ${text};\n`) });
+}
+
 /** Returns the files that a command loads at its start, with paths relative to the root. */
 function loadedAtStart(outputs, entry) {
   const loaded = new Set();

@@ -1,14 +1,17 @@
-/** Writes the type declarations of the packed client. Its users have no other package, so they include what it imports. */
+/** Writes the type declarations of a packed package. Its users need no other one, so they include what it imports. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve, sep } from "node:path";
 import ts from "typescript";
 
+/** What the types need, whichever target a project has. */
+const libraries = '/// <reference lib="es2022" />\n/// <reference lib="esnext.disposable" />\n';
+
 /** Returns the source file that an import names. Users need not have any other types, not even those of Node. */
 function sourceOf(specifier: string, importer: string, packages: string): string {
   if (specifier.startsWith(".")) return resolve(dirname(importer), specifier);
-  const name = /^@quorate\/([a-z]+)$/.exec(specifier)?.[1];
-  if (name === undefined) throw new Error(`${importer}: the types of the client must not need ${specifier}`);
-  return join(packages, name, "src/index.ts");
+  const [, name, file = "index"] = /^@quorate\/([a-z]+)(?:\/([a-z]+))?$/.exec(specifier) ?? [];
+  if (name === undefined) throw new Error(`${importer}: the packed types must not need ${specifier}`);
+  return join(packages, name, `src/${file}.ts`);
 }
 
 function declarationOf(source: string): string {
@@ -20,7 +23,16 @@ function declarationOf(source: string): string {
   const [problem] = diagnostics;
   if (problem !== undefined)
     throw new Error(`${source}: ${ts.flattenDiagnosticMessageText(problem.messageText, "\n")}`);
-  return outputText;
+  return (
+    outputText
+      // Without the mark of private fields, the copies of a class in two packages have the same type.
+      .replaceAll(/^ *#private;\n/gm, "")
+      .replaceAll(/^import ".*";\n/gm, "")
+      // One file at a time, the compiler declares a method with a symbol as its name a second time, as a property.
+      .replaceAll(/^ *(\[Symbol\.\w+\]): .*\n/gm, (line, name: string) => (outputText.includes(`${name}(`) ? "" : line))
+      // Before TypeScript 5.6, this type has one parameter.
+      .replaceAll(/(AsyncIterableIterator<\w+), undefined>/g, "$1>")
+  );
 }
 
 /**
@@ -42,6 +54,8 @@ export function writeDeclarations(entries: readonly string[], packages: string, 
     }
     const target = join(outdir, relative(packages, source)).replace(/\.ts$/, ".d.ts");
     mkdirSync(dirname(target), { recursive: true });
-    writeFileSync(target, text);
+    writeFileSync(target, entries.includes(source) ? libraries + text : text);
   }
+  // ES modules can import the types of CommonJS, but with older settings not the other way round.
+  writeFileSync(join(outdir, "package.json"), '{ "type": "commonjs" }\n');
 }

@@ -12,6 +12,12 @@ function completeClient(root: string): void {
   copyFileSync(join(root, "docs/client.md"), join(client, "README.md"));
 }
 
+function completeServer(root: string): void {
+  const entries = ["test-cluster", "embed"].map((name) => join(root, `packages/cli/src/library/${name}/index.ts`));
+  writeDeclarations(entries, join(root, "packages"), join(root, "packages/cli/dist/types"));
+  removeGlobalLink(root, process.env);
+}
+
 const [root = ".", which] = process.argv.slice(2);
 if (which === "client") completeClient(root);
-else removeGlobalLink(root, process.env);
+else completeServer(root);

@@ -10,6 +10,7 @@ import { checkAnswers } from "./answers.ts";
 import { runBackup } from "./backup.ts";
 import { runCosts } from "./costs.ts";
 import { runGrowth } from "./growth.ts";
+import { runLibrary } from "./library.ts";
 import {
   type Load,
   type LoadResult,
@@ -56,6 +57,9 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   if (values["access"] === true)
     return () =>
       runAccess({ rounds: Number(values["rounds"] ?? 5), requests: values["quick"] === true ? 3000 : 10_000 });
+  if (values["library"] === true)
+    return () =>
+      runLibrary({ rounds: Number(values["rounds"] ?? 5), requests: values["quick"] === true ? 2000 : 10_000 });
   if (values["proxy"] === true) return () => runProxies(readProxyOptions(values));
   if (values["costs"] === true) return () => runCosts(readCostOptions(values));
   if (values["growth"] === true) return () => runGrowth(readGrowthOptions(values));

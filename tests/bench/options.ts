@@ -47,6 +47,7 @@ export function readValues(): Values {
       backup: { type: "boolean", default: false },
       replace: { type: "boolean", default: false },
       access: { type: "boolean", default: false },
+      library: { type: "boolean", default: false },
       proxy: { type: "boolean", default: false },
       costs: { type: "boolean", default: false },
       growth: { type: "boolean", default: false },

@@ -2,6 +2,7 @@
  * The table of expected errors: code, gRPC status, and etcd's exact text. Clients compare these texts, so never change
  * them. Explanations belong into `KvError.explanation`.
  */
+import type { WriteOutcome } from "@quorate/base";
 import { specificReasons, toUpperSnake, type UpperSnake } from "./reasons.ts";
 
 /** gRPC status codes. */
@@ -148,6 +149,8 @@ export class KvError extends Error {
   /** The cause, for scripts. A newer server may send a reason that this version does not list. */
   readonly reason: RefusalReason;
   readonly details: RefusalDetails;
+  /** Set for the writes of a client from `connect()`. */
+  declare readonly outcome?: WriteOutcome;
 
   constructor(code: KvErrorCode, options: Explained & { readonly cause?: unknown } = {}) {
     const [status, text] = errorTable[code];

@@ -2,8 +2,9 @@ import { utf8Encode } from "@quorate/base";
 import { expect, test } from "vitest";
 import { ctlAdvice, keyArguments } from "./advice.ts";
 import { errorTable, KvError, type KvErrorCode } from "./errors.ts";
-import { ownUserAgent, refusalDetails } from "./refusal-details.ts";
+import { refusalDetails } from "./refusal-details.ts";
 import { decodeStatusDetails } from "./status-details.ts";
+import { ownUserAgent } from "./user-agent.ts";
 
 function sent(error: KvError, userAgent = ownUserAgent): Uint8Array {
   return refusalDetails(userAgent, error.status, error)?.statusDetails ?? new Uint8Array();

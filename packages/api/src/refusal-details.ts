@@ -3,13 +3,6 @@ import type { Explained, KvError } from "./errors.ts";
 import { defaultExplanations } from "./explanations.ts";
 import { encodeStatusDetails } from "./status-details.ts";
 
-/** The `user-agent` of Quorate's client. A server may end its calls shortly before their deadline, to explain why. */
-export const ownUserAgent = "quorate-client";
-
-export function isOwnClient(userAgent: string | undefined): boolean {
-  return userAgent === ownUserAgent;
-}
-
 /** Encoded default explanations, because some of these errors are frequent. */
 const encodedDefaults: Map<string, Uint8Array> = new Map();
 

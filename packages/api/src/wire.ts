@@ -137,6 +137,34 @@ export class Writer {
   string(value: string): void {
     this.bytes(utf8Encode(value));
   }
+
+  // Each of these writes a value with its tag, unless it is missing or the default.
+
+  numberField(tag: number, value: number | undefined): void {
+    if (value === undefined || value === 0) return;
+    this.varint(value);
+    this.uvarint(tag);
+  }
+
+  bigField(tag: number, value: bigint | undefined): void {
+    if (value === undefined || value === 0n) return;
+    this.bigVarint(value);
+    this.uvarint(tag);
+  }
+
+  boolField(tag: number, value: boolean | undefined): void {
+    if (value === true) this.numberField(tag, 1);
+  }
+
+  bytesField(tag: number, value: Uint8Array | undefined): void {
+    if (value === undefined || !(value.length > 0)) return;
+    this.bytes(value);
+    this.uvarint(tag);
+  }
+
+  stringField(tag: number, value: string | undefined): void {
+    if (value !== undefined && value.length > 0) this.bytesField(tag, utf8Encode(value));
+  }
 }
 
 const writerKeepBytesMax = 4 * 1024 * 1024;

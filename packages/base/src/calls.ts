@@ -18,7 +18,7 @@ export interface Call {
   /** The deadline, comparable with `nowMs()` of the server's clock. Undefined if the call has none. */
   readonly deadlineMs: number | undefined;
   /** `commonName` is that of a verified client certificate. */
-  readonly peer: { readonly address: string; readonly commonName?: string | undefined };
+  readonly peer: { readonly address: string; readonly port?: number; readonly commonName?: string | undefined };
   /** True if the client no longer waits for the response. Responding then has no effect. */
   readonly cancelled: boolean;
   /**

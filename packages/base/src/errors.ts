@@ -30,9 +30,14 @@ export class InvariantError extends Error {
   }
 }
 
+/** What a failed write has done. */
+export type WriteOutcome = "not-applied" | "unknown" | "applied";
+
 /** The caller gave up before the operation had ended. */
 export class AbortError extends Error {
   override readonly name = "AbortError";
+  /** Set for the writes of a client from `connect()`. */
+  declare readonly outcome?: WriteOutcome;
 
   constructor(message = "the operation was aborted", options?: { readonly cause?: unknown }) {
     super(message, options);

@@ -3,16 +3,14 @@
  * Counters (term, index, revision, version) are safe integers. Decoders check them.
  */
 
-declare const brand: unique symbol;
-
 /** Unsigned 64 bits. 0 means "no member". */
-export type MemberId = bigint & { readonly [brand]: "member" };
+export type MemberId = bigint & { readonly idKind: "member" };
 /** Unsigned 64 bits. */
-export type ClusterId = bigint & { readonly [brand]: "cluster" };
+export type ClusterId = bigint & { readonly idKind: "cluster" };
 /** Signed 64 bits. 0 means "no lease". */
-export type LeaseId = bigint & { readonly [brand]: "lease" };
+export type LeaseId = bigint & { readonly idKind: "lease" };
 /** The ID of a proposal, unsigned 64 bits. */
-export type RequestId = bigint & { readonly [brand]: "request" };
+export type RequestId = bigint & { readonly idKind: "request" };
 
 /** A Raft term. 0 before the first election. */
 export type Term = number;

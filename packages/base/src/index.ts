@@ -26,3 +26,4 @@ export * from "./sparse-bytes.ts";
 export * from "./integer-map.ts";
 export * from "./id-map.ts";
 export * from "./secrets.ts";
+export { MemoryDisk } from "./memory-disk.ts";

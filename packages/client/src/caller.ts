@@ -1,16 +1,20 @@
 /** Sends calls to one endpoint after the other until one answers. */
-import { type Explained, KvError, ProtoError, Status } from "@quorate/api";
+import { AuthMethods, type Explained, KvError, ProtoError, Status } from "@quorate/api";
 import type { ResponseMemory } from "@quorate/base";
+import { ClusterGuard, type GuardOwner } from "./cluster-guard.ts";
 import { type Connection, Connections } from "./connections.ts";
 import { connectWith, UnaryTransport } from "./custom-connect.ts";
 import { type Endpoint, parseEndpoint } from "./endpoint.ts";
-import { ClientError, closedError, codeOfMessage, toError } from "./errors.ts";
+import { ClientError, closedError, codeOfMessage, deadlineError, toError } from "./errors.ts";
 import { grpcConnect, limitsDefault } from "./grpc-transport.ts";
+import { GuardedTransport } from "./guarded-transport.ts";
+import { within } from "./limits.ts";
 import { isStaleToken, Login, type User } from "./login.ts";
 import { MemberList } from "./member-list.ts";
-import { givesUp, mayRepeat, mayResume, type Repeat } from "./repeating.ts";
-import { expectManyListeners, firstOf, throwIfAborted } from "./signals.ts";
+import { foundNoLeader, givesUp, mayRepeat, mayResume, type Repeat } from "./repeating.ts";
+import { expectManyListeners, firstOf, throwIfAborted, unlessAborted } from "./signals.ts";
 import { SilenceMonitor } from "./silence-monitor.ts";
+import { globalTime, realTime, sleep, type Time } from "./time.ts";
 import type {
   CallOptions,
   Connect,
@@ -32,6 +36,11 @@ export interface CallerOptions {
   readonly followMembers?: boolean;
   /** Called with the client addresses of all members when the client learns them, and after each change. */
   readonly onMembers?: (addresses: readonly string[]) => void;
+  /**
+   * Asks each new connection for its cluster, and never uses an endpoint of another one. With `true`, the cluster is
+   * the one that most endpoints belong to. Default: false.
+   */
+  readonly oneCluster?: boolean | bigint;
   /** Default: `grpcConnect`. */
   readonly connect?: Connect;
   readonly tls?: TlsOptions | undefined;
@@ -76,7 +85,7 @@ export interface CallerRequest extends RequestOptions {
    * this time when members refuse them.
    */
   readonly searchMs?: number | undefined;
-  /** Repeats a read after "no leader" although its metadata requires a leader. */
+  /** Repeats the call after "no leader" although its metadata requires a leader. No member has proposed it then. */
   readonly waitsForLeader?: boolean | undefined;
   /** The call concerns the member that receives it. It is sent only to addresses from the user. */
   readonly isForOneMember?: boolean | undefined;
@@ -119,8 +128,6 @@ const requestBytesMaxDefault = 2 * 1024 * 1024;
 const timeoutMsDefault = 5000;
 /** Timeout of `ask`. */
 const askTimeoutMs = 2000;
-/** The text for every exceeded deadline, whether the client or the server noticed it. */
-const deadlineExceededText = "context deadline exceeded";
 const pauseMsMin = 25;
 const pauseMsMax = 400;
 
@@ -131,19 +138,6 @@ const isClosedByServer = ({ message }: Failure): boolean => /closed|reset|EPIPE/
 
 const isLeaderField = ([name, value]: Fields[number]): boolean =>
   name === requireLeader[0] && value === requireLeader[1];
-
-function sleep(ms: number, signal?: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const finish = (): void => {
-      clearTimeout(timer);
-      signal?.removeEventListener("abort", finish);
-      resolve();
-    };
-    const timer = setTimeout(finish, ms);
-    signal?.addEventListener("abort", finish, { once: true });
-    if (signal?.aborted === true) finish();
-  });
-}
 
 const streamEnded: Failure = {
   ok: false,
@@ -171,6 +165,8 @@ interface Attempt {
 
 /** Sends calls. Starts with the first endpoint, and changes to the next one after a failure. */
 export class Caller {
+  readonly time: Time;
+  readonly #guard: ClusterGuard | undefined;
   readonly #options: CallerOptions;
   readonly #connections: Connections;
   readonly #connectWith: ReturnType<typeof connectWith>;
@@ -183,24 +179,33 @@ export class Caller {
 
   constructor(options: CallerOptions) {
     this.#options = options;
-    const { user } = options;
-    this.#login = user && new Login(user, (path, message) => this.#ask(path, message, "read", {}));
+    const { user, nowMs, connect = grpcConnect, oneCluster = false } = options;
+    const time = connect === grpcConnect ? realTime : globalTime;
+    this.time = nowMs === undefined ? time : { ...time, nowMs };
+    // Otherwise a member that is cut off would keep the login waiting.
+    const login: CallerRequest = oneCluster === false ? {} : { metadata: [requireLeader], waitsForLeader: true };
+    this.#login = user && new Login(user, (path, message) => this.#ask(path, message, "read", login));
     const tls = options.tls !== undefined;
     const given = options.endpoints.map((text) => parseEndpoint(text, tls));
-    this.#connectWith = connectWith(options.connect ?? grpcConnect);
+    this.#connectWith = connectWith(connect);
+    if (oneCluster !== false) {
+      const owner: GuardOwner = {
+        time,
+        closing: this.closing,
+        given,
+        learnt: () => this.#members?.addresses ?? [],
+        connect: (endpoint) => this.#open(endpoint, {}, () => undefined),
+      };
+      this.#guard = new ClusterGuard(owner, oneCluster === true ? undefined : oneCluster);
+    }
     this.#connections = new Connections(given, (connection) => this.#connect(connection));
     if (options.followMembers !== false) {
-      this.#members = new MemberList(
-        this.#connections,
-        () => this.#metadata([]),
-        () => this.nowMs(),
-        options.onMembers,
-      );
+      this.#members = new MemberList(this.#connections, () => this.#metadata([]), this.time, options.onMembers);
     }
     expectManyListeners(this.closing);
     this.#silence = new SilenceMonitor(this.#connections, {
       closing: this.closing,
-      nowMs: () => this.nowMs(),
+      time: this.time,
       hasOthers: () => this.#connections.all.length > 1 || this.#members?.hasSeveral === true,
       search: () => void this.findMembers().catch(() => undefined),
     });
@@ -240,6 +245,18 @@ export class Caller {
   }
 
   #transportTo(endpoint: Endpoint, more: Partial<ConnectionLimits>, onLost: () => void): StreamTransport {
+    const guard = this.#guard;
+    if (guard === undefined) return this.#open(endpoint, more, onLost);
+    const options = { guard, endpoint, time: this.time, isForStatus: more.isForStatus === true };
+    return new GuardedTransport(options, (forget) =>
+      this.#open(endpoint, more, () => {
+        forget();
+        onLost();
+      }),
+    );
+  }
+
+  #open(endpoint: Endpoint, more: Partial<ConnectionLimits>, onLost: () => void): StreamTransport {
     const tls = endpoint.tls ? (this.#options.tls ?? {}) : undefined;
     const {
       dialTimeoutMs = limitsDefault.dialTimeoutMs,
@@ -290,15 +307,20 @@ export class Caller {
   async pause(ms: number, signal?: AbortSignal): Promise<void> {
     const end = firstOf(this.#closing.signal, signal);
     try {
-      await (this.#options.pause ?? sleep)(ms, end.signal);
+      await (this.#options.pause?.(ms, end.signal) ?? sleep(this.time, ms, end.signal));
     } finally {
       end.release();
     }
   }
 
+  /** Pauses for half of `ms` or more, so that many clients do not repeat their calls together. */
+  backOff(ms: number, signal?: AbortSignal): Promise<void> {
+    return this.pause(this.#options.pause === undefined ? ms * (1 - Math.random() / 2) : ms, signal);
+  }
+
   /** Returns monotonic milliseconds. */
   nowMs(): number {
-    return this.#options.nowMs?.() ?? performance.now();
+    return this.time.nowMs();
   }
 
   /** If true, call `logIn` before opening a stream, because a stream cannot renew its token. */
@@ -409,15 +431,26 @@ export class Caller {
   async call(path: string, message: Uint8Array, repeat: Repeat, request: CallerRequest = {}): Promise<Uint8Array> {
     const login = this.#login;
     if (login === undefined) return this.#ask(path, message, repeat, request);
-    if (login.fields === undefined) await login.renew();
+    const { timeoutMs = this.timeoutMs } = request;
+    const deadlineMs = this.nowMs() + timeoutMs;
+    const rest = (): CallerRequest => ({ ...request, timeoutMs: deadlineMs - this.nowMs() });
+    const isNew = login.fields === undefined;
+    if (isNew) await this.#logInFor(request);
     const { fields } = login;
     try {
-      return await this.#ask(path, message, repeat, request);
+      return await this.#ask(path, message, repeat, isNew ? rest() : request);
     } catch (error) {
       if (!isStaleToken(error)) throw error;
     }
-    if (login.fields === fields) await login.renew();
-    return this.#ask(path, message, repeat, request);
+    if (login.fields === fields) await this.#logInFor(rest());
+    return this.#ask(path, message, repeat, rest());
+  }
+
+  /** Other calls share the login, so it goes on when this one ends. */
+  #logInFor({ signal, timeoutMs = this.timeoutMs }: RequestOptions): Promise<void> {
+    // The error of the login tells more than a deadline at the same time.
+    const limits = { signal, timeoutMs: timeoutMs < this.timeoutMs ? timeoutMs : undefined };
+    return within(this, limits, (end) => unlessAborted(this.logIn(), end));
   }
 
   /**
@@ -477,7 +510,9 @@ export class Caller {
     const timeoutMs = request.timeoutMs ?? this.#options.timeoutMs ?? timeoutMsDefault;
     const startedMs = first?.startedMs ?? this.nowMs();
     const deadlineMs = startedMs + timeoutMs;
-    const metadata = this.#metadata(request.metadata ?? []);
+    // etcd 3.4 refuses a login that carries an expired token.
+    const isOwnLogin = path === AuthMethods.authenticate && this.#login !== undefined;
+    const metadata = this.#metadata(request.metadata ?? []).filter(([name]) => !isOwnLogin || name !== "token");
     const given = request.isForOneMember === true ? this.#connections.given() : undefined;
     let pauseMs = pauseMsMin;
     /** Explains the deadline: the last error, or the last one that named missing members. */
@@ -493,10 +528,7 @@ export class Caller {
       if (chosen === undefined) throw new ClientError(Status.unavailable, "no endpoints", "");
       const leftMs = deadlineMs - this.nowMs();
       if (made === undefined && leftMs <= 0) {
-        throw (
-          leaderless ??
-          new ClientError(Status.deadlineExceeded, deadlineExceededText, chosen.endpoint.text, why.explanation, why)
-        );
+        throw leaderless ?? deadlineError(chosen.endpoint.text, why);
       }
       const options = { metadata, timeoutMs: leftMs, signal, isRead: repeat === "read" };
       const mayMove = options.isRead && given === undefined;
@@ -510,7 +542,7 @@ export class Caller {
       const code = codeOfMessage(outcome.message);
       const isWaiting = request.mayWait === true && this.#members?.isAnswering(connection) === true;
       const isLate = outcome.status === Status.deadlineExceeded && !isWaiting;
-      const isRepeatable = mayRepeat(outcome, repeat);
+      const isRepeatable = mayRepeat(outcome, repeat) || (request.waitsForLeader === true && foundNoLeader(outcome));
       // A member that reports a new leader works. The next endpoint may be the old leader, which does not.
       if (code !== "leaderChanged" && (isLate || isRepeatable || outcome.status === Status.unavailable)) {
         this.#leave(connection, outcome.unsent);
@@ -518,6 +550,8 @@ export class Caller {
       }
       if (code !== undefined) leaderless = code === "noLeader" ? toError(outcome, endpoint.text) : undefined;
       if (outcome.status === Status.deadlineExceeded) {
+        // "No leader" would tell the caller that the write has not happened.
+        if (repeat === "write") leaderless = undefined;
         throw (
           leaderless ?? toError(outcome.explanation === undefined ? { ...outcome, ...why } : outcome, endpoint.text)
         );
@@ -536,7 +570,7 @@ export class Caller {
       };
       if (attempt >= count && givesUp(outcome, patience)) throw leaderless ?? toError(outcome, endpoint.text);
       if (attempt % count !== 0) continue;
-      await this.pause(Math.max(0, Math.min(pauseMs, deadlineMs - this.nowMs())), signal);
+      await this.backOff(Math.max(0, Math.min(pauseMs, deadlineMs - this.nowMs())), signal);
       pauseMs = Math.min(pauseMs * 2, pauseMsMax);
     }
   }
@@ -548,14 +582,4 @@ export class Caller {
     this.#silence.close();
     await this.#connections.close();
   }
-}
-
-/** Tells whether a write that failed with this error may still have been applied. */
-export function isOutcomeUnknown(error: unknown): boolean {
-  if (error instanceof KvError) {
-    return error.code.startsWith("timeout") || error.code === "leaderChanged" || error.code === "stopped";
-  }
-  return (
-    error instanceof ClientError && (error.status === Status.deadlineExceeded || error.status === Status.unavailable)
-  );
 }

@@ -92,6 +92,7 @@ import { Membership } from "./membership/membership.ts";
 import { Outage, outageTimeoutMs } from "./outage.ts";
 import { expectManyListeners, throwIfAborted } from "./signals.ts";
 import { receiveStream } from "./server-stream.ts";
+import type { Time } from "./time.ts";
 import type { WatchBatch, WatchOptions, WatchRequest } from "./watch/watcher.ts";
 import { WatchStream } from "./watch/watch-stream.ts";
 
@@ -134,6 +135,11 @@ export class Client {
   /** The addresses in use: those from the options, and those of other members that the client has learnt. */
   get endpoints(): readonly string[] {
     return this.#caller.endpoints;
+  }
+
+  /** The clock and the timers of this client. */
+  get time(): Time {
+    return this.#caller.time;
   }
 
   get isClosed(): boolean {

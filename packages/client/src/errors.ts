@@ -8,6 +8,7 @@ import {
   type RefusalReason,
   Status,
 } from "@quorate/api";
+import type { WriteOutcome } from "@quorate/base";
 import type { Failure } from "./transport.ts";
 
 /** A call failed with an error that is not in etcd's table: a connection, a deadline, or an unknown server error. */
@@ -21,6 +22,8 @@ export class ClientError extends Error {
   /** The cause, if a server has named one. For example, a deadline passes with the reason `NO_QUORUM`. */
   readonly reason: RefusalReason | undefined;
   readonly details: RefusalDetails;
+  /** Set for the writes of a client from `connect()`. */
+  declare readonly outcome?: WriteOutcome;
 
   constructor(status: number, message: string, endpoint: string, explanation?: string, cause: Explained = {}) {
     super(message);
@@ -37,6 +40,11 @@ class ClosedError extends ClientError {}
 /** The error for calls of a closed client. Unlike other errors with its status, it is not temporary. */
 export function closedError(): ClientError {
   return new ClosedError(Status.canceled, "the client is closed", "");
+}
+
+/** Has the same text as a deadline that a server reports. */
+export function deadlineError(endpoint = "", why: Explained = {}): ClientError {
+  return new ClientError(Status.deadlineExceeded, "context deadline exceeded", endpoint, why.explanation, why);
 }
 
 const codeOfText: ReadonlyMap<string, KvErrorCode> = new Map(
@@ -89,6 +97,22 @@ const temporary: ReadonlySet<number> = new Set([
 export function isTemporary(error: unknown): error is KvError | ClientError {
   if (error instanceof ClosedError) return false;
   return (error instanceof KvError || error instanceof ClientError) && temporary.has(error.status);
+}
+
+/** Tells whether a write that failed with this error may still have been applied. */
+export function isOutcomeUnknown(error: unknown): boolean {
+  const { outcome } = (error ?? {}) as { readonly outcome?: WriteOutcome };
+  if (outcome !== undefined) return outcome === "unknown";
+  if (error instanceof KvError) {
+    return error.code.startsWith("timeout") || error.code === "leaderChanged" || error.code === "stopped";
+  }
+  return (
+    error instanceof ClientError && (error.status === Status.deadlineExceeded || error.status === Status.unavailable)
+  );
+}
+
+export function withOutcome<E extends object>(error: E, outcome: WriteOutcome): E {
+  return Object.assign(error, { outcome });
 }
 
 /**

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { GrpcServer, type ServerCall } from "@quorate/grpc";
+import { GrpcServer, realTimers, type ServerCall } from "@quorate/grpc";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { parseEndpoint } from "./endpoint.ts";
 import { grpcConnect } from "./grpc-transport.ts";
@@ -14,14 +14,19 @@ let folder: string;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), "quorate-client-"));
 });
+function useFakeTimers(): void {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  Object.assign(realTimers, { setTimeout, clearTimeout, performance });
+}
 afterEach(() => {
   vi.useRealTimers();
+  Object.assign(realTimers, { setTimeout, clearTimeout, performance });
   rmSync(folder, { recursive: true, force: true });
 });
 
 test("the client reaches a restarted server within a second, after any length of downtime", async () => {
   // Connections are real, but the timers are fake.
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  useFakeTimers();
   const path = join(folder, "socket");
   const transport = grpcConnect(parseEndpoint(`unix:${path}`), undefined, limits);
   const call = (): Promise<Outcome> =>
@@ -42,7 +47,7 @@ test("the client reaches a restarted server within a second, after any length of
 });
 
 test("a stream ends within the time of one ping when its connection stops carrying data", async () => {
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  useFakeTimers();
   const server = new GrpcServer();
   server.stream("/test.Echo/Stream", (call) => call.sendHeaders());
   await server.listen({ path: `${folder}/server` });

@@ -12,6 +12,7 @@ import {
 import { isIP } from "node:net";
 import { checkServerIdentity, type PeerCertificate } from "node:tls";
 import type { Endpoint } from "./endpoint.ts";
+import { soon } from "./time.ts";
 import type {
   CallOptions,
   ConnectionLimits,
@@ -112,7 +113,7 @@ function attach(call: ClientCall, listener: StreamListener, onEnd: () => void): 
   call.onStatus((status: CallStatus) => {
     onEnd();
     const end = status.code === Status.ok ? ({ ok: true } as const) : failure(new GrpcStatusError(status));
-    if (isOpening) queueMicrotask(() => listener.ended(end));
+    if (isOpening) soon(() => listener.ended(end));
     else listener.ended(end);
   });
   isOpening = false;
@@ -198,7 +199,7 @@ class GrpcTransport implements StreamTransport {
     line.client.unary(path, message, { metadata: toMetadata(options.metadata), ...limits }, (error, reply) => {
       this.#release(line);
       if (reply !== undefined) done({ ok: true, message: reply.message });
-      else if (error !== undefined && isSending) queueMicrotask(() => done(failure(error)));
+      else if (error !== undefined && isSending) soon(() => done(failure(error)));
       else if (error !== undefined) done(failure(error));
     });
     isSending = false;

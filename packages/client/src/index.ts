@@ -65,7 +65,6 @@ export {
   type Plan,
   type PlanStep,
   ProtoError,
-  protocol,
   type PutRequest,
   type PutResponse,
   type RangeRequest,
@@ -99,6 +98,7 @@ export {
   toMemberId,
   utf8Decode,
   utf8Encode,
+  type WriteOutcome,
 } from "@quorate/base";
 export { Auth, type AuthChange } from "./auth.ts";
 export {
@@ -107,14 +107,13 @@ export {
   type CallerRequest,
   type CallerStream,
   type CallerStreamListener,
-  isOutcomeUnknown,
   type RequestOptions,
   requireLeader,
 } from "./caller.ts";
 export { Client, prefixEnd } from "./client.ts";
 export { readClusterStatus } from "./cluster-status.ts";
 export { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
-export { ClientError, codeOfMessage, explanationIn, failureOf, isTemporary } from "./errors.ts";
+export { ClientError, codeOfMessage, explanationIn, failureOf, isOutcomeUnknown, isTemporary } from "./errors.ts";
 export { grpcConnect, type NodeTlsOptions, toNodeTls } from "./grpc-transport.ts";
 export type { KeepAliveOptions } from "./keep-alive.ts";
 export { type ChangeRequest, type Edit, isUnsupported, Membership } from "./membership/membership.ts";
@@ -140,3 +139,25 @@ export type { WaitOptions } from "./concurrency/queue.ts";
 export { Mutex } from "./concurrency/mutex.ts";
 export { Session, SessionLostError, type SessionOptions } from "./concurrency/session.ts";
 export type { User } from "./login.ts";
+export { checkedSnapshot } from "./checked-snapshot.ts";
+export type { Atomic, AtomicOptions } from "./typed/atomically.ts";
+export type { TracedCall } from "./typed/calls.ts";
+export { bytes, type Codec, json, type StandardSchema, text } from "./typed/codecs.ts";
+export type { Entry } from "./typed/entries.ts";
+export { ConditionError, InputError, InvalidValueError, OperationError, RestoredError } from "./typed/errors.ts";
+export { connect, type Etcd } from "./typed/etcd.ts";
+export type { Follower, FollowOptions } from "./typed/follow.ts";
+export type { CallLimits } from "./typed/input.ts";
+export type { GetOptions, Keyspace, PutOptions } from "./typed/keyspace.ts";
+export type { CurrentLeader, LeadOptions, Term } from "./typed/lead.ts";
+export type { KeysOptions, Listing, ListOptions } from "./typed/listing.ts";
+export type { Lock } from "./typed/locks.ts";
+export type { SavedSnapshot } from "./typed/maintenance.ts";
+export type { ApplyOptions, NewMember } from "./typed/members.ts";
+export type { AnyOp, Condition, Written } from "./typed/operations.ts";
+export type { Instance } from "./typed/services.ts";
+export type { LiveSession, LiveSessionOptions, Registration } from "./typed/session.ts";
+export type { ConnectOptions, TlsSettings } from "./typed/settings.ts";
+export type { Txn, TxnResult } from "./typed/txn.ts";
+export type { Change, Changes, ChangesOptions, Watch } from "./typed/watch.ts";
+export * as protocol from "./protocol.ts";

@@ -49,8 +49,11 @@ export interface KeepAliveOptions {
   readonly ttlSeconds?: number | undefined;
   /** When the request for this lease was sent, from `Client.nowMs`. By default now. */
   readonly grantedAtMs?: number | undefined;
-  /** Called after each renewal, with a function that tells whether the lease certainly still exists. */
-  readonly onRenewed?: ((exists: () => boolean) => void) | undefined;
+  /**
+   * Called after each renewal, with a function that tells whether the lease certainly still exists, and with its earliest
+   * end by `Client.nowMs`.
+   */
+  readonly onRenewed?: ((exists: () => boolean, endsAtMs: number) => void) | undefined;
   /** Called after each failed renewal that is repeated. If the lease ends, the last error tells why. */
   readonly onFailed?: ((error: KvError | ClientError) => void) | undefined;
 }
@@ -85,7 +88,7 @@ export async function* keepAlive(
       lateSinceMs = undefined;
       const { endsAtMs } = (lease = toLease(answer.ttl, sentAtMs));
       const wallEndMs = (wallEndsAtMs = sentWallMs + answer.ttl * 1000);
-      onRenewed?.(() => caller.nowMs() < endsAtMs && Date.now() < wallEndMs);
+      onRenewed?.(() => caller.nowMs() < endsAtMs && Date.now() < wallEndMs, endsAtMs);
       yield answer;
       const { renewAfterMs } = lease;
       const waitMs = (): number => renewAfterMs - Math.max(caller.nowMs() - sentAtMs, Date.now() - sentWallMs);
@@ -96,7 +99,7 @@ export async function* keepAlive(
       if (lease === undefined || !isTemporary(error)) throw error;
       onFailed?.(error);
       if (lateSinceMs !== undefined && caller.nowMs() - lateSinceMs >= lateMs) return;
-      await caller.pause(Math.max(0, Math.min(pauseMs, lease.endsAtMs - caller.nowMs())), signal);
+      await caller.backOff(Math.max(0, Math.min(pauseMs, lease.endsAtMs - caller.nowMs())), signal);
     }
   }
 }

@@ -2,22 +2,16 @@
 import {
   ClusterMethods,
   decodeMemberListResponse,
-  decodeStatusResponse,
-  decodeTxnResponse,
   encodeMemberListRequest,
-  encodeStatusRequest,
-  encodeTxnRequest,
-  KVMethods,
-  MaintenanceMethods,
   type MemberListResponse,
 } from "@quorate/api";
-import type { ClusterId } from "@quorate/base";
+import type { ClusterId, Timer } from "@quorate/base";
+import { askCluster } from "./cluster-guard.ts";
 import type { Connection, Connections } from "./connections.ts";
 import { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
-import { codeOfMessage } from "./errors.ts";
+import type { Time } from "./time.ts";
 import type { Fields } from "./transport.ts";
 
-const refused = Symbol("refused");
 const noCluster = 0n as ClusterId;
 /** Timeout of the requests in this file. */
 const timeoutMs = 2000;
@@ -59,7 +53,7 @@ const textsOf = (endpoints: readonly Endpoint[]): string[] => endpoints.map(({ t
 export class MemberList {
   readonly #connections: Connections;
   readonly #metadata: () => Fields;
-  readonly #nowMs: () => number;
+  readonly #time: Time;
   readonly #onChange: ((addresses: readonly string[]) => void) | undefined;
   readonly #closing = new AbortController();
   /** Known from an address that the user gave. */
@@ -67,8 +61,8 @@ export class MemberList {
   #addresses: readonly Endpoint[] = [];
   #readAtMs = Number.NEGATIVE_INFINITY;
   #isReading = false;
-  #timer: NodeJS.Timeout | undefined;
-  #lossTimer: NodeJS.Timeout | undefined;
+  #timer: Timer | undefined;
+  #lossTimer: Timer | undefined;
   #lossAtMs = Number.NEGATIVE_INFINITY;
   #lossPauseMs = lossIntervalMs;
   #searching: Promise<void> | undefined = undefined;
@@ -76,13 +70,18 @@ export class MemberList {
   constructor(
     connections: Connections,
     metadata: () => Fields,
-    nowMs: () => number,
+    time: Time,
     onChange?: (addresses: readonly string[]) => void,
   ) {
     this.#connections = connections;
     this.#metadata = metadata;
-    this.#nowMs = nowMs;
+    this.#time = time;
     this.#onChange = onChange;
+  }
+
+  /** The client addresses in the last list. */
+  get addresses(): readonly Endpoint[] {
+    return this.#addresses;
   }
 
   /** Tells whether the last list had several addresses. */
@@ -92,17 +91,17 @@ export class MemberList {
 
   /** Tells whether a member has answered recently. Its list is read every two seconds while the client is in use. */
   isAnswering({ answeredAtMs }: Connection): boolean {
-    return this.#nowMs() - answeredAtMs < 2 * listIntervalMs;
+    return this.#time.nowMs() - answeredAtMs < 2 * listIntervalMs;
   }
 
   /** Called after a successful call. Reads the list in the background if it is old. */
   onAnswer(connection: Connection): void {
-    const nowMs = this.#nowMs();
+    const nowMs = this.#time.nowMs();
     connection.answeredAtMs = nowMs;
     const isOld = nowMs - this.#readAtMs >= listIntervalMs;
     // A running call can end after `close`.
     if (this.#isReading || !isOld || this.#closing.signal.aborted) return;
-    this.#timer ??= setInterval(() => this.#refresh(this.#connections.fromCurrent()), idleIntervalMs).unref();
+    this.#timer ??= this.#time.every(idleIntervalMs, () => this.#refresh(this.#connections.fromCurrent()));
     this.#refresh([connection]);
   }
 
@@ -114,7 +113,7 @@ export class MemberList {
     if (this.#lossTimer !== undefined || this.#closing.signal.aborted) return;
     const search = async (): Promise<void> => {
       const before = this.#connections.all;
-      this.#lossAtMs = this.#nowMs();
+      this.#lossAtMs = this.#time.nowMs();
       this.#lossTimer = undefined;
       // A search that runs already may have read an older list.
       await this.#searching;
@@ -122,10 +121,10 @@ export class MemberList {
       const isSame = this.#connections.all === before;
       this.#lossPauseMs = isSame ? Math.min(this.#lossPauseMs * 2, idleIntervalMs) : lossIntervalMs;
     };
-    const sinceMs = this.#nowMs() - this.#lossAtMs;
+    const sinceMs = this.#time.nowMs() - this.#lossAtMs;
     if (sinceMs > 2 * idleIntervalMs) this.#lossPauseMs = lossIntervalMs;
     const waitMs = Math.max(0, this.#lossPauseMs - sinceMs);
-    this.#lossTimer = setTimeout(() => void search(), waitMs).unref();
+    this.#lossTimer = this.#time.later(waitMs, () => void search());
   }
 
   /** Reads the list in the background. */
@@ -158,22 +157,20 @@ export class MemberList {
 
   /** Cancels the requests of this object. */
   close(): void {
-    clearInterval(this.#timer);
-    clearTimeout(this.#lossTimer);
+    this.#timer?.cancel();
+    this.#lossTimer?.cancel();
     this.#closing.abort();
   }
 
   /** Reads the list from the first of these connections that answers. */
   async #read(connections: readonly Connection[]): Promise<void> {
-    this.#readAtMs = this.#nowMs();
+    this.#readAtMs = this.#time.nowMs();
     for (const connection of connections) {
-      const request = { path: ClusterMethods.memberList, message: encodeMemberListRequest({}) };
-      const list = await this.#ask(connection, request, decodeMemberListResponse, this.#metadata());
-      if (list === refused) continue;
+      const list = await this.#listAt(connection);
       const clusterId = list?.header?.clusterId;
       // A proxy answers without an ID.
       if (list === undefined || clusterId === undefined || clusterId === noCluster) continue;
-      connection.answeredAtMs = this.#nowMs();
+      connection.answeredAtMs = this.#time.nowMs();
       if (connection.isGiven) this.#clusterId = clusterId;
       if (clusterId !== this.#clusterId) continue;
       const before = textsOf(this.#addresses);
@@ -201,35 +198,24 @@ export class MemberList {
 
   async #addIfMember(connection: Connection): Promise<void> {
     const isMember = (await this.#clusterIdAt(connection)) === this.#clusterId;
-    connection.answeredAtMs = this.#nowMs();
+    connection.answeredAtMs = this.#time.nowMs();
     if (isMember && !this.#closing.signal.aborted) this.#connections.add(connection);
     else await connection.close();
   }
 
   /** The address gets no credentials before it is known to be a member. */
-  async #clusterIdAt(connection: Connection): Promise<ClusterId | undefined> {
-    const status = { path: MaintenanceMethods.status, message: encodeStatusRequest({}) };
-    const answer = await this.#ask(connection, status, decodeStatusResponse, []);
-    if (answer !== refused) return answer?.header?.clusterId;
-    // With authentication, etcd tells its status only to users. An empty transaction needs no user and no leader.
-    const txn = { path: KVMethods.txn, message: encodeTxnRequest({}) };
-    const second = await this.#ask(connection, txn, decodeTxnResponse, []);
-    return second === refused ? undefined : second?.header?.clusterId;
+  async #clusterIdAt({ transport }: Connection): Promise<bigint | undefined> {
+    const facts = await askCluster(transport, this.#closing.signal);
+    return facts.ok ? facts.id : undefined;
   }
 
-  /** Returns `refused` if the call needs a user, and undefined if it fails for another reason. */
-  #ask<Answer>(
-    { transport }: Connection,
-    { path, message }: { readonly path: string; readonly message: Uint8Array },
-    decode: (message: Uint8Array) => Answer,
-    metadata: Fields,
-  ): Promise<Answer | typeof refused | undefined> {
-    const options = { metadata, timeoutMs, signal: this.#closing.signal };
+  /** Returns undefined if the call fails. */
+  #listAt({ transport }: Connection): Promise<MemberListResponse | undefined> {
+    const options = { metadata: this.#metadata(), timeoutMs, signal: this.#closing.signal };
     return new Promise((resolve) => {
-      transport.unary(path, message, options, (outcome) => {
+      transport.unary(ClusterMethods.memberList, encodeMemberListRequest({}), options, (outcome) => {
         try {
-          if (outcome.ok) resolve(decode(outcome.message));
-          else resolve(codeOfMessage(outcome.message) === "userEmpty" ? refused : undefined);
+          resolve(outcome.ok ? decodeMemberListResponse(outcome.message) : undefined);
         } catch {
           // Not a server of etcd's API.
           resolve(undefined);

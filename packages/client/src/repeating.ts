@@ -19,6 +19,11 @@ export function mayRepeat(failure: Failure, repeat: Repeat): boolean {
   return repeat === "read" && (failure.status === Status.unavailable || wantsOtherMember(failure));
 }
 
+/** Tells whether a member has refused or dropped a call for lack of a leader, before it could be proposed. */
+export function foundNoLeader({ message }: Failure): boolean {
+  return codeOfMessage(message) === "noLeader" || message === "raft proposal dropped";
+}
+
 /** How long a call is repeated. */
 export interface Patience {
   readonly hasDeadline: boolean;

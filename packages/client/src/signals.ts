@@ -29,6 +29,16 @@ export function firstOf(...sources: readonly (AbortSignal | undefined)[]): {
   return { signal: controller.signal, release };
 }
 
+/** Waits for a promise. @throws AbortError as soon as the signal fires. The promise may still reject later. */
+export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(new AbortError("the caller aborted the call", { cause: signal.reason }));
+    signal.addEventListener("abort", onAbort, { once: true });
+    if (signal.aborted) onAbort();
+    promise.finally(() => signal.removeEventListener("abort", onAbort)).then(resolve, reject);
+  });
+}
+
 /**
  * Prevents Node's warning about more than ten listeners. It is no leak: each call removes its listener when it ends.
  */

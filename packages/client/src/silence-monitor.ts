@@ -12,8 +12,10 @@
  * Time is counted in ticks, so that a pause of this process does not count as silence of a member.
  */
 import { encodeStatusRequest, MaintenanceMethods, Status } from "@quorate/api";
+import type { Timer } from "@quorate/base";
 import type { Connection, Connections } from "./connections.ts";
 import { codeOfMessage } from "./errors.ts";
+import type { Time } from "./time.ts";
 import type { CallOptions, Outcome } from "./transport.ts";
 
 const tickMs = 200;
@@ -34,7 +36,7 @@ const probeTimeoutMs = 10_000;
 /** What the monitor needs of its client. */
 export interface MonitorOwner {
   readonly closing: AbortSignal;
-  nowMs(): number;
+  readonly time: Time;
   /** Tells whether the cluster has another member, as far as the client knows. */
   hasOthers(): boolean;
   /** Adds the connections of members that answer. */
@@ -84,7 +86,7 @@ export class SilenceMonitor {
   readonly #traffic = new WeakMap<Connection, Traffic>();
   /** Connections that may owe an answer. The timer runs while there is one. */
   readonly #watched = new Set<Connection>();
-  #timer: NodeJS.Timeout | undefined = undefined;
+  #timer: Timer | undefined = undefined;
   #now = 0;
 
   constructor(connections: Connections, owner: MonitorOwner) {
@@ -100,7 +102,7 @@ export class SilenceMonitor {
   unary(to: Connection, path: string, message: Uint8Array, options: CallOptions, mayMove: boolean, done: Done): void {
     const { transport } = to;
     const { reads } = this.#ask(to);
-    const startedMs = mayMove ? this.#owner.nowMs() : 0;
+    const startedMs = mayMove ? this.#owner.time.nowMs() : 0;
     let last = to;
     let isDone = false;
     const finish: Done = (outcome, from) => {
@@ -109,7 +111,7 @@ export class SilenceMonitor {
       done(outcome, from);
     };
     const move = (other: Connection): void => {
-      const timeoutMs = options.timeoutMs - (this.#owner.nowMs() - startedMs);
+      const timeoutMs = options.timeoutMs - (this.#owner.time.nowMs() - startedMs);
       if (timeoutMs <= 0) return;
       last = other;
       this.unary(other, path, message, { ...options, timeoutMs }, false, finish);
@@ -148,7 +150,7 @@ export class SilenceMonitor {
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    this.#timer?.cancel();
   }
 
   #trafficOf(connection: Connection): Traffic {
@@ -164,7 +166,7 @@ export class SilenceMonitor {
     traffic.quietSince = this.#now;
     this.#watched.add(connection);
     if (this.#timer === undefined && !this.#owner.closing.aborted) {
-      this.#timer = setInterval(() => this.#tick(), tickMs).unref();
+      this.#timer = this.#owner.time.every(tickMs, () => this.#tick());
     }
     return traffic;
   }
@@ -177,7 +179,7 @@ export class SilenceMonitor {
       else if (this.#owner.hasOthers()) this.#check(connection, traffic);
     }
     if (this.#watched.size > 0) return;
-    clearInterval(this.#timer);
+    this.#timer?.cancel();
     this.#timer = undefined;
   }
 
@@ -202,7 +204,7 @@ export class SilenceMonitor {
     const others = this.#connections.fromCurrent().filter(({ isSilent }) => !isSilent);
     const isWorking = (other: Connection): boolean =>
       this.#now - this.#trafficOf(other).workedAt <= workingTicks ||
-      this.#owner.nowMs() - other.answeredAtMs <= workingTicks * tickMs;
+      this.#owner.time.nowMs() - other.answeredAtMs <= workingTicks * tickMs;
     const working = others.find(isWorking);
     if (working === undefined) for (const other of others) this.#probe(other);
     return working;

@@ -25,3 +25,4 @@ export { type CallStatus, GrpcStatusError } from "./client/status.ts";
 export type { UnaryCallback, UnaryReply } from "./client/unary.ts";
 export type { HeaderField } from "./h2/header-field.ts";
 export { deadlineNoticeMs } from "./server/grpc-stream.ts";
+export { realTimers, type Timers } from "./real-timers.ts";

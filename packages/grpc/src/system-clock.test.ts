@@ -1,4 +1,5 @@
 import { expect, test, vi } from "vitest";
+import { realTimers } from "./real-timers.ts";
 import { systemClock } from "./system-clock.ts";
 
 test.each([
@@ -6,6 +7,7 @@ test.each([
   ["infinite time", Number.POSITIVE_INFINITY],
 ])("a connection with a timeout of %s is not given up at once", (_, delayMs) => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  Object.assign(realTimers, { setTimeout, clearTimeout });
   try {
     const fire = vi.fn<() => void>();
     systemClock.startTimer(delayMs, fire).cancel();

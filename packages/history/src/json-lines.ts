@@ -1,3 +1,75 @@
+/**
+ * A history lists the requests of all clients of one cluster, of Quorate or etcd, with their responses. Clients in any
+ * language can record it. `npm run check-history FILE` checks it for linearizability.
+ *
+ * ## The file
+ *
+ * The file has one JSON object per line, in UTF-8. Each line is one operation. Lines can have any order, and empty
+ * lines are skipped.
+ *
+ * ```json
+ * {"client":3,"invoke":1200,"return":1950,"request":{"kind":"put","key":"a","value":"1"},"result":{"status":"ok","revision":7,"response":{"kind":"put"}}}
+ * ```
+ *
+ * - `client`: Name or number of the client, for the reader only.
+ * - `invoke`, `return`: The time just before the request was sent, and just after the response arrived. All clients use
+ *   one clock, in integers of any unit. Use numbers up to 2^53 − 1, or strings of digits (nanoseconds since 1970 need
+ *   strings). If one operation returns at the time when another starts, they count as concurrent. `return` may be
+ *   absent if the result is unknown.
+ * - `request`: The request, see below.
+ * - `result`: The result, see below.
+ *
+ * Other fields of a line are ignored. Unknown fields inside `request` and `result` are refused, because a misspelt
+ * field would not be checked.
+ *
+ * Keys and values are text, or bytes with one character each. Do not mix the two. Leases are integers or strings of
+ * digits.
+ *
+ * Record all writers. In etcd, each write creates exactly one revision, and the checkers rely on this. A response with
+ * a revision that no recorded write can have created is a violation.
+ *
+ * If the store was not empty at the start, describe its content in the first line:
+ *
+ * ```json
+ * {"start":{"revision":41,"compactRevision":12,"kvs":[{"key":"a","value":"0","createRevision":5,"modRevision":40,"version":3,"lease":"0"}]}}
+ * ```
+ *
+ * ## Requests and results
+ *
+ * `operation.ts` describes the fields of each `kind`: `put`, `range`, `delete`, `txn`, `compact` and `revoke`. Optional
+ * fields of a response are checked if they are present. `modRevision` helps most, because it identifies writes with an
+ * unknown result. The format has no sort orders and no revision filters.
+ *
+ * - `status`: when. Fields: more fields.
+ * - `ok`: The client got a response. Fields: `revision` of the header, `response`.
+ * - `failed`: The operation definitely failed: it has changed nothing, and never will. Fields: `error`, optional.
+ * - `unknown`: Timeout, lost connection, `request timed out`, `leader changed`, or a put with `database space
+ *   exceeded`. The operation may take effect at any time after its start, or never. Fields: `error`, optional.
+ *
+ * When in doubt, use `unknown`. If a `failed` operation took effect, this counts as a violation. The errors `compacted`
+ * and `future` of a range or a compaction are checked: they must have been true at some moment. For transactions they
+ * are not checked.
+ *
+ * ## What is checked
+ *
+ * There must be one order of all operations that explains all responses. Each operation takes effect at one moment
+ * between its start and its end, on the state that the operations before it left. etcd promises less in two cases:
+ *
+ * - A serializable read, or a transaction of such reads, may show an older state. It must be the complete state of the
+ *   revision in its header, and contain nothing that began after the read returned.
+ * - An operation with an unknown result has no end, and may be left out.
+ *
+ * Two independent checkers must agree. One replays the writes in the order of their revisions (`history/revision-
+ * order.ts`). The other searches for an order that fits the clock (`history/judge-by-search.ts`).
+ *
+ * The command prints the operations that contradict each other, and then the verdict: `linearizable` (exit code 0),
+ * `not linearizable` (1) or `unknown` (1). A malformed line gives exit code 2.
+ *
+ * `unknown` counts as a failure. It means that too many unknown writes with the same effect happened at once, or that
+ * the checkers disagree, which is a bug.
+ *
+ * In TypeScript, use `checkHistory`, `HistoryRecorder`, `parseHistory` and `formatHistory` from `@quorate/history`.
+ */
 import { FieldError, Fields, HistoryFormatError } from "./json-fields.ts";
 import { readRequest, readResponse } from "./json-requests.ts";
 import type { History, HistoryRequest, HistoryStart, Operation, OperationResult, StoredKeyValue } from "./operation.ts";
@@ -86,7 +158,7 @@ function withTimes(timed: readonly Timed[]): Operation[] {
 }
 
 /**
- * Reads a history from JSON lines (docs/history-format.md). Times are relative to the earliest one.
+ * Reads a history from JSON lines. Times are relative to the earliest one.
  *
  * @throws HistoryFormatError for the first invalid line.
  */

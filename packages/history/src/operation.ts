@@ -1,5 +1,5 @@
 /**
- * Requests and responses of etcd clients: the input of the history checker. docs/history-format.md describes the
+ * Requests and responses of etcd clients: the input of the history checker. `json-lines.ts` describes the
  * file with them.
  *
  * Keys and values are strings, either text or raw bytes with one character per byte (U+0000 to U+00FF). Keys are

@@ -86,8 +86,8 @@ export class PeerTransport {
     this.#options = options;
     this.#scheduler = options.scheduler ?? newScheduler(options.clock);
     this.#limits = { ...defaultLimits, ...options.limits };
-    const { dialTimeoutMs, tls, localAddress } = options;
-    const dial = { dialTimeoutMs, tls, localAddress };
+    const { dialTimeoutMs, tls, localAddress, portFor } = options;
+    const dial = { dialTimeoutMs, tls, localAddress, portFor };
     this.#dialer = new Dialer(dial);
     // Anybody can name thousands of URLs, and a kept connection to each would use up the file descriptors.
     const lookups = new HostLookups(remoteLookupsMax);

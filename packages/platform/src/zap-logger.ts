@@ -60,13 +60,18 @@ function jsonValue(_key: string, value: unknown): unknown {
 
 /** Writes log lines in the format of etcd's zap logger, as JSON or for the console. */
 export class ZapLogger implements Logger {
-  readonly #outputs: LogOutputs;
+  readonly #outputs: Pick<LogOutputs, "write" | "close">;
   readonly #rank: number;
   readonly #console: boolean;
   readonly #caller: string;
   readonly #name: string | undefined;
 
-  constructor(outputs: LogOutputs, config: LogStyle, caller = "server/server.ts:1", name?: string) {
+  constructor(
+    outputs: Pick<LogOutputs, "write" | "close">,
+    config: LogStyle,
+    caller = "server/server.ts:1",
+    name?: string,
+  ) {
     this.#outputs = outputs;
     this.#rank = ranks[config.level] ?? 1;
     this.#console = config.format === "console";

@@ -33,6 +33,8 @@ export class ClientListeners {
   readonly #budget: ConnectionBudget;
   #opened: Promise<void> | undefined;
   #isServing = false;
+  /** The port of the first client URL, after it was opened. */
+  port: number | undefined = undefined;
   /** Called after clients were told that the server closes. It ends calls that would never end by themselves. */
   onClosing: (() => void) | undefined = undefined;
 
@@ -147,7 +149,8 @@ export class ClientListeners {
         ...(urls.some(isSecure) ? { secure: this.#gate() } : {}),
       });
       this.#ports.push(port);
-      await port.open(listenOptions(urls[0] as MemberUrl));
+      const number = await port.open(listenOptions(urls[0] as MemberUrl));
+      this.port ??= number;
     }
     for (const url of this.#config.listenClientHttpUrls) await this.#httpAlone.open(url);
   }

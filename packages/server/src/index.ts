@@ -2,3 +2,7 @@ export * from "./flags/index.ts";
 export type { Joining, JoinParts } from "./joining.ts";
 export { runServer } from "./run-server.ts";
 export { QuorateServer } from "./server.ts";
+export { runJob } from "./auth/bcrypt.ts";
+export { servePasswords, startPasswordThread } from "./auth/passwords.ts";
+export { readCommand } from "./read-command.ts";
+export type { Surroundings } from "./surroundings.ts";

@@ -1,39 +1,14 @@
 import { errorText, hideSecrets } from "@quorate/base";
 import { BootError, type StopReason } from "@quorate/member";
-import { decodeText, LogOutputs, NodeDisk, notifyReady, readBytes, ZapLogger } from "@quorate/platform";
-import { findMember, type FlagProblem, loadServerConfig, type ServerConfig, versionText } from "./flags/index.ts";
+import { LogOutputs, NodeDisk, notifyReady, ZapLogger } from "@quorate/platform";
+import { type FlagProblem, type ServerConfig, versionText } from "./flags/index.ts";
 import type { Joining } from "./joining.ts";
 import { hasLog } from "./member-options.ts";
+import { readCommand, systemText } from "./read-command.ts";
 import { QuorateServer } from "./server.ts";
 import { startFields } from "./start-line.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
-
-/** Reads a file. Errors have the same text as in Go. */
-function readFile(path: string): string {
-  try {
-    return decodeText(readBytes(path));
-  } catch (error) {
-    throw new Error(`open ${path}: ${systemText(error)}`, { cause: error });
-  }
-}
-
-function systemText(error: unknown): string {
-  const code = (error as NodeJS.ErrnoException).code;
-  if (code === "ENOENT") return "no such file or directory";
-  if (code === "EACCES") return "permission denied";
-  if (code === "EISDIR") return "is a directory";
-  return errorText(error);
-}
-
-function fileProblem(path: string): string | undefined {
-  try {
-    readBytes(path);
-    return undefined;
-  } catch (error) {
-    return `open ${path}: ${systemText(error)}`;
-  }
-}
 
 /**
  * Runs a server until it stops. For `--help`, `--version` and invalid flags, it prints the same as etcd.
@@ -45,14 +20,7 @@ export async function runServer(args: readonly string[], env: Environment, joini
   // The YAML library takes time to load, so it is loaded only when needed.
   const namesFile = [...Object.keys(env), ...args].some((word) => /config.file/i.test(word));
   const parseYaml = namesFile ? (await import("./flags/yaml.ts")).parseYaml : undefined;
-  const command = loadServerConfig(args, {
-    variables: env,
-    readFile,
-    fileProblem,
-    findMember,
-    parseYaml,
-    completeFlags: joining?.completeFlags,
-  });
+  const command = readCommand(args, { variables: env, parseYaml, completeFlags: joining?.completeFlags });
   switch (command.kind) {
     case "version":
       process.stdout.write(
@@ -134,7 +102,7 @@ async function serveOnce(
       (reason) => {
         stopped(reason.kind === "rejoin" ? "again" : report(logger, reason));
       },
-      joining,
+      { joining },
     );
   } catch (error) {
     logger.log("fatal", "discovery failed", { error: errorText(error) });

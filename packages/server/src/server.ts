@@ -28,7 +28,6 @@ import { createDirectory } from "./directory.ts";
 import { etcdVersion, type ServerConfig } from "./flags/index.ts";
 import { Gateway } from "./gateway/gateway.ts";
 import { Router } from "./http/router.ts";
-import type { Joining } from "./joining.ts";
 import { checkAddresses } from "./listen-addresses.ts";
 import { localAddress, logLocalAddress } from "./local-address.ts";
 import { hasLog, memberOptions } from "./member-options.ts";
@@ -41,6 +40,7 @@ import { Refusals } from "./calls/refusals/refusals.ts";
 import { registerServices } from "./services/register.ts";
 import { StatusMonitor } from "./status/monitor.ts";
 import { whyNotReady } from "./status/readiness.ts";
+import type { Surroundings } from "./surroundings.ts";
 import { CertificateWatch } from "./tls/certificate-watch.ts";
 import { openTlsPolicies, type TlsPolicies } from "./tls/policies.ts";
 import type { Repeated } from "./upkeep/repeat.ts";
@@ -73,6 +73,7 @@ interface ServerParts {
   readonly dial: DialSettings;
   readonly metrics: ServerMetrics;
   readonly jwt: JwtTokens | undefined;
+  readonly around: Surroundings;
 }
 
 /** A running server: one member and its listeners. */
@@ -91,12 +92,13 @@ export class QuorateServer {
   readonly #passwords: Passwords;
   #upkeep: Repeated | undefined;
   #isRetired = false;
+  #peerPort: number | undefined;
   #closing: Promise<void> | undefined;
 
   private constructor(
     config: ServerConfig,
     logger: ZapLogger,
-    { options, ports, storage, tls, dial, metrics, jwt }: ServerParts,
+    { options, ports, storage, tls, dial, metrics, jwt, around }: ServerParts,
     onStop: (reason: StopReason) => void,
   ) {
     this.config = config;
@@ -130,7 +132,12 @@ export class QuorateServer {
     this.member = new Member(options, ports, storage, metrics.snapshots.watching(this.#transport), onStop);
     this.#users = new Users(this.member, jwt, config.clientTls.clientCertAuth);
     const threads = Math.min(processors().usable, passwordThreadsMax);
-    this.#passwords = new Passwords(ports.clock, config.bcryptCost, threads, startPasswordThread);
+    this.#passwords = new Passwords(
+      ports.clock,
+      config.bcryptCost,
+      threads,
+      around.startPasswordThread ?? startPasswordThread,
+    );
     this.#status = new StatusMonitor(this.member, {
       logger,
       post: (...request) => ports.directory.lease(...request),
@@ -177,11 +184,15 @@ export class QuorateServer {
       this.#isRetired = true;
       return this.#listeners.close(this.member.requestTimeoutMs);
     };
-    this.#streams = this.#register(ports, onStop);
+    this.#streams = this.#register(ports, around, onStop);
     logClusterVersion(this.member, logger);
   }
 
-  #register({ clock, scheduler, random }: MemberPorts, onStop: (reason: StopReason) => void): OpenStreams {
+  #register(
+    { clock, scheduler, random }: MemberPorts,
+    { onWrite }: Surroundings,
+    onStop: (reason: StopReason) => void,
+  ): OpenStreams {
     const { grpc } = this.#listeners;
     const refusals = new Refusals(this.member, this.#status, this.#logger);
     grpc.answers.onDropped = ({ answers, bytes, peer }) => {
@@ -206,6 +217,7 @@ export class QuorateServer {
       scheduler,
       random,
       refusals,
+      onWrite,
       onFatal: (error) => onStop({ kind: "fatal", error }),
     });
     this.#listeners.onClosing = () => streams.close();
@@ -223,14 +235,14 @@ export class QuorateServer {
     config: ServerConfig,
     logger: ZapLogger,
     onStop: (reason: StopReason) => void,
-    joining?: Joining,
+    around: Surroundings = {},
   ): Promise<QuorateServer> {
+    const { joining, portFor, clock = new NodeClock() } = around;
     await checkAddresses(config);
-    const tls = await openTlsPolicies(config, logger);
-    const dial: DialSettings = { tls: tls.peer, localAddress: localAddress(config) };
+    const tls = around.tls ?? (await openTlsPolicies(config, logger));
+    const dial: DialSettings = { tls: tls.peer, localAddress: localAddress(config), portFor };
     logLocalAddress(config, logger);
     const slowMs = config.warningApplyDurationMs;
-    const clock = new NodeClock();
     const { authToken } = config;
     const jwt =
       authToken.kind === "jwt"
@@ -245,9 +257,9 @@ export class QuorateServer {
       clock,
       scheduler,
       random: new NodeRandom(),
-      disk: new NodeDisk(() =>
-        logger.log("warn", "locked the data directory without flock", { advice: noFlockAdvice }),
-      ),
+      disk:
+        around.disk ??
+        new NodeDisk(() => logger.log("warn", "locked the data directory without flock", { advice: noFlockAdvice })),
       logger: logger.for("etcdserver/server.go:1", "raft"),
       directory: createDirectory(scheduler, logger, dial) satisfies ClusterDirectory,
       observer: metrics.store.observer,
@@ -276,7 +288,12 @@ export class QuorateServer {
       await storage.close();
       throw error;
     }
-    const server = new QuorateServer(config, logger, { options, ports, storage, tls, dial, metrics, jwt }, onStop);
+    const server = new QuorateServer(
+      config,
+      logger,
+      { options, ports, storage, tls, dial, metrics, jwt, around },
+      onStop,
+    );
     try {
       await server.#listenToPeers();
       await server.#listeners.openMetrics();
@@ -311,6 +328,7 @@ export class QuorateServer {
       "listen-client-urls": config.listenClientUrls.map((url) => url.text),
       "listen-metrics-urls": config.listenMetricsUrls.map((url) => url.text),
     });
+    this.#peerPort = Number(listening.addresses[0]?.split(":").at(-1)) || undefined;
     for (const address of listening.addresses) logger.log("info", "serving peer traffic", { address });
   }
 
@@ -334,6 +352,11 @@ export class QuorateServer {
     if (isOver()) return;
     this.#status.refresh();
     await this.#listeners.open();
+  }
+
+  /** The ports of the first URLs, which the system chooses for port 0. Undefined until they are open. */
+  get ports(): { readonly client: number | undefined; readonly peer: number | undefined } {
+    return { client: this.#listeners.port, peer: this.#peerPort };
   }
 
   #whyNotReady(): string | undefined {

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { invariants, withStatement } from "./invariants/catalogue.ts";
@@ -39,9 +39,9 @@ describe("the report of a failing seed", () => {
   });
 });
 
-const page = join(import.meta.dirname, "../../../docs/invariants.md");
-
-test.skipIf(!existsSync(page))("docs/invariants.md lists exactly the invariants that the simulator checks", () => {
-  const listed = readFileSync(page, "utf8").matchAll(/^\| ([IG]\d+) \|/gm);
-  expect(new Set([...listed].map(([, id]) => id))).toEqual(new Set(Object.keys(invariants)));
+test("each invariant names the files that check it", () => {
+  for (const [id, { files }] of Object.entries(invariants)) {
+    expect(files, id).not.toEqual([]);
+    expect(files.filter((file) => !existsSync(join(import.meta.dirname, file)))).toEqual([]);
+  }
 });

@@ -1,13 +1,21 @@
 /**
- * Three kinds of clients use one lock: Go's `concurrency` package, `etcdctl lock`, and the Lock service. Meanwhile,
- * members are killed, paused and disconnected. No two clients may hold the lock at once.
+ * Four kinds of clients use one lock: Go's `concurrency` package, `etcdctl lock`, the Lock service, and `session.lock`.
+ * Meanwhile, members are killed, paused and disconnected. No two clients may hold the lock at once.
  *
  * LOCK_FAULTS_SECONDS sets the duration. QUORATE_PROGRAM=etcd-3.6 tests real etcd instead of Quorate.
  */
 import { Client } from "@quorate/client";
 import { afterAll, expect, test } from "vitest";
 import { PeerNetwork, pause, realBinary, Scope, ServerCluster, type ServerMember } from "../../support/index.ts";
-import { type Contest, EtcdctlHolder, type Holder, holdWithGo, ServiceHolder, ways } from "./lock-holders.ts";
+import {
+  type Contest,
+  EtcdctlHolder,
+  type Holder,
+  holdWithGo,
+  LibraryHolder,
+  ServiceHolder,
+  ways,
+} from "./lock-holders.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
@@ -81,7 +89,7 @@ async function replay(client: Client, { lock, journals }: Contest): Promise<Held
 }
 
 test.skipIf(realBinary("lock-client") === undefined || realBinary("etcdctl-3.6") === undefined)(
-  "three kinds of clients never hold a lock at once, whatever happens to the leader",
+  "four kinds of clients never hold a lock at once, whatever happens to the leader",
   { timeout: (seconds + 120) * 1000 },
   async () => {
     const cluster = await ServerCluster.create(scope, { program });
@@ -93,7 +101,7 @@ test.skipIf(realBinary("lock-client") === undefined || realBinary("etcdctl-3.6")
     const holders: Holder[] = [];
     for (let i = 0; i < 2; i++) {
       holdWithGo(scope, contest);
-      holders.push(new EtcdctlHolder(contest), new ServiceHolder(contest));
+      holders.push(new EtcdctlHolder(contest), new ServiceHolder(contest), new LibraryHolder(contest));
     }
     const faults = await makeFaults(cluster, network, performance.now() + seconds * 1000);
     await cluster.ready();

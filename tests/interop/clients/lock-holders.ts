@@ -13,7 +13,7 @@ import {
   newPutRequest,
   newRequestOp,
 } from "@quorate/api";
-import { Caller, Client, Session } from "@quorate/client";
+import { Caller, Client, connect, type Etcd, Session } from "@quorate/client";
 import { pause, realBinary, runProgram, type Scope } from "../../support/index.ts";
 
 export interface Contest {
@@ -23,7 +23,7 @@ export interface Contest {
   readonly journals: string;
 }
 
-export const ways = ["go", "etcdctl", "service"] as const;
+export const ways = ["go", "etcdctl", "service", "library"] as const;
 
 const ttlSeconds = 2;
 const attemptMs = 10_000;
@@ -114,5 +114,31 @@ export class ServiceHolder extends Holder {
     await super.stop();
     await this.#caller.close();
     await this.#client.close();
+  }
+}
+
+/** Uses `session.lock` of the client for Node. */
+export class LibraryHolder extends Holder {
+  readonly #etcd: Etcd = connect({ endpoints: this.contest.endpoints });
+
+  protected override async hold(): Promise<void> {
+    const { signal } = this.stopping;
+    const journals = this.#etcd.keyspace(this.contest.journals);
+    const session = await this.#etcd.session({ ttlSeconds, signal });
+    try {
+      const lock = await session.lock(this.contest.lock, { signal });
+      for (let i = 0; i < writes; i++) {
+        await this.#etcd.txn({ if: [lock.held], then: [journals.op.put("library", lock.key)] });
+        await pause(writePauseMs);
+      }
+      await lock.close();
+    } finally {
+      await session.close();
+    }
+  }
+
+  override async stop(): Promise<void> {
+    await super.stop();
+    await this.#etcd.close();
   }
 }

@@ -16,10 +16,7 @@ export function newUserAddOptions(): UserAddOptions {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeUserAddOptions(w: Writer, m: Partial<UserAddOptions>): void {
-  if (m.noPassword === true) {
-    w.bool(m.noPassword);
-    w.uvarint(8);
-  }
+  w.boolField(8, m.noPassword);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -91,14 +88,8 @@ export function writeUser(w: Writer, m: Partial<User>): void {
       w.uvarint(26);
     }
   }
-  if (m.password !== undefined && m.password.length > 0) {
-    w.bytes(m.password);
-    w.uvarint(18);
-  }
-  if (m.name !== undefined && m.name.length > 0) {
-    w.bytes(m.name);
-    w.uvarint(10);
-  }
+  w.bytesField(18, m.password);
+  w.bytesField(10, m.name);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -165,18 +156,9 @@ export function newPermission(): Permission {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writePermission(w: Writer, m: Partial<Permission>): void {
-  if (m.rangeEnd !== undefined && m.rangeEnd.length > 0) {
-    w.bytes(m.rangeEnd);
-    w.uvarint(26);
-  }
-  if (m.key !== undefined && m.key.length > 0) {
-    w.bytes(m.key);
-    w.uvarint(18);
-  }
-  if (m.permType !== undefined && m.permType !== 0) {
-    w.varint(m.permType);
-    w.uvarint(8);
-  }
+  w.bytesField(26, m.rangeEnd);
+  w.bytesField(18, m.key);
+  w.numberField(8, m.permType);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -253,10 +235,7 @@ export function writeRole(w: Writer, m: Partial<Role>): void {
       w.uvarint(18);
     }
   }
-  if (m.name !== undefined && m.name.length > 0) {
-    w.bytes(m.name);
-    w.uvarint(10);
-  }
+  w.bytesField(10, m.name);
 }
 
 /** Returns the encoded message in a new buffer. */

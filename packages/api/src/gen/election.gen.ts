@@ -24,22 +24,10 @@ export function newLeaderKey(): LeaderKey {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaderKey(w: Writer, m: Partial<LeaderKey>): void {
-  if (m.lease !== undefined && m.lease !== 0n) {
-    w.bigVarint(m.lease);
-    w.uvarint(32);
-  }
-  if (m.rev !== undefined && m.rev !== 0) {
-    w.varint(m.rev);
-    w.uvarint(24);
-  }
-  if (m.key !== undefined && m.key.length > 0) {
-    w.bytes(m.key);
-    w.uvarint(18);
-  }
-  if (m.name !== undefined && m.name.length > 0) {
-    w.bytes(m.name);
-    w.uvarint(10);
-  }
+  w.bigField(32, m.lease);
+  w.numberField(24, m.rev);
+  w.bytesField(18, m.key);
+  w.bytesField(10, m.name);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -106,18 +94,9 @@ export function newCampaignRequest(): CampaignRequest {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeCampaignRequest(w: Writer, m: Partial<CampaignRequest>): void {
-  if (m.value !== undefined && m.value.length > 0) {
-    w.bytes(m.value);
-    w.uvarint(26);
-  }
-  if (m.lease !== undefined && m.lease !== 0n) {
-    w.bigVarint(m.lease);
-    w.uvarint(16);
-  }
-  if (m.name !== undefined && m.name.length > 0) {
-    w.bytes(m.name);
-    w.uvarint(10);
-  }
+  w.bytesField(26, m.value);
+  w.bigField(16, m.lease);
+  w.bytesField(10, m.name);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -249,10 +228,7 @@ export function newProclaimRequest(): ProclaimRequest {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeProclaimRequest(w: Writer, m: Partial<ProclaimRequest>): void {
-  if (m.value !== undefined && m.value.length > 0) {
-    w.bytes(m.value);
-    w.uvarint(18);
-  }
+  w.bytesField(18, m.value);
   if (m.leader !== undefined) {
     const end = w.mark();
     writeLeaderKey(w, m.leader);
@@ -374,10 +350,7 @@ export function newLeaderRequest(): LeaderRequest {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaderRequest(w: Writer, m: Partial<LeaderRequest>): void {
-  if (m.name !== undefined && m.name.length > 0) {
-    w.bytes(m.name);
-    w.uvarint(10);
-  }
+  w.bytesField(10, m.name);
 }
 
 /** Returns the encoded message in a new buffer. */

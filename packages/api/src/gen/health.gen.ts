@@ -1,4 +1,5 @@
 // Generated from proto/health.proto by `npm run gen`. Do not edit.
+import { decodeByTable, encodeByTable, newByTable, readByTable, writeByTable, type FieldTable } from "../field-table.ts";
 import { type Reader, startReader, startWriter, type Writer } from "../wire.ts";
 
 /** `grpc.health.v1.HealthCheckRequest` */
@@ -6,56 +7,28 @@ export interface HealthCheckRequest {
   service: string;
 }
 
-/** Returns a `HealthCheckRequest` with every field at its default. */
+const fieldsOfHealthCheckRequest: FieldTable = [
+  [1, "service", "string"],
+];
+
 export function newHealthCheckRequest(): HealthCheckRequest {
-  return {
-    service: "",
-  };
+  return newByTable(fieldsOfHealthCheckRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeHealthCheckRequest(w: Writer, m: Partial<HealthCheckRequest>): void {
-  if (m.service !== undefined && m.service.length > 0) {
-    w.string(m.service);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfHealthCheckRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeHealthCheckRequest(m: Partial<HealthCheckRequest>): Uint8Array {
-  const w = startWriter();
-  writeHealthCheckRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfHealthCheckRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readHealthCheckRequest(r: Reader, end: number): HealthCheckRequest {
-  const m = newHealthCheckRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.service = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfHealthCheckRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeHealthCheckRequest(bytes: Uint8Array): HealthCheckRequest {
-  const r = startReader(bytes);
-  try {
-    return readHealthCheckRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfHealthCheckRequest, bytes);
 }
 
 /** `grpc.health.v1.HealthCheckResponse` */
@@ -63,56 +36,28 @@ export interface HealthCheckResponse {
   status: number;
 }
 
-/** Returns a `HealthCheckResponse` with every field at its default. */
+const fieldsOfHealthCheckResponse: FieldTable = [
+  [1, "status", "int32"],
+];
+
 export function newHealthCheckResponse(): HealthCheckResponse {
-  return {
-    status: 0,
-  };
+  return newByTable(fieldsOfHealthCheckResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeHealthCheckResponse(w: Writer, m: Partial<HealthCheckResponse>): void {
-  if (m.status !== undefined && m.status !== 0) {
-    w.varint(m.status);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfHealthCheckResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeHealthCheckResponse(m: Partial<HealthCheckResponse>): Uint8Array {
-  const w = startWriter();
-  writeHealthCheckResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfHealthCheckResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readHealthCheckResponse(r: Reader, end: number): HealthCheckResponse {
-  const m = newHealthCheckResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.status = r.int32();
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfHealthCheckResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeHealthCheckResponse(bytes: Uint8Array): HealthCheckResponse {
-  const r = startReader(bytes);
-  try {
-    return readHealthCheckResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfHealthCheckResponse, bytes);
 }
 
 /** `grpc.health.v1.HealthCheckResponse.ServingStatus` */
@@ -127,44 +72,27 @@ export const ServingStatus = {
 export interface HealthListRequest {
 }
 
-/** Returns a `HealthListRequest` with every field at its default. */
+const fieldsOfHealthListRequest: FieldTable = [
+];
+
 export function newHealthListRequest(): HealthListRequest {
-  return {};
+  return newByTable(fieldsOfHealthListRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
-export function writeHealthListRequest(_w: Writer, _m: Partial<HealthListRequest>): void {
+export function writeHealthListRequest(w: Writer, m: Partial<HealthListRequest>): void {
+  writeByTable(fieldsOfHealthListRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeHealthListRequest(m: Partial<HealthListRequest>): Uint8Array {
-  const w = startWriter();
-  writeHealthListRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfHealthListRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readHealthListRequest(r: Reader, end: number): HealthListRequest {
-  const m = newHealthListRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    r.skip(tag);
-    fields += 1;
-    if (fields > 0) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfHealthListRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeHealthListRequest(bytes: Uint8Array): HealthListRequest {
-  const r = startReader(bytes);
-  try {
-    return readHealthListRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfHealthListRequest, bytes);
 }
 
 /** `grpc.health.v1.HealthListResponse` */

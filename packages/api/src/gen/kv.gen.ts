@@ -27,30 +27,12 @@ export function newKeyValue(): KeyValue {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeKeyValue(w: Writer, m: Partial<KeyValue>): void {
-  if (m.lease !== undefined && m.lease !== 0n) {
-    w.bigVarint(m.lease);
-    w.uvarint(48);
-  }
-  if (m.value !== undefined && m.value.length > 0) {
-    w.bytes(m.value);
-    w.uvarint(42);
-  }
-  if (m.version !== undefined && m.version !== 0) {
-    w.varint(m.version);
-    w.uvarint(32);
-  }
-  if (m.modRevision !== undefined && m.modRevision !== 0) {
-    w.varint(m.modRevision);
-    w.uvarint(24);
-  }
-  if (m.createRevision !== undefined && m.createRevision !== 0) {
-    w.varint(m.createRevision);
-    w.uvarint(16);
-  }
-  if (m.key !== undefined && m.key.length > 0) {
-    w.bytes(m.key);
-    w.uvarint(10);
-  }
+  w.bigField(48, m.lease);
+  w.bytesField(42, m.value);
+  w.numberField(32, m.version);
+  w.numberField(24, m.modRevision);
+  w.numberField(16, m.createRevision);
+  w.bytesField(10, m.key);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -131,10 +113,7 @@ export function writeEvent(w: Writer, m: Partial<Event>): void {
     w.bytes(m.kv);
     w.uvarint(18);
   }
-  if (m.type !== undefined && m.type !== 0) {
-    w.varint(m.type);
-    w.uvarint(8);
-  }
+  w.numberField(8, m.type);
 }
 
 /** Returns the encoded message in a new buffer. */

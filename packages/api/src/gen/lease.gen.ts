@@ -21,18 +21,9 @@ export function newLease(): Lease {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLease(w: Writer, m: Partial<Lease>): void {
-  if (m.remainingTtl !== undefined && m.remainingTtl !== 0) {
-    w.varint(m.remainingTtl);
-    w.uvarint(24);
-  }
-  if (m.ttl !== undefined && m.ttl !== 0) {
-    w.varint(m.ttl);
-    w.uvarint(16);
-  }
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(8);
-  }
+  w.numberField(24, m.remainingTtl);
+  w.numberField(16, m.ttl);
+  w.bigField(8, m.id);
 }
 
 /** Returns the encoded message in a new buffer. */

@@ -20,14 +20,8 @@ export function newLockRequest(): LockRequest {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLockRequest(w: Writer, m: Partial<LockRequest>): void {
-  if (m.lease !== undefined && m.lease !== 0n) {
-    w.bigVarint(m.lease);
-    w.uvarint(16);
-  }
-  if (m.name !== undefined && m.name.length > 0) {
-    w.bytes(m.name);
-    w.uvarint(10);
-  }
+  w.bigField(16, m.lease);
+  w.bytesField(10, m.name);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -86,10 +80,7 @@ export function newLockResponse(): LockResponse {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLockResponse(w: Writer, m: Partial<LockResponse>): void {
-  if (m.key !== undefined && m.key.length > 0) {
-    w.bytes(m.key);
-    w.uvarint(18);
-  }
+  w.bytesField(18, m.key);
   if (m.header !== undefined) {
     const end = w.mark();
     writeResponseHeader(w, m.header);
@@ -152,10 +143,7 @@ export function newUnlockRequest(): UnlockRequest {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeUnlockRequest(w: Writer, m: Partial<UnlockRequest>): void {
-  if (m.key !== undefined && m.key.length > 0) {
-    w.bytes(m.key);
-    w.uvarint(10);
-  }
+  w.bytesField(10, m.key);
 }
 
 /** Returns the encoded message in a new buffer. */

@@ -18,10 +18,7 @@ export function newRaftAttributes(): RaftAttributes {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeRaftAttributes(w: Writer, m: Partial<RaftAttributes>): void {
-  if (m.isLearner === true) {
-    w.bool(m.isLearner);
-    w.uvarint(16);
-  }
+  w.boolField(16, m.isLearner);
   if (m.peerUrls !== undefined) {
     for (let i = m.peerUrls.length - 1; i >= 0; i--) {
       w.string(m.peerUrls[i] as string);
@@ -92,10 +89,7 @@ export function writeAttributes(w: Writer, m: Partial<Attributes>): void {
       w.uvarint(18);
     }
   }
-  if (m.name !== undefined && m.name.length > 0) {
-    w.string(m.name);
-    w.uvarint(10);
-  }
+  w.stringField(10, m.name);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -168,10 +162,7 @@ export function writeMember(w: Writer, m: Partial<Member>): void {
     w.uvarint(end - w.mark());
     w.uvarint(18);
   }
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(8);
-  }
+  w.bigField(8, m.id);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -231,10 +222,7 @@ export function newClusterVersionSetRequest(): ClusterVersionSetRequest {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeClusterVersionSetRequest(w: Writer, m: Partial<ClusterVersionSetRequest>): void {
-  if (m.ver !== undefined && m.ver.length > 0) {
-    w.string(m.ver);
-    w.uvarint(10);
-  }
+  w.stringField(10, m.ver);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -296,10 +284,7 @@ export function writeClusterMemberAttrSetRequest(w: Writer, m: Partial<ClusterMe
     w.uvarint(end - w.mark());
     w.uvarint(18);
   }
-  if (m.memberId !== undefined && m.memberId !== 0n) {
-    w.bigVarint(m.memberId);
-    w.uvarint(8);
-  }
+  w.bigField(8, m.memberId);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -358,14 +343,8 @@ export function newDowngradeInfoSetRequest(): DowngradeInfoSetRequest {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeDowngradeInfoSetRequest(w: Writer, m: Partial<DowngradeInfoSetRequest>): void {
-  if (m.ver !== undefined && m.ver.length > 0) {
-    w.string(m.ver);
-    w.uvarint(18);
-  }
-  if (m.enabled === true) {
-    w.bool(m.enabled);
-    w.uvarint(8);
-  }
+  w.stringField(18, m.ver);
+  w.boolField(8, m.enabled);
 }
 
 /** Returns the encoded message in a new buffer. */

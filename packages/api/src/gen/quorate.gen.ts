@@ -1,50 +1,34 @@
 // Generated from proto/quorate.proto by `npm run gen`. Do not edit.
 import type { MemberId } from "@quorate/base";
-import { type Reader, startReader, startWriter, type Writer } from "../wire.ts";
+import { decodeByTable, encodeByTable, newByTable, readByTable, writeByTable, type FieldTable } from "../field-table.ts";
+import { type Reader, type Writer } from "../wire.ts";
 import { type ResponseHeader, readResponseHeader, writeResponseHeader } from "./rpc.gen.ts";
 
 /** `quoratepb.ClusterStatusRequest` */
 export interface ClusterStatusRequest {
 }
 
-/** Returns a `ClusterStatusRequest` with every field at its default. */
+const fieldsOfClusterStatusRequest: FieldTable = [
+];
+
 export function newClusterStatusRequest(): ClusterStatusRequest {
-  return {};
+  return newByTable(fieldsOfClusterStatusRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
-export function writeClusterStatusRequest(_w: Writer, _m: Partial<ClusterStatusRequest>): void {
+export function writeClusterStatusRequest(w: Writer, m: Partial<ClusterStatusRequest>): void {
+  writeByTable(fieldsOfClusterStatusRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeClusterStatusRequest(m: Partial<ClusterStatusRequest>): Uint8Array {
-  const w = startWriter();
-  writeClusterStatusRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfClusterStatusRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readClusterStatusRequest(r: Reader, end: number): ClusterStatusRequest {
-  const m = newClusterStatusRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    r.skip(tag);
-    fields += 1;
-    if (fields > 0) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfClusterStatusRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeClusterStatusRequest(bytes: Uint8Array): ClusterStatusRequest {
-  const r = startReader(bytes);
-  try {
-    return readClusterStatusRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfClusterStatusRequest, bytes);
 }
 
 /** `quoratepb.CanLose` */
@@ -53,64 +37,29 @@ export interface CanLose {
   zones: number;
 }
 
-/** Returns a `CanLose` with every field at its default. */
+const fieldsOfCanLose: FieldTable = [
+  [1, "members", "uint32"],
+  [2, "zones", "uint32"],
+];
+
 export function newCanLose(): CanLose {
-  return {
-    members: 0,
-    zones: 0,
-  };
+  return newByTable(fieldsOfCanLose);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeCanLose(w: Writer, m: Partial<CanLose>): void {
-  if (m.zones !== undefined && m.zones !== 0) {
-    w.varint(m.zones);
-    w.uvarint(16);
-  }
-  if (m.members !== undefined && m.members !== 0) {
-    w.varint(m.members);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfCanLose, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeCanLose(m: Partial<CanLose>): Uint8Array {
-  const w = startWriter();
-  writeCanLose(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfCanLose, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readCanLose(r: Reader, end: number): CanLose {
-  const m = newCanLose();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.members = r.uint32();
-        break;
-      case 16:
-        m.zones = r.uint32();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 2) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfCanLose, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeCanLose(bytes: Uint8Array): CanLose {
-  const r = startReader(bytes);
-  try {
-    return readCanLose(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfCanLose, bytes);
 }
 
 /** `quoratepb.MemberHealth` */
@@ -131,164 +80,41 @@ export interface MemberHealth {
   half: string;
 }
 
-/** Returns a `MemberHealth` with every field at its default. */
+const fieldsOfMemberHealth: FieldTable = [
+  [1, "id", "bigUint64"],
+  [2, "name", "string"],
+  [3, "role", "string"],
+  [4, "zone", "string"],
+  [5, "state", "string"],
+  [6, "reason", "string"],
+  [7, "lagEntries", "uint64"],
+  [8, "isLagUnknown", "bool"],
+  [9, "lastContactMs", "int64"],
+  [10, "reconnections", "uint32"],
+  [11, "peerUrls", "string", true],
+  [12, "clientUrls", "string", true],
+  [13, "isForeign", "bool"],
+  [14, "half", "string"],
+];
+
 export function newMemberHealth(): MemberHealth {
-  return {
-    id: 0n as MemberId,
-    name: "",
-    role: "",
-    zone: "",
-    state: "",
-    reason: "",
-    lagEntries: 0,
-    isLagUnknown: false,
-    lastContactMs: 0,
-    reconnections: 0,
-    peerUrls: [],
-    clientUrls: [],
-    isForeign: false,
-    half: "",
-  };
+  return newByTable(fieldsOfMemberHealth);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberHealth(w: Writer, m: Partial<MemberHealth>): void {
-  if (m.half !== undefined && m.half.length > 0) {
-    w.string(m.half);
-    w.uvarint(114);
-  }
-  if (m.isForeign === true) {
-    w.bool(m.isForeign);
-    w.uvarint(104);
-  }
-  if (m.clientUrls !== undefined) {
-    for (let i = m.clientUrls.length - 1; i >= 0; i--) {
-      w.string(m.clientUrls[i] as string);
-      w.uvarint(98);
-    }
-  }
-  if (m.peerUrls !== undefined) {
-    for (let i = m.peerUrls.length - 1; i >= 0; i--) {
-      w.string(m.peerUrls[i] as string);
-      w.uvarint(90);
-    }
-  }
-  if (m.reconnections !== undefined && m.reconnections !== 0) {
-    w.varint(m.reconnections);
-    w.uvarint(80);
-  }
-  if (m.lastContactMs !== undefined && m.lastContactMs !== 0) {
-    w.varint(m.lastContactMs);
-    w.uvarint(72);
-  }
-  if (m.isLagUnknown === true) {
-    w.bool(m.isLagUnknown);
-    w.uvarint(64);
-  }
-  if (m.lagEntries !== undefined && m.lagEntries !== 0) {
-    w.varint(m.lagEntries);
-    w.uvarint(56);
-  }
-  if (m.reason !== undefined && m.reason.length > 0) {
-    w.string(m.reason);
-    w.uvarint(50);
-  }
-  if (m.state !== undefined && m.state.length > 0) {
-    w.string(m.state);
-    w.uvarint(42);
-  }
-  if (m.zone !== undefined && m.zone.length > 0) {
-    w.string(m.zone);
-    w.uvarint(34);
-  }
-  if (m.role !== undefined && m.role.length > 0) {
-    w.string(m.role);
-    w.uvarint(26);
-  }
-  if (m.name !== undefined && m.name.length > 0) {
-    w.string(m.name);
-    w.uvarint(18);
-  }
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfMemberHealth, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeMemberHealth(m: Partial<MemberHealth>): Uint8Array {
-  const w = startWriter();
-  writeMemberHealth(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfMemberHealth, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberHealth(r: Reader, end: number): MemberHealth {
-  const m = newMemberHealth();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.id = r.bigUint64() as MemberId;
-        break;
-      case 18:
-        m.name = r.string();
-        break;
-      case 26:
-        m.role = r.string();
-        break;
-      case 34:
-        m.zone = r.string();
-        break;
-      case 42:
-        m.state = r.string();
-        break;
-      case 50:
-        m.reason = r.string();
-        break;
-      case 56:
-        m.lagEntries = r.uint64();
-        break;
-      case 64:
-        m.isLagUnknown = r.bool();
-        break;
-      case 72:
-        m.lastContactMs = r.int64();
-        break;
-      case 80:
-        m.reconnections = r.uint32();
-        break;
-      case 90:
-        m.peerUrls.push(r.string());
-        continue;
-      case 98:
-        m.clientUrls.push(r.string());
-        continue;
-      case 104:
-        m.isForeign = r.bool();
-        break;
-      case 114:
-        m.half = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14]);
-    }
-    fields += 1;
-    if (fields > 12) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfMemberHealth, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberHealth(bytes: Uint8Array): MemberHealth {
-  const r = startReader(bytes);
-  try {
-    return readMemberHealth(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfMemberHealth, bytes);
 }
 
 /** `quoratepb.ClusterStatusResponse` */
@@ -305,138 +131,37 @@ export interface ClusterStatusResponse {
   operation: string;
 }
 
-/** Returns a `ClusterStatusResponse` with every field at its default. */
+const fieldsOfClusterStatusResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "leader", "bigUint64"],
+  [3, "hasQuorum", "bool"],
+  [4, "voters", "uint32"],
+  [5, "quorum", "uint32"],
+  [6, "canLose", () => fieldsOfCanLose],
+  [7, "members", () => fieldsOfMemberHealth, true],
+  [8, "commitIndex", "uint64"],
+  [9, "missingGuarantees", "string", true],
+  [10, "operation", "string"],
+];
+
 export function newClusterStatusResponse(): ClusterStatusResponse {
-  return {
-    header: undefined,
-    leader: 0n as MemberId,
-    hasQuorum: false,
-    voters: 0,
-    quorum: 0,
-    canLose: undefined,
-    members: [],
-    commitIndex: 0,
-    missingGuarantees: [],
-    operation: "",
-  };
+  return newByTable(fieldsOfClusterStatusResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeClusterStatusResponse(w: Writer, m: Partial<ClusterStatusResponse>): void {
-  if (m.operation !== undefined && m.operation.length > 0) {
-    w.string(m.operation);
-    w.uvarint(82);
-  }
-  if (m.missingGuarantees !== undefined) {
-    for (let i = m.missingGuarantees.length - 1; i >= 0; i--) {
-      w.string(m.missingGuarantees[i] as string);
-      w.uvarint(74);
-    }
-  }
-  if (m.commitIndex !== undefined && m.commitIndex !== 0) {
-    w.varint(m.commitIndex);
-    w.uvarint(64);
-  }
-  if (m.members !== undefined) {
-    for (let i = m.members.length - 1; i >= 0; i--) {
-      const end = w.mark();
-      writeMemberHealth(w, m.members[i] as MemberHealth);
-      w.uvarint(end - w.mark());
-      w.uvarint(58);
-    }
-  }
-  if (m.canLose !== undefined) {
-    const end = w.mark();
-    writeCanLose(w, m.canLose);
-    w.uvarint(end - w.mark());
-    w.uvarint(50);
-  }
-  if (m.quorum !== undefined && m.quorum !== 0) {
-    w.varint(m.quorum);
-    w.uvarint(40);
-  }
-  if (m.voters !== undefined && m.voters !== 0) {
-    w.varint(m.voters);
-    w.uvarint(32);
-  }
-  if (m.hasQuorum === true) {
-    w.bool(m.hasQuorum);
-    w.uvarint(24);
-  }
-  if (m.leader !== undefined && m.leader !== 0n) {
-    w.bigVarint(m.leader);
-    w.uvarint(16);
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfClusterStatusResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeClusterStatusResponse(m: Partial<ClusterStatusResponse>): Uint8Array {
-  const w = startWriter();
-  writeClusterStatusResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfClusterStatusResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readClusterStatusResponse(r: Reader, end: number): ClusterStatusResponse {
-  const m = newClusterStatusResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 16:
-        m.leader = r.bigUint64() as MemberId;
-        break;
-      case 24:
-        m.hasQuorum = r.bool();
-        break;
-      case 32:
-        m.voters = r.uint32();
-        break;
-      case 40:
-        m.quorum = r.uint32();
-        break;
-      case 50:
-        m.canLose = readCanLose(r, r.lengthEnd());
-        break;
-      case 58:
-        m.members.push(readMemberHealth(r, r.lengthEnd()));
-        continue;
-      case 64:
-        m.commitIndex = r.uint64();
-        break;
-      case 74:
-        m.missingGuarantees.push(r.string());
-        continue;
-      case 82:
-        m.operation = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
-    }
-    fields += 1;
-    if (fields > 8) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfClusterStatusResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeClusterStatusResponse(bytes: Uint8Array): ClusterStatusResponse {
-  const r = startReader(bytes);
-  try {
-    return readClusterStatusResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfClusterStatusResponse, bytes);
 }
 
 /** `quoratepb.MemberEdit` */
@@ -448,90 +173,32 @@ export interface MemberEdit {
   id: MemberId;
 }
 
-/** Returns a `MemberEdit` with every field at its default. */
+const fieldsOfMemberEdit: FieldTable = [
+  [1, "action", "string"],
+  [2, "member", "string"],
+  [3, "peerUrls", "string", true],
+  [4, "zone", "string"],
+  [5, "id", "bigUint64"],
+];
+
 export function newMemberEdit(): MemberEdit {
-  return {
-    action: "",
-    member: "",
-    peerUrls: [],
-    zone: "",
-    id: 0n as MemberId,
-  };
+  return newByTable(fieldsOfMemberEdit);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberEdit(w: Writer, m: Partial<MemberEdit>): void {
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(40);
-  }
-  if (m.zone !== undefined && m.zone.length > 0) {
-    w.string(m.zone);
-    w.uvarint(34);
-  }
-  if (m.peerUrls !== undefined) {
-    for (let i = m.peerUrls.length - 1; i >= 0; i--) {
-      w.string(m.peerUrls[i] as string);
-      w.uvarint(26);
-    }
-  }
-  if (m.member !== undefined && m.member.length > 0) {
-    w.string(m.member);
-    w.uvarint(18);
-  }
-  if (m.action !== undefined && m.action.length > 0) {
-    w.string(m.action);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfMemberEdit, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeMemberEdit(m: Partial<MemberEdit>): Uint8Array {
-  const w = startWriter();
-  writeMemberEdit(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfMemberEdit, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberEdit(r: Reader, end: number): MemberEdit {
-  const m = newMemberEdit();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.action = r.string();
-        break;
-      case 18:
-        m.member = r.string();
-        break;
-      case 26:
-        m.peerUrls.push(r.string());
-        continue;
-      case 34:
-        m.zone = r.string();
-        break;
-      case 40:
-        m.id = r.bigUint64() as MemberId;
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5]);
-    }
-    fields += 1;
-    if (fields > 4) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfMemberEdit, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberEdit(bytes: Uint8Array): MemberEdit {
-  const r = startReader(bytes);
-  try {
-    return readMemberEdit(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfMemberEdit, bytes);
 }
 
 /** `quoratepb.PlanStep` */
@@ -545,112 +212,34 @@ export interface PlanStep {
   reversible: boolean;
 }
 
-/** Returns a `PlanStep` with every field at its default. */
+const fieldsOfPlanStep: FieldTable = [
+  [1, "action", "string"],
+  [2, "description", "string"],
+  [3, "voters", "string", true],
+  [4, "outgoing", "string", true],
+  [5, "canLose", () => fieldsOfCanLose],
+  [6, "mustBeUp", "string", true],
+  [7, "reversible", "bool"],
+];
+
 export function newPlanStep(): PlanStep {
-  return {
-    action: "",
-    description: "",
-    voters: [],
-    outgoing: [],
-    canLose: undefined,
-    mustBeUp: [],
-    reversible: false,
-  };
+  return newByTable(fieldsOfPlanStep);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writePlanStep(w: Writer, m: Partial<PlanStep>): void {
-  if (m.reversible === true) {
-    w.bool(m.reversible);
-    w.uvarint(56);
-  }
-  if (m.mustBeUp !== undefined) {
-    for (let i = m.mustBeUp.length - 1; i >= 0; i--) {
-      w.string(m.mustBeUp[i] as string);
-      w.uvarint(50);
-    }
-  }
-  if (m.canLose !== undefined) {
-    const end = w.mark();
-    writeCanLose(w, m.canLose);
-    w.uvarint(end - w.mark());
-    w.uvarint(42);
-  }
-  if (m.outgoing !== undefined) {
-    for (let i = m.outgoing.length - 1; i >= 0; i--) {
-      w.string(m.outgoing[i] as string);
-      w.uvarint(34);
-    }
-  }
-  if (m.voters !== undefined) {
-    for (let i = m.voters.length - 1; i >= 0; i--) {
-      w.string(m.voters[i] as string);
-      w.uvarint(26);
-    }
-  }
-  if (m.description !== undefined && m.description.length > 0) {
-    w.string(m.description);
-    w.uvarint(18);
-  }
-  if (m.action !== undefined && m.action.length > 0) {
-    w.string(m.action);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfPlanStep, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodePlanStep(m: Partial<PlanStep>): Uint8Array {
-  const w = startWriter();
-  writePlanStep(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfPlanStep, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readPlanStep(r: Reader, end: number): PlanStep {
-  const m = newPlanStep();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.action = r.string();
-        break;
-      case 18:
-        m.description = r.string();
-        break;
-      case 26:
-        m.voters.push(r.string());
-        continue;
-      case 34:
-        m.outgoing.push(r.string());
-        continue;
-      case 42:
-        m.canLose = readCanLose(r, r.lengthEnd());
-        break;
-      case 50:
-        m.mustBeUp.push(r.string());
-        continue;
-      case 56:
-        m.reversible = r.bool();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7]);
-    }
-    fields += 1;
-    if (fields > 4) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfPlanStep, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodePlanStep(bytes: Uint8Array): PlanStep {
-  const r = startReader(bytes);
-  try {
-    return readPlanStep(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfPlanStep, bytes);
 }
 
 /** `quoratepb.Plan` */
@@ -664,118 +253,34 @@ export interface Plan {
   missingGuarantees: string[];
 }
 
-/** Returns a `Plan` with every field at its default. */
+const fieldsOfPlan: FieldTable = [
+  [1, "edits", () => fieldsOfMemberEdit, true],
+  [2, "before", () => fieldsOfPlanStep],
+  [3, "steps", () => fieldsOfPlanStep, true],
+  [4, "after", () => fieldsOfPlanStep],
+  [5, "configuration", "string"],
+  [6, "isSingleSteps", "bool"],
+  [7, "missingGuarantees", "string", true],
+];
+
 export function newPlan(): Plan {
-  return {
-    edits: [],
-    before: undefined,
-    steps: [],
-    after: undefined,
-    configuration: "",
-    isSingleSteps: false,
-    missingGuarantees: [],
-  };
+  return newByTable(fieldsOfPlan);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writePlan(w: Writer, m: Partial<Plan>): void {
-  if (m.missingGuarantees !== undefined) {
-    for (let i = m.missingGuarantees.length - 1; i >= 0; i--) {
-      w.string(m.missingGuarantees[i] as string);
-      w.uvarint(58);
-    }
-  }
-  if (m.isSingleSteps === true) {
-    w.bool(m.isSingleSteps);
-    w.uvarint(48);
-  }
-  if (m.configuration !== undefined && m.configuration.length > 0) {
-    w.string(m.configuration);
-    w.uvarint(42);
-  }
-  if (m.after !== undefined) {
-    const end = w.mark();
-    writePlanStep(w, m.after);
-    w.uvarint(end - w.mark());
-    w.uvarint(34);
-  }
-  if (m.steps !== undefined) {
-    for (let i = m.steps.length - 1; i >= 0; i--) {
-      const end = w.mark();
-      writePlanStep(w, m.steps[i] as PlanStep);
-      w.uvarint(end - w.mark());
-      w.uvarint(26);
-    }
-  }
-  if (m.before !== undefined) {
-    const end = w.mark();
-    writePlanStep(w, m.before);
-    w.uvarint(end - w.mark());
-    w.uvarint(18);
-  }
-  if (m.edits !== undefined) {
-    for (let i = m.edits.length - 1; i >= 0; i--) {
-      const end = w.mark();
-      writeMemberEdit(w, m.edits[i] as MemberEdit);
-      w.uvarint(end - w.mark());
-      w.uvarint(10);
-    }
-  }
+  writeByTable(fieldsOfPlan, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodePlan(m: Partial<Plan>): Uint8Array {
-  const w = startWriter();
-  writePlan(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfPlan, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readPlan(r: Reader, end: number): Plan {
-  const m = newPlan();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.edits.push(readMemberEdit(r, r.lengthEnd()));
-        continue;
-      case 18:
-        m.before = readPlanStep(r, r.lengthEnd());
-        break;
-      case 26:
-        m.steps.push(readPlanStep(r, r.lengthEnd()));
-        continue;
-      case 34:
-        m.after = readPlanStep(r, r.lengthEnd());
-        break;
-      case 42:
-        m.configuration = r.string();
-        break;
-      case 48:
-        m.isSingleSteps = r.bool();
-        break;
-      case 58:
-        m.missingGuarantees.push(r.string());
-        continue;
-      default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7]);
-    }
-    fields += 1;
-    if (fields > 4) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfPlan, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodePlan(bytes: Uint8Array): Plan {
-  const r = startReader(bytes);
-  try {
-    return readPlan(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfPlan, bytes);
 }
 
 /** `quoratepb.PlanRequest` */
@@ -783,60 +288,28 @@ export interface PlanRequest {
   edits: MemberEdit[];
 }
 
-/** Returns a `PlanRequest` with every field at its default. */
+const fieldsOfPlanRequest: FieldTable = [
+  [1, "edits", () => fieldsOfMemberEdit, true],
+];
+
 export function newPlanRequest(): PlanRequest {
-  return {
-    edits: [],
-  };
+  return newByTable(fieldsOfPlanRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writePlanRequest(w: Writer, m: Partial<PlanRequest>): void {
-  if (m.edits !== undefined) {
-    for (let i = m.edits.length - 1; i >= 0; i--) {
-      const end = w.mark();
-      writeMemberEdit(w, m.edits[i] as MemberEdit);
-      w.uvarint(end - w.mark());
-      w.uvarint(10);
-    }
-  }
+  writeByTable(fieldsOfPlanRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodePlanRequest(m: Partial<PlanRequest>): Uint8Array {
-  const w = startWriter();
-  writePlanRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfPlanRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readPlanRequest(r: Reader, end: number): PlanRequest {
-  const m = newPlanRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.edits.push(readMemberEdit(r, r.lengthEnd()));
-        continue;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 0) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfPlanRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodePlanRequest(bytes: Uint8Array): PlanRequest {
-  const r = startReader(bytes);
-  try {
-    return readPlanRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfPlanRequest, bytes);
 }
 
 /** `quoratepb.ApplyRequest` */
@@ -849,100 +322,33 @@ export interface ApplyRequest {
   requestedBy: string;
 }
 
-/** Returns a `ApplyRequest` with every field at its default. */
+const fieldsOfApplyRequest: FieldTable = [
+  [1, "edits", () => fieldsOfMemberEdit, true],
+  [2, "id", "string"],
+  [3, "configuration", "string"],
+  [4, "allowLowerTolerance", "bool"],
+  [5, "waitTimeoutMs", "uint64"],
+  [6, "requestedBy", "string"],
+];
+
 export function newApplyRequest(): ApplyRequest {
-  return {
-    edits: [],
-    id: "",
-    configuration: "",
-    allowLowerTolerance: false,
-    waitTimeoutMs: 0,
-    requestedBy: "",
-  };
+  return newByTable(fieldsOfApplyRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeApplyRequest(w: Writer, m: Partial<ApplyRequest>): void {
-  if (m.requestedBy !== undefined && m.requestedBy.length > 0) {
-    w.string(m.requestedBy);
-    w.uvarint(50);
-  }
-  if (m.waitTimeoutMs !== undefined && m.waitTimeoutMs !== 0) {
-    w.varint(m.waitTimeoutMs);
-    w.uvarint(40);
-  }
-  if (m.allowLowerTolerance === true) {
-    w.bool(m.allowLowerTolerance);
-    w.uvarint(32);
-  }
-  if (m.configuration !== undefined && m.configuration.length > 0) {
-    w.string(m.configuration);
-    w.uvarint(26);
-  }
-  if (m.id !== undefined && m.id.length > 0) {
-    w.string(m.id);
-    w.uvarint(18);
-  }
-  if (m.edits !== undefined) {
-    for (let i = m.edits.length - 1; i >= 0; i--) {
-      const end = w.mark();
-      writeMemberEdit(w, m.edits[i] as MemberEdit);
-      w.uvarint(end - w.mark());
-      w.uvarint(10);
-    }
-  }
+  writeByTable(fieldsOfApplyRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeApplyRequest(m: Partial<ApplyRequest>): Uint8Array {
-  const w = startWriter();
-  writeApplyRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfApplyRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readApplyRequest(r: Reader, end: number): ApplyRequest {
-  const m = newApplyRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.edits.push(readMemberEdit(r, r.lengthEnd()));
-        continue;
-      case 18:
-        m.id = r.string();
-        break;
-      case 26:
-        m.configuration = r.string();
-        break;
-      case 32:
-        m.allowLowerTolerance = r.bool();
-        break;
-      case 40:
-        m.waitTimeoutMs = r.uint64();
-        break;
-      case 50:
-        m.requestedBy = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6]);
-    }
-    fields += 1;
-    if (fields > 5) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfApplyRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeApplyRequest(bytes: Uint8Array): ApplyRequest {
-  const r = startReader(bytes);
-  try {
-    return readApplyRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfApplyRequest, bytes);
 }
 
 /** `quoratepb.OperationRequest` */
@@ -950,56 +356,28 @@ export interface OperationRequest {
   id: string;
 }
 
-/** Returns a `OperationRequest` with every field at its default. */
+const fieldsOfOperationRequest: FieldTable = [
+  [1, "id", "string"],
+];
+
 export function newOperationRequest(): OperationRequest {
-  return {
-    id: "",
-  };
+  return newByTable(fieldsOfOperationRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeOperationRequest(w: Writer, m: Partial<OperationRequest>): void {
-  if (m.id !== undefined && m.id.length > 0) {
-    w.string(m.id);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfOperationRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeOperationRequest(m: Partial<OperationRequest>): Uint8Array {
-  const w = startWriter();
-  writeOperationRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfOperationRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readOperationRequest(r: Reader, end: number): OperationRequest {
-  const m = newOperationRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.id = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfOperationRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeOperationRequest(bytes: Uint8Array): OperationRequest {
-  const r = startReader(bytes);
-  try {
-    return readOperationRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfOperationRequest, bytes);
 }
 
 /** `quoratepb.CatchUp` */
@@ -1010,80 +388,31 @@ export interface CatchUp {
   total: number;
 }
 
-/** Returns a `CatchUp` with every field at its default. */
+const fieldsOfCatchUp: FieldTable = [
+  [1, "member", "string"],
+  [2, "unit", "string"],
+  [3, "done", "uint64"],
+  [4, "total", "uint64"],
+];
+
 export function newCatchUp(): CatchUp {
-  return {
-    member: "",
-    unit: "",
-    done: 0,
-    total: 0,
-  };
+  return newByTable(fieldsOfCatchUp);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeCatchUp(w: Writer, m: Partial<CatchUp>): void {
-  if (m.total !== undefined && m.total !== 0) {
-    w.varint(m.total);
-    w.uvarint(32);
-  }
-  if (m.done !== undefined && m.done !== 0) {
-    w.varint(m.done);
-    w.uvarint(24);
-  }
-  if (m.unit !== undefined && m.unit.length > 0) {
-    w.string(m.unit);
-    w.uvarint(18);
-  }
-  if (m.member !== undefined && m.member.length > 0) {
-    w.string(m.member);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfCatchUp, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeCatchUp(m: Partial<CatchUp>): Uint8Array {
-  const w = startWriter();
-  writeCatchUp(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfCatchUp, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readCatchUp(r: Reader, end: number): CatchUp {
-  const m = newCatchUp();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.member = r.string();
-        break;
-      case 18:
-        m.unit = r.string();
-        break;
-      case 24:
-        m.done = r.uint64();
-        break;
-      case 32:
-        m.total = r.uint64();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2, 3, 4]);
-    }
-    fields += 1;
-    if (fields > 4) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfCatchUp, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeCatchUp(bytes: Uint8Array): CatchUp {
-  const r = startReader(bytes);
-  try {
-    return readCatchUp(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfCatchUp, bytes);
 }
 
 /** `quoratepb.Operation` */
@@ -1104,210 +433,68 @@ export interface Operation {
   catchUps: CatchUp[];
 }
 
-/** Returns a `Operation` with every field at its default. */
+const fieldsOfOperation: FieldTable = [
+  [1, "id", "string"],
+  [2, "state", "string"],
+  [3, "reason", "string"],
+  [4, "plan", () => fieldsOfPlan],
+  [5, "requestedBy", "string"],
+  [6, "startedAtMs", "uint64"],
+  [7, "endedAtMs", "uint64"],
+  [8, "index", "uint64"],
+  [9, "allowLowerTolerance", "bool"],
+  [10, "waitTimeoutMs", "uint64"],
+  [11, "ending", "string"],
+  [12, "stepsDone", "uint32"],
+  [13, "waitingFor", "string"],
+  [14, "catchUps", () => fieldsOfCatchUp, true],
+];
+
 export function newOperation(): Operation {
-  return {
-    id: "",
-    state: "",
-    reason: "",
-    plan: undefined,
-    requestedBy: "",
-    startedAtMs: 0,
-    endedAtMs: 0,
-    index: 0,
-    allowLowerTolerance: false,
-    waitTimeoutMs: 0,
-    ending: "",
-    stepsDone: 0,
-    waitingFor: "",
-    catchUps: [],
-  };
+  return newByTable(fieldsOfOperation);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeOperation(w: Writer, m: Partial<Operation>): void {
-  if (m.catchUps !== undefined) {
-    for (let i = m.catchUps.length - 1; i >= 0; i--) {
-      const end = w.mark();
-      writeCatchUp(w, m.catchUps[i] as CatchUp);
-      w.uvarint(end - w.mark());
-      w.uvarint(114);
-    }
-  }
-  if (m.waitingFor !== undefined && m.waitingFor.length > 0) {
-    w.string(m.waitingFor);
-    w.uvarint(106);
-  }
-  if (m.stepsDone !== undefined && m.stepsDone !== 0) {
-    w.varint(m.stepsDone);
-    w.uvarint(96);
-  }
-  if (m.ending !== undefined && m.ending.length > 0) {
-    w.string(m.ending);
-    w.uvarint(90);
-  }
-  if (m.waitTimeoutMs !== undefined && m.waitTimeoutMs !== 0) {
-    w.varint(m.waitTimeoutMs);
-    w.uvarint(80);
-  }
-  if (m.allowLowerTolerance === true) {
-    w.bool(m.allowLowerTolerance);
-    w.uvarint(72);
-  }
-  if (m.index !== undefined && m.index !== 0) {
-    w.varint(m.index);
-    w.uvarint(64);
-  }
-  if (m.endedAtMs !== undefined && m.endedAtMs !== 0) {
-    w.varint(m.endedAtMs);
-    w.uvarint(56);
-  }
-  if (m.startedAtMs !== undefined && m.startedAtMs !== 0) {
-    w.varint(m.startedAtMs);
-    w.uvarint(48);
-  }
-  if (m.requestedBy !== undefined && m.requestedBy.length > 0) {
-    w.string(m.requestedBy);
-    w.uvarint(42);
-  }
-  if (m.plan !== undefined) {
-    const end = w.mark();
-    writePlan(w, m.plan);
-    w.uvarint(end - w.mark());
-    w.uvarint(34);
-  }
-  if (m.reason !== undefined && m.reason.length > 0) {
-    w.string(m.reason);
-    w.uvarint(26);
-  }
-  if (m.state !== undefined && m.state.length > 0) {
-    w.string(m.state);
-    w.uvarint(18);
-  }
-  if (m.id !== undefined && m.id.length > 0) {
-    w.string(m.id);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfOperation, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeOperation(m: Partial<Operation>): Uint8Array {
-  const w = startWriter();
-  writeOperation(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfOperation, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readOperation(r: Reader, end: number): Operation {
-  const m = newOperation();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.id = r.string();
-        break;
-      case 18:
-        m.state = r.string();
-        break;
-      case 26:
-        m.reason = r.string();
-        break;
-      case 34:
-        m.plan = readPlan(r, r.lengthEnd());
-        break;
-      case 42:
-        m.requestedBy = r.string();
-        break;
-      case 48:
-        m.startedAtMs = r.uint64();
-        break;
-      case 56:
-        m.endedAtMs = r.uint64();
-        break;
-      case 64:
-        m.index = r.uint64();
-        break;
-      case 72:
-        m.allowLowerTolerance = r.bool();
-        break;
-      case 80:
-        m.waitTimeoutMs = r.uint64();
-        break;
-      case 90:
-        m.ending = r.string();
-        break;
-      case 96:
-        m.stepsDone = r.uint32();
-        break;
-      case 106:
-        m.waitingFor = r.string();
-        break;
-      case 114:
-        m.catchUps.push(readCatchUp(r, r.lengthEnd()));
-        continue;
-      default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14]);
-    }
-    fields += 1;
-    if (fields > 13) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfOperation, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeOperation(bytes: Uint8Array): Operation {
-  const r = startReader(bytes);
-  try {
-    return readOperation(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfOperation, bytes);
 }
 
 /** `quoratepb.HistoryRequest` */
 export interface HistoryRequest {
 }
 
-/** Returns a `HistoryRequest` with every field at its default. */
+const fieldsOfHistoryRequest: FieldTable = [
+];
+
 export function newHistoryRequest(): HistoryRequest {
-  return {};
+  return newByTable(fieldsOfHistoryRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
-export function writeHistoryRequest(_w: Writer, _m: Partial<HistoryRequest>): void {
+export function writeHistoryRequest(w: Writer, m: Partial<HistoryRequest>): void {
+  writeByTable(fieldsOfHistoryRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeHistoryRequest(m: Partial<HistoryRequest>): Uint8Array {
-  const w = startWriter();
-  writeHistoryRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfHistoryRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readHistoryRequest(r: Reader, end: number): HistoryRequest {
-  const m = newHistoryRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    r.skip(tag);
-    fields += 1;
-    if (fields > 0) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfHistoryRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeHistoryRequest(bytes: Uint8Array): HistoryRequest {
-  const r = startReader(bytes);
-  try {
-    return readHistoryRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfHistoryRequest, bytes);
 }
 
 /** `quoratepb.HistoryResponse` */
@@ -1315,60 +502,28 @@ export interface HistoryResponse {
   operations: Operation[];
 }
 
-/** Returns a `HistoryResponse` with every field at its default. */
+const fieldsOfHistoryResponse: FieldTable = [
+  [1, "operations", () => fieldsOfOperation, true],
+];
+
 export function newHistoryResponse(): HistoryResponse {
-  return {
-    operations: [],
-  };
+  return newByTable(fieldsOfHistoryResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeHistoryResponse(w: Writer, m: Partial<HistoryResponse>): void {
-  if (m.operations !== undefined) {
-    for (let i = m.operations.length - 1; i >= 0; i--) {
-      const end = w.mark();
-      writeOperation(w, m.operations[i] as Operation);
-      w.uvarint(end - w.mark());
-      w.uvarint(10);
-    }
-  }
+  writeByTable(fieldsOfHistoryResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeHistoryResponse(m: Partial<HistoryResponse>): Uint8Array {
-  const w = startWriter();
-  writeHistoryResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfHistoryResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readHistoryResponse(r: Reader, end: number): HistoryResponse {
-  const m = newHistoryResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.operations.push(readOperation(r, r.lengthEnd()));
-        continue;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 0) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfHistoryResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeHistoryResponse(bytes: Uint8Array): HistoryResponse {
-  const r = startReader(bytes);
-  try {
-    return readHistoryResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfHistoryResponse, bytes);
 }
 
 /** `quoratepb.CheckPeerRequest` */
@@ -1377,110 +532,56 @@ export interface CheckPeerRequest {
   token: string;
 }
 
-/** Returns a `CheckPeerRequest` with every field at its default. */
+const fieldsOfCheckPeerRequest: FieldTable = [
+  [1, "peerUrls", "string", true],
+  [2, "token", "string"],
+];
+
 export function newCheckPeerRequest(): CheckPeerRequest {
-  return {
-    peerUrls: [],
-    token: "",
-  };
+  return newByTable(fieldsOfCheckPeerRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeCheckPeerRequest(w: Writer, m: Partial<CheckPeerRequest>): void {
-  if (m.token !== undefined && m.token.length > 0) {
-    w.string(m.token);
-    w.uvarint(18);
-  }
-  if (m.peerUrls !== undefined) {
-    for (let i = m.peerUrls.length - 1; i >= 0; i--) {
-      w.string(m.peerUrls[i] as string);
-      w.uvarint(10);
-    }
-  }
+  writeByTable(fieldsOfCheckPeerRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeCheckPeerRequest(m: Partial<CheckPeerRequest>): Uint8Array {
-  const w = startWriter();
-  writeCheckPeerRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfCheckPeerRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readCheckPeerRequest(r: Reader, end: number): CheckPeerRequest {
-  const m = newCheckPeerRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.peerUrls.push(r.string());
-        continue;
-      case 18:
-        m.token = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfCheckPeerRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeCheckPeerRequest(bytes: Uint8Array): CheckPeerRequest {
-  const r = startReader(bytes);
-  try {
-    return readCheckPeerRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfCheckPeerRequest, bytes);
 }
 
 /** `quoratepb.CheckPeerResponse` */
 export interface CheckPeerResponse {
 }
 
-/** Returns a `CheckPeerResponse` with every field at its default. */
+const fieldsOfCheckPeerResponse: FieldTable = [
+];
+
 export function newCheckPeerResponse(): CheckPeerResponse {
-  return {};
+  return newByTable(fieldsOfCheckPeerResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
-export function writeCheckPeerResponse(_w: Writer, _m: Partial<CheckPeerResponse>): void {
+export function writeCheckPeerResponse(w: Writer, m: Partial<CheckPeerResponse>): void {
+  writeByTable(fieldsOfCheckPeerResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeCheckPeerResponse(m: Partial<CheckPeerResponse>): Uint8Array {
-  const w = startWriter();
-  writeCheckPeerResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfCheckPeerResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readCheckPeerResponse(r: Reader, end: number): CheckPeerResponse {
-  const m = newCheckPeerResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    r.skip(tag);
-    fields += 1;
-    if (fields > 0) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfCheckPeerResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeCheckPeerResponse(bytes: Uint8Array): CheckPeerResponse {
-  const r = startReader(bytes);
-  try {
-    return readCheckPeerResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfCheckPeerResponse, bytes);
 }
 
 /** Full method names of `quoratepb.Membership`. */

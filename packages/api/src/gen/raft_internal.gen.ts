@@ -22,18 +22,9 @@ export function newRequestHeader(): RequestHeader {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeRequestHeader(w: Writer, m: Partial<RequestHeader>): void {
-  if (m.authRevision !== undefined && m.authRevision !== 0) {
-    w.varint(m.authRevision);
-    w.uvarint(24);
-  }
-  if (m.username !== undefined && m.username.length > 0) {
-    w.string(m.username);
-    w.uvarint(18);
-  }
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(8);
-  }
+  w.numberField(24, m.authRevision);
+  w.stringField(18, m.username);
+  w.bigField(8, m.id);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -341,10 +332,7 @@ export function writeInternalRaftRequest(w: Writer, m: Partial<InternalRaftReque
     w.uvarint(end - w.mark());
     w.uvarint(26);
   }
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(8);
-  }
+  w.bigField(8, m.id);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -539,18 +527,9 @@ export function newInternalAuthenticateRequest(): InternalAuthenticateRequest {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeInternalAuthenticateRequest(w: Writer, m: Partial<InternalAuthenticateRequest>): void {
-  if (m.simpleToken !== undefined && m.simpleToken.length > 0) {
-    w.string(m.simpleToken);
-    w.uvarint(26);
-  }
-  if (m.password !== undefined && m.password.length > 0) {
-    w.string(m.password);
-    w.uvarint(18);
-  }
-  if (m.name !== undefined && m.name.length > 0) {
-    w.string(m.name);
-    w.uvarint(10);
-  }
+  w.stringField(26, m.simpleToken);
+  w.stringField(18, m.password);
+  w.stringField(10, m.name);
 }
 
 /** Returns the encoded message in a new buffer. */

@@ -1,6 +1,7 @@
 // Generated from proto/rpc.proto by `npm run gen`. Do not edit.
 import type { ClusterId, MemberId, LeaseId } from "@quorate/base";
 import { emptyBytes } from "@quorate/base";
+import { decodeByTable, encodeByTable, newByTable, readByTable, writeByTable, type FieldTable } from "../field-table.ts";
 import { numbersMax, type Reader, startReader, startWriter, type Writer } from "../wire.ts";
 import { type Event, readEvent, writeEvent } from "./kv.gen.ts";
 import { type UserAddOptions, readUserAddOptions, writeUserAddOptions, type Permission, readPermission, writePermission } from "./auth.gen.ts";
@@ -91,22 +92,10 @@ export function newResponseHeader(): ResponseHeader {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeResponseHeader(w: Writer, m: Partial<ResponseHeader>): void {
-  if (m.raftTerm !== undefined && m.raftTerm !== 0) {
-    w.varint(m.raftTerm);
-    w.uvarint(32);
-  }
-  if (m.revision !== undefined && m.revision !== 0) {
-    w.varint(m.revision);
-    w.uvarint(24);
-  }
-  if (m.memberId !== undefined && m.memberId !== 0n) {
-    w.bigVarint(m.memberId);
-    w.uvarint(16);
-  }
-  if (m.clusterId !== undefined && m.clusterId !== 0n) {
-    w.bigVarint(m.clusterId);
-    w.uvarint(8);
-  }
+  w.numberField(32, m.raftTerm);
+  w.numberField(24, m.revision);
+  w.bigField(16, m.memberId);
+  w.bigField(8, m.clusterId);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -193,58 +182,19 @@ export function newRangeRequest(): RangeRequest {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeRangeRequest(w: Writer, m: Partial<RangeRequest>): void {
-  if (m.maxCreateRevision !== undefined && m.maxCreateRevision !== 0) {
-    w.varint(m.maxCreateRevision);
-    w.uvarint(104);
-  }
-  if (m.minCreateRevision !== undefined && m.minCreateRevision !== 0) {
-    w.varint(m.minCreateRevision);
-    w.uvarint(96);
-  }
-  if (m.maxModRevision !== undefined && m.maxModRevision !== 0) {
-    w.varint(m.maxModRevision);
-    w.uvarint(88);
-  }
-  if (m.minModRevision !== undefined && m.minModRevision !== 0) {
-    w.varint(m.minModRevision);
-    w.uvarint(80);
-  }
-  if (m.countOnly === true) {
-    w.bool(m.countOnly);
-    w.uvarint(72);
-  }
-  if (m.keysOnly === true) {
-    w.bool(m.keysOnly);
-    w.uvarint(64);
-  }
-  if (m.serializable === true) {
-    w.bool(m.serializable);
-    w.uvarint(56);
-  }
-  if (m.sortTarget !== undefined && m.sortTarget !== 0) {
-    w.varint(m.sortTarget);
-    w.uvarint(48);
-  }
-  if (m.sortOrder !== undefined && m.sortOrder !== 0) {
-    w.varint(m.sortOrder);
-    w.uvarint(40);
-  }
-  if (m.revision !== undefined && m.revision !== 0) {
-    w.varint(m.revision);
-    w.uvarint(32);
-  }
-  if (m.limit !== undefined && m.limit !== 0) {
-    w.varint(m.limit);
-    w.uvarint(24);
-  }
-  if (m.rangeEnd !== undefined && m.rangeEnd.length > 0) {
-    w.bytes(m.rangeEnd);
-    w.uvarint(18);
-  }
-  if (m.key !== undefined && m.key.length > 0) {
-    w.bytes(m.key);
-    w.uvarint(10);
-  }
+  w.numberField(104, m.maxCreateRevision);
+  w.numberField(96, m.minCreateRevision);
+  w.numberField(88, m.maxModRevision);
+  w.numberField(80, m.minModRevision);
+  w.boolField(72, m.countOnly);
+  w.boolField(64, m.keysOnly);
+  w.boolField(56, m.serializable);
+  w.numberField(48, m.sortTarget);
+  w.numberField(40, m.sortOrder);
+  w.numberField(32, m.revision);
+  w.numberField(24, m.limit);
+  w.bytesField(18, m.rangeEnd);
+  w.bytesField(10, m.key);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -356,14 +306,8 @@ export function newRangeResponse(): RangeResponse {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeRangeResponse(w: Writer, m: Partial<RangeResponse>): void {
-  if (m.count !== undefined && m.count !== 0) {
-    w.varint(m.count);
-    w.uvarint(32);
-  }
-  if (m.more === true) {
-    w.bool(m.more);
-    w.uvarint(24);
-  }
+  w.numberField(32, m.count);
+  w.boolField(24, m.more);
   if (m.kvs !== undefined) {
     for (let i = m.kvs.length - 1; i >= 0; i--) {
       w.bytes(m.kvs[i] as Uint8Array);
@@ -448,30 +392,12 @@ export function newPutRequest(): PutRequest {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writePutRequest(w: Writer, m: Partial<PutRequest>): void {
-  if (m.ignoreLease === true) {
-    w.bool(m.ignoreLease);
-    w.uvarint(48);
-  }
-  if (m.ignoreValue === true) {
-    w.bool(m.ignoreValue);
-    w.uvarint(40);
-  }
-  if (m.prevKv === true) {
-    w.bool(m.prevKv);
-    w.uvarint(32);
-  }
-  if (m.lease !== undefined && m.lease !== 0n) {
-    w.bigVarint(m.lease);
-    w.uvarint(24);
-  }
-  if (m.value !== undefined && m.value.length > 0) {
-    w.bytes(m.value);
-    w.uvarint(18);
-  }
-  if (m.key !== undefined && m.key.length > 0) {
-    w.bytes(m.key);
-    w.uvarint(10);
-  }
+  w.boolField(48, m.ignoreLease);
+  w.boolField(40, m.ignoreValue);
+  w.boolField(32, m.prevKv);
+  w.bigField(24, m.lease);
+  w.bytesField(18, m.value);
+  w.bytesField(10, m.key);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -612,18 +538,9 @@ export function newDeleteRangeRequest(): DeleteRangeRequest {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeDeleteRangeRequest(w: Writer, m: Partial<DeleteRangeRequest>): void {
-  if (m.prevKv === true) {
-    w.bool(m.prevKv);
-    w.uvarint(24);
-  }
-  if (m.rangeEnd !== undefined && m.rangeEnd.length > 0) {
-    w.bytes(m.rangeEnd);
-    w.uvarint(18);
-  }
-  if (m.key !== undefined && m.key.length > 0) {
-    w.bytes(m.key);
-    w.uvarint(10);
-  }
+  w.boolField(24, m.prevKv);
+  w.bytesField(18, m.rangeEnd);
+  w.bytesField(10, m.key);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -693,10 +610,7 @@ export function writeDeleteRangeResponse(w: Writer, m: Partial<DeleteRangeRespon
       w.uvarint(26);
     }
   }
-  if (m.deleted !== undefined && m.deleted !== 0) {
-    w.varint(m.deleted);
-    w.uvarint(16);
-  }
+  w.numberField(16, m.deleted);
   if (m.header !== undefined) {
     const end = w.mark();
     writeResponseHeader(w, m.header);
@@ -990,10 +904,7 @@ export function newCompare(): Compare {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeCompare(w: Writer, m: Partial<Compare>): void {
-  if (m.rangeEnd !== undefined && m.rangeEnd.length > 0) {
-    w.bytes(m.rangeEnd);
-    w.uvarint(514);
-  }
+  w.bytesField(514, m.rangeEnd);
   if (m.lease !== undefined) {
     w.bigVarint(m.lease);
     w.uvarint(64);
@@ -1014,18 +925,9 @@ export function writeCompare(w: Writer, m: Partial<Compare>): void {
     w.varint(m.version);
     w.uvarint(32);
   }
-  if (m.key !== undefined && m.key.length > 0) {
-    w.bytes(m.key);
-    w.uvarint(26);
-  }
-  if (m.target !== undefined && m.target !== 0) {
-    w.varint(m.target);
-    w.uvarint(16);
-  }
-  if (m.result !== undefined && m.result !== 0) {
-    w.varint(m.result);
-    w.uvarint(8);
-  }
+  w.bytesField(26, m.key);
+  w.numberField(16, m.target);
+  w.numberField(8, m.result);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -1241,10 +1143,7 @@ export function writeTxnResponse(w: Writer, m: Partial<TxnResponse>): void {
       w.uvarint(26);
     }
   }
-  if (m.succeeded === true) {
-    w.bool(m.succeeded);
-    w.uvarint(16);
-  }
+  w.boolField(16, m.succeeded);
   if (m.header !== undefined) {
     const end = w.mark();
     writeResponseHeader(w, m.header);
@@ -1304,64 +1203,29 @@ export interface CompactionRequest {
   physical: boolean;
 }
 
-/** Returns a `CompactionRequest` with every field at its default. */
+const fieldsOfCompactionRequest: FieldTable = [
+  [1, "revision", "int64"],
+  [2, "physical", "bool"],
+];
+
 export function newCompactionRequest(): CompactionRequest {
-  return {
-    revision: 0,
-    physical: false,
-  };
+  return newByTable(fieldsOfCompactionRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeCompactionRequest(w: Writer, m: Partial<CompactionRequest>): void {
-  if (m.physical === true) {
-    w.bool(m.physical);
-    w.uvarint(16);
-  }
-  if (m.revision !== undefined && m.revision !== 0) {
-    w.varint(m.revision);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfCompactionRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeCompactionRequest(m: Partial<CompactionRequest>): Uint8Array {
-  const w = startWriter();
-  writeCompactionRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfCompactionRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readCompactionRequest(r: Reader, end: number): CompactionRequest {
-  const m = newCompactionRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.revision = r.int64();
-        break;
-      case 16:
-        m.physical = r.bool();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 2) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfCompactionRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeCompactionRequest(bytes: Uint8Array): CompactionRequest {
-  const r = startReader(bytes);
-  try {
-    return readCompactionRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfCompactionRequest, bytes);
 }
 
 /** `etcdserverpb.CompactionResponse` */
@@ -1369,102 +1233,55 @@ export interface CompactionResponse {
   header: ResponseHeader | undefined;
 }
 
-/** Returns a `CompactionResponse` with every field at its default. */
+const fieldsOfCompactionResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+];
+
 export function newCompactionResponse(): CompactionResponse {
-  return {
-    header: undefined,
-  };
+  return newByTable(fieldsOfCompactionResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeCompactionResponse(w: Writer, m: Partial<CompactionResponse>): void {
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfCompactionResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeCompactionResponse(m: Partial<CompactionResponse>): Uint8Array {
-  const w = startWriter();
-  writeCompactionResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfCompactionResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readCompactionResponse(r: Reader, end: number): CompactionResponse {
-  const m = newCompactionResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfCompactionResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeCompactionResponse(bytes: Uint8Array): CompactionResponse {
-  const r = startReader(bytes);
-  try {
-    return readCompactionResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfCompactionResponse, bytes);
 }
 
 /** `etcdserverpb.HashRequest` */
 export interface HashRequest {
 }
 
-/** Returns a `HashRequest` with every field at its default. */
+const fieldsOfHashRequest: FieldTable = [
+];
+
 export function newHashRequest(): HashRequest {
-  return {};
+  return newByTable(fieldsOfHashRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
-export function writeHashRequest(_w: Writer, _m: Partial<HashRequest>): void {
+export function writeHashRequest(w: Writer, m: Partial<HashRequest>): void {
+  writeByTable(fieldsOfHashRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeHashRequest(m: Partial<HashRequest>): Uint8Array {
-  const w = startWriter();
-  writeHashRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfHashRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readHashRequest(r: Reader, end: number): HashRequest {
-  const m = newHashRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    r.skip(tag);
-    fields += 1;
-    if (fields > 0) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfHashRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeHashRequest(bytes: Uint8Array): HashRequest {
-  const r = startReader(bytes);
-  try {
-    return readHashRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfHashRequest, bytes);
 }
 
 /** `etcdserverpb.HashKVRequest` */
@@ -1472,56 +1289,28 @@ export interface HashKVRequest {
   revision: number;
 }
 
-/** Returns a `HashKVRequest` with every field at its default. */
+const fieldsOfHashKVRequest: FieldTable = [
+  [1, "revision", "int64"],
+];
+
 export function newHashKVRequest(): HashKVRequest {
-  return {
-    revision: 0,
-  };
+  return newByTable(fieldsOfHashKVRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeHashKVRequest(w: Writer, m: Partial<HashKVRequest>): void {
-  if (m.revision !== undefined && m.revision !== 0) {
-    w.varint(m.revision);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfHashKVRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeHashKVRequest(m: Partial<HashKVRequest>): Uint8Array {
-  const w = startWriter();
-  writeHashKVRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfHashKVRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readHashKVRequest(r: Reader, end: number): HashKVRequest {
-  const m = newHashKVRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.revision = r.int64();
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfHashKVRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeHashKVRequest(bytes: Uint8Array): HashKVRequest {
-  const r = startReader(bytes);
-  try {
-    return readHashKVRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfHashKVRequest, bytes);
 }
 
 /** `etcdserverpb.HashKVResponse` */
@@ -1532,82 +1321,31 @@ export interface HashKVResponse {
   hashRevision: number;
 }
 
-/** Returns a `HashKVResponse` with every field at its default. */
+const fieldsOfHashKVResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "hash", "uint32"],
+  [3, "compactRevision", "int64"],
+  [4, "hashRevision", "int64"],
+];
+
 export function newHashKVResponse(): HashKVResponse {
-  return {
-    header: undefined,
-    hash: 0,
-    compactRevision: 0,
-    hashRevision: 0,
-  };
+  return newByTable(fieldsOfHashKVResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeHashKVResponse(w: Writer, m: Partial<HashKVResponse>): void {
-  if (m.hashRevision !== undefined && m.hashRevision !== 0) {
-    w.varint(m.hashRevision);
-    w.uvarint(32);
-  }
-  if (m.compactRevision !== undefined && m.compactRevision !== 0) {
-    w.varint(m.compactRevision);
-    w.uvarint(24);
-  }
-  if (m.hash !== undefined && m.hash !== 0) {
-    w.varint(m.hash);
-    w.uvarint(16);
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfHashKVResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeHashKVResponse(m: Partial<HashKVResponse>): Uint8Array {
-  const w = startWriter();
-  writeHashKVResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfHashKVResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readHashKVResponse(r: Reader, end: number): HashKVResponse {
-  const m = newHashKVResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 16:
-        m.hash = r.uint32();
-        break;
-      case 24:
-        m.compactRevision = r.int64();
-        break;
-      case 32:
-        m.hashRevision = r.int64();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2, 3, 4]);
-    }
-    fields += 1;
-    if (fields > 4) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfHashKVResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeHashKVResponse(bytes: Uint8Array): HashKVResponse {
-  const r = startReader(bytes);
-  try {
-    return readHashKVResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfHashKVResponse, bytes);
 }
 
 /** `etcdserverpb.HashResponse` */
@@ -1616,110 +1354,56 @@ export interface HashResponse {
   hash: number;
 }
 
-/** Returns a `HashResponse` with every field at its default. */
+const fieldsOfHashResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "hash", "uint32"],
+];
+
 export function newHashResponse(): HashResponse {
-  return {
-    header: undefined,
-    hash: 0,
-  };
+  return newByTable(fieldsOfHashResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeHashResponse(w: Writer, m: Partial<HashResponse>): void {
-  if (m.hash !== undefined && m.hash !== 0) {
-    w.varint(m.hash);
-    w.uvarint(16);
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfHashResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeHashResponse(m: Partial<HashResponse>): Uint8Array {
-  const w = startWriter();
-  writeHashResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfHashResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readHashResponse(r: Reader, end: number): HashResponse {
-  const m = newHashResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 16:
-        m.hash = r.uint32();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 2) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfHashResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeHashResponse(bytes: Uint8Array): HashResponse {
-  const r = startReader(bytes);
-  try {
-    return readHashResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfHashResponse, bytes);
 }
 
 /** `etcdserverpb.SnapshotRequest` */
 export interface SnapshotRequest {
 }
 
-/** Returns a `SnapshotRequest` with every field at its default. */
+const fieldsOfSnapshotRequest: FieldTable = [
+];
+
 export function newSnapshotRequest(): SnapshotRequest {
-  return {};
+  return newByTable(fieldsOfSnapshotRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
-export function writeSnapshotRequest(_w: Writer, _m: Partial<SnapshotRequest>): void {
+export function writeSnapshotRequest(w: Writer, m: Partial<SnapshotRequest>): void {
+  writeByTable(fieldsOfSnapshotRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeSnapshotRequest(m: Partial<SnapshotRequest>): Uint8Array {
-  const w = startWriter();
-  writeSnapshotRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfSnapshotRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readSnapshotRequest(r: Reader, end: number): SnapshotRequest {
-  const m = newSnapshotRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    r.skip(tag);
-    fields += 1;
-    if (fields > 0) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfSnapshotRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeSnapshotRequest(bytes: Uint8Array): SnapshotRequest {
-  const r = startReader(bytes);
-  try {
-    return readSnapshotRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfSnapshotRequest, bytes);
 }
 
 /** `etcdserverpb.SnapshotResponse` */
@@ -1730,82 +1414,31 @@ export interface SnapshotResponse {
   version: string;
 }
 
-/** Returns a `SnapshotResponse` with every field at its default. */
+const fieldsOfSnapshotResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "remainingBytes", "uint64"],
+  [3, "blob", "bytes"],
+  [4, "version", "string"],
+];
+
 export function newSnapshotResponse(): SnapshotResponse {
-  return {
-    header: undefined,
-    remainingBytes: 0,
-    blob: emptyBytes,
-    version: "",
-  };
+  return newByTable(fieldsOfSnapshotResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeSnapshotResponse(w: Writer, m: Partial<SnapshotResponse>): void {
-  if (m.version !== undefined && m.version.length > 0) {
-    w.string(m.version);
-    w.uvarint(34);
-  }
-  if (m.blob !== undefined && m.blob.length > 0) {
-    w.bytes(m.blob);
-    w.uvarint(26);
-  }
-  if (m.remainingBytes !== undefined && m.remainingBytes !== 0) {
-    w.varint(m.remainingBytes);
-    w.uvarint(16);
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfSnapshotResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeSnapshotResponse(m: Partial<SnapshotResponse>): Uint8Array {
-  const w = startWriter();
-  writeSnapshotResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfSnapshotResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readSnapshotResponse(r: Reader, end: number): SnapshotResponse {
-  const m = newSnapshotResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 16:
-        m.remainingBytes = r.uint64();
-        break;
-      case 26:
-        m.blob = r.bytes();
-        break;
-      case 34:
-        m.version = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2, 3, 4]);
-    }
-    fields += 1;
-    if (fields > 4) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfSnapshotResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeSnapshotResponse(bytes: Uint8Array): SnapshotResponse {
-  const r = startReader(bytes);
-  try {
-    return readSnapshotResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfSnapshotResponse, bytes);
 }
 
 /** `etcdserverpb.WatchRequest` */
@@ -1923,40 +1556,19 @@ export function newWatchCreateRequest(): WatchCreateRequest {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeWatchCreateRequest(w: Writer, m: Partial<WatchCreateRequest>): void {
-  if (m.fragment === true) {
-    w.bool(m.fragment);
-    w.uvarint(64);
-  }
-  if (m.watchId !== undefined && m.watchId !== 0) {
-    w.varint(m.watchId);
-    w.uvarint(56);
-  }
-  if (m.prevKv === true) {
-    w.bool(m.prevKv);
-    w.uvarint(48);
-  }
+  w.boolField(64, m.fragment);
+  w.numberField(56, m.watchId);
+  w.boolField(48, m.prevKv);
   if (m.filters !== undefined && m.filters.length > 0) {
     const end = w.mark();
     for (let i = m.filters.length - 1; i >= 0; i--) w.varint(m.filters[i] as number);
     w.uvarint(end - w.mark());
     w.uvarint(42);
   }
-  if (m.progressNotify === true) {
-    w.bool(m.progressNotify);
-    w.uvarint(32);
-  }
-  if (m.startRevision !== undefined && m.startRevision !== 0) {
-    w.varint(m.startRevision);
-    w.uvarint(24);
-  }
-  if (m.rangeEnd !== undefined && m.rangeEnd.length > 0) {
-    w.bytes(m.rangeEnd);
-    w.uvarint(18);
-  }
-  if (m.key !== undefined && m.key.length > 0) {
-    w.bytes(m.key);
-    w.uvarint(10);
-  }
+  w.boolField(32, m.progressNotify);
+  w.numberField(24, m.startRevision);
+  w.bytesField(18, m.rangeEnd);
+  w.bytesField(10, m.key);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -2033,100 +1645,55 @@ export interface WatchCancelRequest {
   watchId: number;
 }
 
-/** Returns a `WatchCancelRequest` with every field at its default. */
+const fieldsOfWatchCancelRequest: FieldTable = [
+  [1, "watchId", "int64"],
+];
+
 export function newWatchCancelRequest(): WatchCancelRequest {
-  return {
-    watchId: 0,
-  };
+  return newByTable(fieldsOfWatchCancelRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeWatchCancelRequest(w: Writer, m: Partial<WatchCancelRequest>): void {
-  if (m.watchId !== undefined && m.watchId !== 0) {
-    w.varint(m.watchId);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfWatchCancelRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeWatchCancelRequest(m: Partial<WatchCancelRequest>): Uint8Array {
-  const w = startWriter();
-  writeWatchCancelRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfWatchCancelRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readWatchCancelRequest(r: Reader, end: number): WatchCancelRequest {
-  const m = newWatchCancelRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.watchId = r.int64();
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfWatchCancelRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeWatchCancelRequest(bytes: Uint8Array): WatchCancelRequest {
-  const r = startReader(bytes);
-  try {
-    return readWatchCancelRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfWatchCancelRequest, bytes);
 }
 
 /** `etcdserverpb.WatchProgressRequest` */
 export interface WatchProgressRequest {
 }
 
-/** Returns a `WatchProgressRequest` with every field at its default. */
+const fieldsOfWatchProgressRequest: FieldTable = [
+];
+
 export function newWatchProgressRequest(): WatchProgressRequest {
-  return {};
+  return newByTable(fieldsOfWatchProgressRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
-export function writeWatchProgressRequest(_w: Writer, _m: Partial<WatchProgressRequest>): void {
+export function writeWatchProgressRequest(w: Writer, m: Partial<WatchProgressRequest>): void {
+  writeByTable(fieldsOfWatchProgressRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeWatchProgressRequest(m: Partial<WatchProgressRequest>): Uint8Array {
-  const w = startWriter();
-  writeWatchProgressRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfWatchProgressRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readWatchProgressRequest(r: Reader, end: number): WatchProgressRequest {
-  const m = newWatchProgressRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    r.skip(tag);
-    fields += 1;
-    if (fields > 0) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfWatchProgressRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeWatchProgressRequest(bytes: Uint8Array): WatchProgressRequest {
-  const r = startReader(bytes);
-  try {
-    return readWatchProgressRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfWatchProgressRequest, bytes);
 }
 
 /** `etcdserverpb.WatchResponse` */
@@ -2165,30 +1732,12 @@ export function writeWatchResponse(w: Writer, m: Partial<WatchResponse>): void {
       w.uvarint(90);
     }
   }
-  if (m.fragment === true) {
-    w.bool(m.fragment);
-    w.uvarint(56);
-  }
-  if (m.cancelReason !== undefined && m.cancelReason.length > 0) {
-    w.string(m.cancelReason);
-    w.uvarint(50);
-  }
-  if (m.compactRevision !== undefined && m.compactRevision !== 0) {
-    w.varint(m.compactRevision);
-    w.uvarint(40);
-  }
-  if (m.canceled === true) {
-    w.bool(m.canceled);
-    w.uvarint(32);
-  }
-  if (m.created === true) {
-    w.bool(m.created);
-    w.uvarint(24);
-  }
-  if (m.watchId !== undefined && m.watchId !== 0) {
-    w.varint(m.watchId);
-    w.uvarint(16);
-  }
+  w.boolField(56, m.fragment);
+  w.stringField(50, m.cancelReason);
+  w.numberField(40, m.compactRevision);
+  w.boolField(32, m.canceled);
+  w.boolField(24, m.created);
+  w.numberField(16, m.watchId);
   if (m.header !== undefined) {
     const end = w.mark();
     writeResponseHeader(w, m.header);
@@ -2261,64 +1810,29 @@ export interface LeaseGrantRequest {
   id: LeaseId;
 }
 
-/** Returns a `LeaseGrantRequest` with every field at its default. */
+const fieldsOfLeaseGrantRequest: FieldTable = [
+  [1, "ttl", "int64"],
+  [2, "id", "bigInt64"],
+];
+
 export function newLeaseGrantRequest(): LeaseGrantRequest {
-  return {
-    ttl: 0,
-    id: 0n as LeaseId,
-  };
+  return newByTable(fieldsOfLeaseGrantRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaseGrantRequest(w: Writer, m: Partial<LeaseGrantRequest>): void {
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(16);
-  }
-  if (m.ttl !== undefined && m.ttl !== 0) {
-    w.varint(m.ttl);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfLeaseGrantRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeLeaseGrantRequest(m: Partial<LeaseGrantRequest>): Uint8Array {
-  const w = startWriter();
-  writeLeaseGrantRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfLeaseGrantRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readLeaseGrantRequest(r: Reader, end: number): LeaseGrantRequest {
-  const m = newLeaseGrantRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.ttl = r.int64();
-        break;
-      case 16:
-        m.id = r.bigInt64() as LeaseId;
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 2) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfLeaseGrantRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeLeaseGrantRequest(bytes: Uint8Array): LeaseGrantRequest {
-  const r = startReader(bytes);
-  try {
-    return readLeaseGrantRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfLeaseGrantRequest, bytes);
 }
 
 /** `etcdserverpb.LeaseGrantResponse` */
@@ -2329,82 +1843,31 @@ export interface LeaseGrantResponse {
   error: string;
 }
 
-/** Returns a `LeaseGrantResponse` with every field at its default. */
+const fieldsOfLeaseGrantResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "id", "bigInt64"],
+  [3, "ttl", "int64"],
+  [4, "error", "string"],
+];
+
 export function newLeaseGrantResponse(): LeaseGrantResponse {
-  return {
-    header: undefined,
-    id: 0n as LeaseId,
-    ttl: 0,
-    error: "",
-  };
+  return newByTable(fieldsOfLeaseGrantResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaseGrantResponse(w: Writer, m: Partial<LeaseGrantResponse>): void {
-  if (m.error !== undefined && m.error.length > 0) {
-    w.string(m.error);
-    w.uvarint(34);
-  }
-  if (m.ttl !== undefined && m.ttl !== 0) {
-    w.varint(m.ttl);
-    w.uvarint(24);
-  }
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(16);
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfLeaseGrantResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeLeaseGrantResponse(m: Partial<LeaseGrantResponse>): Uint8Array {
-  const w = startWriter();
-  writeLeaseGrantResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfLeaseGrantResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readLeaseGrantResponse(r: Reader, end: number): LeaseGrantResponse {
-  const m = newLeaseGrantResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 16:
-        m.id = r.bigInt64() as LeaseId;
-        break;
-      case 24:
-        m.ttl = r.int64();
-        break;
-      case 34:
-        m.error = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2, 3, 4]);
-    }
-    fields += 1;
-    if (fields > 4) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfLeaseGrantResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeLeaseGrantResponse(bytes: Uint8Array): LeaseGrantResponse {
-  const r = startReader(bytes);
-  try {
-    return readLeaseGrantResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfLeaseGrantResponse, bytes);
 }
 
 /** `etcdserverpb.LeaseRevokeRequest` */
@@ -2412,56 +1875,28 @@ export interface LeaseRevokeRequest {
   id: LeaseId;
 }
 
-/** Returns a `LeaseRevokeRequest` with every field at its default. */
+const fieldsOfLeaseRevokeRequest: FieldTable = [
+  [1, "id", "bigInt64"],
+];
+
 export function newLeaseRevokeRequest(): LeaseRevokeRequest {
-  return {
-    id: 0n as LeaseId,
-  };
+  return newByTable(fieldsOfLeaseRevokeRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaseRevokeRequest(w: Writer, m: Partial<LeaseRevokeRequest>): void {
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfLeaseRevokeRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeLeaseRevokeRequest(m: Partial<LeaseRevokeRequest>): Uint8Array {
-  const w = startWriter();
-  writeLeaseRevokeRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfLeaseRevokeRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readLeaseRevokeRequest(r: Reader, end: number): LeaseRevokeRequest {
-  const m = newLeaseRevokeRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.id = r.bigInt64() as LeaseId;
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfLeaseRevokeRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeLeaseRevokeRequest(bytes: Uint8Array): LeaseRevokeRequest {
-  const r = startReader(bytes);
-  try {
-    return readLeaseRevokeRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfLeaseRevokeRequest, bytes);
 }
 
 /** `etcdserverpb.LeaseRevokeResponse` */
@@ -2469,58 +1904,28 @@ export interface LeaseRevokeResponse {
   header: ResponseHeader | undefined;
 }
 
-/** Returns a `LeaseRevokeResponse` with every field at its default. */
+const fieldsOfLeaseRevokeResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+];
+
 export function newLeaseRevokeResponse(): LeaseRevokeResponse {
-  return {
-    header: undefined,
-  };
+  return newByTable(fieldsOfLeaseRevokeResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaseRevokeResponse(w: Writer, m: Partial<LeaseRevokeResponse>): void {
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfLeaseRevokeResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeLeaseRevokeResponse(m: Partial<LeaseRevokeResponse>): Uint8Array {
-  const w = startWriter();
-  writeLeaseRevokeResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfLeaseRevokeResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readLeaseRevokeResponse(r: Reader, end: number): LeaseRevokeResponse {
-  const m = newLeaseRevokeResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfLeaseRevokeResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeLeaseRevokeResponse(bytes: Uint8Array): LeaseRevokeResponse {
-  const r = startReader(bytes);
-  try {
-    return readLeaseRevokeResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfLeaseRevokeResponse, bytes);
 }
 
 /** `etcdserverpb.LeaseCheckpoint` */
@@ -2539,14 +1944,8 @@ export function newLeaseCheckpoint(): LeaseCheckpoint {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaseCheckpoint(w: Writer, m: Partial<LeaseCheckpoint>): void {
-  if (m.remainingTtl !== undefined && m.remainingTtl !== 0) {
-    w.varint(m.remainingTtl);
-    w.uvarint(16);
-  }
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(8);
-  }
+  w.numberField(16, m.remainingTtl);
+  w.bigField(8, m.id);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -2723,10 +2122,7 @@ export function newLeaseKeepAliveRequest(): LeaseKeepAliveRequest {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaseKeepAliveRequest(w: Writer, m: Partial<LeaseKeepAliveRequest>): void {
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(8);
-  }
+  w.bigField(8, m.id);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -2784,14 +2180,8 @@ export function newLeaseKeepAliveResponse(): LeaseKeepAliveResponse {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaseKeepAliveResponse(w: Writer, m: Partial<LeaseKeepAliveResponse>): void {
-  if (m.ttl !== undefined && m.ttl !== 0) {
-    w.varint(m.ttl);
-    w.uvarint(24);
-  }
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(16);
-  }
+  w.numberField(24, m.ttl);
+  w.bigField(16, m.id);
   if (m.header !== undefined) {
     const end = w.mark();
     writeResponseHeader(w, m.header);
@@ -2849,64 +2239,29 @@ export interface LeaseTimeToLiveRequest {
   keys: boolean;
 }
 
-/** Returns a `LeaseTimeToLiveRequest` with every field at its default. */
+const fieldsOfLeaseTimeToLiveRequest: FieldTable = [
+  [1, "id", "bigInt64"],
+  [2, "keys", "bool"],
+];
+
 export function newLeaseTimeToLiveRequest(): LeaseTimeToLiveRequest {
-  return {
-    id: 0n as LeaseId,
-    keys: false,
-  };
+  return newByTable(fieldsOfLeaseTimeToLiveRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaseTimeToLiveRequest(w: Writer, m: Partial<LeaseTimeToLiveRequest>): void {
-  if (m.keys === true) {
-    w.bool(m.keys);
-    w.uvarint(16);
-  }
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfLeaseTimeToLiveRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeLeaseTimeToLiveRequest(m: Partial<LeaseTimeToLiveRequest>): Uint8Array {
-  const w = startWriter();
-  writeLeaseTimeToLiveRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfLeaseTimeToLiveRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readLeaseTimeToLiveRequest(r: Reader, end: number): LeaseTimeToLiveRequest {
-  const m = newLeaseTimeToLiveRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.id = r.bigInt64() as LeaseId;
-        break;
-      case 16:
-        m.keys = r.bool();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 2) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfLeaseTimeToLiveRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeLeaseTimeToLiveRequest(bytes: Uint8Array): LeaseTimeToLiveRequest {
-  const r = startReader(bytes);
-  try {
-    return readLeaseTimeToLiveRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfLeaseTimeToLiveRequest, bytes);
 }
 
 /** `etcdserverpb.LeaseTimeToLiveResponse` */
@@ -2918,136 +2273,59 @@ export interface LeaseTimeToLiveResponse {
   keys: Uint8Array[];
 }
 
-/** Returns a `LeaseTimeToLiveResponse` with every field at its default. */
+const fieldsOfLeaseTimeToLiveResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "id", "bigInt64"],
+  [3, "ttl", "int64"],
+  [4, "grantedTtl", "int64"],
+  [5, "keys", "bytes", true],
+];
+
 export function newLeaseTimeToLiveResponse(): LeaseTimeToLiveResponse {
-  return {
-    header: undefined,
-    id: 0n as LeaseId,
-    ttl: 0,
-    grantedTtl: 0,
-    keys: [],
-  };
+  return newByTable(fieldsOfLeaseTimeToLiveResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaseTimeToLiveResponse(w: Writer, m: Partial<LeaseTimeToLiveResponse>): void {
-  if (m.keys !== undefined) {
-    for (let i = m.keys.length - 1; i >= 0; i--) {
-      w.bytes(m.keys[i] as Uint8Array);
-      w.uvarint(42);
-    }
-  }
-  if (m.grantedTtl !== undefined && m.grantedTtl !== 0) {
-    w.varint(m.grantedTtl);
-    w.uvarint(32);
-  }
-  if (m.ttl !== undefined && m.ttl !== 0) {
-    w.varint(m.ttl);
-    w.uvarint(24);
-  }
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(16);
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfLeaseTimeToLiveResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeLeaseTimeToLiveResponse(m: Partial<LeaseTimeToLiveResponse>): Uint8Array {
-  const w = startWriter();
-  writeLeaseTimeToLiveResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfLeaseTimeToLiveResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readLeaseTimeToLiveResponse(r: Reader, end: number): LeaseTimeToLiveResponse {
-  const m = newLeaseTimeToLiveResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 16:
-        m.id = r.bigInt64() as LeaseId;
-        break;
-      case 24:
-        m.ttl = r.int64();
-        break;
-      case 32:
-        m.grantedTtl = r.int64();
-        break;
-      case 42:
-        m.keys.push(r.bytes());
-        continue;
-      default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5]);
-    }
-    fields += 1;
-    if (fields > 4) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfLeaseTimeToLiveResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeLeaseTimeToLiveResponse(bytes: Uint8Array): LeaseTimeToLiveResponse {
-  const r = startReader(bytes);
-  try {
-    return readLeaseTimeToLiveResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfLeaseTimeToLiveResponse, bytes);
 }
 
 /** `etcdserverpb.LeaseLeasesRequest` */
 export interface LeaseLeasesRequest {
 }
 
-/** Returns a `LeaseLeasesRequest` with every field at its default. */
+const fieldsOfLeaseLeasesRequest: FieldTable = [
+];
+
 export function newLeaseLeasesRequest(): LeaseLeasesRequest {
-  return {};
+  return newByTable(fieldsOfLeaseLeasesRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
-export function writeLeaseLeasesRequest(_w: Writer, _m: Partial<LeaseLeasesRequest>): void {
+export function writeLeaseLeasesRequest(w: Writer, m: Partial<LeaseLeasesRequest>): void {
+  writeByTable(fieldsOfLeaseLeasesRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeLeaseLeasesRequest(m: Partial<LeaseLeasesRequest>): Uint8Array {
-  const w = startWriter();
-  writeLeaseLeasesRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfLeaseLeasesRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readLeaseLeasesRequest(r: Reader, end: number): LeaseLeasesRequest {
-  const m = newLeaseLeasesRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    r.skip(tag);
-    fields += 1;
-    if (fields > 0) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfLeaseLeasesRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeLeaseLeasesRequest(bytes: Uint8Array): LeaseLeasesRequest {
-  const r = startReader(bytes);
-  try {
-    return readLeaseLeasesRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfLeaseLeasesRequest, bytes);
 }
 
 /** `etcdserverpb.LeaseStatus` */
@@ -3064,10 +2342,7 @@ export function newLeaseStatus(): LeaseStatus {
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaseStatus(w: Writer, m: Partial<LeaseStatus>): void {
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(8);
-  }
+  w.bigField(8, m.id);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -3113,70 +2388,29 @@ export interface LeaseLeasesResponse {
   leases: LeaseStatus[];
 }
 
-/** Returns a `LeaseLeasesResponse` with every field at its default. */
+const fieldsOfLeaseLeasesResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "leases", [readLeaseStatus, writeLeaseStatus], true],
+];
+
 export function newLeaseLeasesResponse(): LeaseLeasesResponse {
-  return {
-    header: undefined,
-    leases: [],
-  };
+  return newByTable(fieldsOfLeaseLeasesResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaseLeasesResponse(w: Writer, m: Partial<LeaseLeasesResponse>): void {
-  if (m.leases !== undefined) {
-    for (let i = m.leases.length - 1; i >= 0; i--) {
-      const end = w.mark();
-      writeLeaseStatus(w, m.leases[i] as LeaseStatus);
-      w.uvarint(end - w.mark());
-      w.uvarint(18);
-    }
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfLeaseLeasesResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeLeaseLeasesResponse(m: Partial<LeaseLeasesResponse>): Uint8Array {
-  const w = startWriter();
-  writeLeaseLeasesResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfLeaseLeasesResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readLeaseLeasesResponse(r: Reader, end: number): LeaseLeasesResponse {
-  const m = newLeaseLeasesResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 18:
-        m.leases.push(readLeaseStatus(r, r.lengthEnd()));
-        continue;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfLeaseLeasesResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeLeaseLeasesResponse(bytes: Uint8Array): LeaseLeasesResponse {
-  const r = startReader(bytes);
-  try {
-    return readLeaseLeasesResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfLeaseLeasesResponse, bytes);
 }
 
 /** `etcdserverpb.Member` */
@@ -3188,92 +2422,32 @@ export interface Member {
   isLearner: boolean;
 }
 
-/** Returns a `Member` with every field at its default. */
+const fieldsOfMember: FieldTable = [
+  [1, "id", "bigUint64"],
+  [2, "name", "string"],
+  [3, "peerUrls", "string", true],
+  [4, "clientUrls", "string", true],
+  [5, "isLearner", "bool"],
+];
+
 export function newMember(): Member {
-  return {
-    id: 0n as MemberId,
-    name: "",
-    peerUrls: [],
-    clientUrls: [],
-    isLearner: false,
-  };
+  return newByTable(fieldsOfMember);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMember(w: Writer, m: Partial<Member>): void {
-  if (m.isLearner === true) {
-    w.bool(m.isLearner);
-    w.uvarint(40);
-  }
-  if (m.clientUrls !== undefined) {
-    for (let i = m.clientUrls.length - 1; i >= 0; i--) {
-      w.string(m.clientUrls[i] as string);
-      w.uvarint(34);
-    }
-  }
-  if (m.peerUrls !== undefined) {
-    for (let i = m.peerUrls.length - 1; i >= 0; i--) {
-      w.string(m.peerUrls[i] as string);
-      w.uvarint(26);
-    }
-  }
-  if (m.name !== undefined && m.name.length > 0) {
-    w.string(m.name);
-    w.uvarint(18);
-  }
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfMember, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeMember(m: Partial<Member>): Uint8Array {
-  const w = startWriter();
-  writeMember(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfMember, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMember(r: Reader, end: number): Member {
-  const m = newMember();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.id = r.bigUint64() as MemberId;
-        break;
-      case 18:
-        m.name = r.string();
-        break;
-      case 26:
-        m.peerUrls.push(r.string());
-        continue;
-      case 34:
-        m.clientUrls.push(r.string());
-        continue;
-      case 40:
-        m.isLearner = r.bool();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5]);
-    }
-    fields += 1;
-    if (fields > 3) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfMember, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMember(bytes: Uint8Array): Member {
-  const r = startReader(bytes);
-  try {
-    return readMember(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfMember, bytes);
 }
 
 /** `etcdserverpb.MemberAddRequest` */
@@ -3282,66 +2456,29 @@ export interface MemberAddRequest {
   isLearner: boolean;
 }
 
-/** Returns a `MemberAddRequest` with every field at its default. */
+const fieldsOfMemberAddRequest: FieldTable = [
+  [1, "peerUrls", "string", true],
+  [2, "isLearner", "bool"],
+];
+
 export function newMemberAddRequest(): MemberAddRequest {
-  return {
-    peerUrls: [],
-    isLearner: false,
-  };
+  return newByTable(fieldsOfMemberAddRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberAddRequest(w: Writer, m: Partial<MemberAddRequest>): void {
-  if (m.isLearner === true) {
-    w.bool(m.isLearner);
-    w.uvarint(16);
-  }
-  if (m.peerUrls !== undefined) {
-    for (let i = m.peerUrls.length - 1; i >= 0; i--) {
-      w.string(m.peerUrls[i] as string);
-      w.uvarint(10);
-    }
-  }
+  writeByTable(fieldsOfMemberAddRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeMemberAddRequest(m: Partial<MemberAddRequest>): Uint8Array {
-  const w = startWriter();
-  writeMemberAddRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfMemberAddRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberAddRequest(r: Reader, end: number): MemberAddRequest {
-  const m = newMemberAddRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.peerUrls.push(r.string());
-        continue;
-      case 16:
-        m.isLearner = r.bool();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfMemberAddRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberAddRequest(bytes: Uint8Array): MemberAddRequest {
-  const r = startReader(bytes);
-  try {
-    return readMemberAddRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfMemberAddRequest, bytes);
 }
 
 /** `etcdserverpb.MemberAddResponse` */
@@ -3351,80 +2488,30 @@ export interface MemberAddResponse {
   members: Member[];
 }
 
-/** Returns a `MemberAddResponse` with every field at its default. */
+const fieldsOfMemberAddResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "member", () => fieldsOfMember],
+  [3, "members", () => fieldsOfMember, true],
+];
+
 export function newMemberAddResponse(): MemberAddResponse {
-  return {
-    header: undefined,
-    member: undefined,
-    members: [],
-  };
+  return newByTable(fieldsOfMemberAddResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberAddResponse(w: Writer, m: Partial<MemberAddResponse>): void {
-  if (m.members !== undefined) {
-    for (let i = m.members.length - 1; i >= 0; i--) {
-      const end = w.mark();
-      writeMember(w, m.members[i] as Member);
-      w.uvarint(end - w.mark());
-      w.uvarint(26);
-    }
-  }
-  if (m.member !== undefined) {
-    const end = w.mark();
-    writeMember(w, m.member);
-    w.uvarint(end - w.mark());
-    w.uvarint(18);
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfMemberAddResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeMemberAddResponse(m: Partial<MemberAddResponse>): Uint8Array {
-  const w = startWriter();
-  writeMemberAddResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfMemberAddResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberAddResponse(r: Reader, end: number): MemberAddResponse {
-  const m = newMemberAddResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 18:
-        m.member = readMember(r, r.lengthEnd());
-        break;
-      case 26:
-        m.members.push(readMember(r, r.lengthEnd()));
-        continue;
-      default:
-        r.skipUnknown(tag, [1, 2, 3]);
-    }
-    fields += 1;
-    if (fields > 2) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfMemberAddResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberAddResponse(bytes: Uint8Array): MemberAddResponse {
-  const r = startReader(bytes);
-  try {
-    return readMemberAddResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfMemberAddResponse, bytes);
 }
 
 /** `etcdserverpb.MemberRemoveRequest` */
@@ -3432,56 +2519,28 @@ export interface MemberRemoveRequest {
   id: MemberId;
 }
 
-/** Returns a `MemberRemoveRequest` with every field at its default. */
+const fieldsOfMemberRemoveRequest: FieldTable = [
+  [1, "id", "bigUint64"],
+];
+
 export function newMemberRemoveRequest(): MemberRemoveRequest {
-  return {
-    id: 0n as MemberId,
-  };
+  return newByTable(fieldsOfMemberRemoveRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberRemoveRequest(w: Writer, m: Partial<MemberRemoveRequest>): void {
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfMemberRemoveRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeMemberRemoveRequest(m: Partial<MemberRemoveRequest>): Uint8Array {
-  const w = startWriter();
-  writeMemberRemoveRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfMemberRemoveRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberRemoveRequest(r: Reader, end: number): MemberRemoveRequest {
-  const m = newMemberRemoveRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.id = r.bigUint64() as MemberId;
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfMemberRemoveRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberRemoveRequest(bytes: Uint8Array): MemberRemoveRequest {
-  const r = startReader(bytes);
-  try {
-    return readMemberRemoveRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfMemberRemoveRequest, bytes);
 }
 
 /** `etcdserverpb.MemberRemoveResponse` */
@@ -3490,70 +2549,29 @@ export interface MemberRemoveResponse {
   members: Member[];
 }
 
-/** Returns a `MemberRemoveResponse` with every field at its default. */
+const fieldsOfMemberRemoveResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "members", () => fieldsOfMember, true],
+];
+
 export function newMemberRemoveResponse(): MemberRemoveResponse {
-  return {
-    header: undefined,
-    members: [],
-  };
+  return newByTable(fieldsOfMemberRemoveResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberRemoveResponse(w: Writer, m: Partial<MemberRemoveResponse>): void {
-  if (m.members !== undefined) {
-    for (let i = m.members.length - 1; i >= 0; i--) {
-      const end = w.mark();
-      writeMember(w, m.members[i] as Member);
-      w.uvarint(end - w.mark());
-      w.uvarint(18);
-    }
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfMemberRemoveResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeMemberRemoveResponse(m: Partial<MemberRemoveResponse>): Uint8Array {
-  const w = startWriter();
-  writeMemberRemoveResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfMemberRemoveResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberRemoveResponse(r: Reader, end: number): MemberRemoveResponse {
-  const m = newMemberRemoveResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 18:
-        m.members.push(readMember(r, r.lengthEnd()));
-        continue;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfMemberRemoveResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberRemoveResponse(bytes: Uint8Array): MemberRemoveResponse {
-  const r = startReader(bytes);
-  try {
-    return readMemberRemoveResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfMemberRemoveResponse, bytes);
 }
 
 /** `etcdserverpb.MemberUpdateRequest` */
@@ -3562,66 +2580,29 @@ export interface MemberUpdateRequest {
   peerUrls: string[];
 }
 
-/** Returns a `MemberUpdateRequest` with every field at its default. */
+const fieldsOfMemberUpdateRequest: FieldTable = [
+  [1, "id", "bigUint64"],
+  [2, "peerUrls", "string", true],
+];
+
 export function newMemberUpdateRequest(): MemberUpdateRequest {
-  return {
-    id: 0n as MemberId,
-    peerUrls: [],
-  };
+  return newByTable(fieldsOfMemberUpdateRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberUpdateRequest(w: Writer, m: Partial<MemberUpdateRequest>): void {
-  if (m.peerUrls !== undefined) {
-    for (let i = m.peerUrls.length - 1; i >= 0; i--) {
-      w.string(m.peerUrls[i] as string);
-      w.uvarint(18);
-    }
-  }
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfMemberUpdateRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeMemberUpdateRequest(m: Partial<MemberUpdateRequest>): Uint8Array {
-  const w = startWriter();
-  writeMemberUpdateRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfMemberUpdateRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberUpdateRequest(r: Reader, end: number): MemberUpdateRequest {
-  const m = newMemberUpdateRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.id = r.bigUint64() as MemberId;
-        break;
-      case 18:
-        m.peerUrls.push(r.string());
-        continue;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfMemberUpdateRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberUpdateRequest(bytes: Uint8Array): MemberUpdateRequest {
-  const r = startReader(bytes);
-  try {
-    return readMemberUpdateRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfMemberUpdateRequest, bytes);
 }
 
 /** `etcdserverpb.MemberUpdateResponse` */
@@ -3630,70 +2611,29 @@ export interface MemberUpdateResponse {
   members: Member[];
 }
 
-/** Returns a `MemberUpdateResponse` with every field at its default. */
+const fieldsOfMemberUpdateResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "members", () => fieldsOfMember, true],
+];
+
 export function newMemberUpdateResponse(): MemberUpdateResponse {
-  return {
-    header: undefined,
-    members: [],
-  };
+  return newByTable(fieldsOfMemberUpdateResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberUpdateResponse(w: Writer, m: Partial<MemberUpdateResponse>): void {
-  if (m.members !== undefined) {
-    for (let i = m.members.length - 1; i >= 0; i--) {
-      const end = w.mark();
-      writeMember(w, m.members[i] as Member);
-      w.uvarint(end - w.mark());
-      w.uvarint(18);
-    }
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfMemberUpdateResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeMemberUpdateResponse(m: Partial<MemberUpdateResponse>): Uint8Array {
-  const w = startWriter();
-  writeMemberUpdateResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfMemberUpdateResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberUpdateResponse(r: Reader, end: number): MemberUpdateResponse {
-  const m = newMemberUpdateResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 18:
-        m.members.push(readMember(r, r.lengthEnd()));
-        continue;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfMemberUpdateResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberUpdateResponse(bytes: Uint8Array): MemberUpdateResponse {
-  const r = startReader(bytes);
-  try {
-    return readMemberUpdateResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfMemberUpdateResponse, bytes);
 }
 
 /** `etcdserverpb.MemberListRequest` */
@@ -3701,56 +2641,28 @@ export interface MemberListRequest {
   linearizable: boolean;
 }
 
-/** Returns a `MemberListRequest` with every field at its default. */
+const fieldsOfMemberListRequest: FieldTable = [
+  [1, "linearizable", "bool"],
+];
+
 export function newMemberListRequest(): MemberListRequest {
-  return {
-    linearizable: false,
-  };
+  return newByTable(fieldsOfMemberListRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberListRequest(w: Writer, m: Partial<MemberListRequest>): void {
-  if (m.linearizable === true) {
-    w.bool(m.linearizable);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfMemberListRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeMemberListRequest(m: Partial<MemberListRequest>): Uint8Array {
-  const w = startWriter();
-  writeMemberListRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfMemberListRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberListRequest(r: Reader, end: number): MemberListRequest {
-  const m = newMemberListRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.linearizable = r.bool();
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfMemberListRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberListRequest(bytes: Uint8Array): MemberListRequest {
-  const r = startReader(bytes);
-  try {
-    return readMemberListRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfMemberListRequest, bytes);
 }
 
 /** `etcdserverpb.MemberListResponse` */
@@ -3759,70 +2671,29 @@ export interface MemberListResponse {
   members: Member[];
 }
 
-/** Returns a `MemberListResponse` with every field at its default. */
+const fieldsOfMemberListResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "members", () => fieldsOfMember, true],
+];
+
 export function newMemberListResponse(): MemberListResponse {
-  return {
-    header: undefined,
-    members: [],
-  };
+  return newByTable(fieldsOfMemberListResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberListResponse(w: Writer, m: Partial<MemberListResponse>): void {
-  if (m.members !== undefined) {
-    for (let i = m.members.length - 1; i >= 0; i--) {
-      const end = w.mark();
-      writeMember(w, m.members[i] as Member);
-      w.uvarint(end - w.mark());
-      w.uvarint(18);
-    }
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfMemberListResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeMemberListResponse(m: Partial<MemberListResponse>): Uint8Array {
-  const w = startWriter();
-  writeMemberListResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfMemberListResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberListResponse(r: Reader, end: number): MemberListResponse {
-  const m = newMemberListResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 18:
-        m.members.push(readMember(r, r.lengthEnd()));
-        continue;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfMemberListResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberListResponse(bytes: Uint8Array): MemberListResponse {
-  const r = startReader(bytes);
-  try {
-    return readMemberListResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfMemberListResponse, bytes);
 }
 
 /** `etcdserverpb.MemberPromoteRequest` */
@@ -3830,56 +2701,28 @@ export interface MemberPromoteRequest {
   id: MemberId;
 }
 
-/** Returns a `MemberPromoteRequest` with every field at its default. */
+const fieldsOfMemberPromoteRequest: FieldTable = [
+  [1, "id", "bigUint64"],
+];
+
 export function newMemberPromoteRequest(): MemberPromoteRequest {
-  return {
-    id: 0n as MemberId,
-  };
+  return newByTable(fieldsOfMemberPromoteRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberPromoteRequest(w: Writer, m: Partial<MemberPromoteRequest>): void {
-  if (m.id !== undefined && m.id !== 0n) {
-    w.bigVarint(m.id);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfMemberPromoteRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeMemberPromoteRequest(m: Partial<MemberPromoteRequest>): Uint8Array {
-  const w = startWriter();
-  writeMemberPromoteRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfMemberPromoteRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberPromoteRequest(r: Reader, end: number): MemberPromoteRequest {
-  const m = newMemberPromoteRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.id = r.bigUint64() as MemberId;
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfMemberPromoteRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberPromoteRequest(bytes: Uint8Array): MemberPromoteRequest {
-  const r = startReader(bytes);
-  try {
-    return readMemberPromoteRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfMemberPromoteRequest, bytes);
 }
 
 /** `etcdserverpb.MemberPromoteResponse` */
@@ -3888,114 +2731,56 @@ export interface MemberPromoteResponse {
   members: Member[];
 }
 
-/** Returns a `MemberPromoteResponse` with every field at its default. */
+const fieldsOfMemberPromoteResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "members", () => fieldsOfMember, true],
+];
+
 export function newMemberPromoteResponse(): MemberPromoteResponse {
-  return {
-    header: undefined,
-    members: [],
-  };
+  return newByTable(fieldsOfMemberPromoteResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberPromoteResponse(w: Writer, m: Partial<MemberPromoteResponse>): void {
-  if (m.members !== undefined) {
-    for (let i = m.members.length - 1; i >= 0; i--) {
-      const end = w.mark();
-      writeMember(w, m.members[i] as Member);
-      w.uvarint(end - w.mark());
-      w.uvarint(18);
-    }
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfMemberPromoteResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeMemberPromoteResponse(m: Partial<MemberPromoteResponse>): Uint8Array {
-  const w = startWriter();
-  writeMemberPromoteResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfMemberPromoteResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberPromoteResponse(r: Reader, end: number): MemberPromoteResponse {
-  const m = newMemberPromoteResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 18:
-        m.members.push(readMember(r, r.lengthEnd()));
-        continue;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfMemberPromoteResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberPromoteResponse(bytes: Uint8Array): MemberPromoteResponse {
-  const r = startReader(bytes);
-  try {
-    return readMemberPromoteResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfMemberPromoteResponse, bytes);
 }
 
 /** `etcdserverpb.DefragmentRequest` */
 export interface DefragmentRequest {
 }
 
-/** Returns a `DefragmentRequest` with every field at its default. */
+const fieldsOfDefragmentRequest: FieldTable = [
+];
+
 export function newDefragmentRequest(): DefragmentRequest {
-  return {};
+  return newByTable(fieldsOfDefragmentRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
-export function writeDefragmentRequest(_w: Writer, _m: Partial<DefragmentRequest>): void {
+export function writeDefragmentRequest(w: Writer, m: Partial<DefragmentRequest>): void {
+  writeByTable(fieldsOfDefragmentRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeDefragmentRequest(m: Partial<DefragmentRequest>): Uint8Array {
-  const w = startWriter();
-  writeDefragmentRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfDefragmentRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readDefragmentRequest(r: Reader, end: number): DefragmentRequest {
-  const m = newDefragmentRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    r.skip(tag);
-    fields += 1;
-    if (fields > 0) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfDefragmentRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeDefragmentRequest(bytes: Uint8Array): DefragmentRequest {
-  const r = startReader(bytes);
-  try {
-    return readDefragmentRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfDefragmentRequest, bytes);
 }
 
 /** `etcdserverpb.DefragmentResponse` */
@@ -4003,58 +2788,28 @@ export interface DefragmentResponse {
   header: ResponseHeader | undefined;
 }
 
-/** Returns a `DefragmentResponse` with every field at its default. */
+const fieldsOfDefragmentResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+];
+
 export function newDefragmentResponse(): DefragmentResponse {
-  return {
-    header: undefined,
-  };
+  return newByTable(fieldsOfDefragmentResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeDefragmentResponse(w: Writer, m: Partial<DefragmentResponse>): void {
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfDefragmentResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeDefragmentResponse(m: Partial<DefragmentResponse>): Uint8Array {
-  const w = startWriter();
-  writeDefragmentResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfDefragmentResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readDefragmentResponse(r: Reader, end: number): DefragmentResponse {
-  const m = newDefragmentResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfDefragmentResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeDefragmentResponse(bytes: Uint8Array): DefragmentResponse {
-  const r = startReader(bytes);
-  try {
-    return readDefragmentResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfDefragmentResponse, bytes);
 }
 
 /** `etcdserverpb.MoveLeaderRequest` */
@@ -4062,56 +2817,28 @@ export interface MoveLeaderRequest {
   targetId: MemberId;
 }
 
-/** Returns a `MoveLeaderRequest` with every field at its default. */
+const fieldsOfMoveLeaderRequest: FieldTable = [
+  [1, "targetId", "bigUint64"],
+];
+
 export function newMoveLeaderRequest(): MoveLeaderRequest {
-  return {
-    targetId: 0n as MemberId,
-  };
+  return newByTable(fieldsOfMoveLeaderRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMoveLeaderRequest(w: Writer, m: Partial<MoveLeaderRequest>): void {
-  if (m.targetId !== undefined && m.targetId !== 0n) {
-    w.bigVarint(m.targetId);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfMoveLeaderRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeMoveLeaderRequest(m: Partial<MoveLeaderRequest>): Uint8Array {
-  const w = startWriter();
-  writeMoveLeaderRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfMoveLeaderRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMoveLeaderRequest(r: Reader, end: number): MoveLeaderRequest {
-  const m = newMoveLeaderRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.targetId = r.bigUint64() as MemberId;
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfMoveLeaderRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMoveLeaderRequest(bytes: Uint8Array): MoveLeaderRequest {
-  const r = startReader(bytes);
-  try {
-    return readMoveLeaderRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfMoveLeaderRequest, bytes);
 }
 
 /** `etcdserverpb.MoveLeaderResponse` */
@@ -4119,58 +2846,28 @@ export interface MoveLeaderResponse {
   header: ResponseHeader | undefined;
 }
 
-/** Returns a `MoveLeaderResponse` with every field at its default. */
+const fieldsOfMoveLeaderResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+];
+
 export function newMoveLeaderResponse(): MoveLeaderResponse {
-  return {
-    header: undefined,
-  };
+  return newByTable(fieldsOfMoveLeaderResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMoveLeaderResponse(w: Writer, m: Partial<MoveLeaderResponse>): void {
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfMoveLeaderResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeMoveLeaderResponse(m: Partial<MoveLeaderResponse>): Uint8Array {
-  const w = startWriter();
-  writeMoveLeaderResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfMoveLeaderResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMoveLeaderResponse(r: Reader, end: number): MoveLeaderResponse {
-  const m = newMoveLeaderResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfMoveLeaderResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMoveLeaderResponse(bytes: Uint8Array): MoveLeaderResponse {
-  const r = startReader(bytes);
-  try {
-    return readMoveLeaderResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfMoveLeaderResponse, bytes);
 }
 
 /** `etcdserverpb.AlarmType` */
@@ -4187,72 +2884,30 @@ export interface AlarmRequest {
   alarm: number;
 }
 
-/** Returns a `AlarmRequest` with every field at its default. */
+const fieldsOfAlarmRequest: FieldTable = [
+  [1, "action", "int32"],
+  [2, "memberId", "bigUint64"],
+  [3, "alarm", "int32"],
+];
+
 export function newAlarmRequest(): AlarmRequest {
-  return {
-    action: 0,
-    memberId: 0n as MemberId,
-    alarm: 0,
-  };
+  return newByTable(fieldsOfAlarmRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAlarmRequest(w: Writer, m: Partial<AlarmRequest>): void {
-  if (m.alarm !== undefined && m.alarm !== 0) {
-    w.varint(m.alarm);
-    w.uvarint(24);
-  }
-  if (m.memberId !== undefined && m.memberId !== 0n) {
-    w.bigVarint(m.memberId);
-    w.uvarint(16);
-  }
-  if (m.action !== undefined && m.action !== 0) {
-    w.varint(m.action);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfAlarmRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAlarmRequest(m: Partial<AlarmRequest>): Uint8Array {
-  const w = startWriter();
-  writeAlarmRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAlarmRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAlarmRequest(r: Reader, end: number): AlarmRequest {
-  const m = newAlarmRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.action = r.int32();
-        break;
-      case 16:
-        m.memberId = r.bigUint64() as MemberId;
-        break;
-      case 24:
-        m.alarm = r.int32();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2, 3]);
-    }
-    fields += 1;
-    if (fields > 3) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAlarmRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAlarmRequest(bytes: Uint8Array): AlarmRequest {
-  const r = startReader(bytes);
-  try {
-    return readAlarmRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAlarmRequest, bytes);
 }
 
 /** `etcdserverpb.AlarmRequest.AlarmAction` */
@@ -4268,64 +2923,29 @@ export interface AlarmMember {
   alarm: number;
 }
 
-/** Returns a `AlarmMember` with every field at its default. */
+const fieldsOfAlarmMember: FieldTable = [
+  [1, "memberId", "bigUint64"],
+  [2, "alarm", "int32"],
+];
+
 export function newAlarmMember(): AlarmMember {
-  return {
-    memberId: 0n as MemberId,
-    alarm: 0,
-  };
+  return newByTable(fieldsOfAlarmMember);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAlarmMember(w: Writer, m: Partial<AlarmMember>): void {
-  if (m.alarm !== undefined && m.alarm !== 0) {
-    w.varint(m.alarm);
-    w.uvarint(16);
-  }
-  if (m.memberId !== undefined && m.memberId !== 0n) {
-    w.bigVarint(m.memberId);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfAlarmMember, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAlarmMember(m: Partial<AlarmMember>): Uint8Array {
-  const w = startWriter();
-  writeAlarmMember(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAlarmMember, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAlarmMember(r: Reader, end: number): AlarmMember {
-  const m = newAlarmMember();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.memberId = r.bigUint64() as MemberId;
-        break;
-      case 16:
-        m.alarm = r.int32();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 2) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAlarmMember, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAlarmMember(bytes: Uint8Array): AlarmMember {
-  const r = startReader(bytes);
-  try {
-    return readAlarmMember(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAlarmMember, bytes);
 }
 
 /** `etcdserverpb.AlarmResponse` */
@@ -4334,70 +2954,29 @@ export interface AlarmResponse {
   alarms: AlarmMember[];
 }
 
-/** Returns a `AlarmResponse` with every field at its default. */
+const fieldsOfAlarmResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "alarms", () => fieldsOfAlarmMember, true],
+];
+
 export function newAlarmResponse(): AlarmResponse {
-  return {
-    header: undefined,
-    alarms: [],
-  };
+  return newByTable(fieldsOfAlarmResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAlarmResponse(w: Writer, m: Partial<AlarmResponse>): void {
-  if (m.alarms !== undefined) {
-    for (let i = m.alarms.length - 1; i >= 0; i--) {
-      const end = w.mark();
-      writeAlarmMember(w, m.alarms[i] as AlarmMember);
-      w.uvarint(end - w.mark());
-      w.uvarint(18);
-    }
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAlarmResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAlarmResponse(m: Partial<AlarmResponse>): Uint8Array {
-  const w = startWriter();
-  writeAlarmResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAlarmResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAlarmResponse(r: Reader, end: number): AlarmResponse {
-  const m = newAlarmResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 18:
-        m.alarms.push(readAlarmMember(r, r.lengthEnd()));
-        continue;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAlarmResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAlarmResponse(bytes: Uint8Array): AlarmResponse {
-  const r = startReader(bytes);
-  try {
-    return readAlarmResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAlarmResponse, bytes);
 }
 
 /** `etcdserverpb.DowngradeRequest` */
@@ -4406,64 +2985,29 @@ export interface DowngradeRequest {
   version: string;
 }
 
-/** Returns a `DowngradeRequest` with every field at its default. */
+const fieldsOfDowngradeRequest: FieldTable = [
+  [1, "action", "int32"],
+  [2, "version", "string"],
+];
+
 export function newDowngradeRequest(): DowngradeRequest {
-  return {
-    action: 0,
-    version: "",
-  };
+  return newByTable(fieldsOfDowngradeRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeDowngradeRequest(w: Writer, m: Partial<DowngradeRequest>): void {
-  if (m.version !== undefined && m.version.length > 0) {
-    w.string(m.version);
-    w.uvarint(18);
-  }
-  if (m.action !== undefined && m.action !== 0) {
-    w.varint(m.action);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfDowngradeRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeDowngradeRequest(m: Partial<DowngradeRequest>): Uint8Array {
-  const w = startWriter();
-  writeDowngradeRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfDowngradeRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readDowngradeRequest(r: Reader, end: number): DowngradeRequest {
-  const m = newDowngradeRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.action = r.int32();
-        break;
-      case 18:
-        m.version = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 2) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfDowngradeRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeDowngradeRequest(bytes: Uint8Array): DowngradeRequest {
-  const r = startReader(bytes);
-  try {
-    return readDowngradeRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfDowngradeRequest, bytes);
 }
 
 /** `etcdserverpb.DowngradeRequest.DowngradeAction` */
@@ -4479,66 +3023,29 @@ export interface DowngradeResponse {
   version: string;
 }
 
-/** Returns a `DowngradeResponse` with every field at its default. */
+const fieldsOfDowngradeResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "version", "string"],
+];
+
 export function newDowngradeResponse(): DowngradeResponse {
-  return {
-    header: undefined,
-    version: "",
-  };
+  return newByTable(fieldsOfDowngradeResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeDowngradeResponse(w: Writer, m: Partial<DowngradeResponse>): void {
-  if (m.version !== undefined && m.version.length > 0) {
-    w.string(m.version);
-    w.uvarint(18);
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfDowngradeResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeDowngradeResponse(m: Partial<DowngradeResponse>): Uint8Array {
-  const w = startWriter();
-  writeDowngradeResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfDowngradeResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readDowngradeResponse(r: Reader, end: number): DowngradeResponse {
-  const m = newDowngradeResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 18:
-        m.version = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 2) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfDowngradeResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeDowngradeResponse(bytes: Uint8Array): DowngradeResponse {
-  const r = startReader(bytes);
-  try {
-    return readDowngradeResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfDowngradeResponse, bytes);
 }
 
 /** `etcdserverpb.DowngradeVersionTestRequest` */
@@ -4546,100 +3053,55 @@ export interface DowngradeVersionTestRequest {
   ver: string;
 }
 
-/** Returns a `DowngradeVersionTestRequest` with every field at its default. */
+const fieldsOfDowngradeVersionTestRequest: FieldTable = [
+  [1, "ver", "string"],
+];
+
 export function newDowngradeVersionTestRequest(): DowngradeVersionTestRequest {
-  return {
-    ver: "",
-  };
+  return newByTable(fieldsOfDowngradeVersionTestRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeDowngradeVersionTestRequest(w: Writer, m: Partial<DowngradeVersionTestRequest>): void {
-  if (m.ver !== undefined && m.ver.length > 0) {
-    w.string(m.ver);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfDowngradeVersionTestRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeDowngradeVersionTestRequest(m: Partial<DowngradeVersionTestRequest>): Uint8Array {
-  const w = startWriter();
-  writeDowngradeVersionTestRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfDowngradeVersionTestRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readDowngradeVersionTestRequest(r: Reader, end: number): DowngradeVersionTestRequest {
-  const m = newDowngradeVersionTestRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.ver = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfDowngradeVersionTestRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeDowngradeVersionTestRequest(bytes: Uint8Array): DowngradeVersionTestRequest {
-  const r = startReader(bytes);
-  try {
-    return readDowngradeVersionTestRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfDowngradeVersionTestRequest, bytes);
 }
 
 /** `etcdserverpb.StatusRequest` */
 export interface StatusRequest {
 }
 
-/** Returns a `StatusRequest` with every field at its default. */
+const fieldsOfStatusRequest: FieldTable = [
+];
+
 export function newStatusRequest(): StatusRequest {
-  return {};
+  return newByTable(fieldsOfStatusRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
-export function writeStatusRequest(_w: Writer, _m: Partial<StatusRequest>): void {
+export function writeStatusRequest(w: Writer, m: Partial<StatusRequest>): void {
+  writeByTable(fieldsOfStatusRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeStatusRequest(m: Partial<StatusRequest>): Uint8Array {
-  const w = startWriter();
-  writeStatusRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfStatusRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readStatusRequest(r: Reader, end: number): StatusRequest {
-  const m = newStatusRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    r.skip(tag);
-    fields += 1;
-    if (fields > 0) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfStatusRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeStatusRequest(bytes: Uint8Array): StatusRequest {
-  const r = startReader(bytes);
-  try {
-    return readStatusRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfStatusRequest, bytes);
 }
 
 /** `etcdserverpb.StatusResponse` */
@@ -4659,158 +3121,40 @@ export interface StatusResponse {
   downgradeInfo: DowngradeInfo | undefined;
 }
 
-/** Returns a `StatusResponse` with every field at its default. */
+const fieldsOfStatusResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "version", "string"],
+  [3, "dbSize", "int64"],
+  [4, "leader", "bigUint64"],
+  [5, "raftIndex", "uint64"],
+  [6, "raftTerm", "uint64"],
+  [7, "raftAppliedIndex", "uint64"],
+  [8, "errors", "string", true],
+  [9, "dbSizeInUse", "int64"],
+  [10, "isLearner", "bool"],
+  [11, "storageVersion", "string"],
+  [12, "dbSizeQuota", "bigInt64"],
+  [13, "downgradeInfo", () => fieldsOfDowngradeInfo],
+];
+
 export function newStatusResponse(): StatusResponse {
-  return {
-    header: undefined,
-    version: "",
-    dbSize: 0,
-    leader: 0n as MemberId,
-    raftIndex: 0,
-    raftTerm: 0,
-    raftAppliedIndex: 0,
-    errors: [],
-    dbSizeInUse: 0,
-    isLearner: false,
-    storageVersion: "",
-    dbSizeQuota: 0n,
-    downgradeInfo: undefined,
-  };
+  return newByTable(fieldsOfStatusResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeStatusResponse(w: Writer, m: Partial<StatusResponse>): void {
-  if (m.downgradeInfo !== undefined) {
-    const end = w.mark();
-    writeDowngradeInfo(w, m.downgradeInfo);
-    w.uvarint(end - w.mark());
-    w.uvarint(106);
-  }
-  if (m.dbSizeQuota !== undefined && m.dbSizeQuota !== 0n) {
-    w.bigVarint(m.dbSizeQuota);
-    w.uvarint(96);
-  }
-  if (m.storageVersion !== undefined && m.storageVersion.length > 0) {
-    w.string(m.storageVersion);
-    w.uvarint(90);
-  }
-  if (m.isLearner === true) {
-    w.bool(m.isLearner);
-    w.uvarint(80);
-  }
-  if (m.dbSizeInUse !== undefined && m.dbSizeInUse !== 0) {
-    w.varint(m.dbSizeInUse);
-    w.uvarint(72);
-  }
-  if (m.errors !== undefined) {
-    for (let i = m.errors.length - 1; i >= 0; i--) {
-      w.string(m.errors[i] as string);
-      w.uvarint(66);
-    }
-  }
-  if (m.raftAppliedIndex !== undefined && m.raftAppliedIndex !== 0) {
-    w.varint(m.raftAppliedIndex);
-    w.uvarint(56);
-  }
-  if (m.raftTerm !== undefined && m.raftTerm !== 0) {
-    w.varint(m.raftTerm);
-    w.uvarint(48);
-  }
-  if (m.raftIndex !== undefined && m.raftIndex !== 0) {
-    w.varint(m.raftIndex);
-    w.uvarint(40);
-  }
-  if (m.leader !== undefined && m.leader !== 0n) {
-    w.bigVarint(m.leader);
-    w.uvarint(32);
-  }
-  if (m.dbSize !== undefined && m.dbSize !== 0) {
-    w.varint(m.dbSize);
-    w.uvarint(24);
-  }
-  if (m.version !== undefined && m.version.length > 0) {
-    w.string(m.version);
-    w.uvarint(18);
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfStatusResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeStatusResponse(m: Partial<StatusResponse>): Uint8Array {
-  const w = startWriter();
-  writeStatusResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfStatusResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readStatusResponse(r: Reader, end: number): StatusResponse {
-  const m = newStatusResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 18:
-        m.version = r.string();
-        break;
-      case 24:
-        m.dbSize = r.int64();
-        break;
-      case 32:
-        m.leader = r.bigUint64() as MemberId;
-        break;
-      case 40:
-        m.raftIndex = r.uint64();
-        break;
-      case 48:
-        m.raftTerm = r.uint64();
-        break;
-      case 56:
-        m.raftAppliedIndex = r.uint64();
-        break;
-      case 66:
-        m.errors.push(r.string());
-        continue;
-      case 72:
-        m.dbSizeInUse = r.int64();
-        break;
-      case 80:
-        m.isLearner = r.bool();
-        break;
-      case 90:
-        m.storageVersion = r.string();
-        break;
-      case 96:
-        m.dbSizeQuota = r.bigInt64();
-        break;
-      case 106:
-        m.downgradeInfo = readDowngradeInfo(r, r.lengthEnd());
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]);
-    }
-    fields += 1;
-    if (fields > 12) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfStatusResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeStatusResponse(bytes: Uint8Array): StatusResponse {
-  const r = startReader(bytes);
-  try {
-    return readStatusResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfStatusResponse, bytes);
 }
 
 /** `etcdserverpb.DowngradeInfo` */
@@ -4819,196 +3163,110 @@ export interface DowngradeInfo {
   targetVersion: string;
 }
 
-/** Returns a `DowngradeInfo` with every field at its default. */
+const fieldsOfDowngradeInfo: FieldTable = [
+  [1, "enabled", "bool"],
+  [2, "targetVersion", "string"],
+];
+
 export function newDowngradeInfo(): DowngradeInfo {
-  return {
-    enabled: false,
-    targetVersion: "",
-  };
+  return newByTable(fieldsOfDowngradeInfo);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeDowngradeInfo(w: Writer, m: Partial<DowngradeInfo>): void {
-  if (m.targetVersion !== undefined && m.targetVersion.length > 0) {
-    w.string(m.targetVersion);
-    w.uvarint(18);
-  }
-  if (m.enabled === true) {
-    w.bool(m.enabled);
-    w.uvarint(8);
-  }
+  writeByTable(fieldsOfDowngradeInfo, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeDowngradeInfo(m: Partial<DowngradeInfo>): Uint8Array {
-  const w = startWriter();
-  writeDowngradeInfo(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfDowngradeInfo, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readDowngradeInfo(r: Reader, end: number): DowngradeInfo {
-  const m = newDowngradeInfo();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 8:
-        m.enabled = r.bool();
-        break;
-      case 18:
-        m.targetVersion = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 2) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfDowngradeInfo, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeDowngradeInfo(bytes: Uint8Array): DowngradeInfo {
-  const r = startReader(bytes);
-  try {
-    return readDowngradeInfo(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfDowngradeInfo, bytes);
 }
 
 /** `etcdserverpb.AuthEnableRequest` */
 export interface AuthEnableRequest {
 }
 
-/** Returns a `AuthEnableRequest` with every field at its default. */
+const fieldsOfAuthEnableRequest: FieldTable = [
+];
+
 export function newAuthEnableRequest(): AuthEnableRequest {
-  return {};
+  return newByTable(fieldsOfAuthEnableRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
-export function writeAuthEnableRequest(_w: Writer, _m: Partial<AuthEnableRequest>): void {
+export function writeAuthEnableRequest(w: Writer, m: Partial<AuthEnableRequest>): void {
+  writeByTable(fieldsOfAuthEnableRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthEnableRequest(m: Partial<AuthEnableRequest>): Uint8Array {
-  const w = startWriter();
-  writeAuthEnableRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthEnableRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthEnableRequest(r: Reader, end: number): AuthEnableRequest {
-  const m = newAuthEnableRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    r.skip(tag);
-    fields += 1;
-    if (fields > 0) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthEnableRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthEnableRequest(bytes: Uint8Array): AuthEnableRequest {
-  const r = startReader(bytes);
-  try {
-    return readAuthEnableRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthEnableRequest, bytes);
 }
 
 /** `etcdserverpb.AuthDisableRequest` */
 export interface AuthDisableRequest {
 }
 
-/** Returns a `AuthDisableRequest` with every field at its default. */
+const fieldsOfAuthDisableRequest: FieldTable = [
+];
+
 export function newAuthDisableRequest(): AuthDisableRequest {
-  return {};
+  return newByTable(fieldsOfAuthDisableRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
-export function writeAuthDisableRequest(_w: Writer, _m: Partial<AuthDisableRequest>): void {
+export function writeAuthDisableRequest(w: Writer, m: Partial<AuthDisableRequest>): void {
+  writeByTable(fieldsOfAuthDisableRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthDisableRequest(m: Partial<AuthDisableRequest>): Uint8Array {
-  const w = startWriter();
-  writeAuthDisableRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthDisableRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthDisableRequest(r: Reader, end: number): AuthDisableRequest {
-  const m = newAuthDisableRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    r.skip(tag);
-    fields += 1;
-    if (fields > 0) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthDisableRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthDisableRequest(bytes: Uint8Array): AuthDisableRequest {
-  const r = startReader(bytes);
-  try {
-    return readAuthDisableRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthDisableRequest, bytes);
 }
 
 /** `etcdserverpb.AuthStatusRequest` */
 export interface AuthStatusRequest {
 }
 
-/** Returns a `AuthStatusRequest` with every field at its default. */
+const fieldsOfAuthStatusRequest: FieldTable = [
+];
+
 export function newAuthStatusRequest(): AuthStatusRequest {
-  return {};
+  return newByTable(fieldsOfAuthStatusRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
-export function writeAuthStatusRequest(_w: Writer, _m: Partial<AuthStatusRequest>): void {
+export function writeAuthStatusRequest(w: Writer, m: Partial<AuthStatusRequest>): void {
+  writeByTable(fieldsOfAuthStatusRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthStatusRequest(m: Partial<AuthStatusRequest>): Uint8Array {
-  const w = startWriter();
-  writeAuthStatusRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthStatusRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthStatusRequest(r: Reader, end: number): AuthStatusRequest {
-  const m = newAuthStatusRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    r.skip(tag);
-    fields += 1;
-    if (fields > 0) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthStatusRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthStatusRequest(bytes: Uint8Array): AuthStatusRequest {
-  const r = startReader(bytes);
-  try {
-    return readAuthStatusRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthStatusRequest, bytes);
 }
 
 /** `etcdserverpb.AuthenticateRequest` */
@@ -5017,64 +3275,29 @@ export interface AuthenticateRequest {
   password: string;
 }
 
-/** Returns a `AuthenticateRequest` with every field at its default. */
+const fieldsOfAuthenticateRequest: FieldTable = [
+  [1, "name", "string"],
+  [2, "password", "string"],
+];
+
 export function newAuthenticateRequest(): AuthenticateRequest {
-  return {
-    name: "",
-    password: "",
-  };
+  return newByTable(fieldsOfAuthenticateRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthenticateRequest(w: Writer, m: Partial<AuthenticateRequest>): void {
-  if (m.password !== undefined && m.password.length > 0) {
-    w.string(m.password);
-    w.uvarint(18);
-  }
-  if (m.name !== undefined && m.name.length > 0) {
-    w.string(m.name);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthenticateRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthenticateRequest(m: Partial<AuthenticateRequest>): Uint8Array {
-  const w = startWriter();
-  writeAuthenticateRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthenticateRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthenticateRequest(r: Reader, end: number): AuthenticateRequest {
-  const m = newAuthenticateRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.name = r.string();
-        break;
-      case 18:
-        m.password = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 2) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthenticateRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthenticateRequest(bytes: Uint8Array): AuthenticateRequest {
-  const r = startReader(bytes);
-  try {
-    return readAuthenticateRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthenticateRequest, bytes);
 }
 
 /** `etcdserverpb.AuthUserAddRequest` */
@@ -5085,82 +3308,31 @@ export interface AuthUserAddRequest {
   hashedPassword: string;
 }
 
-/** Returns a `AuthUserAddRequest` with every field at its default. */
+const fieldsOfAuthUserAddRequest: FieldTable = [
+  [1, "name", "string"],
+  [2, "password", "string"],
+  [3, "options", [readUserAddOptions, writeUserAddOptions]],
+  [4, "hashedPassword", "string"],
+];
+
 export function newAuthUserAddRequest(): AuthUserAddRequest {
-  return {
-    name: "",
-    password: "",
-    options: undefined,
-    hashedPassword: "",
-  };
+  return newByTable(fieldsOfAuthUserAddRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserAddRequest(w: Writer, m: Partial<AuthUserAddRequest>): void {
-  if (m.hashedPassword !== undefined && m.hashedPassword.length > 0) {
-    w.string(m.hashedPassword);
-    w.uvarint(34);
-  }
-  if (m.options !== undefined) {
-    const end = w.mark();
-    writeUserAddOptions(w, m.options);
-    w.uvarint(end - w.mark());
-    w.uvarint(26);
-  }
-  if (m.password !== undefined && m.password.length > 0) {
-    w.string(m.password);
-    w.uvarint(18);
-  }
-  if (m.name !== undefined && m.name.length > 0) {
-    w.string(m.name);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthUserAddRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserAddRequest(m: Partial<AuthUserAddRequest>): Uint8Array {
-  const w = startWriter();
-  writeAuthUserAddRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthUserAddRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserAddRequest(r: Reader, end: number): AuthUserAddRequest {
-  const m = newAuthUserAddRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.name = r.string();
-        break;
-      case 18:
-        m.password = r.string();
-        break;
-      case 26:
-        m.options = readUserAddOptions(r, r.lengthEnd());
-        break;
-      case 34:
-        m.hashedPassword = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2, 3, 4]);
-    }
-    fields += 1;
-    if (fields > 4) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthUserAddRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserAddRequest(bytes: Uint8Array): AuthUserAddRequest {
-  const r = startReader(bytes);
-  try {
-    return readAuthUserAddRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthUserAddRequest, bytes);
 }
 
 /** `etcdserverpb.AuthUserGetRequest` */
@@ -5168,56 +3340,28 @@ export interface AuthUserGetRequest {
   name: string;
 }
 
-/** Returns a `AuthUserGetRequest` with every field at its default. */
+const fieldsOfAuthUserGetRequest: FieldTable = [
+  [1, "name", "string"],
+];
+
 export function newAuthUserGetRequest(): AuthUserGetRequest {
-  return {
-    name: "",
-  };
+  return newByTable(fieldsOfAuthUserGetRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserGetRequest(w: Writer, m: Partial<AuthUserGetRequest>): void {
-  if (m.name !== undefined && m.name.length > 0) {
-    w.string(m.name);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthUserGetRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserGetRequest(m: Partial<AuthUserGetRequest>): Uint8Array {
-  const w = startWriter();
-  writeAuthUserGetRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthUserGetRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserGetRequest(r: Reader, end: number): AuthUserGetRequest {
-  const m = newAuthUserGetRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.name = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthUserGetRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserGetRequest(bytes: Uint8Array): AuthUserGetRequest {
-  const r = startReader(bytes);
-  try {
-    return readAuthUserGetRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthUserGetRequest, bytes);
 }
 
 /** `etcdserverpb.AuthUserDeleteRequest` */
@@ -5225,56 +3369,28 @@ export interface AuthUserDeleteRequest {
   name: string;
 }
 
-/** Returns a `AuthUserDeleteRequest` with every field at its default. */
+const fieldsOfAuthUserDeleteRequest: FieldTable = [
+  [1, "name", "string"],
+];
+
 export function newAuthUserDeleteRequest(): AuthUserDeleteRequest {
-  return {
-    name: "",
-  };
+  return newByTable(fieldsOfAuthUserDeleteRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserDeleteRequest(w: Writer, m: Partial<AuthUserDeleteRequest>): void {
-  if (m.name !== undefined && m.name.length > 0) {
-    w.string(m.name);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthUserDeleteRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserDeleteRequest(m: Partial<AuthUserDeleteRequest>): Uint8Array {
-  const w = startWriter();
-  writeAuthUserDeleteRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthUserDeleteRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserDeleteRequest(r: Reader, end: number): AuthUserDeleteRequest {
-  const m = newAuthUserDeleteRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.name = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthUserDeleteRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserDeleteRequest(bytes: Uint8Array): AuthUserDeleteRequest {
-  const r = startReader(bytes);
-  try {
-    return readAuthUserDeleteRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthUserDeleteRequest, bytes);
 }
 
 /** `etcdserverpb.AuthUserChangePasswordRequest` */
@@ -5284,72 +3400,30 @@ export interface AuthUserChangePasswordRequest {
   hashedPassword: string;
 }
 
-/** Returns a `AuthUserChangePasswordRequest` with every field at its default. */
+const fieldsOfAuthUserChangePasswordRequest: FieldTable = [
+  [1, "name", "string"],
+  [2, "password", "string"],
+  [3, "hashedPassword", "string"],
+];
+
 export function newAuthUserChangePasswordRequest(): AuthUserChangePasswordRequest {
-  return {
-    name: "",
-    password: "",
-    hashedPassword: "",
-  };
+  return newByTable(fieldsOfAuthUserChangePasswordRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserChangePasswordRequest(w: Writer, m: Partial<AuthUserChangePasswordRequest>): void {
-  if (m.hashedPassword !== undefined && m.hashedPassword.length > 0) {
-    w.string(m.hashedPassword);
-    w.uvarint(26);
-  }
-  if (m.password !== undefined && m.password.length > 0) {
-    w.string(m.password);
-    w.uvarint(18);
-  }
-  if (m.name !== undefined && m.name.length > 0) {
-    w.string(m.name);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthUserChangePasswordRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserChangePasswordRequest(m: Partial<AuthUserChangePasswordRequest>): Uint8Array {
-  const w = startWriter();
-  writeAuthUserChangePasswordRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthUserChangePasswordRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserChangePasswordRequest(r: Reader, end: number): AuthUserChangePasswordRequest {
-  const m = newAuthUserChangePasswordRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.name = r.string();
-        break;
-      case 18:
-        m.password = r.string();
-        break;
-      case 26:
-        m.hashedPassword = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2, 3]);
-    }
-    fields += 1;
-    if (fields > 3) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthUserChangePasswordRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserChangePasswordRequest(bytes: Uint8Array): AuthUserChangePasswordRequest {
-  const r = startReader(bytes);
-  try {
-    return readAuthUserChangePasswordRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthUserChangePasswordRequest, bytes);
 }
 
 /** `etcdserverpb.AuthUserGrantRoleRequest` */
@@ -5358,64 +3432,29 @@ export interface AuthUserGrantRoleRequest {
   role: string;
 }
 
-/** Returns a `AuthUserGrantRoleRequest` with every field at its default. */
+const fieldsOfAuthUserGrantRoleRequest: FieldTable = [
+  [1, "user", "string"],
+  [2, "role", "string"],
+];
+
 export function newAuthUserGrantRoleRequest(): AuthUserGrantRoleRequest {
-  return {
-    user: "",
-    role: "",
-  };
+  return newByTable(fieldsOfAuthUserGrantRoleRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserGrantRoleRequest(w: Writer, m: Partial<AuthUserGrantRoleRequest>): void {
-  if (m.role !== undefined && m.role.length > 0) {
-    w.string(m.role);
-    w.uvarint(18);
-  }
-  if (m.user !== undefined && m.user.length > 0) {
-    w.string(m.user);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthUserGrantRoleRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserGrantRoleRequest(m: Partial<AuthUserGrantRoleRequest>): Uint8Array {
-  const w = startWriter();
-  writeAuthUserGrantRoleRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthUserGrantRoleRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserGrantRoleRequest(r: Reader, end: number): AuthUserGrantRoleRequest {
-  const m = newAuthUserGrantRoleRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.user = r.string();
-        break;
-      case 18:
-        m.role = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 2) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthUserGrantRoleRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserGrantRoleRequest(bytes: Uint8Array): AuthUserGrantRoleRequest {
-  const r = startReader(bytes);
-  try {
-    return readAuthUserGrantRoleRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthUserGrantRoleRequest, bytes);
 }
 
 /** `etcdserverpb.AuthUserRevokeRoleRequest` */
@@ -5424,64 +3463,29 @@ export interface AuthUserRevokeRoleRequest {
   role: string;
 }
 
-/** Returns a `AuthUserRevokeRoleRequest` with every field at its default. */
+const fieldsOfAuthUserRevokeRoleRequest: FieldTable = [
+  [1, "name", "string"],
+  [2, "role", "string"],
+];
+
 export function newAuthUserRevokeRoleRequest(): AuthUserRevokeRoleRequest {
-  return {
-    name: "",
-    role: "",
-  };
+  return newByTable(fieldsOfAuthUserRevokeRoleRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserRevokeRoleRequest(w: Writer, m: Partial<AuthUserRevokeRoleRequest>): void {
-  if (m.role !== undefined && m.role.length > 0) {
-    w.string(m.role);
-    w.uvarint(18);
-  }
-  if (m.name !== undefined && m.name.length > 0) {
-    w.string(m.name);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthUserRevokeRoleRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserRevokeRoleRequest(m: Partial<AuthUserRevokeRoleRequest>): Uint8Array {
-  const w = startWriter();
-  writeAuthUserRevokeRoleRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthUserRevokeRoleRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserRevokeRoleRequest(r: Reader, end: number): AuthUserRevokeRoleRequest {
-  const m = newAuthUserRevokeRoleRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.name = r.string();
-        break;
-      case 18:
-        m.role = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 2) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthUserRevokeRoleRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserRevokeRoleRequest(bytes: Uint8Array): AuthUserRevokeRoleRequest {
-  const r = startReader(bytes);
-  try {
-    return readAuthUserRevokeRoleRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthUserRevokeRoleRequest, bytes);
 }
 
 /** `etcdserverpb.AuthRoleAddRequest` */
@@ -5489,56 +3493,28 @@ export interface AuthRoleAddRequest {
   name: string;
 }
 
-/** Returns a `AuthRoleAddRequest` with every field at its default. */
+const fieldsOfAuthRoleAddRequest: FieldTable = [
+  [1, "name", "string"],
+];
+
 export function newAuthRoleAddRequest(): AuthRoleAddRequest {
-  return {
-    name: "",
-  };
+  return newByTable(fieldsOfAuthRoleAddRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleAddRequest(w: Writer, m: Partial<AuthRoleAddRequest>): void {
-  if (m.name !== undefined && m.name.length > 0) {
-    w.string(m.name);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthRoleAddRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleAddRequest(m: Partial<AuthRoleAddRequest>): Uint8Array {
-  const w = startWriter();
-  writeAuthRoleAddRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthRoleAddRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleAddRequest(r: Reader, end: number): AuthRoleAddRequest {
-  const m = newAuthRoleAddRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.name = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthRoleAddRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleAddRequest(bytes: Uint8Array): AuthRoleAddRequest {
-  const r = startReader(bytes);
-  try {
-    return readAuthRoleAddRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthRoleAddRequest, bytes);
 }
 
 /** `etcdserverpb.AuthRoleGetRequest` */
@@ -5546,144 +3522,82 @@ export interface AuthRoleGetRequest {
   role: string;
 }
 
-/** Returns a `AuthRoleGetRequest` with every field at its default. */
+const fieldsOfAuthRoleGetRequest: FieldTable = [
+  [1, "role", "string"],
+];
+
 export function newAuthRoleGetRequest(): AuthRoleGetRequest {
-  return {
-    role: "",
-  };
+  return newByTable(fieldsOfAuthRoleGetRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleGetRequest(w: Writer, m: Partial<AuthRoleGetRequest>): void {
-  if (m.role !== undefined && m.role.length > 0) {
-    w.string(m.role);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthRoleGetRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleGetRequest(m: Partial<AuthRoleGetRequest>): Uint8Array {
-  const w = startWriter();
-  writeAuthRoleGetRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthRoleGetRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleGetRequest(r: Reader, end: number): AuthRoleGetRequest {
-  const m = newAuthRoleGetRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.role = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthRoleGetRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleGetRequest(bytes: Uint8Array): AuthRoleGetRequest {
-  const r = startReader(bytes);
-  try {
-    return readAuthRoleGetRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthRoleGetRequest, bytes);
 }
 
 /** `etcdserverpb.AuthUserListRequest` */
 export interface AuthUserListRequest {
 }
 
-/** Returns a `AuthUserListRequest` with every field at its default. */
+const fieldsOfAuthUserListRequest: FieldTable = [
+];
+
 export function newAuthUserListRequest(): AuthUserListRequest {
-  return {};
+  return newByTable(fieldsOfAuthUserListRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
-export function writeAuthUserListRequest(_w: Writer, _m: Partial<AuthUserListRequest>): void {
+export function writeAuthUserListRequest(w: Writer, m: Partial<AuthUserListRequest>): void {
+  writeByTable(fieldsOfAuthUserListRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserListRequest(m: Partial<AuthUserListRequest>): Uint8Array {
-  const w = startWriter();
-  writeAuthUserListRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthUserListRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserListRequest(r: Reader, end: number): AuthUserListRequest {
-  const m = newAuthUserListRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    r.skip(tag);
-    fields += 1;
-    if (fields > 0) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthUserListRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserListRequest(bytes: Uint8Array): AuthUserListRequest {
-  const r = startReader(bytes);
-  try {
-    return readAuthUserListRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthUserListRequest, bytes);
 }
 
 /** `etcdserverpb.AuthRoleListRequest` */
 export interface AuthRoleListRequest {
 }
 
-/** Returns a `AuthRoleListRequest` with every field at its default. */
+const fieldsOfAuthRoleListRequest: FieldTable = [
+];
+
 export function newAuthRoleListRequest(): AuthRoleListRequest {
-  return {};
+  return newByTable(fieldsOfAuthRoleListRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
-export function writeAuthRoleListRequest(_w: Writer, _m: Partial<AuthRoleListRequest>): void {
+export function writeAuthRoleListRequest(w: Writer, m: Partial<AuthRoleListRequest>): void {
+  writeByTable(fieldsOfAuthRoleListRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleListRequest(m: Partial<AuthRoleListRequest>): Uint8Array {
-  const w = startWriter();
-  writeAuthRoleListRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthRoleListRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleListRequest(r: Reader, end: number): AuthRoleListRequest {
-  const m = newAuthRoleListRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    r.skip(tag);
-    fields += 1;
-    if (fields > 0) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthRoleListRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleListRequest(bytes: Uint8Array): AuthRoleListRequest {
-  const r = startReader(bytes);
-  try {
-    return readAuthRoleListRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthRoleListRequest, bytes);
 }
 
 /** `etcdserverpb.AuthRoleDeleteRequest` */
@@ -5691,56 +3605,28 @@ export interface AuthRoleDeleteRequest {
   role: string;
 }
 
-/** Returns a `AuthRoleDeleteRequest` with every field at its default. */
+const fieldsOfAuthRoleDeleteRequest: FieldTable = [
+  [1, "role", "string"],
+];
+
 export function newAuthRoleDeleteRequest(): AuthRoleDeleteRequest {
-  return {
-    role: "",
-  };
+  return newByTable(fieldsOfAuthRoleDeleteRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleDeleteRequest(w: Writer, m: Partial<AuthRoleDeleteRequest>): void {
-  if (m.role !== undefined && m.role.length > 0) {
-    w.string(m.role);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthRoleDeleteRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleDeleteRequest(m: Partial<AuthRoleDeleteRequest>): Uint8Array {
-  const w = startWriter();
-  writeAuthRoleDeleteRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthRoleDeleteRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleDeleteRequest(r: Reader, end: number): AuthRoleDeleteRequest {
-  const m = newAuthRoleDeleteRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.role = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthRoleDeleteRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleDeleteRequest(bytes: Uint8Array): AuthRoleDeleteRequest {
-  const r = startReader(bytes);
-  try {
-    return readAuthRoleDeleteRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthRoleDeleteRequest, bytes);
 }
 
 /** `etcdserverpb.AuthRoleGrantPermissionRequest` */
@@ -5749,66 +3635,29 @@ export interface AuthRoleGrantPermissionRequest {
   perm: Permission | undefined;
 }
 
-/** Returns a `AuthRoleGrantPermissionRequest` with every field at its default. */
+const fieldsOfAuthRoleGrantPermissionRequest: FieldTable = [
+  [1, "name", "string"],
+  [2, "perm", [readPermission, writePermission]],
+];
+
 export function newAuthRoleGrantPermissionRequest(): AuthRoleGrantPermissionRequest {
-  return {
-    name: "",
-    perm: undefined,
-  };
+  return newByTable(fieldsOfAuthRoleGrantPermissionRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleGrantPermissionRequest(w: Writer, m: Partial<AuthRoleGrantPermissionRequest>): void {
-  if (m.perm !== undefined) {
-    const end = w.mark();
-    writePermission(w, m.perm);
-    w.uvarint(end - w.mark());
-    w.uvarint(18);
-  }
-  if (m.name !== undefined && m.name.length > 0) {
-    w.string(m.name);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthRoleGrantPermissionRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleGrantPermissionRequest(m: Partial<AuthRoleGrantPermissionRequest>): Uint8Array {
-  const w = startWriter();
-  writeAuthRoleGrantPermissionRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthRoleGrantPermissionRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleGrantPermissionRequest(r: Reader, end: number): AuthRoleGrantPermissionRequest {
-  const m = newAuthRoleGrantPermissionRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.name = r.string();
-        break;
-      case 18:
-        m.perm = readPermission(r, r.lengthEnd());
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 2) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthRoleGrantPermissionRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleGrantPermissionRequest(bytes: Uint8Array): AuthRoleGrantPermissionRequest {
-  const r = startReader(bytes);
-  try {
-    return readAuthRoleGrantPermissionRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthRoleGrantPermissionRequest, bytes);
 }
 
 /** `etcdserverpb.AuthRoleRevokePermissionRequest` */
@@ -5818,72 +3667,30 @@ export interface AuthRoleRevokePermissionRequest {
   rangeEnd: Uint8Array;
 }
 
-/** Returns a `AuthRoleRevokePermissionRequest` with every field at its default. */
+const fieldsOfAuthRoleRevokePermissionRequest: FieldTable = [
+  [1, "role", "string"],
+  [2, "key", "bytes"],
+  [3, "rangeEnd", "bytes"],
+];
+
 export function newAuthRoleRevokePermissionRequest(): AuthRoleRevokePermissionRequest {
-  return {
-    role: "",
-    key: emptyBytes,
-    rangeEnd: emptyBytes,
-  };
+  return newByTable(fieldsOfAuthRoleRevokePermissionRequest);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleRevokePermissionRequest(w: Writer, m: Partial<AuthRoleRevokePermissionRequest>): void {
-  if (m.rangeEnd !== undefined && m.rangeEnd.length > 0) {
-    w.bytes(m.rangeEnd);
-    w.uvarint(26);
-  }
-  if (m.key !== undefined && m.key.length > 0) {
-    w.bytes(m.key);
-    w.uvarint(18);
-  }
-  if (m.role !== undefined && m.role.length > 0) {
-    w.string(m.role);
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthRoleRevokePermissionRequest, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleRevokePermissionRequest(m: Partial<AuthRoleRevokePermissionRequest>): Uint8Array {
-  const w = startWriter();
-  writeAuthRoleRevokePermissionRequest(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthRoleRevokePermissionRequest, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleRevokePermissionRequest(r: Reader, end: number): AuthRoleRevokePermissionRequest {
-  const m = newAuthRoleRevokePermissionRequest();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.role = r.string();
-        break;
-      case 18:
-        m.key = r.bytes();
-        break;
-      case 26:
-        m.rangeEnd = r.bytes();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2, 3]);
-    }
-    fields += 1;
-    if (fields > 3) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthRoleRevokePermissionRequest, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleRevokePermissionRequest(bytes: Uint8Array): AuthRoleRevokePermissionRequest {
-  const r = startReader(bytes);
-  try {
-    return readAuthRoleRevokePermissionRequest(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthRoleRevokePermissionRequest, bytes);
 }
 
 /** `etcdserverpb.AuthEnableResponse` */
@@ -5891,58 +3698,28 @@ export interface AuthEnableResponse {
   header: ResponseHeader | undefined;
 }
 
-/** Returns a `AuthEnableResponse` with every field at its default. */
+const fieldsOfAuthEnableResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+];
+
 export function newAuthEnableResponse(): AuthEnableResponse {
-  return {
-    header: undefined,
-  };
+  return newByTable(fieldsOfAuthEnableResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthEnableResponse(w: Writer, m: Partial<AuthEnableResponse>): void {
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthEnableResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthEnableResponse(m: Partial<AuthEnableResponse>): Uint8Array {
-  const w = startWriter();
-  writeAuthEnableResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthEnableResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthEnableResponse(r: Reader, end: number): AuthEnableResponse {
-  const m = newAuthEnableResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthEnableResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthEnableResponse(bytes: Uint8Array): AuthEnableResponse {
-  const r = startReader(bytes);
-  try {
-    return readAuthEnableResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthEnableResponse, bytes);
 }
 
 /** `etcdserverpb.AuthDisableResponse` */
@@ -5950,58 +3727,28 @@ export interface AuthDisableResponse {
   header: ResponseHeader | undefined;
 }
 
-/** Returns a `AuthDisableResponse` with every field at its default. */
+const fieldsOfAuthDisableResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+];
+
 export function newAuthDisableResponse(): AuthDisableResponse {
-  return {
-    header: undefined,
-  };
+  return newByTable(fieldsOfAuthDisableResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthDisableResponse(w: Writer, m: Partial<AuthDisableResponse>): void {
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthDisableResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthDisableResponse(m: Partial<AuthDisableResponse>): Uint8Array {
-  const w = startWriter();
-  writeAuthDisableResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthDisableResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthDisableResponse(r: Reader, end: number): AuthDisableResponse {
-  const m = newAuthDisableResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthDisableResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthDisableResponse(bytes: Uint8Array): AuthDisableResponse {
-  const r = startReader(bytes);
-  try {
-    return readAuthDisableResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthDisableResponse, bytes);
 }
 
 /** `etcdserverpb.AuthStatusResponse` */
@@ -6011,74 +3758,30 @@ export interface AuthStatusResponse {
   authRevision: number;
 }
 
-/** Returns a `AuthStatusResponse` with every field at its default. */
+const fieldsOfAuthStatusResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "enabled", "bool"],
+  [3, "authRevision", "uint64"],
+];
+
 export function newAuthStatusResponse(): AuthStatusResponse {
-  return {
-    header: undefined,
-    enabled: false,
-    authRevision: 0,
-  };
+  return newByTable(fieldsOfAuthStatusResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthStatusResponse(w: Writer, m: Partial<AuthStatusResponse>): void {
-  if (m.authRevision !== undefined && m.authRevision !== 0) {
-    w.varint(m.authRevision);
-    w.uvarint(24);
-  }
-  if (m.enabled === true) {
-    w.bool(m.enabled);
-    w.uvarint(16);
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthStatusResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthStatusResponse(m: Partial<AuthStatusResponse>): Uint8Array {
-  const w = startWriter();
-  writeAuthStatusResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthStatusResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthStatusResponse(r: Reader, end: number): AuthStatusResponse {
-  const m = newAuthStatusResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 16:
-        m.enabled = r.bool();
-        break;
-      case 24:
-        m.authRevision = r.uint64();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2, 3]);
-    }
-    fields += 1;
-    if (fields > 3) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthStatusResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthStatusResponse(bytes: Uint8Array): AuthStatusResponse {
-  const r = startReader(bytes);
-  try {
-    return readAuthStatusResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthStatusResponse, bytes);
 }
 
 /** `etcdserverpb.AuthenticateResponse` */
@@ -6087,66 +3790,29 @@ export interface AuthenticateResponse {
   token: string;
 }
 
-/** Returns a `AuthenticateResponse` with every field at its default. */
+const fieldsOfAuthenticateResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "token", "string"],
+];
+
 export function newAuthenticateResponse(): AuthenticateResponse {
-  return {
-    header: undefined,
-    token: "",
-  };
+  return newByTable(fieldsOfAuthenticateResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthenticateResponse(w: Writer, m: Partial<AuthenticateResponse>): void {
-  if (m.token !== undefined && m.token.length > 0) {
-    w.string(m.token);
-    w.uvarint(18);
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthenticateResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthenticateResponse(m: Partial<AuthenticateResponse>): Uint8Array {
-  const w = startWriter();
-  writeAuthenticateResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthenticateResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthenticateResponse(r: Reader, end: number): AuthenticateResponse {
-  const m = newAuthenticateResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 18:
-        m.token = r.string();
-        break;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 2) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthenticateResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthenticateResponse(bytes: Uint8Array): AuthenticateResponse {
-  const r = startReader(bytes);
-  try {
-    return readAuthenticateResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthenticateResponse, bytes);
 }
 
 /** `etcdserverpb.AuthUserAddResponse` */
@@ -6154,58 +3820,28 @@ export interface AuthUserAddResponse {
   header: ResponseHeader | undefined;
 }
 
-/** Returns a `AuthUserAddResponse` with every field at its default. */
+const fieldsOfAuthUserAddResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+];
+
 export function newAuthUserAddResponse(): AuthUserAddResponse {
-  return {
-    header: undefined,
-  };
+  return newByTable(fieldsOfAuthUserAddResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserAddResponse(w: Writer, m: Partial<AuthUserAddResponse>): void {
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthUserAddResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserAddResponse(m: Partial<AuthUserAddResponse>): Uint8Array {
-  const w = startWriter();
-  writeAuthUserAddResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthUserAddResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserAddResponse(r: Reader, end: number): AuthUserAddResponse {
-  const m = newAuthUserAddResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthUserAddResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserAddResponse(bytes: Uint8Array): AuthUserAddResponse {
-  const r = startReader(bytes);
-  try {
-    return readAuthUserAddResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthUserAddResponse, bytes);
 }
 
 /** `etcdserverpb.AuthUserGetResponse` */
@@ -6214,68 +3850,29 @@ export interface AuthUserGetResponse {
   roles: string[];
 }
 
-/** Returns a `AuthUserGetResponse` with every field at its default. */
+const fieldsOfAuthUserGetResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "roles", "string", true],
+];
+
 export function newAuthUserGetResponse(): AuthUserGetResponse {
-  return {
-    header: undefined,
-    roles: [],
-  };
+  return newByTable(fieldsOfAuthUserGetResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserGetResponse(w: Writer, m: Partial<AuthUserGetResponse>): void {
-  if (m.roles !== undefined) {
-    for (let i = m.roles.length - 1; i >= 0; i--) {
-      w.string(m.roles[i] as string);
-      w.uvarint(18);
-    }
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthUserGetResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserGetResponse(m: Partial<AuthUserGetResponse>): Uint8Array {
-  const w = startWriter();
-  writeAuthUserGetResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthUserGetResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserGetResponse(r: Reader, end: number): AuthUserGetResponse {
-  const m = newAuthUserGetResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 18:
-        m.roles.push(r.string());
-        continue;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthUserGetResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserGetResponse(bytes: Uint8Array): AuthUserGetResponse {
-  const r = startReader(bytes);
-  try {
-    return readAuthUserGetResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthUserGetResponse, bytes);
 }
 
 /** `etcdserverpb.AuthUserDeleteResponse` */
@@ -6283,58 +3880,28 @@ export interface AuthUserDeleteResponse {
   header: ResponseHeader | undefined;
 }
 
-/** Returns a `AuthUserDeleteResponse` with every field at its default. */
+const fieldsOfAuthUserDeleteResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+];
+
 export function newAuthUserDeleteResponse(): AuthUserDeleteResponse {
-  return {
-    header: undefined,
-  };
+  return newByTable(fieldsOfAuthUserDeleteResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserDeleteResponse(w: Writer, m: Partial<AuthUserDeleteResponse>): void {
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthUserDeleteResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserDeleteResponse(m: Partial<AuthUserDeleteResponse>): Uint8Array {
-  const w = startWriter();
-  writeAuthUserDeleteResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthUserDeleteResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserDeleteResponse(r: Reader, end: number): AuthUserDeleteResponse {
-  const m = newAuthUserDeleteResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthUserDeleteResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserDeleteResponse(bytes: Uint8Array): AuthUserDeleteResponse {
-  const r = startReader(bytes);
-  try {
-    return readAuthUserDeleteResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthUserDeleteResponse, bytes);
 }
 
 /** `etcdserverpb.AuthUserChangePasswordResponse` */
@@ -6342,58 +3909,28 @@ export interface AuthUserChangePasswordResponse {
   header: ResponseHeader | undefined;
 }
 
-/** Returns a `AuthUserChangePasswordResponse` with every field at its default. */
+const fieldsOfAuthUserChangePasswordResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+];
+
 export function newAuthUserChangePasswordResponse(): AuthUserChangePasswordResponse {
-  return {
-    header: undefined,
-  };
+  return newByTable(fieldsOfAuthUserChangePasswordResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserChangePasswordResponse(w: Writer, m: Partial<AuthUserChangePasswordResponse>): void {
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthUserChangePasswordResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserChangePasswordResponse(m: Partial<AuthUserChangePasswordResponse>): Uint8Array {
-  const w = startWriter();
-  writeAuthUserChangePasswordResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthUserChangePasswordResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserChangePasswordResponse(r: Reader, end: number): AuthUserChangePasswordResponse {
-  const m = newAuthUserChangePasswordResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthUserChangePasswordResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserChangePasswordResponse(bytes: Uint8Array): AuthUserChangePasswordResponse {
-  const r = startReader(bytes);
-  try {
-    return readAuthUserChangePasswordResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthUserChangePasswordResponse, bytes);
 }
 
 /** `etcdserverpb.AuthUserGrantRoleResponse` */
@@ -6401,58 +3938,28 @@ export interface AuthUserGrantRoleResponse {
   header: ResponseHeader | undefined;
 }
 
-/** Returns a `AuthUserGrantRoleResponse` with every field at its default. */
+const fieldsOfAuthUserGrantRoleResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+];
+
 export function newAuthUserGrantRoleResponse(): AuthUserGrantRoleResponse {
-  return {
-    header: undefined,
-  };
+  return newByTable(fieldsOfAuthUserGrantRoleResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserGrantRoleResponse(w: Writer, m: Partial<AuthUserGrantRoleResponse>): void {
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthUserGrantRoleResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserGrantRoleResponse(m: Partial<AuthUserGrantRoleResponse>): Uint8Array {
-  const w = startWriter();
-  writeAuthUserGrantRoleResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthUserGrantRoleResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserGrantRoleResponse(r: Reader, end: number): AuthUserGrantRoleResponse {
-  const m = newAuthUserGrantRoleResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthUserGrantRoleResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserGrantRoleResponse(bytes: Uint8Array): AuthUserGrantRoleResponse {
-  const r = startReader(bytes);
-  try {
-    return readAuthUserGrantRoleResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthUserGrantRoleResponse, bytes);
 }
 
 /** `etcdserverpb.AuthUserRevokeRoleResponse` */
@@ -6460,58 +3967,28 @@ export interface AuthUserRevokeRoleResponse {
   header: ResponseHeader | undefined;
 }
 
-/** Returns a `AuthUserRevokeRoleResponse` with every field at its default. */
+const fieldsOfAuthUserRevokeRoleResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+];
+
 export function newAuthUserRevokeRoleResponse(): AuthUserRevokeRoleResponse {
-  return {
-    header: undefined,
-  };
+  return newByTable(fieldsOfAuthUserRevokeRoleResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserRevokeRoleResponse(w: Writer, m: Partial<AuthUserRevokeRoleResponse>): void {
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthUserRevokeRoleResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserRevokeRoleResponse(m: Partial<AuthUserRevokeRoleResponse>): Uint8Array {
-  const w = startWriter();
-  writeAuthUserRevokeRoleResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthUserRevokeRoleResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserRevokeRoleResponse(r: Reader, end: number): AuthUserRevokeRoleResponse {
-  const m = newAuthUserRevokeRoleResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthUserRevokeRoleResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserRevokeRoleResponse(bytes: Uint8Array): AuthUserRevokeRoleResponse {
-  const r = startReader(bytes);
-  try {
-    return readAuthUserRevokeRoleResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthUserRevokeRoleResponse, bytes);
 }
 
 /** `etcdserverpb.AuthRoleAddResponse` */
@@ -6519,58 +3996,28 @@ export interface AuthRoleAddResponse {
   header: ResponseHeader | undefined;
 }
 
-/** Returns a `AuthRoleAddResponse` with every field at its default. */
+const fieldsOfAuthRoleAddResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+];
+
 export function newAuthRoleAddResponse(): AuthRoleAddResponse {
-  return {
-    header: undefined,
-  };
+  return newByTable(fieldsOfAuthRoleAddResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleAddResponse(w: Writer, m: Partial<AuthRoleAddResponse>): void {
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthRoleAddResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleAddResponse(m: Partial<AuthRoleAddResponse>): Uint8Array {
-  const w = startWriter();
-  writeAuthRoleAddResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthRoleAddResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleAddResponse(r: Reader, end: number): AuthRoleAddResponse {
-  const m = newAuthRoleAddResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthRoleAddResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleAddResponse(bytes: Uint8Array): AuthRoleAddResponse {
-  const r = startReader(bytes);
-  try {
-    return readAuthRoleAddResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthRoleAddResponse, bytes);
 }
 
 /** `etcdserverpb.AuthRoleGetResponse` */
@@ -6579,70 +4026,29 @@ export interface AuthRoleGetResponse {
   perm: Permission[];
 }
 
-/** Returns a `AuthRoleGetResponse` with every field at its default. */
+const fieldsOfAuthRoleGetResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "perm", [readPermission, writePermission], true],
+];
+
 export function newAuthRoleGetResponse(): AuthRoleGetResponse {
-  return {
-    header: undefined,
-    perm: [],
-  };
+  return newByTable(fieldsOfAuthRoleGetResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleGetResponse(w: Writer, m: Partial<AuthRoleGetResponse>): void {
-  if (m.perm !== undefined) {
-    for (let i = m.perm.length - 1; i >= 0; i--) {
-      const end = w.mark();
-      writePermission(w, m.perm[i] as Permission);
-      w.uvarint(end - w.mark());
-      w.uvarint(18);
-    }
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthRoleGetResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleGetResponse(m: Partial<AuthRoleGetResponse>): Uint8Array {
-  const w = startWriter();
-  writeAuthRoleGetResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthRoleGetResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleGetResponse(r: Reader, end: number): AuthRoleGetResponse {
-  const m = newAuthRoleGetResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 18:
-        m.perm.push(readPermission(r, r.lengthEnd()));
-        continue;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthRoleGetResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleGetResponse(bytes: Uint8Array): AuthRoleGetResponse {
-  const r = startReader(bytes);
-  try {
-    return readAuthRoleGetResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthRoleGetResponse, bytes);
 }
 
 /** `etcdserverpb.AuthRoleListResponse` */
@@ -6651,68 +4057,29 @@ export interface AuthRoleListResponse {
   roles: string[];
 }
 
-/** Returns a `AuthRoleListResponse` with every field at its default. */
+const fieldsOfAuthRoleListResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "roles", "string", true],
+];
+
 export function newAuthRoleListResponse(): AuthRoleListResponse {
-  return {
-    header: undefined,
-    roles: [],
-  };
+  return newByTable(fieldsOfAuthRoleListResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleListResponse(w: Writer, m: Partial<AuthRoleListResponse>): void {
-  if (m.roles !== undefined) {
-    for (let i = m.roles.length - 1; i >= 0; i--) {
-      w.string(m.roles[i] as string);
-      w.uvarint(18);
-    }
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthRoleListResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleListResponse(m: Partial<AuthRoleListResponse>): Uint8Array {
-  const w = startWriter();
-  writeAuthRoleListResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthRoleListResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleListResponse(r: Reader, end: number): AuthRoleListResponse {
-  const m = newAuthRoleListResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 18:
-        m.roles.push(r.string());
-        continue;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthRoleListResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleListResponse(bytes: Uint8Array): AuthRoleListResponse {
-  const r = startReader(bytes);
-  try {
-    return readAuthRoleListResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthRoleListResponse, bytes);
 }
 
 /** `etcdserverpb.AuthUserListResponse` */
@@ -6721,68 +4088,29 @@ export interface AuthUserListResponse {
   users: string[];
 }
 
-/** Returns a `AuthUserListResponse` with every field at its default. */
+const fieldsOfAuthUserListResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+  [2, "users", "string", true],
+];
+
 export function newAuthUserListResponse(): AuthUserListResponse {
-  return {
-    header: undefined,
-    users: [],
-  };
+  return newByTable(fieldsOfAuthUserListResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserListResponse(w: Writer, m: Partial<AuthUserListResponse>): void {
-  if (m.users !== undefined) {
-    for (let i = m.users.length - 1; i >= 0; i--) {
-      w.string(m.users[i] as string);
-      w.uvarint(18);
-    }
-  }
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthUserListResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserListResponse(m: Partial<AuthUserListResponse>): Uint8Array {
-  const w = startWriter();
-  writeAuthUserListResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthUserListResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserListResponse(r: Reader, end: number): AuthUserListResponse {
-  const m = newAuthUserListResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      case 18:
-        m.users.push(r.string());
-        continue;
-      default:
-        r.skipUnknown(tag, [1, 2]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthUserListResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserListResponse(bytes: Uint8Array): AuthUserListResponse {
-  const r = startReader(bytes);
-  try {
-    return readAuthUserListResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthUserListResponse, bytes);
 }
 
 /** `etcdserverpb.AuthRoleDeleteResponse` */
@@ -6790,58 +4118,28 @@ export interface AuthRoleDeleteResponse {
   header: ResponseHeader | undefined;
 }
 
-/** Returns a `AuthRoleDeleteResponse` with every field at its default. */
+const fieldsOfAuthRoleDeleteResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+];
+
 export function newAuthRoleDeleteResponse(): AuthRoleDeleteResponse {
-  return {
-    header: undefined,
-  };
+  return newByTable(fieldsOfAuthRoleDeleteResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleDeleteResponse(w: Writer, m: Partial<AuthRoleDeleteResponse>): void {
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthRoleDeleteResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleDeleteResponse(m: Partial<AuthRoleDeleteResponse>): Uint8Array {
-  const w = startWriter();
-  writeAuthRoleDeleteResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthRoleDeleteResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleDeleteResponse(r: Reader, end: number): AuthRoleDeleteResponse {
-  const m = newAuthRoleDeleteResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthRoleDeleteResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleDeleteResponse(bytes: Uint8Array): AuthRoleDeleteResponse {
-  const r = startReader(bytes);
-  try {
-    return readAuthRoleDeleteResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthRoleDeleteResponse, bytes);
 }
 
 /** `etcdserverpb.AuthRoleGrantPermissionResponse` */
@@ -6849,58 +4147,28 @@ export interface AuthRoleGrantPermissionResponse {
   header: ResponseHeader | undefined;
 }
 
-/** Returns a `AuthRoleGrantPermissionResponse` with every field at its default. */
+const fieldsOfAuthRoleGrantPermissionResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+];
+
 export function newAuthRoleGrantPermissionResponse(): AuthRoleGrantPermissionResponse {
-  return {
-    header: undefined,
-  };
+  return newByTable(fieldsOfAuthRoleGrantPermissionResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleGrantPermissionResponse(w: Writer, m: Partial<AuthRoleGrantPermissionResponse>): void {
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthRoleGrantPermissionResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleGrantPermissionResponse(m: Partial<AuthRoleGrantPermissionResponse>): Uint8Array {
-  const w = startWriter();
-  writeAuthRoleGrantPermissionResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthRoleGrantPermissionResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleGrantPermissionResponse(r: Reader, end: number): AuthRoleGrantPermissionResponse {
-  const m = newAuthRoleGrantPermissionResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthRoleGrantPermissionResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleGrantPermissionResponse(bytes: Uint8Array): AuthRoleGrantPermissionResponse {
-  const r = startReader(bytes);
-  try {
-    return readAuthRoleGrantPermissionResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthRoleGrantPermissionResponse, bytes);
 }
 
 /** `etcdserverpb.AuthRoleRevokePermissionResponse` */
@@ -6908,58 +4176,28 @@ export interface AuthRoleRevokePermissionResponse {
   header: ResponseHeader | undefined;
 }
 
-/** Returns a `AuthRoleRevokePermissionResponse` with every field at its default. */
+const fieldsOfAuthRoleRevokePermissionResponse: FieldTable = [
+  [1, "header", [readResponseHeader, writeResponseHeader]],
+];
+
 export function newAuthRoleRevokePermissionResponse(): AuthRoleRevokePermissionResponse {
-  return {
-    header: undefined,
-  };
+  return newByTable(fieldsOfAuthRoleRevokePermissionResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleRevokePermissionResponse(w: Writer, m: Partial<AuthRoleRevokePermissionResponse>): void {
-  if (m.header !== undefined) {
-    const end = w.mark();
-    writeResponseHeader(w, m.header);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfAuthRoleRevokePermissionResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleRevokePermissionResponse(m: Partial<AuthRoleRevokePermissionResponse>): Uint8Array {
-  const w = startWriter();
-  writeAuthRoleRevokePermissionResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfAuthRoleRevokePermissionResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleRevokePermissionResponse(r: Reader, end: number): AuthRoleRevokePermissionResponse {
-  const m = newAuthRoleRevokePermissionResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.header = readResponseHeader(r, r.lengthEnd());
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfAuthRoleRevokePermissionResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleRevokePermissionResponse(bytes: Uint8Array): AuthRoleRevokePermissionResponse {
-  const r = startReader(bytes);
-  try {
-    return readAuthRoleRevokePermissionResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfAuthRoleRevokePermissionResponse, bytes);
 }
 
 /** `etcdserverpb.RangeStreamResponse` */
@@ -6967,56 +4205,26 @@ export interface RangeStreamResponse {
   rangeResponse: RangeResponse | undefined;
 }
 
-/** Returns a `RangeStreamResponse` with every field at its default. */
+const fieldsOfRangeStreamResponse: FieldTable = [
+  [1, "rangeResponse", [readRangeResponse, writeRangeResponse]],
+];
+
 export function newRangeStreamResponse(): RangeStreamResponse {
-  return {
-    rangeResponse: undefined,
-  };
+  return newByTable(fieldsOfRangeStreamResponse);
 }
 
-/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeRangeStreamResponse(w: Writer, m: Partial<RangeStreamResponse>): void {
-  if (m.rangeResponse !== undefined) {
-    const end = w.mark();
-    writeRangeResponse(w, m.rangeResponse);
-    w.uvarint(end - w.mark());
-    w.uvarint(10);
-  }
+  writeByTable(fieldsOfRangeStreamResponse, w, m);
 }
 
-/** Returns the encoded message in a new buffer. */
 export function encodeRangeStreamResponse(m: Partial<RangeStreamResponse>): Uint8Array {
-  const w = startWriter();
-  writeRangeStreamResponse(w, m);
-  return w.finish();
+  return encodeByTable(fieldsOfRangeStreamResponse, m);
 }
 
-/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readRangeStreamResponse(r: Reader, end: number): RangeStreamResponse {
-  const m = newRangeStreamResponse();
-  let fields = 0;
-  while (r.at < end) {
-    const tag = r.tag(end);
-    switch (tag) {
-      case 10:
-        m.rangeResponse = readRangeResponse(r, r.lengthEnd());
-        break;
-      default:
-        r.skipUnknown(tag, [1]);
-    }
-    fields += 1;
-    if (fields > 1) r.countExtraField();
-  }
-  r.expectEnd(end);
-  return m;
+  return readByTable(fieldsOfRangeStreamResponse, r, end);
 }
 
-/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeRangeStreamResponse(bytes: Uint8Array): RangeStreamResponse {
-  const r = startReader(bytes);
-  try {
-    return readRangeStreamResponse(r, bytes.length);
-  } finally {
-    r.release();
-  }
+  return decodeByTable(fieldsOfRangeStreamResponse, bytes);
 }

@@ -1,7 +1,7 @@
 /** snapshot save */
-import { createHash, randomBytes } from "node:crypto";
-import { type Disk, DiskError, type DiskFile, equalBytes } from "@quorate/base";
-import type { Client } from "@quorate/client";
+import { randomBytes } from "node:crypto";
+import { type Disk, DiskError, type DiskFile } from "@quorate/base";
+import { checkedSnapshot, type Client, ClientError, Status } from "@quorate/client";
 import { hasOtherBytes } from "../byte-text.ts";
 import { CommandError, Exit } from "../io.ts";
 import { diskText } from "../system-words.ts";
@@ -10,35 +10,20 @@ import { Progress } from "../progress.ts";
 import type { CtlCommand } from "./command.ts";
 import { type Context, toCommandError } from "./context.ts";
 
-/** Length of the SHA-256 that ends a snapshot file. */
-const hashBytes = 32;
-
 /**
  * Writes the copy that a member sends to a file and checks its SHA-256.
  *
  * @returns the storage version of the member; empty before etcd 3.6.
  */
 async function receive(client: Client, file: DiskFile, progress: Progress, signal: AbortSignal): Promise<string> {
-  const hash = createHash("sha256");
   let version = "";
   let written = 0;
-  // The last message is the hash, so each message is kept until the next one arrives.
-  let last = new Uint8Array(0);
-  for await (const message of client.snapshot({ signal })) {
-    hash.update(last);
-    file.writeAt(last, written);
-    written += last.length;
-    last = message.blob as Uint8Array<ArrayBuffer>;
+  for await (const message of checkedSnapshot(client.snapshot({ signal }))) {
+    file.writeAt(message.blob, written);
+    written += message.blob.length;
     version = message.version;
-    progress.show(written, written + last.length + message.remainingBytes);
+    progress.show(written, written + message.remainingBytes);
   }
-  if (last.length !== hashBytes || !equalBytes(last, hash.digest())) {
-    throw new CommandError(
-      Exit.interrupted,
-      `the snapshot that was received is incomplete or damaged: its SHA-256 does not match its ${written} bytes; try again`,
-    );
-  }
-  file.writeAt(last, written);
   return version;
 }
 
@@ -103,6 +88,8 @@ function toSaveError(error: unknown, signal: AbortSignal): CommandError {
       isLate ? "context deadline exceeded" : "interrupted; no file was written",
     );
   }
+  if (error instanceof ClientError && error.status === Status.dataLoss)
+    return new CommandError(Exit.interrupted, error.message);
   if (error instanceof DiskError) return new CommandError(Exit.interrupted, diskText(error));
   return toCommandError(error, Exit.interrupted);
 }

@@ -15,15 +15,20 @@ import { adviceText, stoppedText, type MemberState, statusLine, statusTable } fr
 
 const options: readonly Option[] = [
   { name: "data-dir", kind: "string", fallback: ".quorate-dev", help: "Directory for data, logs and ports" },
+  { name: "members", kind: "string", fallback: "3", help: "Number of members for a command" },
   { name: "help", letter: "h", kind: "bool", fallback: "false", help: "Print this help" },
 ];
 
 const help = `Starts a test cluster of three members on this machine and shows their state.
 
   quorate dev [--data-dir DIRECTORY]     (default: .quorate-dev)
+  quorate dev [--members N] -- COMMAND [ARGUMENTS]
 
 Clients connect to the ports 2379, 22379 and 32379, or to the next free ones. The directory keeps data and
 ports, so the next start with it continues the same cluster.
+
+With a command, the cluster is fresh, lives in memory, and has free ports. The command finds them in
+ETCDCTL_ENDPOINTS, and its exit code is that of quorate dev.
 `;
 
 const pollMs = 500;
@@ -178,16 +183,29 @@ class DevCluster {
   }
 }
 
+async function withCommand(command: readonly string[], given: Options): Promise<number> {
+  if ((command[0] ?? "") === "") throw new UsageError("a command must follow --");
+  if (given.given("data-dir"))
+    throw new UsageError("--data-dir has no effect with a command, whose cluster lives in memory");
+  const members = given.string("members").trim();
+  if (!/^[1-9]$/.test(members)) throw new UsageError("--members must be from 1 to 9");
+  return await (await import("./with-command.ts")).runWithCluster(command, Number(members));
+}
+
 /** Runs `quorate dev`. `args` are the arguments after `dev`. Returns the exit status. */
 export async function runDev(args: readonly string[]): Promise<number> {
   const given = new Options(options);
   try {
-    const words = parseOptions(args, given);
+    const dashes = args.indexOf("--");
+    const words = parseOptions(dashes < 0 ? args : args.slice(0, dashes), given);
     if (given.bool("help")) {
       process.stdout.write(help);
       return Exit.success;
     }
-    if (words.length > 0) throw new UsageError(`unknown argument ${JSON.stringify(words[0])}`);
+    if (words.length > 0)
+      throw new UsageError(`unknown argument ${JSON.stringify(words[0])}; write -- before a command`);
+    if (dashes >= 0) return await withCommand(args.slice(dashes + 1), given);
+    if (given.given("members")) throw new UsageError("--members has an effect only with a command");
     const folder = resolve(given.string("data-dir"));
     const { plan, isNew } = await loadPlan(folder);
     await checkPorts(plan, folder);

@@ -46,6 +46,13 @@ function completePair(
   return true;
 }
 
+/** Lets a member listen at the URLs that it advertises, unless flags name others. */
+export function listenAsAdvertised(flags: GivenFlags): undefined {
+  const unused = { scheme: "http", host: undefined, port: 0 };
+  completePair(flags, ["initial-advertise-peer-urls", "listen-peer-urls"], unused);
+  completePair(flags, ["advertise-client-urls", "listen-client-urls"], unused);
+}
+
 /** @param isTls whether the cluster serves its clients with TLS. */
 export function completeFlags(
   flags: GivenFlags,

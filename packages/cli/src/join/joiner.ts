@@ -43,7 +43,8 @@ const pollsMax = 10;
 /** A cluster that has answered once may be without a leader for this time. */
 const patienceMs = 30_000;
 
-function tlsOf({ clientTls }: ServerConfig, endpoints: readonly string[]): TlsOptions | undefined {
+/** Returns the TLS options with which a member is a client of its own cluster. */
+export function tlsOf({ clientTls }: ServerConfig, endpoints: readonly string[]): TlsOptions | undefined {
   if (!endpoints.some((url) => /^(https|unixs):/i.test(url))) return undefined;
   const read = (path: string): string | undefined => (path === "" ? undefined : pemText(readBytes(path)));
   const { trustedCaFile, clientCertFile, clientKeyFile, certFile, keyFile, autoTls } = clientTls;

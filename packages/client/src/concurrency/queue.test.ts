@@ -1,5 +1,4 @@
 import {
-  encodeDeleteRangeResponse,
   encodeKeyValue,
   encodeLeaseGrantResponse,
   encodeLeaseKeepAliveResponse,
@@ -10,10 +9,10 @@ import {
   KVMethods,
   LeaseMethods,
   newKeyValue,
+  newRangeResponse,
   newResponseHeader,
   newResponseOp,
   newWatchResponse,
-  newRangeResponse,
   Status,
 } from "@quorate/api";
 import { toLeaseId } from "@quorate/base";
@@ -50,7 +49,6 @@ function contended(...reads: Outcome[]): { client: Client; calls: string[] } {
       return fine(encodeTxnResponse({ header, succeeded: true, responses: [newResponseOp(), first] }));
     },
     [KVMethods.range]: () => reads.shift(),
-    [KVMethods.deleteRange]: () => fine(encodeDeleteRangeResponse({})),
   };
   const connect = fakeConnect({
     unary: ({ path }) => {
@@ -94,7 +92,7 @@ test("a client that waits for a lock leaves the queue if it has no permission to
   const { client, calls } = contended(held, failed(Status.permissionDenied, "etcdserver: permission denied"));
   const session = await Session.open(client);
   await expect(new Mutex(session, "l").lock()).rejects.toMatchObject({ code: "permissionDenied" });
-  expect(calls).toEqual(["Txn", "Range", "Range", "DeleteRange"]);
+  expect(calls).toEqual(["Txn", "Range", "Range", "Txn"]);
   await session.close();
 });
 

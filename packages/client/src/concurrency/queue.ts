@@ -3,7 +3,6 @@
  * key that was created first holds the lock. Go's `concurrency` package and etcd's Lock and Election services use the
  * same keys, so all of them exclude each other.
  */
-import { setTimeout } from "node:timers/promises";
 import {
   type Compare,
   CompareResult,
@@ -12,20 +11,24 @@ import {
   FilterType,
   type KeyValue,
   newCompare,
+  newDeleteRangeRequest,
+  newPutRequest,
   newRangeRequest,
   newRequestOp,
   type PutRequest,
-  newPutRequest,
   type RangeRequest,
   type ResponseHeader,
   SortOrder,
   SortTarget,
 } from "@quorate/api";
-import { utf8Encode } from "@quorate/base";
+import { AbortError, utf8Encode } from "@quorate/base";
+import type { RequestOptions } from "../caller.ts";
 import { type Client, prefixEnd } from "../client.ts";
 import { isTemporary } from "../errors.ts";
 import { firstOf } from "../signals.ts";
+import { realTime, sleep } from "../time.ts";
 import { CompactedError } from "../watch/watch-stream.ts";
+import type { WatchRequest } from "../watch/watcher.ts";
 import { type Session, SessionLostError } from "./session.ts";
 
 /** Options of a single call. */
@@ -53,13 +56,17 @@ export async function retryRead<T>(read: () => Promise<T>, signal: AbortSignal |
     } catch (error) {
       if (signal?.aborted === true || !isTemporary(error)) throw error;
     }
-    await setTimeout(retryMs, undefined, signal === undefined ? {} : { signal }).catch(() => undefined);
+    await sleep(realTime, retryMs * (1 - Math.random() / 2), signal);
   }
 }
 
 /** Waits until the key that existed at `revision` is deleted. Also returns if the history since then was compacted. */
-async function untilDeleted(client: Client, key: Uint8Array, revision: number, signal: AbortSignal): Promise<void> {
-  const request = { key, startRevision: revision + 1, filters: [FilterType.NOPUT] };
+export function untilDeleted(client: Client, key: Uint8Array, revision: number, signal: AbortSignal): Promise<void> {
+  return untilEvent(client, { key, startRevision: revision + 1, filters: [FilterType.NOPUT] }, signal);
+}
+
+/** Waits for the first event of a watch. Also returns if its history was compacted. */
+export async function untilEvent(client: Client, request: WatchRequest, signal: AbortSignal): Promise<void> {
   try {
     for await (const { events } of client.watch(request, { signal })) if (events.length > 0) return;
   } catch (error) {
@@ -81,11 +88,22 @@ export class QueueKey {
   /** "unknown": deleting the key failed, so it may still exist. */
   #state: "absent" | "present" | "unknown" = "absent";
 
-  constructor(session: Session, name: string) {
+  readonly #request: RequestOptions;
+  /** A request to create the key had no clear end, so the key may appear at any time. */
+  mayAppear = false;
+
+  /** @param request the options of each call. */
+  constructor(session: Session, name: string, request: RequestOptions = {}) {
+    this.#request = request;
     this.#session = session;
     this.#name = name;
     this.key = `${name}/${session.leaseId.toString(16)}`;
     this.#keyBytes = utf8Encode(this.key);
+  }
+
+  /** The create revision of the key. Each holder has a higher one than the holders before it. */
+  get revision(): number {
+    return this.#revision;
   }
 
   /** Returns a comparison for transactions: the key still exists since `acquire`. */
@@ -116,7 +134,12 @@ export class QueueKey {
     const own = { ...newRequestOp(), requestRange: { ...newRangeRequest(), key: this.#keyBytes } };
     const put = { ...newRequestOp(), requestPut: this.put(value) };
     const request = { compare: [isNew], success: [put, first], failure: [own, first] };
-    const { header, succeeded, responses } = await this.#session.client.txn(request, { signal });
+    const { header, succeeded, responses } = await this.#session.client
+      .txn(request, { ...this.#request, signal })
+      .catch((error: unknown) => {
+        this.mayAppear ||= error instanceof AbortError || isTemporary(error);
+        throw error;
+      });
     const [mine, oldest] = responses.map((response) => response.responseRange?.kvs[0]);
     const before = succeeded || mine === undefined ? undefined : decodeKeyValue(mine);
     this.#revision = before?.createRevision ?? header?.revision ?? noRevision;
@@ -128,7 +151,7 @@ export class QueueKey {
     const { client } = this.#session;
     const older = { ...oldestOrNewest(this.#name, SortOrder.DESCEND), maxCreateRevision: this.#revision - 1 };
     for (;;) {
-      const { header, kvs } = await retryRead(() => client.range(older, { signal }), signal);
+      const { header, kvs } = await retryRead(() => client.range(older, { ...this.#request, signal }), signal);
       const [next] = kvs;
       if (next === undefined) return;
       await untilDeleted(client, decodeKeyValue(next).key, header?.revision ?? 0, signal);
@@ -147,6 +170,7 @@ export class QueueKey {
     lost.throwIfAborted();
     if (this.#state !== "unknown") this.#session.reserve(this.key);
     this.#state = "present";
+    this.#revision = noRevision;
     const { signal, release } = firstOf(lost, options.signal);
     try {
       const { header, before, isOldest } = await this.#create(value, signal);
@@ -156,7 +180,7 @@ export class QueueKey {
         return undefined;
       }
       await this.#untilOldest(signal);
-      const own = await retryRead(() => client.range({ key: this.#keyBytes }, { signal }), signal);
+      const own = await retryRead(() => client.range({ key: this.#keyBytes }, { ...this.#request, signal }), signal);
       if (own.kvs.length === 0)
         throw new SessionLostError(`the key ${this.key} was deleted while this client waited; try again`);
       return { header: own.header, before };
@@ -174,7 +198,12 @@ export class QueueKey {
   /** Deletes the key. */
   async release(): Promise<void> {
     if (this.#state === "absent") return;
-    if (!this.#session.signal.aborted) await this.#session.client.deleteRange({ key: this.#keyBytes });
+    const { client, signal } = this.#session;
+    const requestDeleteRange = { ...newDeleteRangeRequest(), key: this.#keyBytes };
+    // A request that has timed out may arrive after the next `acquire`, and must not delete the new key.
+    const compare = this.#revision === noRevision ? [] : [this.isHeld()];
+    if (!signal.aborted)
+      await client.txn({ compare, success: [{ ...newRequestOp(), requestDeleteRange }] }, this.#request);
     this.#revision = noRevision;
     this.#state = "absent";
     this.#session.free(this.key);

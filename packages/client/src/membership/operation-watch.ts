@@ -31,7 +31,7 @@ async function* watchOnce(
   abandoned.signal.addEventListener("abort", () => wake(), { once: true });
   // The operation may remove all members that this client knows.
   const search = (): void => void caller.findMembers().catch(() => undefined);
-  const searches = setInterval(search, searchIntervalMs).unref();
+  const searches = caller.time.every(searchIntervalMs, search);
   try {
     search();
     stream.write(encodeOperationRequest({ id }));
@@ -51,7 +51,7 @@ async function* watchOnce(
       }
     }
   } finally {
-    clearInterval(searches);
+    searches.cancel();
     abandoned.release();
     stream.cancel();
   }

@@ -9,6 +9,7 @@ import {
   encodeWatchRequest,
   KvError,
   MaintenanceMethods,
+  newResponseHeader,
   type ResponseHeader,
   Status,
   WatchMethods,
@@ -331,7 +332,7 @@ export class WatchStream implements WatchOwner {
     } else {
       this.#live.set(response.watchId, watcher);
       this.#progress.onCreated(watcher, revision);
-      watcher.created(response.watchId, revision);
+      watcher.created(response.watchId, response.header ?? newResponseHeader());
     }
     this.#create();
   }
@@ -368,6 +369,6 @@ export class WatchStream implements WatchOwner {
       this.#create();
     };
     const round = Math.floor(this.#losses / endpoints) - 1;
-    this.#caller.pause(Math.min(pauseMsMin * 2 ** round, pauseMsMax)).then(resume, resume);
+    this.#caller.backOff(Math.min(pauseMsMin * 2 ** round, pauseMsMax)).then(resume, resume);
   }
 }

@@ -35,6 +35,8 @@ export interface WatchBatch {
   readonly header: ResponseHeader;
   /** Empty for a progress notification: all events up to `header.revision` were delivered. */
   readonly events: readonly WatchEvent[];
+  /** Only with `announcesStarts`: a member has created the watch. This batch confirms no events. */
+  readonly isStart?: boolean;
 }
 
 /** Options of a watch that are not part of the request. */
@@ -43,6 +45,8 @@ export interface WatchOptions {
   readonly signal?: AbortSignal | undefined;
   /** The watch fails with etcd's error "no leader" if no endpoint has had a leader for this long. Default: never. */
   readonly leaderTimeoutMs?: number | undefined;
+  /** Delivers a batch with `isStart` when the watch begins, and each time that it continues. */
+  readonly announcesStarts?: boolean | undefined;
 }
 
 /** The stream that several watchers share. */
@@ -77,6 +81,7 @@ export class Watcher {
   readonly #request: WatchRequest;
   readonly #signal: AbortSignal | undefined;
   readonly #owner: WatchOwner;
+  readonly #announcesStarts: boolean;
   /**
    * All events before this revision are in batches. 0 until the server has created a watch without a start revision.
    */
@@ -99,6 +104,7 @@ export class Watcher {
     this.#request = request;
     this.#signal = options.signal;
     this.#owner = owner;
+    this.#announcesStarts = options.announcesStarts === true;
     this.#nextRevision = request.startRevision ?? 0;
     this.leaderTimeoutMs = options.leaderTimeoutMs ?? Number.POSITIVE_INFINITY;
     this.#signal?.addEventListener("abort", this.#onAbort, { once: true });
@@ -135,10 +141,11 @@ export class Watcher {
     };
   }
 
-  /** @param revision of the store when the server created the watch. */
-  created(id: number, revision: number): void {
+  /** @param header has the revision of the store when the server created the watch. */
+  created(id: number, header: ResponseHeader): void {
     this.id = id;
-    if (this.#nextRevision === 0) this.#nextRevision = revision + 1;
+    if (this.#nextRevision === 0) this.#nextRevision = header.revision + 1;
+    if (this.#announcesStarts) this.#deliver({ header, events: [], isStart: true }, 0);
   }
 
   /**

@@ -32,6 +32,8 @@ export interface DialSettings {
   readonly tls?: TlsPolicy | undefined;
   /** The local address for connections. By default, the system chooses it. */
   readonly localAddress?: string | undefined;
+  /** Returns the port to dial for that of a URL. The test cluster uses it to tell the links between members apart. */
+  readonly portFor?: ((port: number) => number) | undefined;
 }
 
 interface DialerOptions {
@@ -70,6 +72,7 @@ const memberLookups = new HostLookups(4096);
 export class Dialer {
   readonly #tls: TlsPolicy | undefined;
   readonly #localAddress: string | undefined;
+  readonly #portFor: DialSettings["portFor"];
   readonly #dialTimeoutMs: number;
   readonly #lookups: HostLookups;
   readonly #plain: PlainAgent;
@@ -78,6 +81,7 @@ export class Dialer {
   constructor(options: DialSettings & DialerOptions) {
     this.#tls = options.tls;
     this.#localAddress = options.localAddress;
+    this.#portFor = options.portFor;
     this.#dialTimeoutMs = options.dialTimeoutMs;
     this.#lookups = options.lookups ?? memberLookups;
     const agent = {
@@ -114,7 +118,7 @@ export class Dialer {
       headers: { ...headers, Host: target.authority },
       timeout: this.#dialTimeoutMs,
       ...(target.socketPath === undefined
-        ? { hostname: target.hostname, port: target.port, ...this.#origin() }
+        ? { hostname: target.hostname, ...this.#route(target.port) }
         : { socketPath: target.socketPath }),
     };
     const request = this.#request(target, common, connection);
@@ -150,7 +154,7 @@ export class Dialer {
 
   #connectWithSplitter(target: UrlTarget, splitter: ResponseSplitter): Socket {
     const { hostname, port, socketPath } = target;
-    const where = socketPath === undefined ? { host: hostname, port, ...this.#origin() } : { path: socketPath };
+    const where = socketPath === undefined ? { host: hostname, ...this.#route(port) } : { path: socketPath };
     const options = { ...where, timeout: this.#dialTimeoutMs, onread: splitter.onread };
     const name = hostname === "" ? target.authority : hostname;
     const socket = target.secure
@@ -165,9 +169,9 @@ export class Dialer {
     return socket;
   }
 
-  #origin(): Pick<TcpNetConnectOpts, "localAddress" | "lookup"> {
-    const lookup = this.#lookups.forSocket;
-    return this.#localAddress === undefined ? { lookup } : { lookup, localAddress: this.#localAddress };
+  #route(port: number): Pick<TcpNetConnectOpts, "port" | "localAddress" | "lookup"> {
+    const route = { port: this.#portFor?.(port) ?? port, lookup: this.#lookups.forSocket };
+    return this.#localAddress === undefined ? route : { ...route, localAddress: this.#localAddress };
   }
 
   #tlsOptions(): ConnectionOptions {

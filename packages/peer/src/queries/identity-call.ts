@@ -46,9 +46,9 @@ async function callAt(dialer: Dialer, url: string, body: string, timeoutMs: numb
 export async function callIdentity(
   urls: readonly string[],
   body: string,
-  { timeoutMs, tls, localAddress }: DialSettings & { readonly timeoutMs: number },
+  { timeoutMs, tls, localAddress, portFor }: DialSettings & { readonly timeoutMs: number },
 ): Promise<IdentityResult> {
-  const dialer = new Dialer({ dialTimeoutMs: timeoutMs, tls, localAddress, closesConnections: true });
+  const dialer = new Dialer({ dialTimeoutMs: timeoutMs, tls, localAddress, portFor, closesConnections: true });
   const calls = urls.map((url) => callAt(dialer, url, body, timeoutMs));
   const failure = Promise.all(calls).then(
     (results): IdentityResult =>

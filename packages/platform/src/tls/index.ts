@@ -5,3 +5,4 @@ export { type OwnCertificate, ownCertificate } from "./own-certificate.ts";
 export { keyPairProblem, parseCertificates, pemText } from "./pem.ts";
 export type { CertificateInUse, TlsMaterial, TlsPolicy, TlsVersions } from "./policy.ts";
 export { readSystemAuthorities, systemAuthorities } from "./system-authorities.ts";
+export { temporaryPolicy } from "./temporary-policy.ts";

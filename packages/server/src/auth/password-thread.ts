@@ -3,7 +3,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import { type PasswordJob, runJob } from "./bcrypt.ts";
 
 /** The bundle has this module in a file of its own, because it is imported only with `await import(…)`. */
-export const threadUrl: URL = new URL(import.meta.url);
+export const threadUrl: string = import.meta.url;
 
 if (workerData === "quorate passwords")
   parentPort?.on("message", (job: PasswordJob) => parentPort?.postMessage(runJob(job)));

@@ -24,12 +24,14 @@ interface Task {
   settle(result: Promise<string | boolean>): void;
 }
 
-export async function startPasswordThread(): Promise<PasswordThread> {
+/** @param source of a program that contains `password-thread.ts`, if that has no file of its own. */
+export async function startPasswordThread(source?: string): Promise<PasswordThread> {
   const [{ Worker }, { threadUrl }] = await Promise.all([
     import("node:worker_threads"),
     import("./password-thread.ts"),
   ]);
-  const worker = new Worker(threadUrl, { workerData: "quorate passwords", execArgv: [] });
+  const options = { workerData: "quorate passwords", execArgv: [], eval: source !== undefined };
+  const worker = new Worker(source ?? new URL(threadUrl), options);
   worker.unref();
   return {
     run: async (job) => {
@@ -38,6 +40,11 @@ export async function startPasswordThread(): Promise<PasswordThread> {
     },
     close: () => void worker.terminate().catch(() => undefined),
   };
+}
+
+/** Makes this thread one for passwords, if `startPasswordThread` has started it. */
+export async function servePasswords(): Promise<void> {
+  await import("./password-thread.ts");
 }
 
 /** Hashes and compares passwords in other threads, so that logins delay no heartbeat. */

@@ -3,6 +3,7 @@ import type { FailContext, Routes } from "@quorate/calls";
 import type { Member, Requester } from "@quorate/member";
 import type { Users } from "../auth/users.ts";
 import type { RequestMetrics } from "../metrics/requests.ts";
+import type { Surroundings } from "../surroundings.ts";
 import type { Headers } from "./header.ts";
 import type { OpenStreams } from "./open-streams.ts";
 import type { Quota } from "./quota.ts";
@@ -20,6 +21,7 @@ export interface CallContext extends FailContext {
   readonly headers: Headers;
   readonly quota: Quota;
   readonly streams: OpenStreams;
+  readonly onWrite?: Surroundings["onWrite"];
 }
 
 /** Where the services of a member register their handlers. */

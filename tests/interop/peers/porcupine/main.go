@@ -1,5 +1,5 @@
 // Checks with porcupine whether histories are linearizable. Each line of the input is a history as JSON
-// (docs/history-format.md, with the operations in a list). Each line of the output is one word.
+// (history/src/json-lines.ts, with the operations in a list). Each line of the output is one word.
 //
 // The model is independent of the TypeScript code. It keeps the complete store of every revision, and copies it for
 // each change.

@@ -132,6 +132,7 @@ export class KvService {
 
   /** Answers a write. The applier calls this, so an error here must not stop it. */
   settle(call: UnaryCall, outcome: Outcome): void {
+    if (outcome.kind !== "refused") this.#context.onWrite?.(call);
     this.#guard(call, () => this.answer(call, outcome, true));
   }
 

@@ -3,7 +3,7 @@
  * operations that are not on the disk yet.
  */
 
-import { SparseBytes } from "../sparse-bytes.ts";
+import { SparseBytes } from "./sparse-bytes.ts";
 
 /** A change of a file. */
 export type FileOperation =

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { describeDisk } from "../../conformance/disk.ts";
-import { DiskError } from "../index.ts";
+import { describeDisk } from "../conformance/disk.ts";
+import { DiskError } from "./index.ts";
 import { MemoryDisk } from "./memory-disk.ts";
 
 describeDisk("MemoryDisk", () => {

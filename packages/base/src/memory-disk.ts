@@ -4,9 +4,9 @@
  * It guarantees only what POSIX guarantees. The content of a file is durable after `sync` of the file. Its name is durable
  * after `syncDirectory` of its directory. `crash` loses everything else, or a chosen part of it.
  */
-import { takeLock } from "../holder.ts";
-import { type Disk, DiskError, type DiskFile, type FileInfo, type FileLock, type OpenMode } from "../ports.ts";
-import type { SparseBytes } from "../sparse-bytes.ts";
+import { takeLock } from "./holder.ts";
+import { type Disk, DiskError, type DiskFile, type FileInfo, type FileLock, type OpenMode } from "./ports.ts";
+import type { SparseBytes } from "./sparse-bytes.ts";
 import { type FileOperation, Inode } from "./memory-file.ts";
 
 type Node = Inode | Directory;

@@ -1,0 +1,6 @@
+/** The `user-agent` of Quorate's client. A server may end its calls shortly before their deadline, to explain why. */
+export const ownUserAgent = "quorate-client";
+
+export function isOwnClient(userAgent: string | undefined): boolean {
+  return userAgent === ownUserAgent;
+}

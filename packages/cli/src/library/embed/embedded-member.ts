@@ -1,0 +1,75 @@
+/** A member inside a Node program. It has its own thread, so that a stalled program does not cost the leadership. */
+import { connect, type ConnectOptions, type Etcd } from "@quorate/client";
+import { Clients } from "../clients.ts";
+import { Thread } from "../thread.ts";
+import type { MemberHost } from "./member-host.ts";
+import { type LogRecord, type MemberSettings, planOf, type StopReason } from "./settings.ts";
+
+export interface EmbeddedMember extends AsyncDisposable {
+  readonly name: string;
+  /** The client URLs. */
+  readonly endpoints: readonly string[];
+  /** Resolves when the member has stopped and released its directory. It never rejects. */
+  readonly stopped: Promise<StopReason>;
+  /** After `stopped`: what went wrong, if anything did. */
+  readonly error: Error | undefined;
+  /** Returns a new client. It uses other members if this one stops, and ends with `close()`. */
+  client(options?: ConnectOptions): Etcd;
+  /** Closes the clients, hands over the leadership, and stops. The member stays in its cluster. */
+  close(): Promise<void>;
+}
+
+/**
+ * Starts a member. Resolves when it serves, or after an election timeout if it waits for other members.
+ *
+ * @throws InputError for a wrong option, and Error if the ports, the directory or the cluster refuse the start.
+ */
+export async function startMember(settings: MemberSettings): Promise<EmbeddedMember> {
+  const plan = planOf(settings);
+  const { name, user, log } = settings;
+  // This checks the user. A client connects only at its first call.
+  await connect({ endpoints: "localhost", user }).close();
+  const thread = new Thread<MemberHost, string>("member", (line) => {
+    try {
+      log?.(JSON.parse(line) as LogRecord);
+    } catch {
+      // A broken logger must not end the program, and with it the member.
+    }
+  });
+  const { endpoints, tls } = await thread.call("start", plan).catch(async (error: unknown) => {
+    await thread.close();
+    throw error;
+  });
+  let error: Error | undefined;
+  const stopped = thread
+    .call("whenStopped")
+    .then(
+      ({ reason, message }) => {
+        error = message === undefined ? undefined : new Error(message);
+        return reason;
+      },
+      (cause: unknown): StopReason => {
+        error = cause as Error;
+        return "fatal";
+      },
+    )
+    .then((reason) => thread.close().then(() => reason));
+  const clients = new Clients();
+  const close = async (): Promise<void> => {
+    await clients.close();
+    // The member may have stopped by itself.
+    await thread.call("close").catch(() => undefined);
+    await stopped;
+  };
+  return {
+    name,
+    endpoints,
+    stopped,
+    get error(): Error | undefined {
+      return error;
+    },
+    client: (options) => clients.open({ endpoints, tls, user, ...options }),
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}

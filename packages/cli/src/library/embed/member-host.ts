@@ -1,0 +1,147 @@
+/** Runs an embedded member in this thread. */
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+import { errorText } from "@quorate/base";
+import { EndpointError, InputError, parseEndpoint, type TlsOptions } from "@quorate/client";
+import type { StopReason as MemberStop } from "@quorate/member";
+import { ZapLogger } from "@quorate/platform";
+import { type Joining, QuorateServer, type ServerConfig, startPasswordThread } from "@quorate/server";
+import { completeFlags, listenAsAdvertised, localAddressTo } from "../../join/addresses.ts";
+import { ClusterJoiner, tlsOf } from "../../join/joiner.ts";
+import { configure } from "../configure.ts";
+import type { MemberPlan, StopReason } from "./settings.ts";
+
+export interface StartedMember {
+  readonly endpoints: readonly string[];
+  /** For a client of this member. */
+  readonly tls: TlsOptions | undefined;
+}
+
+export interface MemberEnd {
+  readonly reason: StopReason;
+  readonly message: string | undefined;
+}
+
+/** Time for closing the server, in addition to the time for its running calls. */
+const closeMs = 5000;
+
+async function withFreePort(url: string): Promise<string> {
+  if (!url.endsWith(":0")) return url;
+  const probe = createServer();
+  await once(probe.listen(0, parseEndpoint(url).host), "listening");
+  const { port } = probe.address() as AddressInfo;
+  await once(probe.close(), "close");
+  return `${url.slice(0, -1)}${port}`;
+}
+
+async function joiningOf(join: NonNullable<MemberPlan["join"]>): Promise<Joining> {
+  try {
+    const [first] = join.endpoints.map((url) => parseEndpoint(url));
+    const localAddress = first && (await localAddressTo(first));
+    return {
+      completeFlags: (flags) => completeFlags(flags, localAddress, first?.tls === true),
+      joiner: (parts) => new ClusterJoiner({ ...join, isLearner: false }, parts),
+    };
+  } catch (error) {
+    throw error instanceof EndpointError ? new InputError(`join: ${error.message}`) : error;
+  }
+}
+
+function endOf(stop: Exclude<MemberStop, { kind: "rejoin" }>): MemberEnd {
+  if (stop.kind === "fatal") return { reason: "fatal", message: errorText(stop.error) };
+  if (stop.kind === "conflict") return { reason: stop.isFinal ? "removed" : "fatal", message: stop.message };
+  if (stop.known) return { reason: "removed", message: undefined };
+  return {
+    reason: "removed",
+    message: "the others have not confirmed the removal, and may need this member once more; keep its data",
+  };
+}
+
+export class MemberHost {
+  readonly #source: string;
+  readonly #log: (line: string) => void;
+  readonly #stop: Promise<MemberEnd>;
+  readonly #ended: Promise<MemberEnd>;
+  readonly #ready: Promise<void>;
+  #end: (end: MemberEnd) => void = () => undefined;
+  #onReady: () => void = () => undefined;
+  #server: QuorateServer | undefined;
+
+  /** @param source of this thread. */
+  constructor(source: string, log: (line: string) => void) {
+    this.#source = source;
+    this.#log = log;
+    this.#stop = new Promise((resolve) => {
+      this.#end = resolve;
+    });
+    this.#ended = this.#stop.then((end) => this.#closeServer().then(() => end));
+    this.#ready = new Promise((resolve) => {
+      this.#onReady = resolve;
+    });
+  }
+
+  /** Resolves when the member serves. The first members of a cluster start one after the other, so none waits long. */
+  async start(plan: MemberPlan): Promise<StartedMember> {
+    const clients = await Promise.all(
+      (plan.clients.length > 0 ? plan.clients : ["http://127.0.0.1:0"]).map(withFreePort),
+    );
+    const joining = plan.join && (await joiningOf(plan.join));
+    const flags = [`--advertise-client-urls=${clients.join()}`, ...plan.flags];
+    const { config, notices } = configure(flags, joining?.completeFlags ?? listenAsAdvertised);
+    const output = { write: plan.hasLog ? this.#log : (): void => undefined, close: (): void => undefined };
+    const logger = new ZapLogger(
+      output,
+      { level: plan.hasLog ? config.log.level : "fatal", format: "json" },
+      "embed/etcd.go:1",
+    );
+    for (const { level, message, fields } of notices) logger.log(level, message, fields);
+    const { member } = await this.#open(config, logger, joining);
+    const isAlone = member.machine.membership.list().length <= 1;
+    const mayWait = member.isLearner || member.isPendingVoter || isAlone;
+    const late = sleep(mayWait ? member.requestTimeoutMs : config.electionTimeoutMs, undefined, { ref: false });
+    const end = await Promise.race([this.#ready, late, this.#ended]);
+    if (end?.reason === "fatal") throw new Error(end.message);
+    return { endpoints: clients, tls: tlsOf(config, clients) };
+  }
+
+  async #open(config: ServerConfig, logger: ZapLogger, joining: Joining | undefined): Promise<QuorateServer> {
+    const fail = (error: unknown): void => onStop({ kind: "fatal", error });
+    const onStop = (stop: MemberStop): void => {
+      if (stop.kind === "rejoin") {
+        this.#closeServer()
+          .then(() => this.#open(config, logger, joining))
+          .catch(fail);
+        return;
+      }
+      const end = endOf(stop);
+      logger.log(end.reason === "fatal" ? "fatal" : "warn", "the member stops", {
+        reason: end.reason,
+        error: end.message,
+      });
+      this.#end(end);
+    };
+    const around = { joining, startPasswordThread: () => startPasswordThread(this.#source) };
+    this.#server = await QuorateServer.start(config, logger, onStop, around);
+    const server = this.#server;
+    server.serveClients().then(this.#onReady, (error: unknown) => this.#server === server && fail(error));
+    return server;
+  }
+
+  async #closeServer(): Promise<void> {
+    const server = this.#server;
+    this.#server = undefined;
+    if (server === undefined) return;
+    const late = sleep(server.member.requestTimeoutMs + closeMs, undefined, { ref: false });
+    await Promise.race([server.close().catch(() => undefined), late]);
+  }
+
+  /** Resolves when the member has stopped, and has closed its files. */
+  whenStopped(): Promise<MemberEnd> {
+    return this.#ended;
+  }
+
+  close(): void {
+    this.#end({ reason: "closed", message: undefined });
+  }
+}

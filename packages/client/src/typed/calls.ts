@@ -1,0 +1,188 @@
+/** What the calls of one `connect()` share: the client, tracing, the outcome of writes, and the things to close. */
+import { tracingChannel } from "node:diagnostics_channel";
+import { KvError, Status } from "@quorate/api";
+import { AbortError, type Timer, type WriteOutcome } from "@quorate/base";
+import { type Caller, type CallerRequest, requireLeader } from "../caller.ts";
+import { Client } from "../client.ts";
+import { ClientError, failureOf, isTemporary, withOutcome } from "../errors.ts";
+import { within } from "../limits.ts";
+import { foundNoLeader } from "../repeating.ts";
+import { throwIfAborted, unlessAborted } from "../signals.ts";
+import type { Time } from "../time.ts";
+import type { CallLimits } from "./input.ts";
+
+/** What subscribers of the tracing channel `quorate:call` receive. */
+export interface TracedCall {
+  /** For example `get`, `txn` or `lock`. */
+  readonly method: string;
+  /** The key, the prefix or the name. Never a value. */
+  readonly key: string;
+}
+
+/** Something that `close()` of the client ends. */
+export interface Resource {
+  close(): Promise<void>;
+}
+
+const channel = tracingChannel<unknown, TracedCall>("quorate:call");
+
+/** A member without a leader refuses such a call at once, so the client can try another one. */
+const atLeader: CallerRequest = { metadata: [requireLeader], waitsForLeader: true };
+
+/** Interval of the requests that keep quiet watches ahead of compactions. */
+const progressMs = 5000;
+const pauseMsMin = 50;
+const pauseMsMax = 2000;
+
+function outcomeOf(error: Error): WriteOutcome {
+  if (error instanceof AbortError) return "unknown";
+  const failure = failureOf(error);
+  if (failure === undefined || failure.unsent || foundNoLeader(failure)) return "not-applied";
+  return isTemporary(error) || failure.status === Status.dataLoss ? "unknown" : "not-applied";
+}
+
+export class Calls {
+  readonly client: Client;
+  readonly caller: Caller;
+  readonly time: Time;
+  readonly resources: Set<Resource> = new Set();
+  readonly #closing: AbortController = new AbortController();
+  /** Each resolves when a watch without a start revision has begun. */
+  readonly #starts: Set<Promise<unknown>> = new Set();
+  #watches = 0;
+  #progress: Timer | undefined;
+  #closed: Promise<void> | undefined;
+
+  constructor(caller: Caller) {
+    this.caller = caller;
+    this.client = new Client(caller);
+    this.time = caller.time;
+  }
+
+  /** Fires when `close` begins. Single requests still work until the resources are closed. */
+  get closing(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  /** Returns the options for one request that needs a quorum. */
+  request(limits: CallLimits | undefined): CallerRequest {
+    const isEndless = (limits?.timeoutMs ?? this.caller.timeoutMs) === Number.POSITIVE_INFINITY;
+    if (limits === undefined && !isEndless) return atLeader;
+    const searchMs = isEndless ? Number.POSITIVE_INFINITY : undefined;
+    return { ...atLeader, signal: limits?.signal, timeoutMs: limits?.timeoutMs, searchMs };
+  }
+
+  /** Returns the limits with the default timeout. */
+  withTimeout(limits: CallLimits | undefined): CallLimits {
+    return { signal: limits?.signal, timeoutMs: limits?.timeoutMs ?? this.caller.timeoutMs };
+  }
+
+  traced<T>(method: string, key: string, run: () => Promise<T>): Promise<T> {
+    if (!channel.start.hasSubscribers && !channel.asyncEnd.hasSubscribers && !channel.error.hasSubscribers)
+      return run();
+    return channel.tracePromise(run, { method, key }) as unknown as Promise<T>;
+  }
+
+  read<T>(
+    method: string,
+    key: string,
+    limits: CallLimits | undefined,
+    send: (request: CallerRequest) => Promise<T>,
+  ): Promise<T> {
+    return this.traced(method, key, () => send(this.request(limits)));
+  }
+
+  /** Sends a write, after the watches that were started before it have begun. Its error gets an `outcome`. */
+  write<T>(
+    method: string,
+    key: string,
+    limits: CallLimits | undefined,
+    send: (request: CallerRequest) => Promise<T>,
+  ): Promise<T> {
+    return this.traced(method, key, async () => {
+      let isSent = false;
+      try {
+        throwIfAborted(limits?.signal);
+        const request = this.request(this.#starts.size === 0 ? limits : await this.#afterStarts(limits));
+        isSent = true;
+        return await send(request);
+      } catch (error) {
+        if (!(error instanceof KvError || error instanceof ClientError || error instanceof AbortError)) throw error;
+        throw withOutcome(error, isSent ? outcomeOf(error) : "not-applied");
+      }
+    });
+  }
+
+  /** @returns the limits that remain. */
+  async #afterStarts(limits: CallLimits | undefined): Promise<CallLimits> {
+    const { signal, timeoutMs = 0 } = this.withTimeout(limits);
+    const deadlineMs = this.time.nowMs() + timeoutMs;
+    await within(this, { signal, timeoutMs }, (end) => unlessAborted(Promise.all(this.#starts), end));
+    return { signal, timeoutMs: deadlineMs - this.time.nowMs() };
+  }
+
+  /** Repeats a step that does no harm twice, until it succeeds, fails for good, or the signal fires. */
+  async persist<T>(signal: AbortSignal, step: () => Promise<T>, onFailed?: (error: Error) => void): Promise<T> {
+    for (let round = 0; ; round++) {
+      throwIfAborted(signal);
+      try {
+        return await step();
+      } catch (error) {
+        if (!isTemporary(error)) throw error;
+        onFailed?.(error);
+      }
+      await this.backOff(round, signal);
+    }
+  }
+
+  /** Pauses longer in each round. */
+  backOff(round: number, signal: AbortSignal): Promise<void> {
+    return this.caller.backOff(Math.min(pauseMsMin * 2 ** round, pauseMsMax), signal);
+  }
+
+  /** Stops waiting after this time. The work goes on, and its error is then dropped. */
+  waitAtMost(ms: number, work: Promise<unknown>): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const timer = this.time.after(ms, resolve);
+      work.finally(() => timer.cancel()).then(() => resolve(), reject);
+    });
+  }
+
+  /** Lets later writes wait for the start of a watch, so that it sees them. */
+  holdWrites(start: Promise<unknown>): void {
+    const release = (): void => void this.#starts.delete(held);
+    const held: Promise<void> = start.then(release, release);
+    this.#starts.add(held);
+  }
+
+  /** @param change 1 for a new watch, -1 for one that has ended. */
+  countWatch(change: number): void {
+    this.#watches += change;
+    if (this.#watches > 0) this.#progress ??= this.time.every(progressMs, () => this.client.requestProgress());
+    else {
+      this.#progress?.cancel();
+      this.#progress = undefined;
+    }
+  }
+
+  close(): Promise<void> {
+    this.#closed ??= this.#close();
+    return this.#closed;
+  }
+
+  async #close(): Promise<void> {
+    this.#closing.abort();
+    await Promise.allSettled([...this.resources].map((resource) => resource.close()));
+    await this.client.close();
+  }
+}
+
+/** Reports a problem of work in the background: to the program's handler, or as a warning of the process. */
+export function report(onError: ((error: Error) => void) | undefined, error: Error): void {
+  try {
+    if (onError === undefined) process.emitWarning(error);
+    else onError(error);
+  } catch (thrown) {
+    process.emitWarning(thrown instanceof Error ? thrown : String(thrown));
+  }
+}

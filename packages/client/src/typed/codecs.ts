@@ -1,0 +1,111 @@
+/** Converts the values of a keyspace to bytes and back. */
+import { isUtf8 } from "node:buffer";
+import { types } from "node:util";
+import { copyBytes } from "@quorate/base";
+import { checkText, demand } from "./input.ts";
+
+/** Both methods throw an error that says what is wrong. The keyspace adds the key. */
+export interface Codec<Value, Input = Value> {
+  encode(value: Input): Uint8Array | Promise<Uint8Array>;
+  /** @param bytes part of a larger buffer. Copy them if you keep them. */
+  decode(bytes: Uint8Array): Value | Promise<Value>;
+}
+
+interface SchemaIssue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
+
+type SchemaResult<Value> =
+  | { readonly value: Value; readonly issues?: undefined }
+  | { readonly issues: readonly SchemaIssue[] };
+
+/** The part of Standard Schema (standardschema.dev) that `json` uses. zod, valibot and arktype implement it. */
+export interface StandardSchema<Input, Value> {
+  readonly "~standard": {
+    readonly validate: (value: unknown) => SchemaResult<Value> | Promise<SchemaResult<Value>>;
+    readonly types?: { readonly input: Input; readonly output: Value } | undefined;
+  };
+}
+
+/** Calls `next` with a result, at once if it is not a promise. */
+export function andThen<A, B>(result: A | Promise<A>, next: (value: A) => B): B | Promise<B> {
+  return types.isPromise(result) ? result.then(next) : next(result);
+}
+
+export const toText = (bytes: Uint8Array): string =>
+  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
+
+function decodeText(bytes: Uint8Array): string {
+  const decoded = toText(bytes);
+  if (!decoded.includes("\ufffd") || isUtf8(bytes)) return decoded;
+  throw new Error("it is not UTF-8; the codec bytes() reads any value");
+}
+
+/** Strings, as UTF-8. This is the default. */
+export function text(): Codec<string> {
+  return {
+    encode: (value) => {
+      demand(typeof value === "string", "without a codec such as json(), it", "a string", value);
+      checkText("it", value);
+      return Buffer.from(value);
+    },
+    decode: decodeText,
+  };
+}
+
+/** Values as they are. */
+export function bytes(): Codec<Uint8Array> {
+  return {
+    encode: (value) => {
+      demand(types.isUint8Array(value), "it", "a Uint8Array", value);
+      // The program may reuse its array before the request has left.
+      return copyBytes(value);
+    },
+    decode: copyBytes,
+  };
+}
+
+/** `JSON.stringify` would write these as `null` or `{}`. */
+function refuseLoss(_name: string, value: unknown): unknown {
+  if (typeof value === "number" && !Number.isFinite(value)) throw new Error(`JSON has no ${value}`);
+  if (types.isMap(value) || types.isSet(value)) throw new Error("JSON has no Map and no Set");
+  if (types.isPromise(value)) throw new Error("it contains a promise; await it first");
+  return value;
+}
+
+function toJson(value: unknown): string {
+  const written = JSON.stringify(value) as string | undefined;
+  if (written === undefined) throw new Error(`JSON has no ${typeof value}`);
+  return written.includes("null") || written.includes("{}") ? JSON.stringify(value, refuseLoss) : written;
+}
+
+function issueText({ message, path = [] }: SchemaIssue): string {
+  const where = Array.from(path, (step) => String(typeof step === "object" ? step.key : step)).join(".");
+  return where === "" ? message : `${where}: ${message}`;
+}
+
+function valueOf<Value>(result: SchemaResult<Value>): Value {
+  if (result.issues === undefined) return result.value;
+  throw new Error(Array.from(result.issues, issueText).join("; "), { cause: result.issues });
+}
+
+/** JSON values, unchecked. */
+export function json<Value = unknown>(): Codec<Value>;
+/** JSON values that the schema checks when they are read. A write is refused if it could not be read again. */
+export function json<Input, Value>(schema: StandardSchema<Input, Value>): Codec<Value, Input | Value>;
+export function json(...schemas: StandardSchema<unknown, unknown>[]): Codec<unknown> {
+  // Editors on Windows begin a file with a byte order mark, and `etcdctl put KEY < FILE` stores it.
+  const parse = (stored: Uint8Array): unknown => JSON.parse(decodeText(stored).replace(/^\ufeff/, ""));
+  if (schemas.length === 0) return { encode: (value) => Buffer.from(toJson(value)), decode: parse };
+  const standard = schemas[0]?.["~standard"];
+  demand(typeof standard?.validate === "function", "the argument of json()", "a Standard Schema", schemas[0]);
+  const check = (value: unknown): unknown => andThen(standard.validate(value), valueOf);
+  return {
+    encode: (value) => {
+      const written = toJson(value);
+      return andThen(check(JSON.parse(written)), () => Buffer.from(written));
+    },
+    decode: (stored) => check(parse(stored)),
+  };
+}

@@ -1,0 +1,122 @@
+/** Converts between the keys and values of a program and those of the store. */
+import { types } from "node:util";
+import type { KeyValue } from "@quorate/api";
+import { errorText, type LeaseId, utf8Encode } from "@quorate/base";
+import { prefixEnd } from "../client.ts";
+import { andThen, type Codec, toText } from "./codecs.ts";
+import { InputError, InvalidValueError } from "./errors.ts";
+import { checkText, demand } from "./input.ts";
+
+/** A key with its value. */
+export interface Entry<Value> {
+  /** Without the prefix of the keyspace. */
+  readonly key: string;
+  readonly value: Value;
+  /** The revision of the last write. */
+  readonly modRevision: number;
+  readonly createRevision: number;
+  /** The number of writes since the key was created. */
+  readonly version: number;
+  /** Only for a key that ends with a lease. */
+  readonly leaseId?: LeaseId;
+}
+
+/** A prefix with a codec. */
+export interface Space<Value = unknown, Input = never> {
+  readonly prefix: string;
+  readonly codec: Codec<Value, Input>;
+}
+
+export interface KeyRange {
+  readonly key: Uint8Array;
+  readonly rangeEnd?: Uint8Array;
+}
+
+export function keyIn({ prefix }: Pick<Space, "prefix">, key: string): Uint8Array {
+  checkText("the key", key);
+  if (prefix === "" && key === "") throw new InputError("the key is empty");
+  return utf8Encode(prefix + key);
+}
+
+/** Returns the range of the keys of a keyspace that begin with `start`. */
+export function rangeIn({ prefix }: Pick<Space, "prefix">, start = ""): Required<KeyRange> {
+  checkText("the prefix", start);
+  const key = utf8Encode(prefix + start);
+  return { key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd: prefixEnd(key) };
+}
+
+export const keyOf = ({ prefix }: Pick<Space, "prefix">, kv: KeyValue): string => toText(kv.key).slice(prefix.length);
+
+/** Runs a method of a codec, and converts its error. */
+function guarded<T>(run: () => T | Promise<T>, key: () => string, revision?: number): T | Promise<T> {
+  const fail = (cause: unknown): never => {
+    throw new InvalidValueError(key(), revision, errorText(cause), cause);
+  };
+  try {
+    const result = run();
+    return types.isPromise(result) ? result.catch(fail) : result;
+  } catch (cause) {
+    return fail(cause);
+  }
+}
+
+/** @throws InvalidValueError */
+export function encodeIn<Input>(
+  space: Space<unknown, Input>,
+  key: string,
+  value: Input,
+): Uint8Array | Promise<Uint8Array> {
+  const checked = (encoded: Uint8Array): Uint8Array => {
+    demand(types.isUint8Array(encoded), "the result of encode", "a Uint8Array", encoded);
+    return encoded;
+  };
+  return guarded(
+    () => andThen(space.codec.encode(value), checked),
+    () => space.prefix + key,
+  );
+}
+
+/** @throws InvalidValueError */
+export function entryIn<Value>(space: Space<Value>, kv: KeyValue): Entry<Value> | Promise<Entry<Value>> {
+  const { modRevision, createRevision, version, lease } = kv;
+  const key = keyOf(space, kv);
+  const decoded = guarded(
+    () => space.codec.decode(kv.value),
+    () => space.prefix + key,
+    modRevision,
+  );
+  return andThen(decoded, (value) =>
+    lease === 0n
+      ? { key, value, modRevision, createRevision, version }
+      : { key, value, modRevision, createRevision, version, leaseId: lease },
+  );
+}
+
+export type OnInvalid = (error: InvalidValueError) => void;
+
+/** Like `entryIn`, but returns the error. */
+export async function entryOrError<Value>(
+  space: Space<Value>,
+  kv: KeyValue,
+): Promise<Entry<Value> | InvalidValueError> {
+  try {
+    return await entryIn(space, kv);
+  } catch (error) {
+    if (error instanceof InvalidValueError) return error;
+    throw error;
+  }
+}
+
+/** With `onInvalid`, reports an invalid value there and returns undefined. */
+export function entryOrSkip<Value>(
+  space: Space<Value>,
+  kv: KeyValue,
+  onInvalid: OnInvalid | undefined,
+): Entry<Value> | Promise<Entry<Value> | undefined> {
+  if (onInvalid === undefined) return entryIn(space, kv);
+  return entryOrError(space, kv).then((entry) => {
+    if (!(entry instanceof InvalidValueError)) return entry;
+    onInvalid(entry);
+    return undefined;
+  });
+}

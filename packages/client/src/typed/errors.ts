@@ -1,0 +1,57 @@
+/** The errors that only a client from `connect()` has. */
+import type { Operation } from "@quorate/api";
+import type { WriteOutcome } from "@quorate/base";
+
+/** An argument or an option is wrong. Nothing was sent. */
+export class InputError extends TypeError {
+  override readonly name = "InputError";
+}
+
+/** A value does not fit the codec of its keyspace: one to be written, or one that is stored. */
+export class InvalidValueError extends Error {
+  override readonly name = "InvalidValueError";
+  /** With the prefix of the keyspace. */
+  readonly key: string;
+  /** The revision that wrote the value. Undefined if it is not stored. */
+  readonly revision: number | undefined;
+  /** `applied` if a transaction has written, and then read this value. */
+  declare readonly outcome?: WriteOutcome;
+
+  constructor(key: string, revision: number | undefined, why: string, cause: unknown) {
+    const subject = revision === undefined ? "cannot write the value for" : "cannot read the value of";
+    super(`${subject} key ${JSON.stringify(key)}: ${why}`, { cause });
+    this.key = key;
+    this.revision = revision;
+  }
+}
+
+/** The cluster does not have the history that a watch has seen. Read the keys again, then watch from there. */
+export class RestoredError extends Error {
+  override readonly name = "RestoredError";
+  /** The current revision of the cluster. */
+  readonly revision: number;
+
+  constructor(seen: number, revision: number) {
+    super(
+      `the cluster is at revision ${revision}, and lacks the history up to revision ${seen} that this watch continues; ` +
+        "it was probably restored from a backup; read the keys again, and watch from the revision after that read",
+    );
+    this.revision = revision;
+  }
+}
+
+/** A condition in the option `if` of `atomically` was false. Nothing was written. */
+export class ConditionError extends Error {
+  override readonly name = "ConditionError";
+}
+
+/** A change of members has failed or was cancelled. */
+export class OperationError extends Error {
+  override readonly name = "OperationError";
+  readonly operation: Operation;
+
+  constructor(operation: Operation) {
+    super(`the change of members has ended as ${operation.state}: ${operation.reason}`);
+    this.operation = operation;
+  }
+}

@@ -1,0 +1,136 @@
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { Certificates } from "@quorate/platform/testing";
+import { expect, onTestFinished, test } from "vitest";
+import { freePorts, ServerCluster, waitFor } from "../support/index.ts";
+import { block, errorOf, type MemberSettings, programs, scopeOfTest, startMember } from "./support.ts";
+
+async function start(settings: MemberSettings) {
+  const member = await startMember(settings);
+  onTestFinished(() => member.close());
+  return member;
+}
+
+async function settingsOf(...names: string[]): Promise<MemberSettings[]> {
+  const [dir, ports] = [scopeOfTest().dir(), await freePorts(names.length)];
+  const cluster = Object.fromEntries(names.map((name, at) => [name, `http://127.0.0.1:${ports[at]}`]));
+  return names.map((name) => ({ name, dataDir: join(dir, name), cluster }));
+}
+
+const alone = async (): Promise<MemberSettings> => (await settingsOf("app-1"))[0] as MemberSettings;
+
+test("a member keeps its data and its users across a restart, and logs only to its function", async () => {
+  const records: object[] = [];
+  const user = { name: "root", password: "secret" };
+  const settings = { ...(await alone()), user, log: (record: object) => records.push(record) };
+  const listeners = (): number[] =>
+    ["SIGINT", "SIGTERM", "exit", "uncaughtException"].map((name) => process.listenerCount(name));
+  const before = listeners();
+  const member = await start(settings);
+  const etcd = member.client();
+  await etcd.keyspace("").put("a", "1");
+  await etcd.client.auth.userAdd("root", "secret");
+  await etcd.client.auth.userGrantRole("root", "root");
+  await etcd.client.auth.enable();
+  expect(listeners()).toEqual(before);
+  await member.close();
+  expect([await member.stopped, member.error, etcd.client.isClosed]).toEqual(["closed", undefined, true]);
+  expect(records).toContainEqual(expect.objectContaining({ level: "info", msg: "closed etcd server" }));
+  const again = await start({ ...settings, log: () => expect.fail("a broken logger") });
+  expect((await again.client().keyspace("").get("a"))?.value).toBe("1");
+});
+
+test("three members start one after the other, and a blocked program does not cost the leadership", async () => {
+  const members = [];
+  for (const settings of await settingsOf("a", "b", "c")) members.push(await start(settings));
+  const etcd = (members[0] as (typeof members)[0]).client();
+  await etcd.keyspace("").put("a", "1");
+  const { raftTerm } = await etcd.client.status();
+  block(3000);
+  await etcd.keyspace("").put("a", "2");
+  expect((await etcd.client.status()).raftTerm).toBe(raftTerm);
+});
+
+test("a member joins in place of another one, which stops as removed", async () => {
+  const first = await start(await alone());
+  const keys = first.client().keyspace("");
+  await keys.put("a", "1");
+  const { dataDir, cluster } = await alone();
+  const settings = {
+    name: "app-2",
+    dataDir,
+    join: first.endpoints,
+    peers: cluster?.["app-1"],
+    replace: "app-1",
+    zone: "b",
+  };
+  const second = await start(settings);
+  expect(await first.stopped).toBe("removed");
+  expect((await second.client().keyspace("").get("a"))?.value).toBe("1");
+  await second.close();
+  expect((await (await start(settings)).client().members.status()).members).toMatchObject([
+    { name: "app-2", zone: "b" },
+  ]);
+});
+
+test.skipIf(!programs.includes("etcd-3.6"))("a member joins a cluster of etcd", async () => {
+  const { endpoints } = await ServerCluster.start(scopeOfTest(), { program: "etcd-3.6", members: 1 });
+  const { dataDir, cluster } = await alone();
+  const etcd = (await start({ name: "app", dataDir, join: endpoints.join(), peers: cluster?.["app-1"] })).client();
+  await waitFor(
+    "two voters",
+    async () => (await etcd.members.status()).members.filter(({ role }) => role === "voter").length === 2,
+  );
+  await etcd.keyspace("").put("a", "1");
+});
+
+test("a member without its disk is refused, and rejoins with the flag", async () => {
+  const all = await settingsOf("a", "b", "c");
+  const [, , last] = await Promise.all(all.map(start));
+  const settings = all[2] as MemberSettings;
+  await last?.client().keyspace("").put("a", "1");
+  await last?.close();
+  rmSync(settings.dataDir, { recursive: true });
+  await expect(startMember(settings)).rejects.toThrow(/--rejoin/);
+  const again = await start({ ...settings, flags: ["--rejoin"] });
+  expect((await again.client().keyspace("").get("a"))?.value).toBe("1");
+});
+
+test("the client of a member with TLS uses its certificates", async () => {
+  const certificates = new Certificates();
+  onTestFinished(() => certificates.remove());
+  certificates.authority("ca");
+  certificates.certificate("own");
+  const files = { "cert-file": "own.pem", "key-file": "own.key", "trusted-ca-file": "ca.pem" };
+  const flags = Object.entries(files).map(([flag, file]) => `--${flag}=${certificates.path(file)}`);
+  const member = await start({ ...(await alone()), clients: "https://127.0.0.1:0", flags });
+  await member.client().keyspace("").put("a", "1");
+  const stranger = member.client({ tls: { ca: certificates.read("ca.pem") }, timeoutMs: 500 });
+  await expect(stranger.keyspace("").get("a")).rejects.toThrow();
+});
+
+test("a directory or a port in use is refused, and the running member is unharmed", async () => {
+  const [settings, other] = [await alone(), await alone()];
+  const member = await start(settings);
+  await expect(startMember({ ...other, dataDir: settings.dataDir })).rejects.toThrow(/in use|locked/);
+  await expect(startMember({ ...other, clients: member.endpoints })).rejects.toThrow("address already in use");
+  await member.client().keyspace("").put("a", "1");
+});
+
+test.each([
+  [{ name: "app-2" }, "one of the names in cluster (app-1)"],
+  [{ dataDir: undefined }, "dataDir must be a string"],
+  [{ dataDir: " " }, "dataDir is empty"],
+  [{ cluster: undefined }, "either cluster"],
+  [{ join: "http://127.0.0.1:1" }, "either cluster"],
+  [{ cluster: { "app-1": "10.0.0.1:2380" } }, "a URL with a port"],
+  [{ replace: "old" }, "only with join"],
+  [{ flags: ["--log-outputs=stderr"] }, "use the option log"],
+  [{ flags: ["--no-such-flag"] }, "no-such-flag"],
+  [{ flags: ["--help"] }, "starts no member"],
+  [{ user: { username: "root" } }, 'user has no option "username"'],
+  [{ logger: console }, 'no option "logger"'],
+])("startMember with %j names the mistake", async (wrong, text) => {
+  const error = await errorOf(startMember({ ...(await alone()), ...(wrong as object) }));
+  expect(error).toMatchObject({ name: "InputError", message: expect.stringContaining(text) });
+});

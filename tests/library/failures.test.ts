@@ -1,0 +1,237 @@
+/** What a program sees when members, networks and its own thread fail. */
+import { AbortError, CompactedError, isOutcomeUnknown, SessionLostError } from "@quorate/client";
+import { expect, test } from "vitest";
+import { freePort, pause, waitFor } from "../support/index.ts";
+import { block, clientOfTest, clusterOfTest, errorOf, take, valuesOf, whenAborted } from "./support.ts";
+
+test("reads, watches, sessions and locks notice nothing of a rolling restart", async () => {
+  const cluster = await clusterOfTest({ members: 3, auth: true, tls: true });
+  const etcd = cluster.client();
+  const keys = etcd.keyspace("k/");
+  const watch = keys.watch();
+  const session = await etcd.session({ ttlSeconds: 5 });
+  const lock = await session.lock("l");
+  for (const [at, member] of [...cluster.members, ...cluster.members].entries()) {
+    await Promise.all([member.kill(), ...Array.from({ length: 20 }, () => keys.get("a"))]);
+    await keys.put("a", String(at));
+    await member.restart();
+  }
+  expect((await take(watch, 6)).flatMap(({ changes }) => changes)).toMatchObject(
+    [0, 1, 2, 3, 4, 5].map((at) => ({ value: String(at) })),
+  );
+  expect([lock.signal.aborted, (await etcd.txn({ if: [lock.held] })).succeeded]).toEqual([false, true]);
+});
+
+test.each(["pause", "partition"] as const)("reads and sessions move on when their member meets a %s", async (fault) => {
+  const cluster = await clusterOfTest({ members: 3, seed: { a: "1" } });
+  const leader = await cluster.leader();
+  const etcd = cluster.client({ endpoints: [leader.endpoint, ...cluster.endpoints] });
+  const session = await etcd.session({ ttlSeconds: 5 });
+  const keys = etcd.keyspace("");
+  const watch = keys.watch({ key: "b" });
+  await watch.ready;
+  let isDone = false;
+  const failing = (fault === "pause" ? leader.pause() : cluster.partition(leader)).then(() => (isDone = true));
+  while (!isDone) expect((await keys.get("a"))?.value).toBe("1");
+  await failing;
+  await keys.get("a");
+  await keys.put("b", "2");
+  expect(await take(watch)).toMatchObject([{ changes: [{ value: "2" }] }]);
+  await pause(5000);
+  expect(session.signal.aborted).toBe(false);
+});
+
+test("a write whose response is lost has an unknown outcome, and is not repeated", async () => {
+  const cluster = await clusterOfTest();
+  const etcd = cluster.client();
+  const keys = etcd.keyspace("");
+  const writes = [
+    () => keys.put("a", ""),
+    () => etcd.atomically(async (t) => t.put(keys, "a", `${(await t.get(keys, "a"))?.value}+`)),
+  ];
+  for (const [at, write] of writes.entries()) {
+    await cluster.loseAnswer();
+    const error = await errorOf(write());
+    expect([error, isOutcomeUnknown(error), (await keys.get("a"))?.version]).toMatchObject([
+      { outcome: "unknown" },
+      true,
+      at + 1,
+    ]);
+  }
+});
+
+test("a write that no member has received is not applied, and one that is aborted on its way is unknown", async () => {
+  const nowhere = clientOfTest({ endpoints: `127.0.0.1:${await freePort()}`, timeoutMs: 300 });
+  const refused = await errorOf(nowhere.keyspace("").put("a", ""));
+  expect(refused).toMatchObject({
+    name: "ClientError",
+    outcome: "not-applied",
+    explanation: expect.stringContaining("ECONNREFUSED"),
+  });
+  expect(isOutcomeUnknown(refused)).toBe(false);
+  await expect(nowhere.keyspace("").watch().next()).rejects.toThrow("context deadline exceeded");
+  await expect(nowhere.keyspace("").follow().ready).rejects.toThrow("context deadline exceeded");
+  await expect(nowhere.session()).rejects.toThrow("context deadline exceeded");
+  const cluster = await clusterOfTest();
+  const keys = cluster.client().keyspace("");
+  expect(await errorOf(keys.put("a", "", { signal: AbortSignal.abort() }))).toMatchObject({ outcome: "not-applied" });
+  await keys.get("a");
+  await cluster.members[0]?.pause();
+  expect(await errorOf(keys.put("a", "", { signal: AbortSignal.timeout(100) }))).toMatchObject({
+    name: "AbortError",
+    outcome: "unknown",
+  });
+});
+
+test("without a quorum, calls end at their deadline, and the session is lost before the next holder gets its lock", async () => {
+  const cluster = await clusterOfTest({ members: 3 });
+  const leader = await cluster.leader();
+  const member = cluster.members.find((one) => one !== leader) ?? leader;
+  const etcd = member.client();
+  const session = await etcd.session({ ttlSeconds: 2 });
+  const lock = await session.lock("l");
+  const next = (await leader.client().session()).lock("l").then((held) => [held.token > lock.token, wasLost]);
+  let wasLost = false;
+  lock.signal.addEventListener("abort", () => (wasLost = true));
+  await cluster.partition(member);
+  const startedMs = performance.now();
+  expect(await errorOf(etcd.keyspace("").put("a", "", { timeoutMs: 400 }))).toMatchObject({
+    outcome: "not-applied",
+    code: "noLeader",
+  });
+  expect(performance.now() - startedMs).toBeGreaterThan(300);
+  expect(await next).toEqual([true, true]);
+  expect(session.signal.reason).toBeInstanceOf(SessionLostError);
+  await cluster.heal();
+  expect((await etcd.txn({ if: [lock.held] })).succeeded).toBe(false);
+});
+
+test("a program that was blocked for longer than its lease knows so before its next turn", async () => {
+  const cluster = await clusterOfTest();
+  const lock = await (await cluster.client().session({ ttlSeconds: 1 })).lock("l");
+  block(950);
+  expect(lock.signal.reason).toBeInstanceOf(SessionLostError);
+});
+
+test("a lock is taken and released although responses are lost, and leaves no key behind", async () => {
+  const cluster = await clusterOfTest();
+  const etcd = cluster.client();
+  const session = await etcd.session();
+  for (let round = 0; round < 2; round++) {
+    await cluster.loseAnswer();
+    const lock = await session.lock("l");
+    await cluster.loseAnswer();
+    await lock.close();
+    expect(await etcd.keyspace("l/").count()).toBe(0);
+  }
+  // The first request arrives late.
+  await etcd.keyspace("l/").put(session.leaseId.toString(16), "", { session });
+  await (await cluster.client().session()).lock("l", { timeoutMs: 10_000 });
+});
+
+test("a lock that is released or given up during an outage is free after it", async () => {
+  const cluster = await clusterOfTest();
+  const etcd = cluster.client({ timeoutMs: 300 });
+  const [holder, waiter] = [await etcd.session({ ttlSeconds: 60 }), await etcd.session({ ttlSeconds: 60 })];
+  const lock = await holder.lock("l");
+  const stop = new AbortController();
+  const waiting = errorOf(waiter.lock("l", { signal: stop.signal }));
+  await waitFor("the waiter", async () => (await etcd.keyspace("l/").count()) === 2);
+  await cluster.members[0]?.kill();
+  stop.abort();
+  await lock.close();
+  expect(await waiting).toBeInstanceOf(AbortError);
+  await cluster.members[0]?.restart();
+  await waitFor("both keys to go", async () => (await etcd.keyspace("l/").count()) === 0);
+  expect(await holder.tryLock("l")).toBeDefined();
+});
+
+test("after a compaction during an outage, a watch throws, and a follower reports the difference", async () => {
+  const cluster = await clusterOfTest({ members: 3, seed: { same: "1", changed: "1", deleted: "1" } });
+  const [near, far] = cluster.members as [(typeof cluster.members)[0], (typeof cluster.members)[0]];
+  const keys = near.client().keyspace("");
+  const [watch, follower] = [keys.watch(), keys.follow()];
+  const updates = follower[Symbol.asyncIterator]();
+  await Promise.all([watch.ready, updates.next()]);
+  await cluster.partition(near);
+  await near.kill();
+  const others = far.client().keyspace("");
+  await others.delete("deleted");
+  await others.put("changed", "2");
+  await others.put("new", "1");
+  await cluster.compact();
+  // The member must apply the compaction before its client returns.
+  const restarted = cluster.heal().then(() => near.restart());
+  await restarted;
+  expect(await errorOf(take(watch, 4))).toBeInstanceOf(CompactedError);
+  await waitFor("the follower", () => follower.current.has("new"));
+  expect((await take(updates))[0]?.changes.map(({ type, key }) => `${type} ${key}`)).toEqual([
+    "delete deleted",
+    "put changed",
+    "put new",
+  ]);
+  expect(valuesOf(follower.current)).toEqual({ same: "1", changed: "2", new: "1" });
+});
+
+test("a quiet watch survives a restart after a compaction", async () => {
+  const cluster = await clusterOfTest();
+  const keys = cluster.client().keyspace("");
+  const watch = keys.watch({ key: "quiet" });
+  for (const value of "abc") await keys.put("busy", value);
+  await pause(5500);
+  await cluster.compact();
+  await cluster.members[0]?.restart();
+  await keys.put("quiet", "now");
+  expect(await take(watch)).toMatchObject([{ changes: [{ value: "now" }] }]);
+});
+
+test("a follower reports a lost permission once, and is current again when it returns", async () => {
+  const cluster = await clusterOfTest({ auth: true });
+  const admin = cluster.client();
+  const { auth } = admin.client;
+  const range = { key: Buffer.from("a"), rangeEnd: Buffer.from("b") };
+  await Promise.all([auth.userAdd("app", "app"), auth.roleAdd("app")]);
+  await Promise.all([auth.roleGrantPermission("app", range), auth.userGrantRole("app", "app")]);
+  const errors: Error[] = [];
+  const follower = cluster
+    .client({ user: { name: "app", password: "app" } })
+    .keyspace("a")
+    .follow({ onError: (error) => errors.push(error) });
+  await follower.ready;
+  await auth.roleRevokePermission("app", range);
+  await cluster.members[0]?.restart();
+  await waitFor("the refusal", () => errors.length > 0);
+  await admin.keyspace("a").put("1", "new");
+  await pause(500);
+  await auth.roleGrantPermission("app", range);
+  await waitFor("the follower", () => follower.current.has("1"));
+  expect(errors).toMatchObject([{ code: "permissionDenied" }]);
+});
+
+test("lead never runs its work twice at once, also if the work is slow to stop", async () => {
+  const cluster = await clusterOfTest();
+  const etcd = cluster.client();
+  let [running, most, terms] = [0, 0, 0];
+  const work = async ({ signal, session }: Parameters<Parameters<typeof etcd.lead>[1]>[0]): Promise<void> => {
+    most = Math.max(most, ++running);
+    if (++terms <= 3) {
+      await cluster.expire(session);
+      await whenAborted(signal);
+      await pause(200);
+    }
+    running -= 1;
+  };
+  await Promise.all([1, 2].map(() => etcd.lead("job", work, { onError: () => undefined })));
+  expect([most, terms]).toEqual([1, 5]);
+});
+
+test("a call with a user ends at its own deadline while the login hangs, and close does not wait for a paused member", async () => {
+  const cluster = await clusterOfTest({ auth: true });
+  const [etcd, used] = [cluster.client({ timeoutMs: 60_000 }), cluster.client()];
+  await used.session();
+  await cluster.members[0]?.pause();
+  const startedMs = performance.now();
+  await expect(etcd.keyspace("").get("a", { timeoutMs: 200 })).rejects.toThrow("context deadline exceeded");
+  await Promise.all([etcd.close(), used.close()]);
+  expect(performance.now() - startedMs).toBeLessThan(8000);
+});

@@ -1,0 +1,230 @@
+import { CompactedError, InputError, json, RestoredError, SessionLostError } from "@quorate/client";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Etcd3 } from "etcd3";
+import { expect, test, vi } from "vitest";
+import { ctlOk, ownBinary, realBinary, runProgram } from "../support/index.ts";
+import { block, clientOfTest, clusterOfTest, errorOf, scopeOfTest, type TestCluster, testCluster } from "./support.ts";
+
+type Member = TestCluster["members"][number];
+const threeOf = ({ members }: TestCluster): [Member, Member, Member] => members as [Member, Member, Member];
+
+test("a cluster with TLS and a user serves other clients, and refuses strangers", async () => {
+  const cluster = await clusterOfTest({
+    tls: true,
+    auth: { password: "s3cret" },
+    seed: { text: "a", object: { n: 1 }, bytes: Uint8Array.of(98) },
+  });
+  const { endpoints, tls, user } = cluster;
+  const ca = join(scopeOfTest().dir(), "ca.pem");
+  writeFileSync(ca, tls?.ca ?? "");
+  const program = realBinary("etcdctl-3.7") ?? ownBinary("quoratectl");
+  expect(
+    await ctlOk([`--cacert=${ca}`, "--user=root:s3cret", "get", "", "--prefix", "--print-value-only"], {
+      program,
+      endpoints,
+    }),
+  ).toBe('b\n{"n":1}\na\n');
+  const other = new Etcd3({
+    hosts: endpoints,
+    credentials: { rootCertificate: Buffer.from(tls?.ca ?? "") },
+    auth: { username: "root", password: user?.password ?? "" },
+    grpcOptions: { "grpc.ssl_target_name_override": "localhost" },
+  });
+  expect(
+    await other
+      .get("text")
+      .string()
+      .finally(() => other.close()),
+  ).toBe("a");
+  await expect(clientOfTest({ endpoints, tls }).keyspace("").get("text")).rejects.toThrow("user name is empty");
+  const untrusting = clientOfTest({ endpoints, timeoutMs: 500 }).keyspace("").get("text");
+  expect(await errorOf(untrusting)).toMatchObject({ explanation: expect.stringMatching(/self.signed/) });
+});
+
+test("killed members keep their data and their endpoints, also after all were down", async () => {
+  const cluster = await clusterOfTest({ members: 3 });
+  const keys = cluster.client().keyspace("");
+  const old = await cluster.leader();
+  expect(await cluster.killLeader()).toBe(old);
+  expect(await cluster.leader()).not.toBe(old);
+  await keys.put("a", "1");
+  await expect(cluster.killLeader()).rejects.toThrow("no majority would be left");
+  for (const member of cluster.members) await member.kill();
+  await expect(cluster.leader()).rejects.toThrow("no majority runs");
+  for (const member of cluster.members) await member.restart();
+  expect((await old.client().keyspace("").get("a"))?.value).toBe("1");
+});
+
+test("a member that is cut off or paused gets no writes, and catches up afterwards", async () => {
+  const cluster = await clusterOfTest({ members: 3, seed: { a: "0" } });
+  const [one, two] = threeOf(cluster);
+  const [there, here] = [one.client({ timeoutMs: 300 }).keyspace(""), two.client().keyspace("")];
+  await cluster.partition(["m1"], cluster.members.slice(1));
+  await here.put("a", "1");
+  expect((await there.get("a", { serializable: true }))?.value).toBe("0");
+  await expect(there.get("a")).rejects.toThrow("no leader");
+  await cluster.heal();
+  await one.pause();
+  await here.put("a", "2");
+  await expect(there.get("a", { serializable: true })).rejects.toThrow("context deadline exceeded");
+  await one.resume();
+  expect((await there.get("a", { timeoutMs: 5000 }))?.value).toBe("2");
+  await cluster.partition(...cluster.members);
+  await expect(here.get("a", { timeoutMs: 300 })).rejects.toThrow("no leader");
+});
+
+test("each wiped member rejoins with a new ID and all data", async () => {
+  const cluster = await clusterOfTest({ members: 3, auth: true, seed: { a: "1" } });
+  const ids = async (): Promise<bigint[]> => (await cluster.client().members.status()).members.map(({ id }) => id);
+  const before = await ids();
+  const [one, two, three] = threeOf(cluster);
+  await one.wipe();
+  await two.kill();
+  await two.wipe();
+  await two.restart();
+  await three.wipe();
+  await one.wipe();
+  await one.restart();
+  expect(new Set([...before, ...(await ids())]).size).toBe(6);
+  expect((await one.client().keyspace("").get("a"))?.value).toBe("1");
+});
+
+test("an only member starts empty after a wipe", async () => {
+  const cluster = await clusterOfTest({ seed: { a: "1" } });
+  const keys = cluster.client().keyspace("");
+  const watch = keys.watch();
+  await watch.ready;
+  await cluster.members[0]?.wipe();
+  expect(await keys.count()).toBe(0);
+  await expect(watch.next()).rejects.toBeInstanceOf(RestoredError);
+});
+
+test("expire ends a session before it resolves, and compact drops the history", async () => {
+  const cluster = await clusterOfTest();
+  const etcd = cluster.client();
+  const sessions = [
+    await etcd.session(),
+    await etcd.session(),
+    await clientOfTest({ endpoints: cluster.endpoints }).session(),
+  ];
+  const { revision } = await etcd.keyspace("").put("a", "", { session: sessions[0] });
+  for (const [at, session] of sessions.entries()) {
+    await cluster.expire(at === 1 ? String(session.leaseId) : session);
+    expect(session.signal.reason).toBeInstanceOf(SessionLostError);
+  }
+  await expect(cluster.expire(7n)).rejects.toThrow("lease 7 does not exist");
+  expect([await cluster.compact(), await cluster.compact()]).toEqual([revision + 1, revision + 1]);
+  await expect(etcd.keyspace("").get("a", { revision })).rejects.toBeInstanceOf(CompactedError);
+});
+
+test.each([false, true])(
+  "reset ends all faults, and leaves only the seed, also if most members are wiped: %s",
+  async (wipes) => {
+    const cluster = await clusterOfTest({ members: 3, auth: true, seed: new Map([["a", { n: 1 }]]) });
+    const etcd = cluster.client();
+    const keys = etcd.keyspace("", json());
+    const [one, two, three] = threeOf(cluster);
+    for (let round = 0; round < 2; round++) {
+      const session = await etcd.session();
+      await Promise.all([keys.put("a", 2), keys.put("b", 2, { session }), etcd.client.auth.userAdd("extra", "extra")]);
+      await Promise.all([cluster.loseAnswer(), cluster.partition(three), three.pause(), one.kill(), two.kill()]);
+      if (wipes) {
+        await Promise.all([one.wipe(), two.wipe()]);
+        await expect(one.restart()).rejects.toThrow("needs a majority of other members");
+      }
+      await cluster.reset();
+      expect(await keys.list().toArray()).toMatchObject([{ key: "a", value: { n: 1 }, version: 1 }]);
+      expect([session.signal.aborted, (await etcd.client.auth.userList()).users]).toEqual([true, ["root"]]);
+    }
+  },
+);
+
+test("fake timers and a blocked loop touch neither the members nor the client", async () => {
+  vi.useFakeTimers({
+    toFake: [
+      "setTimeout",
+      "clearTimeout",
+      "setInterval",
+      "clearInterval",
+      "setImmediate",
+      "Date",
+      "performance",
+      "queueMicrotask",
+    ],
+  });
+  try {
+    const cluster = await testCluster({ members: 3 });
+    const etcd = cluster.client();
+    const [leader, session] = [await cluster.leader(), await etcd.session()];
+    vi.advanceTimersByTime(3_600_000);
+    block(1500);
+    expect(await cluster.killLeader()).toBe(leader);
+    await (await session.lock("l")).close();
+    await cluster.close();
+    await expect(cluster.leader()).rejects.toThrow("the cluster is closed");
+  } finally {
+    vi.useRealTimers();
+  }
+});
+
+test("wrong options and sides are refused with their cause", async () => {
+  const wrong = [
+    [{ member: 3 }, 'no option "member"; it has members'],
+    [{ members: "3" }, "members must be from 1 to 9"],
+    [{ members: 0 }, "members must be from 1 to 9"],
+    [{ seed: ["a"] }, "seed must be an object"],
+    [{ seed: { a: undefined } }, 'cannot write the seed "a"'],
+    [{ seed: { a: "x".repeat(1_800_000) } }, 'cannot write the seed "a"'],
+    [{ tls: "yes" }, "tls must be true or false"],
+  ] as const;
+  for (const [options, text] of wrong) {
+    expect(await errorOf(testCluster(options as object))).toMatchObject({
+      name: "InputError",
+      message: expect.stringContaining(text),
+    });
+  }
+  const cluster = await clusterOfTest({ members: 2 });
+  for (const sides of [[], [cluster.members], ["m3"], ["m1", "m1"]])
+    await expect(cluster.partition(...sides)).rejects.toBeInstanceOf(InputError);
+});
+
+const dev = (...args: string[]) =>
+  runProgram(ownBinary("quorate"), ["dev", ...args], {
+    cwd: scopeOfTest().dir(),
+    input: "from stdin",
+    env: { ETCDCTL_USER: "of:production", ETCDCTL_ENDPOINTS: "production.invalid" },
+  });
+
+test("quorate dev runs a command with a fresh cluster, its input and its exit code", async () => {
+  const script = '"$0" put "$1" && "$0" get "$1" && "$0" member list | wc -l && echo "${ETCDCTL_USER-unset}"; exit 7';
+  expect(await dev("--", "sh", "-c", script, ownBinary("quoratectl"), "a $b")).toMatchObject({
+    code: 7,
+    stdout: "OK\na $b\nfrom stdin\n3\nunset\n",
+    stderr: "",
+  });
+  expect((await dev("--members", "1", "--", "sh", "-c", "kill $$")).code).toBe(143);
+});
+
+test("quorate dev passes SIGTERM on to its command, which can still use the cluster", async () => {
+  const script = `trap '"$0" put a b; exit 3' TERM; echo started; while :; do sleep 0.05; done`;
+  const program = scopeOfTest().spawn({
+    name: "dev",
+    command: ownBinary("quorate"),
+    args: ["dev", "--members=1", "--", "sh", "-c", script, ownBinary("quoratectl")],
+  });
+  await program.waitForOutput(/started/);
+  expect([(await program.stop()).code, program.output]).toEqual([3, "started\nOK\n"]);
+});
+
+test.each([
+  [["--", "no-such-program"], 127, "command not found"],
+  [["--", "npm test"], 127, "pass each word as an argument"],
+  [["--"], 1, "a command must follow --"],
+  [["npm", "test"], 1, "write -- before a command"],
+  [["--members=3"], 1, "only with a command"],
+  [["--members=x", "--", "true"], 1, "from 1 to 9"],
+  [["--data-dir=d", "--", "true"], 1, "--data-dir has no effect"],
+])("quorate dev %j names the mistake", async (args, code, text) => {
+  expect(await dev(...args)).toMatchObject({ code, stderr: expect.stringContaining(text) });
+});

@@ -1,0 +1,43 @@
+import { cpSync, existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "vitest";
+import { repositoryRoot, runProgram, type Scope } from "../support/index.ts";
+
+export const timeoutMs = 240_000;
+
+/** Runs a program that must succeed, and returns its output. */
+export async function run(cwd: string, command: string, ...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await runProgram(command, args, { cwd, timeoutMs });
+  expect(code, `${command} ${args.join(" ")}\n${stdout}${stderr}`).toBe(0);
+  return stdout;
+}
+
+export function newProject(scope: Scope): string {
+  const folder = scope.dir("project");
+  writeFileSync(join(folder, "package.json"), "{}");
+  return folder;
+}
+
+/** Packs a copy of the repository, and installs both packages in an empty folder. */
+export async function installPacked(scope: Scope): Promise<{ clone: string; project: string }> {
+  const clone = scope.dir("clone");
+  const listed = await run(repositoryRoot, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard");
+  for (const file of listed.split("\0").filter((name) => name !== "" && existsSync(join(repositoryRoot, name)))) {
+    cpSync(join(repositoryRoot, file), join(clone, file));
+  }
+  await run(clone, "git", "init", "-q");
+  await run(clone, "git", "add", "-A");
+  await run(clone, "git", "-c", "user.name=test", "-c", "user.email=test@example.invalid", "commit", "-qm", "copy");
+  // The copy has no node_modules yet.
+  const packed = [await run(clone, "npm", "pack", "-w", "@quorate/client"), await run(clone, "npm", "pack")];
+  const project = newProject(scope);
+  await run(
+    project,
+    "npm",
+    "install",
+    "--offline",
+    "--ignore-scripts",
+    ...packed.map((name) => join(clone, name.trim())),
+  );
+  return { clone, project };
+}

@@ -1,0 +1,236 @@
+/** Uses the packed libraries as programs do: from ESM and CommonJS, under test runners, bundled, and with their types. */
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { build } from "esbuild";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { clusterOfTest, scopeOfTest } from "../library/support.ts";
+import { freePort, repositoryRoot, Scope } from "../support/index.ts";
+import { installPacked, run, timeoutMs } from "./install.ts";
+
+const scope = new Scope();
+afterAll(() => scope.close());
+
+let project = "";
+const write = (name: string, text: string): string => (writeFileSync(join(project, name), text), name);
+const node = (...args: string[]): Promise<string> => run(project, process.execPath, ...args);
+const ownTool = (path: string): string => join(repositoryRoot, "node_modules", path);
+
+beforeAll(async () => {
+  ({ project } = await installPacked(scope));
+  const tools = ["jest@29.7.0", "zod@4", "valibot@1", "arktype@2", "typescript@5.4"];
+  await run(project, "npm", "install", "--prefer-offline", "--ignore-scripts", "--no-audit", ...tools);
+}, 2 * timeoutMs);
+
+const documents = [
+  "README.md",
+  ...readdirSync(join(repositoryRoot, "docs"), { recursive: true }).map((name) => `docs/${String(name)}`),
+];
+const snippets = documents
+  .filter((name) => name.endsWith(".md"))
+  .flatMap((document) => {
+    const texts = [...readFileSync(join(repositoryRoot, document), "utf8").matchAll(/^```js\n(.*?)^```/gms)].map(
+      ([, text = ""]) => text,
+    );
+    // An example without imports runs before the last line of the first one.
+    const whole = (text: string): string =>
+      text.startsWith("import") ? text : (texts[0] ?? "").replace(/.*\n$/, (last) => text + last);
+    return texts.map((text, at) => ({ document, number: at + 1, text: whole(text) }));
+  });
+
+test.each(snippets)("example $number of $document prints what its comments say", async ({ text }) => {
+  const [endpoint = ""] = (await clusterOfTest()).endpoints;
+  write(
+    "example.mjs",
+    text.replaceAll("127.0.0.1:2379", endpoint).replaceAll("127.0.0.1:2380", `127.0.0.1:${await freePort()}`),
+  );
+  const promised = [...text.matchAll(/console\.log\(.*\); \/\/ (.*)/g)].map(([, line]) => line);
+  expect(promised).not.toEqual([]);
+  expect(await node("example.mjs")).toBe(`${promised.join("\n")}\n`);
+});
+
+const imports = {
+  esm: `import assert from "node:assert"; import { CompactedError, connect, json, protocol } from "@quorate/client";
+    import { testCluster } from "quorate/testing"; import { startMember } from "quorate/embed";`,
+  cjs: `const assert = require("node:assert"); const { CompactedError, connect, json, protocol } = require("@quorate/client");
+    const { testCluster } = require("quorate/testing"); const { startMember } = require("quorate/embed");`,
+};
+
+const story = async (): Promise<string> => `async function story() {
+  const cluster = await testCluster({ members: 3, tls: true, auth: true });
+  const etcd = connect({ endpoints: cluster.endpoints, tls: cluster.tls, user: cluster.user });
+  const keys = etcd.keyspace("k/", json());
+  const watch = keys.watch();
+  const lock = await (await etcd.session()).lock("l");
+  await cluster.killLeader();
+  await keys.put("a", { n: 1 });
+  assert.equal((await watch.next()).value.changes[0].value.n, 1);
+  await lock.close();
+  await cluster.compact();
+  await assert.rejects(cluster.client().keyspace("").watch({ from: 1 }).next(), (error) => error instanceof CompactedError);
+  assert.equal(protocol.decodeMember(protocol.encodeMember({ name: "m" })).name, "m");
+  await Promise.all([etcd.close(), cluster.close()]);
+  const member = await startMember({ name: "a", dataDir: ${JSON.stringify(scope.dir())}, cluster: { a: "http://127.0.0.1:${await freePort()}" } });
+  await member.client().client.auth.userAdd("hashed", "in a thread");
+  await member.close();
+}`;
+
+test.each(["esm", "cjs"] as const)(
+  "a program in %s works as it is and bundled, prints nothing, and ends by itself",
+  async (format) => {
+    const name = `program.${format === "esm" ? "mjs" : "cjs"}`;
+    const text = async (): Promise<string> =>
+      `${imports[format]} ${await story()} story().then(() => console.log("done"));`;
+    expect(await node(write(name, await text()))).toBe("done\n");
+    const elsewhere = scope.dir("bundle");
+    const entryPoints = [join(project, write(name, await text()))];
+    const { warnings } = await build({
+      entryPoints,
+      bundle: true,
+      minify: true,
+      platform: "node",
+      format,
+      outfile: join(elsewhere, name),
+    });
+    expect([warnings, await run(elsewhere, process.execPath, name)]).toEqual([[], "done\n"]);
+  },
+);
+
+test("the libraries work under node:test with fake timers", async () => {
+  const text = `${imports.esm} import test from "node:test"; ${await story()} test("story", (t) => (t.mock.timers.enable(), story()));`;
+  expect(await node("--test", "--test-reporter=tap", write("own.test.mjs", text))).toContain("# pass 1");
+});
+
+test("the libraries work under Vitest with fake timers", async () => {
+  const text = `${imports.esm} ${await story()} test("story", () => (vi.useFakeTimers(), story()), 30000);`;
+  expect(
+    await node(ownTool("vitest/vitest.mjs"), "run", "--globals", "--no-color", write("vitest.test.mjs", text)),
+  ).toContain("1 passed");
+});
+
+test("the libraries work under Jest with fake timers from the start, and leave no handle", async () => {
+  const config = JSON.stringify({ fakeTimers: { enableGlobally: true }, testTimeout: 30_000 });
+  const file = write("jest.test.js", `${imports.cjs} ${await story()} test("story", story);`);
+  const report = JSON.parse(
+    await node("node_modules/jest/bin/jest.js", "--config", config, "--json", "--detectOpenHandles", file),
+  );
+  expect(report).toMatchObject({ numPassedTests: 1, openHandles: [] });
+});
+
+test("a program that imports connect gets at most 200 kB of minified code", async () => {
+  const stdin = { contents: 'export { connect, json } from "@quorate/client";', resolveDir: project };
+  const { outputFiles } = await build({
+    stdin,
+    bundle: true,
+    minify: true,
+    platform: "node",
+    format: "esm",
+    write: false,
+  });
+  expect(outputFiles[0]?.contents.length).toBeLessThanOrEqual(200_000);
+});
+
+const typed = `import { Client, connect, decodeKeyValue, type Entry, type Etcd, json, type KeyValue, protocol, utf8Encode } from "@quorate/client";
+  import { startMember } from "quorate/embed";
+  import { testCluster } from "quorate/testing";
+  export async function main() {
+    await using cluster = await testCluster({ members: 3 });
+    const etcd: Etcd = cluster.client();
+    await using member = await startMember({ name: "a", dataDir: "d", join: cluster.endpoints, log: ({ msg }) => msg.length });
+    const [stock, names] = [connect().keyspace("s/", json<number>()), member.client().keyspace("n/")];
+    await using session = await connect().session();
+    await using lock = await session.lock("l");
+    await cluster.expire(session);
+    const result = await etcd.txn({ if: [lock.held], then: [stock.op.put("x", 4, { session }), names.op.get("a")], else: [stock.op.list()] });
+    const found: Entry<string> | number | undefined = result.succeeded ? result.results[1] : result.results[0][0].value;
+    for await (const { changes } of stock.watch()) for (const change of changes) if (change.type === "put") change.value.toFixed();
+    // @ts-expect-error the values are numbers
+    await stock.put("x", "4");
+    // @ts-expect-error the values are numbers
+    await etcd.atomically((t) => t.put(stock, "x", "4"));
+    const client = new Client({ endpoints: [] });
+    const pairs: KeyValue[] = (await client.range({ key: utf8Encode("k") })).kvs.map(decodeKeyValue);
+    // @ts-expect-error a key is no number
+    await client.put({ key: 1 });
+    return [found, pairs, protocol.KVMethods.put];
+  }`;
+
+test.each([
+  ["typed.mts", ownTool("typescript/bin/tsc"), ["--module", "nodenext"]],
+  ["typed.cts", "node_modules/typescript/bin/tsc", ["--module", "node16", "--typeRoots", "none"]],
+  [
+    "typed.ts",
+    "node_modules/typescript/bin/tsc",
+    ["--module", "commonjs", "--target", "es2020", "--typeRoots", "none"],
+  ],
+])("the types pass tsc --strict without those of Node, and refuse wrong calls: %s", async (file, tsc, flags) => {
+  const fakes = file === "typed.ts" ? "" : 'export { fakeConnect } from "@quorate/client/testing";';
+  expect(await node(tsc, "--strict", "--noEmit", ...flags, write(file, typed + fakes))).toBe("");
+});
+
+const compile = (...files: string[]): Promise<string> =>
+  node(
+    ownTool("typescript/bin/tsc"),
+    "--strict",
+    "--skipLibCheck",
+    "--module",
+    "nodenext",
+    "--typeRoots",
+    ownTool("@types"),
+    "--types",
+    "node",
+    ...files,
+  );
+
+test("the schemas of zod, valibot and arktype give their types and their messages", async () => {
+  await compile(
+    write(
+      "schemas.mts",
+      `import { json } from "@quorate/client"; import { testCluster } from "quorate/testing";
+    import { type } from "arktype"; import * as v from "valibot"; import { z } from "zod";
+    const cluster = await testCluster({ seed: { good: { n: 1 }, bad: { n: "1" } } });
+    const etcd = cluster.client();
+    const all = [etcd.keyspace("", json(z.object({ n: z.number() }))), etcd.keyspace("", json(v.object({ n: v.number() }))), etcd.keyspace("", json(type({ n: "number" })))];
+    for (const keys of all) console.log((await keys.get("good"))?.value.n.toFixed(1), await keys.get("bad").catch(String));
+    await cluster.close();`,
+    ),
+  );
+  expect(await node("schemas.mjs")).toMatch(
+    /^(1\.0 InvalidValueError: cannot read the value of key "bad": n: .*number.*\n){3}$/,
+  );
+});
+
+test("the programs in examples/ do what they say", { timeout: 120_000 }, async () => {
+  cpSync(join(project, "node_modules/quorate/examples"), project, { recursive: true });
+  await compile(...readdirSync(join(repositoryRoot, "examples")));
+  const cluster = await clusterOfTest();
+  const programs = scopeOfTest();
+  const env = { ETCDCTL_ENDPOINTS: cluster.endpoints.join() };
+  const start = (name: string) =>
+    programs.spawn({ name, command: process.execPath, args: [`${name}.mjs`], cwd: project, env });
+
+  const first = start("one-replica-job");
+  await first.waitForOutput(/run 1/);
+  const second = start("one-replica-job");
+  await Promise.all([first.waitForOutput(/run 2/), second.waitForOutput(/waiting/)]);
+  expect([second.output.includes("run"), (await first.stop()).code]).toEqual([false, 0]);
+  await second.waitForOutput(/run \d/);
+  expect(first.output).not.toContain(/run \d+\n/.exec(second.output)?.[0]);
+
+  const config = start("reloading-config");
+  await config.waitForOutput(/^10 requests/);
+  const keys = cluster.client().keyspace("config/");
+  await keys.put("limits", '{"requestsPerSecond": "fifty"}');
+  await config.waitForOutput(/keeping the last valid limits.*"config\/limits"/);
+  await keys.put("limits", '{"requestsPerSecond": 50}');
+  await config.waitForOutput(/50 requests/);
+
+  const [one, two] = [start("service-discovery"), start("service-discovery")];
+  await one.waitForOutput(/2 instances/);
+  await cluster.reset();
+  await one.waitForOutput(/2 instances.*0 instances.*2 instances/s);
+  await two.kill();
+  await one.waitForOutput(/0 instances.*2 instances.*1 instances: \S+\n$/s);
+  expect((await Promise.all([second, config, one].map((program) => program.stop()))).map(({ code }) => code)).toEqual([
+    0, 0, 0,
+  ]);
+});
