@@ -98,6 +98,9 @@ test("a defragmented database has all changes that were made meanwhile, and clos
   };
   for (let i = 0; i < 3000; i++) put(`k${i}`, "before");
   await backend.commit();
+  // The owner writes the applied index like this, also just before the last step of a defragmentation.
+  let lastWrites = 0;
+  backend.onBeforeCommit = () => put(`last ${lastWrites++}`, "v");
   for (let round = 0; round < 2; round++) {
     let isOver = false;
     const commits: Promise<void>[] = [];
