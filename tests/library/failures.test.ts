@@ -1,6 +1,6 @@
 /** What a program sees when members, networks and its own thread fail. */
 import { AbortError, CompactedError, isOutcomeUnknown, SessionLostError } from "@quorate/client";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { freePort, pause, waitFor } from "../support/index.ts";
 import { block, clientOfTest, clusterOfTest, errorOf, take, valuesOf, whenAborted } from "./support.ts";
 
@@ -39,6 +39,28 @@ test.each(["pause", "partition"] as const)("reads and sessions move on when thei
   expect(await take(watch)).toMatchObject([{ changes: [{ value: "2" }] }]);
   await pause(5000);
   expect(session.signal.aborted).toBe(false);
+});
+
+test("a session opens although its member hangs", async () => {
+  const cluster = await clusterOfTest({ members: 3 });
+  const etcd = cluster.client();
+  await etcd.members.status();
+  await etcd.keyspace("").get("a");
+  await cluster.members[0]?.pause();
+  await (await etcd.session()).check();
+});
+
+test("a slow loop gets each revision once, without a read of its keyspace for each pause", async () => {
+  const cluster = await clusterOfTest();
+  const etcd = cluster.client();
+  const keys = etcd.keyspace("");
+  const watch = keys.watch();
+  for (let at = 0; at < 100; at++) await keys.put("a", "v".repeat(100_000));
+  const range = vi.spyOn(etcd.client, "range");
+  expect((await take(watch, 100)).map(({ revision }) => revision)).toEqual(
+    Array.from({ length: 100 }, (_, at) => at + 2),
+  );
+  expect(range).not.toHaveBeenCalled();
 });
 
 test("a write whose response is lost has an unknown outcome, and is not repeated", async () => {

@@ -35,7 +35,11 @@ export async function openSession(calls: Calls, options: LiveSessionOptions): Pr
   const deadlineMs = calls.time.nowMs() + timeoutMs;
   const open = async (end: AbortSignal): Promise<Session> => {
     for (;;) {
-      const request = calls.request({ signal: end, timeoutMs: deadlineMs - calls.time.nowMs() });
+      // A member that hangs must not use up all the time.
+      const request = calls.request({
+        signal: end,
+        timeoutMs: Math.min(timeoutMs / 2, deadlineMs - calls.time.nowMs()),
+      });
       try {
         return await Session.open(calls.client, { ttlSeconds, margin }, request);
       } catch (error) {

@@ -332,7 +332,7 @@ export class WatchStream implements WatchOwner {
     } else {
       this.#live.set(response.watchId, watcher);
       this.#progress.onCreated(watcher, revision);
-      watcher.created(response.watchId, response.header ?? newResponseHeader());
+      watcher.created(response.watchId, response.header ?? newResponseHeader(), this.#stream);
     }
     this.#create();
   }

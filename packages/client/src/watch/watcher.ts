@@ -45,7 +45,7 @@ export interface WatchOptions {
   readonly signal?: AbortSignal | undefined;
   /** The watch fails with etcd's error "no leader" if no endpoint has had a leader for this long. Default: never. */
   readonly leaderTimeoutMs?: number | undefined;
-  /** Delivers a batch with `isStart` when the watch begins, and each time that it continues. */
+  /** Delivers a batch with `isStart` when the watch begins, and each time that it continues on a new stream. */
   readonly announcesStarts?: boolean | undefined;
 }
 
@@ -91,6 +91,8 @@ export class Watcher {
   #unread: { readonly batch: WatchBatch; readonly bytes: number }[] = [];
   #unreadBytes = 0;
   #readers: Reader[] = [];
+  /** The stream of the last announced start. */
+  #stream: unknown = undefined;
   #parked = false;
   #over = false;
   /** The error that the reader has not received yet. */
@@ -142,10 +144,12 @@ export class Watcher {
   }
 
   /** @param header has the revision of the store when the server created the watch. */
-  created(id: number, header: ResponseHeader): void {
+  created(id: number, header: ResponseHeader, stream: unknown): void {
     this.id = id;
     if (this.#nextRevision === 0) this.#nextRevision = header.revision + 1;
-    if (this.#announcesStarts) this.#deliver({ header, events: [], isStart: true }, 0);
+    if (!this.#announcesStarts || stream === this.#stream) return;
+    this.#stream = stream;
+    this.#deliver({ header, events: [], isStart: true }, 0);
   }
 
   /**

@@ -1,5 +1,13 @@
 /** A real cluster for tests. Its members run in one worker thread, with memory in place of disks. */
-import { type ConnectOptions, type Etcd, InputError, type LeaseId, toLeaseId, type User } from "@quorate/client";
+import {
+  type ConnectOptions,
+  type Etcd,
+  InputError,
+  type LeaseId,
+  parseHexId,
+  toLeaseId,
+  type User,
+} from "@quorate/client";
 import { demand } from "@quorate/client/input";
 import { Clients } from "../clients.ts";
 import { Thread } from "../thread.ts";
@@ -74,9 +82,15 @@ function indexesOf(members: readonly TestMember[], sides: readonly Side[]): numb
 
 function leaseIdOf(given: Parameters<TestCluster["expire"]>[0]): LeaseId {
   const id = typeof given === "object" ? given?.leaseId : given;
-  const isId = typeof id === "bigint" || (typeof id === "string" && /^(-?\d+|0x[\da-f]+)$/i.test(id));
-  demand(isId, "the argument of expire", "a session, or a lease ID as a bigint or in decimal digits", given);
-  return toLeaseId(BigInt(id));
+  // Clients show IDs in decimal, and etcdctl in hexadecimal.
+  const parsed = typeof id !== "string" ? id : /^-?\d+$/.test(id) ? BigInt(id) : parseHexId(id);
+  demand(
+    typeof parsed === "bigint",
+    "the argument of expire",
+    "a session, or a lease ID as a bigint or a string",
+    given,
+  );
+  return toLeaseId(parsed);
 }
 
 /** Lets sessions find out now whether their leases exist. */
