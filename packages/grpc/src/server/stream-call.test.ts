@@ -122,3 +122,22 @@ test("if a message that has waited ends its call, those behind it do not count a
   held?.resume();
   setup.server.verify();
 });
+
+test("very many requests on streams that arrive in one chunk are processed in several turns", () => {
+  const setup = new ServerSetup();
+  let taken = 0;
+  setup.server.stream("/test.Echo/Stream", (stream) =>
+    stream.onMessage(() => {
+      taken += 1;
+      setup.clock.spend(1);
+    }),
+  );
+  const peer = setup.open();
+  peer.send(peer.request(1, "/test.Echo/Stream"));
+  setup.clock.turn();
+  const request = peer.data(1, grpcMessage(hello), false);
+  peer.send(Buffer.concat(Array.from({ length: 1000 }, () => request)));
+  expect(taken).toBeLessThan(10);
+  setup.clock.turn();
+  expect(taken).toBe(1000);
+});

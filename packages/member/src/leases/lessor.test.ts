@@ -135,6 +135,7 @@ describe("leases", () => {
     const update = (member: Member): Promise<void> =>
       member.changes.update(member.id, [`http://${member.options.name}:1`]).catch(() => undefined);
     await cluster.settle(Promise.all(cluster.up().map(update)));
+    leader.lessor.promote(leader.term);
     const { ttlSeconds } = await cluster.settle(leader.leases.timeToLive(id, false));
     expect(ttlSeconds).toBeLessThan(4);
   });
@@ -301,15 +302,12 @@ test("a member lists the keys of a lease itself, one list after the other, and t
   const follower = followerOf(cluster);
   const atLeader = vi.spyOn(leaderOf(cluster).machine.leases, "slotsOf");
   const { leases } = follower.machine;
-  let begun = 0;
-  let ended = 0;
-  const running: number[] = [];
-  leases.slotsOf = () => {
-    begun += 1;
-    running.push(begun - ended);
-    return Array.from({ length: 3000 }, (_, i) => i);
+  const order: LeaseId[] = [];
+  leases.slotsOf = () => Array.from({ length: 30_000 }, (_, i) => i);
+  leases.keyAt = (_slot, lease) => {
+    if (order.at(-1) !== lease) order.push(lease);
+    return utf8Encode("k");
   };
-  leases.keyAt = () => utf8Encode("k");
   // Each look at the clock takes so long that a list needs several turns.
   const { clock } = cluster;
   const nowMs = clock.nowMs.bind(clock);
@@ -317,11 +315,10 @@ test("a member lists the keys of a lease itself, one list after the other, and t
   clock.nowMs = () => nowMs() + (lateMs += 5);
   const ask = async (lease: LeaseId): Promise<void> => {
     const { grantedTtlSeconds, encodedKeys } = await follower.leases.timeToLive(lease, true);
-    ended += 1;
-    expect([grantedTtlSeconds, encodedKeys.length]).toEqual([60, 4]);
+    expect([grantedTtlSeconds, encodedKeys.length]).toEqual([60, 31]);
   };
   await cluster.settle(Promise.all(ids.map(ask)));
-  expect(running).toEqual([1, 1, 1, 1, 1]);
+  expect(order).toEqual(ids);
   expect(atLeader).not.toHaveBeenCalled();
 });
 
