@@ -104,6 +104,17 @@ export class Context {
     };
   }
 
+  /** Returns how this invocation connects. */
+  callerOptions(): Promise<CallerOptions> {
+    return this.#callerOptions(this.endpoints, false, "");
+  }
+
+  /** Closes a resource together with this context. */
+  own<Resource extends { close(): Promise<void> }>(resource: Resource): Resource {
+    this.#open.push(resource);
+    return resource;
+  }
+
   /** Opens a client of `endpoints`. It is closed together with this context. */
   async client(endpoints: readonly string[] = this.endpoints): Promise<Client> {
     return await this.#loggedIn(await this.#callerOptions(endpoints, false, ""));
@@ -126,8 +137,7 @@ export class Context {
     } catch (error) {
       throw toCommandError(error);
     }
-    this.#open.push(client);
-    return client;
+    return this.own(client);
   }
 
   async #loggedIn(options: CallerOptions): Promise<Client> {

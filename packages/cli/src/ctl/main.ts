@@ -9,6 +9,7 @@ import { authCommands } from "./auth.ts";
 import { checkPerf } from "./check-perf.ts";
 import type { CtlCommand } from "./command.ts";
 import { Context } from "./context.ts";
+import { doctor } from "./doctor.ts";
 import { downgradeCommands } from "./downgrade.ts";
 import { endpointCommands } from "./endpoint.ts";
 import { kvCommands } from "./kv.ts";
@@ -51,6 +52,7 @@ export const ctlCommands: readonly CtlCommand[] = [
   ...authCommands,
   ...userCommands,
   ...roleCommands,
+  doctor,
   makeMirror,
   checkPerf,
   completionCommand("quoratectl"),
@@ -134,7 +136,8 @@ class GlobalOptions extends Options {
   }
 }
 
-async function prepare(io: Io, options: Options, words: readonly string[]): Promise<Context> {
+/** Reads the variables, and finds the endpoints. */
+export async function prepare(io: Io, options: Options, words: readonly string[]): Promise<Context> {
   takeVariables("ETCDCTL_", new GlobalOptions(options), io.variables, (text) => io.err(text));
   if (options.bool("debug")) printOptions(io, options);
   if (options.string("discovery-srv") === "") return new Context(io, options, words);

@@ -1,4 +1,4 @@
-/** The commands `hashkv`, `defrag` and `migrate`. Their work is in `offline.ts`, so that other commands start faster. */
+/** The commands `doctor`, `hashkv`, `defrag` and `migrate`. Their work is in other files, so that other commands start faster. */
 import type { Option } from "../pflag.ts";
 import type { UtlCommand } from "./context.ts";
 
@@ -13,6 +13,13 @@ const dataDir: Option = {
 };
 
 export const offlineCommands: readonly UtlCommand[] = [
+  {
+    path: ["doctor"],
+    usage: "<data-dir>...",
+    help: "Checks and compares the directories of stopped members, and tells which one holds the most; changes nothing",
+    options: [{ name: "wal-dir", kind: "string", fallback: "", help: "Separate directory of the log" }],
+    run: async (c) => await (await import("./doctor.ts")).runDoctor(c),
+  },
   {
     path: ["hashkv"],
     usage: "<filename>",

@@ -11,3 +11,10 @@ export {
 } from "./restore.ts";
 export { toBootError } from "./opening.ts";
 export { defragmentFile, hashOfFile, MigrationError, migrateStorage, type OfflinePorts } from "./offline.ts";
+export {
+  type DatabaseFacts,
+  type DirectoryInspection,
+  inspectDirectory,
+  type LogFacts,
+  type Unreadable,
+} from "./inspection.ts";

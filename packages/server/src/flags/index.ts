@@ -1,5 +1,5 @@
 export * from "./config.ts";
-export { isSelfSigned, listensWithTls } from "./enforceable.ts";
+export { isSelfSigned, listensWithTls, unenforcedNotices } from "./enforceable.ts";
 export { findMember } from "./earlier-location.ts";
 export { featureGates, stageGates } from "./table-service.ts";
 export { formatDurationMs, goQuote, parseDurationMs, ValueError } from "./go-values.ts";

@@ -6,7 +6,7 @@ export function processMetrics(w: MetricsWriter): void {
   const cpu = process.cpuUsage();
   const cpuSeconds = (cpu.user + cpu.system) / 1e6;
   w.counter("process_cpu_seconds_total", "Total user and system CPU time spent in seconds.", cpuSeconds);
-  const startedSeconds = Date.now() / 1000 - process.uptime();
+  const startedSeconds = performance.timeOrigin / 1000;
   w.gauge("process_start_time_seconds", "Start time of the process since unix epoch in seconds.", startedSeconds);
   const facts = processFacts();
   const known = [

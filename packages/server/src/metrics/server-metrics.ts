@@ -1,12 +1,13 @@
 import type { GrpcServer } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
 import type { PeerTransport } from "@quorate/peer";
+import { unenforcedNotices } from "../flags/enforceable.ts";
 import type { ServerConfig } from "../flags/index.ts";
 import type { StatusMonitor } from "../status/monitor.ts";
 import type { CertificateWatch } from "../tls/certificate-watch.ts";
 import { ApplyMetrics, type SlowListener } from "./applies.ts";
 import { CallMetrics } from "./calls.ts";
-import { MetricsWriter } from "./exposition.ts";
+import { MetricsWriter, type Sample } from "./exposition.ts";
 import { HealthCounters } from "./health.ts";
 import { leaseMetrics } from "./leases.ts";
 import { LoopMonitor } from "./loop.ts";
@@ -75,6 +76,13 @@ export class ServerMetrics {
     processMetrics(w);
     this.loop.write(w);
     certificates.write(w);
+    const unenforced = unenforcedNotices(config).map(({ message }): Sample => [{ message }, 1]);
+    w.metric(
+      "quorate_tls_flag_not_enforced",
+      "gauge",
+      "Flags that restrict connections but have no effect.",
+      unenforced,
+    );
     return w.text();
   }
 

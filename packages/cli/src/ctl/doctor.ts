@@ -1,0 +1,26 @@
+/** The command doctor. Its work is in `doctor/`, so that other commands start faster. */
+import { CommandError, Exit } from "../io.ts";
+import type { CtlCommand } from "./command.ts";
+
+export const doctor: CtlCommand = {
+  path: ["doctor"],
+  usage: "",
+  help: "Examines every member, and prints what is wrong and how to mend it; works without a quorum, and with etcd",
+  options: [],
+  async run(c) {
+    if (c.args.length > 0) {
+      throw new CommandError(
+        Exit.badArgs,
+        "doctor accepts no arguments",
+        "Name members with --endpoints. `quorateutl doctor DIR` examines a data directory.",
+      );
+    }
+    const [{ reportPrinter }, { diagnosisOf }] = await Promise.all([
+      import("../doctor/print.ts"),
+      import("../doctor/of-context.ts"),
+    ]);
+    const print = reportPrinter(c.io, c.options.string("write-out"));
+    const diagnosis = await diagnosisOf(c);
+    return print(await diagnosis.examine(Math.max(c.timeoutMs, 1), (ms) => c.io.sleep(ms)));
+  },
+};

@@ -1,0 +1,198 @@
+/** Finds addresses that lead nowhere or to another cluster, and members that disagree. */
+import { hexId, noMember } from "@quorate/base";
+import type { Case } from "./case.ts";
+import { critical, type Finding, groupsOf, type Step, warning } from "./finding.ts";
+import { addressOf, endpointsIn, type Patient, processesIn, startOf } from "./look.ts";
+import type { View } from "./prober.ts";
+
+const textsOf = (views: readonly View[]): string => views.map(({ endpoint }) => endpoint.text).join(", ");
+const labelsOf = (members: readonly Patient[]): string => members.map(({ label }) => label).join(", ");
+
+const backupOf = (c: Case, { endpoint, id = noMember }: View, at = 0): Step => ({
+  text: `Save what ${endpoint.text} holds.`,
+  command: c.ctlAt(
+    endpoint.text,
+    "snapshot",
+    "save",
+    `backup-${hexId(id)}-${at + 1}-${Math.floor(c.look.wallMs / 1000)}.db`,
+  ),
+});
+
+/** Two clusters that were started from the same flags or the same data have equal IDs. */
+function twinsIn(own: readonly View[]): View[][] | undefined {
+  const twice = groupsOf(own, ({ id }) => id).find((views) => processesIn(views).length > 1);
+  if (twice !== undefined) return processesIn(twice).map((start) => twice.filter((view) => startOf(view) === start));
+  const byLeader = groupsOf(
+    own.filter(({ canRead, status }) => canRead && status?.leader !== noMember),
+    ({ status }) => status?.leader,
+  );
+  return byLeader.length > 1 ? byLeader : undefined;
+}
+
+function clusterFindings(c: Case): Finding[] {
+  const { given, own } = c.look;
+  const describe = (views: readonly View[]): string => {
+    const [{ clusterId = 0n, status, members } = {} as View] = views;
+    const names = members?.map(({ name, id }) => name || hexId(id)).join(", ") ?? "unknown";
+    return `${textsOf(views)}: cluster ${hexId(clusterId)}, members ${names}, revision ${status?.header?.revision ?? "unknown"}`;
+  };
+  const byId = groupsOf(
+    given.filter(({ clusterId }) => clusterId !== undefined),
+    ({ clusterId }) => clusterId,
+  );
+  const groups = byId.length > 1 ? byId : twinsIn(own);
+  if (groups === undefined) return [];
+  const steps = [
+    {
+      text: "Decide which cluster is meant, and give clients only its endpoints. Clients may have written to each one.",
+    },
+    ...groups.flatMap(([view], at) => (view === undefined ? [] : [backupOf(c, view, at)])),
+    {
+      text: "Stop the members of the other one, and keep their directories. To use their machines again, add them as new members.",
+      onlyIf: "they should be one cluster",
+    },
+  ];
+  const title = `the endpoints belong to ${groups.length} clusters${byId.length > 1 ? "" : " with the same ID"}`;
+  return [
+    critical(byId.length > 1 ? "different-clusters" : "split-cluster", "", {
+      title,
+      evidence: groups.map(describe),
+      steps,
+    }),
+  ];
+}
+
+function listFindings(c: Case): Finding[] {
+  const listOf = ({ members = [] }: View): string =>
+    members
+      .map(({ id, peerUrls, isLearner }) => `${hexId(id)}=${peerUrls.join()}${isLearner ? " (learner)" : ""}`)
+      .sort()
+      .join(" ");
+  const listing = c.look.own.filter(
+    ({ members, health }) => members !== undefined && members.length > 0 && health?.members.length !== 0,
+  );
+  const groups = groupsOf(listing, listOf).sort(
+    (a, b) => Number(b.some(({ canRead }) => canRead)) - Number(a.some(({ canRead }) => canRead)),
+  );
+  if (groups.length < 2) return [];
+  const others = groups.slice(1).flat();
+  const steps = others.flatMap((view): Step[] => {
+    const member = c.look.members.find(({ id }) => id === view.id);
+    if (member === undefined)
+      return [{ text: `Stop the process at ${view.endpoint.text}, which is no member any more. Keep its directory.` }];
+    return view.canRead
+      ? [backupOf(c, view), ...c.replacement(member)]
+      : [{ text: `Connect ${member.label} with the others again, so that it learns of the change.` }];
+  });
+  const evidence = groups.map((views) => `${textsOf(views)}: ${listOf(views[0])}`);
+  return [critical("members-disagree", "", { title: "the members disagree about who is a member", evidence, steps })];
+}
+
+function dataFindings(c: Case): Finding[] {
+  const hashed = c.look.members.filter(({ hash }) => hash !== undefined);
+  // Hashes are comparable only after the same compaction.
+  const [comparable = []] = groupsOf(hashed, ({ hash }) => hash?.compactRevision);
+  const isQuiet = (member: Patient): boolean => member.view?.status?.raftAppliedIndex === c.look.status.commitIndex;
+  // At the same entry, all members have the same revision.
+  const hasRevisions = comparable.every(isQuiet);
+  const stateOf = ({ hash, view }: Patient): string =>
+    `hash ${hash?.hash}${hasRevisions ? `, revision ${view?.status?.header?.revision}` : ""}`;
+  const groups = groupsOf(comparable, stateOf);
+  if (groups.length < 2) return [];
+  const [largest = [], ...rest] = groups;
+  const hasMajority = largest.filter(({ role }) => role === "voter").length >= c.look.status.quorum;
+  const saved = (hasMajority ? rest : groups).flatMap(([{ view }], at) =>
+    view === undefined ? [] : [backupOf(c, view, at)],
+  );
+  const steps = hasMajority
+    ? [...saved, ...rest.flat().flatMap((member) => c.replacement(member))]
+    : [
+        ...saved,
+        { text: "No majority has the same data. Compare the backups, and restore the cluster from the right one." },
+      ];
+  const evidence = groups.map((members) => `${labelsOf(members)}: ${stateOf(members[0])}`);
+  return [
+    critical("data-differs", hasMajority ? labelsOf(rest.flat()) : "", {
+      title: "the members hold different data",
+      evidence,
+      steps,
+    }),
+  ];
+}
+
+function addressFindings({ look }: Case): Finding[] {
+  const { members, given, views } = look;
+  const findings: Finding[] = [];
+  const advertised = new Set<View>();
+  for (const member of members) {
+    const { label, clientUrls, peers, state } = member;
+    const addresses = new Set(endpointsIn(clientUrls).map(addressOf));
+    const own = views.filter(({ endpoint }) => addresses.has(addressOf(endpoint)));
+    for (const view of own) advertised.add(view);
+    if (state !== "healthy") continue;
+    const wrong = own.filter(({ id }) => id !== member.id);
+    if (wrong.length > 0) {
+      const evidence = wrong.map(
+        ({ endpoint, error }) => `from this machine, ${endpoint.text}: ${error || "another member answers"}`,
+      );
+      const steps = [
+        {
+          text: "Set --advertise-client-urls to a URL at which clients reach it and accept its certificate, and restart it.",
+          on: label,
+        },
+      ];
+      findings.push(
+        warning("client-url-unreachable", label, {
+          title: `${label} works, but not at the client URL that it advertises`,
+          evidence,
+          steps,
+        }),
+      );
+    }
+    // A firewall may keep this machine from the peer ports, so only a closed port counts.
+    const closed = peers.filter(({ isRefused }) => isRefused);
+    if (closed.length > 0 && member.view !== undefined && (members.length > 1 || isNear(member))) {
+      const evidence = closed.map(({ url, error }) => `from this machine, ${url}: ${error}`);
+      const steps = [
+        {
+          text: "Let it listen at that URL with --listen-peer-urls, or record the right one with `quoratectl member update`.",
+          on: label,
+        },
+      ];
+      findings.push(
+        warning("peer-url-unreachable", label, { title: `${label} does not listen at its peer URL`, evidence, steps }),
+      );
+    }
+  }
+  const failed = given.filter((view) => view.id === undefined && !view.isDenied && !advertised.has(view));
+  const evidenceOf = ({ endpoint, error }: View): string => `${endpoint.text}: ${error}`;
+  if (failed.length === given.length) {
+    const steps = [
+      { text: "Check the endpoints. For TLS, they need https:// and --cacert, and perhaps --cert and --key." },
+      { text: "Examine their data directories.", command: "quorateutl doctor DIR…", onlyIf: "no member starts" },
+    ];
+    return [critical("no-answer", "", { title: "no endpoint answers", evidence: failed.map(evidenceOf), steps })];
+  }
+  for (const view of failed) {
+    const steps = [{ text: "Correct this endpoint in your clients, or remove it." }];
+    findings.push(
+      warning("endpoint-unreachable", view.endpoint.text, {
+        title: `${view.endpoint.text} does not answer, and no member advertises it`,
+        evidence: [evidenceOf(view)],
+        steps,
+      }),
+    );
+  }
+  return findings;
+}
+
+/** A single member often keeps the default peer URL at localhost, which tells nothing on another machine. */
+const isNear = ({ view, peers }: Patient): boolean =>
+  peers.every(({ url }) => url.includes(`//${view?.endpoint.host}:`));
+
+/** While the endpoints belong to several clusters, other findings about them would mislead. */
+export function agreementFindings(c: Case): { readonly findings: Finding[]; readonly isOneCluster: boolean } {
+  const clusters = clusterFindings(c);
+  if (clusters.some(({ code }) => code === "split-cluster")) return { findings: clusters, isOneCluster: false };
+  return { findings: [...clusters, ...listFindings(c), ...dataFindings(c), ...addressFindings(c)], isOneCluster: true };
+}

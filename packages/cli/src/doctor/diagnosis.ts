@@ -1,0 +1,154 @@
+/** Turns looks at a running cluster into a report. */
+import { X509Certificate } from "node:crypto";
+import { hexId } from "@quorate/base";
+import { agreementFindings } from "./agreement-rules.ts";
+import { Case, type CommandStart } from "./case.ts";
+import { bySeverity, counted, type Finding, type Report, warning } from "./finding.ts";
+import { type Look, lookAt } from "./look.ts";
+import { memberFindings } from "./member-rules.ts";
+import type { Prober } from "./prober.ts";
+import { certificateFinding, setupFindings } from "./setup-rules.ts";
+import { spaceFindings } from "./space-rules.ts";
+
+/** A restart, an election or a change of members also causes these for a moment. */
+const passing: ReadonlySet<string> = new Set([
+  "client-url-unreachable",
+  "data-differs",
+  "endpoint-unreachable",
+  "learner-unstarted",
+  "member-dead",
+  "member-fenced",
+  "member-isolated",
+  "member-lagging",
+  "member-unstarted",
+  "members-disagree",
+  "no-answer",
+  "no-quorum",
+  "no-tolerance",
+  "peer-url-unreachable",
+  "split-cluster",
+]);
+
+/** The pauses between the looks of one examination. */
+const pausesMs = [1500, 2500];
+
+const keyOf = ({ code, subject }: Finding): string => `${code} ${subject}`;
+
+function accessFindings({ own }: Look, { loginError, tls }: Prober, nowMs: number): Finding[] {
+  const cert = (tls?.renewed?.() ?? tls)?.cert;
+  const ends = new Map(cert === undefined ? [] : [["--cert", Date.parse(new X509Certificate(cert).validTo)]]);
+  const denied = own.filter(({ isDenied }) => isDenied);
+  const evidence = [
+    ...(loginError === "" ? [] : [`the login has failed: ${loginError}`]),
+    ...denied.map(({ endpoint, error }) => `${endpoint.text}: ${error}`),
+  ];
+  const steps = [
+    {
+      text: "Run doctor again with --user root. A login needs a quorum, but a client certificate with the name root does not.",
+    },
+  ];
+  return [
+    ...certificateFinding("this client", ends, nowMs),
+    ...(denied.length === 0
+      ? []
+      : [
+          warning("access-denied", "", {
+            title: "members do not tell this user their status, so most checks are missing",
+            evidence,
+            steps,
+          }),
+        ]),
+  ];
+}
+
+function summaryOf({ members, status, own }: Look): string {
+  if (members.length === 0) return "Doctor could not list the members.";
+  const leader = members.find(({ id }) => id === status.leader)?.label ?? "being elected";
+  const state = status.hasQuorum
+    ? `the leader is ${leader}, and it can lose ${counted(status.canLose?.members ?? 0, "member")}`
+    : "it has no quorum";
+  return `Cluster ${hexId(own[0]?.clusterId ?? 0n)} has ${counted(members.length, "member")}; ${state}.`;
+}
+
+function uncheckedIn({ members, status }: Look, isHashed: boolean): string[] {
+  const running = members.filter(({ view }) => view?.status !== undefined);
+  const line = (what: string, missing: typeof members, why: string): string[] =>
+    missing.length === 0 ? [] : [`${what} of ${missing.map(({ label }) => label).join(", ")}: ${why}`];
+  const unhashed =
+    isHashed && status.hasQuorum && running.length > 1 ? running.filter(({ hash }) => hash === undefined) : [];
+  return [
+    ...line(
+      "the disks and the compaction",
+      running.filter(({ view }) => view?.metrics === undefined),
+      "the client URL serves no /metrics",
+    ),
+    ...line(
+      "the data",
+      unhashed,
+      "no hash arrived; it needs the role root, and for a large database a higher --command-timeout",
+    ),
+  ];
+}
+
+export interface Examination {
+  readonly look: Look;
+  /** Lacks the faults that may pass and that are new. */
+  readonly report: Report;
+  /** Also has those. */
+  readonly suspected: readonly Finding[];
+  /** Nothing was seen that may pass. */
+  readonly isSettled: boolean;
+}
+
+/** Keeps the last looks, so that it can tell lasting faults from passing ones. */
+export class Diagnosis {
+  readonly #prober: Prober;
+  readonly #start: CommandStart;
+  readonly #looks: Look[] = [];
+  #findings: readonly Finding[] = [];
+
+  constructor(prober: Prober, start: CommandStart) {
+    this.#prober = prober;
+    this.#start = start;
+  }
+
+  /**
+   * Takes one more look.
+   *
+   * @param hashTimeoutMs undefined compares no data.
+   */
+  async next(hashTimeoutMs?: number): Promise<Examination> {
+    const look = await lookAt(this.#prober, hashTimeoutMs);
+    const c = new Case(look, [...this.#looks], this.#start);
+    const { findings: agreement, isOneCluster } = agreementFindings(c);
+    const all = [
+      ...agreement,
+      ...(isOneCluster ? [...memberFindings(c), ...spaceFindings(c), ...setupFindings(c)] : []),
+      ...accessFindings(look, this.#prober, look.wallMs),
+    ];
+    const before = new Set(this.#findings.map(keyOf));
+    const findings = bySeverity(all.filter((finding) => !passing.has(finding.code) || before.has(keyOf(finding))));
+    const mayLag =
+      this.#looks.length === 0 &&
+      look.members.some(
+        ({ view }) => (view?.status?.raftAppliedIndex ?? Number.POSITIVE_INFINITY) < look.status.commitIndex,
+      );
+    this.#findings = all;
+    if (this.#looks.push(look) > pausesMs.length + 1) this.#looks.shift();
+    const report = { summary: summaryOf(look), findings, unchecked: uncheckedIn(look, hashTimeoutMs !== undefined) };
+    return { look, report, suspected: all, isSettled: !mayLag && !all.some(({ code }) => passing.has(code)) };
+  }
+
+  /** Looks once at a healthy cluster, and up to three times at another one. */
+  async examine(hashTimeoutMs: number, sleep: (ms: number) => Promise<void>): Promise<Report> {
+    let last = await this.next(hashTimeoutMs);
+    // A fault that has only just appeared needs one more look.
+    for (const pauseMs of [...pausesMs, pausesMs[0] ?? 0]) {
+      const isConfirmed = this.#looks.length > pausesMs.length && last.report.findings.length === last.suspected.length;
+      if (last.isSettled || isConfirmed) break;
+      await sleep(pauseMs);
+      last = await this.next(hashTimeoutMs);
+    }
+    return last.report;
+  }
+}

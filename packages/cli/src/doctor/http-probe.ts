@@ -1,0 +1,81 @@
+/** Asks a port over HTTP, for what gRPC does not tell: metrics, the command line, and certificates. */
+import type { X509Certificate } from "node:crypto";
+import { get, type RequestOptions } from "node:http";
+import { connect, isIP, type Socket } from "node:net";
+import { connect as connectTls } from "node:tls";
+import { errorText } from "@quorate/base";
+import { type Endpoint, type TlsOptions, toNodeTls } from "@quorate/client";
+import { readSystemAuthorities } from "@quorate/platform";
+
+export interface HttpAnswer {
+  /** Undefined unless the status is 200. */
+  readonly body: string | undefined;
+  /** Something has answered: with HTTP, or in the handshake of TLS. */
+  readonly isAlive: boolean;
+  /** Nothing listens at the port. */
+  readonly isRefused: boolean;
+  readonly certificate: X509Certificate | undefined;
+  readonly error: string;
+}
+
+const bodyBytesMax = 16 * 1024 * 1024;
+
+/** Never rejects. */
+export function getText(
+  endpoint: Endpoint,
+  path: string,
+  tls: TlsOptions | undefined,
+  timeoutMs: number,
+): Promise<HttpAnswer> {
+  const { host, port } = endpoint;
+  const where = endpoint.unix ? { path: host } : { host, port };
+  let certificate: X509Certificate | undefined;
+  let isAlive = false;
+  const createConnection = (): Socket => {
+    if (!endpoint.tls) return connect(where);
+    const ca = tls?.ca ?? (tls?.insecureSkipVerify === true ? undefined : readSystemAuthorities());
+    const name = isIP(host) === 0 && !endpoint.unix ? { servername: host } : {};
+    const socket = connectTls({ ...where, ...name, ...toNodeTls({ ...tls, ca }), ALPNProtocols: ["http/1.1"] });
+    return socket.once("secureConnect", () => {
+      isAlive = true;
+      certificate = socket.getPeerX509Certificate();
+    });
+  };
+  return new Promise((resolve) => {
+    const finish = (body: string | undefined, error: unknown): void => {
+      const { code = "" } = (error ?? {}) as NodeJS.ErrnoException;
+      const text = code === "ABORT_ERR" ? `no answer within ${timeoutMs} ms` : errorText(error ?? "");
+      resolve({
+        body,
+        isAlive: isAlive || /alert/i.test(code),
+        isRefused: code === "ECONNREFUSED",
+        certificate,
+        error: text,
+      });
+    };
+    const options: RequestOptions = {
+      host: endpoint.unix ? "localhost" : host,
+      port,
+      path,
+      createConnection,
+      signal: AbortSignal.timeout(timeoutMs),
+    };
+    try {
+      const request = get(options, (response) => {
+        isAlive = true;
+        let body = "";
+        response.setEncoding("utf8").on("data", (text: string) => {
+          body += text;
+          if (body.length > bodyBytesMax) request.destroy(new Error("the response is too long"));
+        });
+        response.on("error", (error) => finish(undefined, error));
+        response.on("end", () =>
+          response.statusCode === 200 ? finish(body, "") : finish(undefined, `status ${response.statusCode}`),
+        );
+      });
+      request.on("error", (error) => finish(undefined, error));
+    } catch (error) {
+      finish(undefined, error);
+    }
+  });
+}

@@ -1,0 +1,161 @@
+/** One look at a cluster: what each address tells, put together by member. */
+import {
+  type ClusterStatusResponse,
+  countVoters,
+  type HashKVResponse,
+  type MemberHealth,
+  newClusterStatusResponse,
+  newMemberHealth,
+} from "@quorate/api";
+import { hexId, noMember } from "@quorate/base";
+import { type Endpoint, parseEndpoint } from "@quorate/client";
+import { groupsOf } from "./finding.ts";
+import type { HttpAnswer } from "./http-probe.ts";
+import type { Prober, View } from "./prober.ts";
+
+export interface Patient extends MemberHealth {
+  /** The name, or the ID if it has none. */
+  readonly label: string;
+  /** From any address at which it answers. */
+  readonly view: View | undefined;
+  readonly peers: readonly (HttpAnswer & { readonly url: string })[];
+  /** At a revision that all members have. */
+  readonly hash: HashKVResponse | undefined;
+}
+
+export interface Look {
+  readonly wallMs: number;
+  /** In the order of the endpoints from the user. */
+  readonly given: readonly View[];
+  /** Also those of the advertised client URLs. */
+  readonly views: readonly View[];
+  /** The views of the cluster that most endpoints belong to. */
+  readonly own: readonly View[];
+  readonly members: readonly Patient[];
+  readonly status: ClusterStatusResponse;
+}
+
+export function endpointsIn(urls: readonly string[]): Endpoint[] {
+  return [...new Set(urls)].flatMap((url) => {
+    try {
+      const endpoint = parseEndpoint(url);
+      // A socket file is on another machine.
+      return endpoint.unix ? [] : [endpoint];
+    } catch {
+      return [];
+    }
+  });
+}
+
+export const addressOf = ({ tls, host, port }: Endpoint): string => `${tls} ${host} ${port}`;
+
+export const hasLeader = ({ status, metrics }: View): boolean =>
+  status === undefined ? metrics?.value("etcd_server_has_leader") === 1 : status.leader !== noMember;
+
+export const startOf = (view: View | undefined): number | undefined =>
+  view?.metrics?.value("process_start_time_seconds");
+
+/** Returns one start time for each process. Earlier releases of Quorate tell it with an error of a few milliseconds. */
+export const processesIn = (views: readonly (View | undefined)[]): number[] =>
+  views
+    .flatMap((view) => startOf(view) ?? [])
+    .filter((start, at, all) => all.findIndex((other) => Math.abs(other - start) < 0.008) === at);
+
+const usefulness = ({ canRead, status }: View): number => Number(canRead) * 2 ** 52 + (status?.raftIndex ?? 0);
+
+/** Without rights, a read proves nothing. But a member loses its leader when that loses its quorum. */
+const reachesQuorum = (view: View): boolean =>
+  view.canRead ||
+  view.health?.hasQuorum === true ||
+  (view.health === undefined && hasLeader(view) && view.isReadDenied);
+
+/** The state by what this machine sees, for a cluster without a member of Quorate. */
+function stateOf(
+  member: MemberHealth,
+  view: View | undefined,
+  peers: Patient["peers"],
+  hasQuorum: boolean,
+): Pick<MemberHealth, "state" | "reason"> {
+  if (view !== undefined) {
+    return hasQuorum && !hasLeader(view)
+      ? { state: "unreachable", reason: "it runs, but it has no leader" }
+      : { state: "healthy", reason: "" };
+  }
+  if (member.clientUrls.length === 0) return { state: "unstarted", reason: "" };
+  // Then only its client URL is wrong.
+  return { state: hasQuorum && peers.some(({ isAlive }) => isAlive) ? "healthy" : "unreachable", reason: "" };
+}
+
+async function viewsOf(prober: Prober): Promise<Pick<Look, "given" | "views" | "own">> {
+  prober.begin();
+  const given = await Promise.all(prober.given.map((endpoint) => prober.view(endpoint)));
+  const answering = given.filter(({ clusterId }) => clusterId !== undefined);
+  const clusterId = groupsOf(answering, (view) => view.clusterId)[0]?.[0].clusterId;
+  const isOwn = (view: View): boolean => view.id !== undefined && (view.clusterId ?? clusterId) === clusterId;
+  const known = new Set(prober.given.map(addressOf));
+  const listed = endpointsIn(
+    given
+      .filter(isOwn)
+      .flatMap(({ members, health }) => (members ?? health?.members ?? []).flatMap(({ clientUrls }) => clientUrls)),
+  );
+  // A client that was told to use TLS must not send its token in the clear.
+  const trustedAt = ({ tls }: Endpoint): bigint =>
+    tls || prober.given.some((one) => !one.tls) ? (clusterId ?? 0n) : 0n;
+  const more = await Promise.all(
+    listed
+      .filter((endpoint) => !known.has(addressOf(endpoint)))
+      .map((endpoint) => prober.view(endpoint, trustedAt(endpoint))),
+  );
+  const views = [...given, ...more];
+  return { given, views, own: views.filter(isOwn) };
+}
+
+/** @param hashTimeoutMs undefined compares no data. */
+export async function lookAt(prober: Prober, hashTimeoutMs?: number): Promise<Look> {
+  const { given, views, own } = await viewsOf(prober);
+  const sorted = own.toSorted((a, b) => usefulness(b) - usefulness(a));
+  const hasQuorum = own.some(reachesQuorum);
+  const health = sorted.find((view) => view.health?.hasQuorum === hasQuorum && view.health.members.length > 0)?.health;
+  const listed = (sorted.find((view) => view.members !== undefined)?.members ?? []).map(({ isLearner, ...member }) => ({
+    ...newMemberHealth(),
+    ...member,
+    role: isLearner ? "learner" : "voter",
+    isForeign: true,
+    lastContactMs: -1,
+  }));
+  const commitIndex = Math.max(0, ...own.map(({ status }) => status?.raftIndex ?? 0));
+  const revisions = own.flatMap((view) => (reachesQuorum(view) ? (view.status?.header?.revision ?? []) : []));
+  const members = await Promise.all(
+    (health?.members ?? listed).map(async (member): Promise<Patient> => {
+      const view = own.find(({ id }) => id === member.id);
+      const isHashed = hashTimeoutMs !== undefined && view !== undefined && reachesQuorum(view) && revisions.length > 1;
+      const [peers, hash] = await Promise.all([
+        Promise.all(
+          endpointsIn(member.peerUrls).map(async (endpoint) => ({
+            url: endpoint.text,
+            ...(await prober.knock(endpoint)),
+          })),
+        ),
+        isHashed ? prober.hash(view, Math.min(...revisions), hashTimeoutMs) : undefined,
+      ]);
+      const lag = {
+        lagEntries: commitIndex - (view?.status?.raftAppliedIndex ?? 0),
+        isLagUnknown: view?.status === undefined,
+      };
+      const state = health === undefined ? { ...stateOf(member, view, peers, hasQuorum), ...lag } : {};
+      return { ...member, ...state, label: member.name || hexId(member.id), view, peers, hash };
+    }),
+  );
+  members.sort((a, b) => a.label.localeCompare(b.label, "en", { numeric: true }));
+  const leader = hasQuorum ? (health?.leader ?? sorted[0]?.status?.leader ?? noMember) : noMember;
+  const status = {
+    ...newClusterStatusResponse(),
+    header: sorted[0]?.status?.header,
+    ...health,
+    ...countVoters(members, hasQuorum),
+    leader,
+    commitIndex,
+    members,
+  };
+  return { wallMs: Date.now(), given, views, own, members, status };
+}

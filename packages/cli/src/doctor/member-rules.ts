@@ -1,0 +1,250 @@
+/** Finds members that do not work, and what the cluster cannot survive. */
+import { layoutWarnings } from "@quorate/api";
+import { hexId } from "@quorate/base";
+import type { Case } from "./case.ts";
+import { counted, critical, type Finding, type Step, warning } from "./finding.ts";
+import { hasLeader, type Patient, processesIn, startOf } from "./look.ts";
+import { continueFrom, directoryOf, service } from "./recovery.ts";
+
+/** So many lost connections to a member, seen by another one that has run no longer than `recentSeconds`, are no plan. */
+const disconnectsMax = 2;
+const recentSeconds = 600;
+const youngSeconds = 45;
+
+/** Tells what this machine has found at the addresses of a member. */
+function addressEvidence({ look }: Case, { clientUrls, peers, reason, view }: Patient): string[] {
+  const failed =
+    view === undefined
+      ? look.views.filter(
+          ({ endpoint, error }) => error !== "" && clientUrls.some((url) => url.includes(endpoint.text)),
+        )
+      : [];
+  return [
+    ...(reason === "" ? [] : [reason]),
+    ...failed.map(({ endpoint, error }) => `client URL ${endpoint.text}: ${error}`),
+    ...peers.filter(({ isAlive }) => !isAlive).map(({ url, error }) => `peer URL ${url}: ${error}`),
+  ];
+}
+
+const readLog = (member: Patient, why: string): Step => ({
+  text: `Read its log: ${why}.`,
+  command: `journalctl -u ${member.isForeign ? "etcd" : "quorate"} -n 100`,
+  on: member.label,
+});
+
+/** Without a quorum, no change of members works. */
+const withQuorum = ({ look }: Case, steps: readonly Step[]): readonly Step[] => (look.status.hasQuorum ? steps : []);
+
+function flappingEvidence(c: Case, member: Patient): string | undefined {
+  const seen = [...c.earlier, c.look].map(({ members }) => members.find(({ id }) => id === member.id));
+  const looping = seen.findLast((one) => one?.state === "crash-looping");
+  if (looping !== undefined) return looping.reason;
+  const views = seen.map((one) => one?.view);
+  const restarts = processesIn(views).length - 1;
+  if (restarts >= 2) return `it has restarted ${restarts} times while doctor watched`;
+  const nowSeconds = c.look.wallMs / 1000;
+  if (member.view !== undefined && nowSeconds - (startOf(member.view) ?? 0) > youngSeconds) return undefined;
+  for (const { label, view } of c.look.members) {
+    const losses =
+      view?.metrics?.value("etcd_network_disconnected_peers_total", { Remote: hexId(member.id) }) ??
+      view?.health?.members.find(({ id }) => id === member.id)?.reconnections ??
+      0;
+    const seconds = Math.round(nowSeconds - (startOf(view) ?? 0));
+    if (losses > disconnectsMax && seconds <= recentSeconds && member.view !== undefined)
+      return `${label} has lost its connection to it ${losses} times within ${seconds} s`;
+  }
+  return undefined;
+}
+
+/** A member lags if it lacks what was committed at the look before. */
+function lagOf(c: Case, member: Patient): number {
+  const [applied, committed] = [member.view?.status?.raftAppliedIndex, c.earlier.at(-1)?.status.commitIndex];
+  if (member.state === "catching-up") return Math.max(1, member.lagEntries);
+  if (applied === undefined || committed === undefined) return 0;
+  return applied < committed && c.look.status.hasQuorum ? c.look.status.commitIndex - applied : 0;
+}
+
+function unstarted(c: Case, member: Patient): Finding {
+  const isVoter = member.role === "voter";
+  const start = `Start it with the peer URL ${member.peerUrls.join()}, and with --initial-cluster-state=existing if it was added to a running cluster.`;
+  return warning(isVoter ? "member-unstarted" : "learner-unstarted", member.label, {
+    title: `${isVoter ? "voter" : "learner"} ${member.label} has never started`,
+    evidence: [
+      isVoter
+        ? "it counts for the quorum, but has never told its client URL"
+        : "it has no vote, but it can block the next addition",
+      ...addressEvidence(c, member),
+    ],
+    steps: [{ text: start, on: member.label }, ...withQuorum(c, [c.removal(member, "it was added by mistake")])],
+  });
+}
+
+function isolated(c: Case, member: Patient): Finding {
+  const { label, peerUrls } = member;
+  const update = c.ctl(["member", "update", hexId(member.id), "--peer-urls=URL"], member);
+  return warning("member-isolated", label, {
+    title: `${label} runs, but has no contact with the others`,
+    evidence: addressEvidence(c, member),
+    steps: [
+      readLog(member, "it names refused connections and certificates"),
+      { text: `Let it listen at ${peerUrls.join()}, and open the network between all peer URLs.`, on: label },
+      ...withQuorum(c, [{ text: "Tell the cluster its new peer URL.", command: update, onlyIf: "it has moved" }]),
+    ],
+  });
+}
+
+function findingOf(c: Case, member: Patient): Finding | undefined {
+  const { label, state, view } = member;
+  const flapping = flappingEvidence(c, member);
+  if (state === "unstarted") return unstarted(c, member);
+  if (state === "fenced") {
+    const isCopy = member.reason.includes("older copy");
+    const wait = [{ text: "Start the other members. It votes again when enough of them have told it their logs." }];
+    const old = {
+      text: "Start it with its old data directory.",
+      on: label,
+      onlyIf: "that still exists, for example on a volume that is not mounted",
+    };
+    return warning("member-fenced", label, {
+      title: `${label} is fenced, so its vote does not count`,
+      evidence: [member.reason],
+      steps: isCopy ? wait : [old, ...withQuorum(c, c.replacement(member))],
+    });
+  }
+  if (flapping !== undefined) {
+    return warning("member-flapping", label, {
+      title: `${label} stops and starts again and again`,
+      evidence: [flapping],
+      steps: [
+        readLog(member, "the last lines before each start tell why it stops"),
+        ...withQuorum(c, [c.removal(member, "it cannot be repaired")]),
+      ],
+    });
+  }
+  if (state === "unreachable" && view !== undefined) return isolated(c, member);
+  if (state === "unreachable") {
+    const start = {
+      text: "Start it, or repair the network to it.",
+      command: service(c.machine(member), "restart"),
+      on: label,
+    };
+    const lost = c.replacement(member).map((step) => ({ ...step, onlyIf: "its data is lost" }));
+    return warning("member-dead", label, {
+      title: `${label} does not answer`,
+      evidence: addressEvidence(c, member),
+      steps: [start, ...withQuorum(c, [...lost, c.removal(member, "the machine is gone for good")])],
+    });
+  }
+  const lag = lagOf(c, member);
+  if (lag === 0) return undefined;
+  return warning("member-lagging", label, {
+    title: `${label} lags behind the others`,
+    evidence: [`it lacks ${lag.toLocaleString("en-US")} committed entries`],
+    steps: [
+      readLog(member, "look for slow disks and a snapshot in progress"),
+      { text: "Wait while the lag shrinks. Otherwise give it a faster disk, more CPU or a better network.", on: label },
+    ],
+  });
+}
+
+function lostQuorum(c: Case): Finding {
+  const { members, status } = c.look;
+  const voters = members.filter(({ role }) => role === "voter");
+  const missing = voters.filter(({ state }) => state !== "healthy" && state !== "catching-up");
+  const held = ({ view }: Patient): number => view?.status?.raftIndex ?? 0;
+  const survivors = members
+    .filter(({ view, state }) => view?.status !== undefined && state !== "fenced")
+    .sort((a, b) => held(b) - held(a) || Number(b.role === "voter") - Number(a.role === "voter"));
+  const evidence = [
+    `${voters.length - missing.length} of ${counted(voters.length, "voter")} work, and ${status.quorum} are needed`,
+    ...(missing.length === 0 ? [] : [`missing: ${missing.map(({ label }) => label).join(", ")}`]),
+    ...survivors.map(
+      (one, at) =>
+        `survivor ${at + 1}: ${one.label} (${one.role}) holds entry ${held(one)}, revision ${one.view?.status?.header?.revision}`,
+    ),
+  ];
+  const [best] = survivors;
+  const title = "the cluster has no quorum, so it cannot write";
+  if (voters.length - missing.length >= status.quorum) {
+    return critical("no-quorum", "", {
+      title,
+      evidence,
+      steps: [
+        {
+          text: "Enough voters run, but they elect no leader. Open the network between their peer URLs, and read their logs.",
+        },
+      ],
+    });
+  }
+  const back = {
+    text: `Bring back ${status.quorum - voters.length + missing.length} of ${missing.map(({ label }) => label).join(", ")} with the data. Then nothing is lost. Delete no data directory.`,
+  };
+  if (best?.view === undefined) return critical("no-quorum", "", { title, evidence, steps: [back] });
+  const { endpoint } = best.view;
+  const others = members
+    .filter((member) => member !== best && member.name !== "" && member.role === "voter")
+    .map((member) => c.machine(member));
+  const forced = [
+    {
+      text: `Keep those machines off. Writes that only they had are lost. Continue from ${best.label}, which holds the most.`,
+    },
+    ...survivors.map((one) => ({ text: "Stop it.", command: service(c.machine(one), "stop"), on: one.label })),
+    // A running member tells only what it knows to be committed.
+    ...(survivors.length < 2 ? [] : survivors).map((one) => ({
+      text: `Read its last entry. If that of another survivor has a higher term or index than that of ${best.label}, continue from that one.`,
+      command: `quorateutl doctor ${directoryOf(c.machine(one))}`,
+      on: one.label,
+    })),
+    ...continueFrom(c.machine(best), others, (...words) => c.ctlAt(endpoint.text, ...words)),
+  ];
+  return critical("no-quorum", "", {
+    title,
+    evidence,
+    steps: [back, ...forced.map((step) => ({ ...step, onlyIf: "they are lost for good" }))],
+  });
+}
+
+function toleranceFindings(c: Case): Finding[] {
+  const { members, status } = c.look;
+  if (!status.hasQuorum) return [lostQuorum(c)];
+  const ill = members.filter(({ role, state }) => role === "voter" && state !== "healthy").map(({ label }) => label);
+  const grow = {
+    text: "Add a voter. Run this on a new machine, with its name.",
+    command: `quorate join ${c.look.own[0]?.endpoint.text} --name NAME`,
+  };
+  const layout = status.operation === "" ? layoutWarnings(members) : [];
+  const findings = layout.map(({ problem, advice }) => {
+    const isEven = problem.includes("even");
+    const move = {
+      text: "Replace a voter of that zone by one in another zone. Run this on the new machine.",
+      command: `${grow.command} --zone ZONE --replace OLD`,
+    };
+    return warning(isEven ? "even-voters" : "lopsided-zones", "", {
+      title: problem,
+      evidence: [advice],
+      steps: [isEven ? grow : move],
+    });
+  });
+  // One voter is a choice, not a fault.
+  if (status.voters < 2 || (status.canLose?.members ?? 0) > 0) return findings;
+  const tolerance = critical("no-tolerance", "", {
+    title: "the next failure of a voter stops the cluster",
+    evidence: [`${status.voters - ill.length} of ${status.voters} voters are healthy, and ${status.quorum} are needed`],
+    steps: [ill.length === 0 ? grow : { text: `Repair ${ill.join(", ")} first. Until then, restart no other member.` }],
+  });
+  return [tolerance, ...findings];
+}
+
+export function memberFindings(c: Case): Finding[] {
+  const { members, own } = c.look;
+  if (members.length > 0) return [...toleranceFindings(c), ...members.flatMap((member) => findingOf(c, member) ?? [])];
+  if (own.length === 0 || own.some(hasLeader)) return [];
+  const evidence = own.map(({ endpoint }) => `${endpoint.text} has no leader, and does not list the members`);
+  const steps = [
+    {
+      text: "Start the missing members. If they are lost, stop the others, and rank their directories.",
+      command: "quorateutl doctor DIR…",
+    },
+  ];
+  return [critical("no-quorum", "", { title: "the cluster has no quorum, so it cannot write", evidence, steps })];
+}

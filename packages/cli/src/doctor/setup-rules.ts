@@ -1,0 +1,141 @@
+/** Finds different versions, certificates that end, and TLS flags that enforce nothing. */
+import { type Case, flagOf } from "./case.ts";
+import { counted, critical, type Finding, groupsOf, warning } from "./finding.ts";
+import type { Patient } from "./look.ts";
+import type { View } from "./prober.ts";
+
+const dayMs = 24 * 3_600_000;
+const warningDays = 30;
+
+function versionFindings({ look }: Case): Finding[] {
+  const running = look.members.filter(({ view }) => view?.status !== undefined);
+  const versionOf = ({ view }: Patient): string => view?.status?.version ?? "";
+  const isQuorate = ({ view }: Patient): boolean => view?.health !== undefined;
+  // Quorate reports the minor version of its cluster, with a patch of its own choice.
+  const differs =
+    groupsOf(running, (member) => versionOf(member).split(".", 2).join()).length > 1 ||
+    groupsOf(
+      running.filter((member) => !isQuorate(member)),
+      versionOf,
+    ).length > 1;
+  if (!differs) return [];
+  const textOf = (member: Patient): string => `${isQuorate(member) ? "Quorate as " : ""}etcd ${versionOf(member)}`;
+  const evidence = groupsOf(running, textOf).map(
+    (members) => `${members.map(({ label }) => label).join(", ")}: ${textOf(members[0])}`,
+  );
+  const steps = [
+    {
+      text: "Finish the upgrade: save a backup, then restart one member at a time with the same program, and the leader last.",
+    },
+  ];
+  return [warning("different-versions", "", { title: "the members run different versions", evidence, steps })];
+}
+
+/** @param endsMs when each certificate ends, by its description. */
+export function certificateFinding(
+  subject: string,
+  endsMs: ReadonlyMap<string, number>,
+  nowMs: number,
+  on?: string,
+): Finding[] {
+  const ending = [...endsMs].filter(([, endMs]) => endMs - nowMs < warningDays * dayMs);
+  if (ending.length === 0) return [];
+  const leftMs = Math.min(...ending.map(([, endMs]) => endMs)) - nowMs;
+  const evidence = ending.map(([what, endMs]) => `${what}: valid until ${new Date(endMs).toISOString()}`);
+  const steps = [
+    {
+      text: "Replace the files of the certificate and its key. New connections use them without a restart; etcd needs one for an authority.",
+      ...(on !== undefined && { on }),
+    },
+  ];
+  if (leftMs <= 0)
+    return [
+      critical("certificate-expired", subject, { title: `a certificate of ${subject} has expired`, evidence, steps }),
+    ];
+  return [
+    warning("certificate-expiring", subject, {
+      title: `a certificate of ${subject} ends within ${counted(Math.ceil(leftMs / dayMs), "day")}`,
+      evidence,
+      steps,
+    }),
+  ];
+}
+
+function certificateFindings({ look }: Case): Finding[] {
+  const shownAt = (url: string, validTo: string | undefined): [string, number][] =>
+    validTo === undefined ? [] : [[url, Date.parse(validTo)]];
+  const ofMembers = look.members.flatMap(({ label, view, peers }) => {
+    const files = view?.metrics?.samples("quorate_tls_certificate_expiry_timestamp_seconds") ?? [];
+    const ends = new Map([
+      ...shownAt(view?.endpoint.text ?? "", view?.certificate?.validTo),
+      ...peers.flatMap(({ url, certificate }) => shownAt(url, certificate?.validTo)),
+      ...files.map(({ labels, value }): [string, number] => [`${labels["file"]} (${labels["subject"]})`, value * 1000]),
+    ]);
+    return certificateFinding(label, ends, look.wallMs, label);
+  });
+  // An expired certificate is the reason why such an address tells nothing.
+  const silent = look.views.filter(({ id }) => id === undefined);
+  return [
+    ...ofMembers,
+    ...silent.flatMap(({ endpoint: { text }, certificate }) =>
+      certificateFinding(text, new Map(shownAt(text, certificate?.validTo)), look.wallMs),
+    ),
+  ];
+}
+
+const restrictions = {
+  client: {
+    asking: ["client-cert-auth", "trusted-ca-file"],
+    other: ["client-crl-file", "client-cert-allowed-hostname"],
+    prefix: "",
+  },
+  peer: {
+    asking: ["peer-client-cert-auth", "peer-trusted-ca-file"],
+    other: ["peer-crl-file", "peer-cert-allowed-cn", "peer-cert-allowed-hostname"],
+    prefix: "peer-",
+  },
+} as const;
+
+/** etcd shows only its command line. Returns why each of its flags has no effect. */
+function unenforcedIn(view: View, side: "client" | "peer", advertised: readonly string[]): string[] {
+  const isSet = (name: string): boolean => !["", "false", undefined].includes(flagOf(view, name));
+  const { asking, other, prefix } = restrictions[side];
+  const urls = flagOf(view, `listen-${side}-urls`)?.split(",") ?? advertised;
+  const plain = urls.filter((url) => url.startsWith("http://"));
+  const explain = (names: readonly string[], why: string): string[] =>
+    names.filter(isSet).map((name) => `--${name}: ${why}`);
+  if (plain.length === urls.length) return explain([...asking, ...other], `${plain.join(", ")} has no TLS`);
+  if (isSet(`${prefix}auto-tls`) && !isSet(`${prefix}cert-file`))
+    return explain([...asking, ...other], `--${prefix}auto-tls accepts everyone`);
+  if (!asking.some(isSet)) return explain(other, "the member asks for no certificate");
+  // A port for programs on the same machine is common.
+  const open = plain.filter((url) => !/^http:\/\/(127\.|localhost:|\[::1\])/.test(url));
+  return open.length === 0 ? [] : explain(asking, `${open.join(", ")} needs no certificate`);
+}
+
+function enforcementFindings({ label, view, clientUrls, peerUrls }: Patient): Finding[] {
+  if (view === undefined) return [];
+  const told = (view.metrics?.samples("quorate_tls_flag_not_enforced") ?? []).map(
+    ({ labels }) => labels["message"] ?? "",
+  );
+  const evidence =
+    told.length > 0 ? told : [...unenforcedIn(view, "client", clientUrls), ...unenforcedIn(view, "peer", peerUrls)];
+  if (evidence.length === 0) return [];
+  const steps = [
+    {
+      text: "Use only https:// URLs on that side, with a certificate and a trusted authority, and restart it.",
+      on: label,
+    },
+  ];
+  return [
+    warning("tls-not-enforced", label, {
+      title: `TLS flags of ${label} enforce nothing, so everyone can connect`,
+      evidence,
+      steps,
+    }),
+  ];
+}
+
+export function setupFindings(c: Case): Finding[] {
+  return [...versionFindings(c), ...certificateFindings(c), ...c.look.members.flatMap(enforcementFindings)];
+}

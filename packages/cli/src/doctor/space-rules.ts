@@ -1,0 +1,211 @@
+/** Finds alarms, full or wasteful databases, and slow disks. */
+import { type Case, flagOf } from "./case.ts";
+import { counted, critical, type Finding, sizeText, type Step, warning } from "./finding.ts";
+import type { Patient } from "./look.ts";
+import { type Buckets, countOf, quantileOf } from "./metrics.ts";
+
+const fullPart = 0.8;
+const freeBytesMin = 8 * 1024 * 1024;
+const freePart = 0.5;
+/** A store with this many revisions, or whose history takes this part of the quota, needs a compaction. */
+const historyRevisionsMin = 100_000;
+const historyPart = 0.25;
+
+/** Each is the part of all syncs that may take longer than the seconds, once there are enough of them. */
+const syncLimits = [
+  { quantile: 0.5, seconds: 0.032, countMin: 10 },
+  { quantile: 0.99, seconds: 0.512, countMin: 200 },
+] as const;
+
+export const isWasteful = (bytes: number, usedBytes: number): boolean =>
+  usedBytes > 0 && bytes - usedBytes >= Math.max(freeBytesMin, bytes * freePart);
+
+/** etcd tells its quota in the status only since 3.6. */
+export function quotaOf({ view }: Patient): number | undefined {
+  const quota = view?.metrics?.value("etcd_server_quota_backend_bytes") ?? Number(view?.status?.dbSizeQuota ?? 0);
+  return quota > 0 ? quota : undefined;
+}
+
+/** Returns the active alarms as `NOSPACE` or `CORRUPT`, each with the member that it names. */
+export function alarmsIn({
+  look,
+}: Pick<Case, "look">): { readonly type: string; readonly member: Patient | undefined }[] {
+  const texts = new Set(
+    look.own.flatMap(({ status }) => status?.errors.map((text) => text.replaceAll(/\s+/g, " ").trim()) ?? []),
+  );
+  return [...texts].flatMap((text) => {
+    const [type, id] = [/alarm: ?(\w+)/.exec(text)?.[1], /memberID: ?(\d+)/.exec(text)?.[1]];
+    return type === undefined ? [] : [{ type, member: look.members.find((member) => String(member.id) === id) }];
+  });
+}
+
+/** The leader comes last, because etcd does not serve while it defragments. */
+const defragmentations = (c: Case, members: readonly Patient[]): Step[] =>
+  members
+    .toSorted((a, b) => Number(a.id === c.look.status.leader) - Number(b.id === c.look.status.leader))
+    .flatMap(({ label, view }) =>
+      view === undefined
+        ? []
+        : [
+            {
+              text: `Give the free space of ${label} back.`,
+              command: c.ctlAt(view.endpoint.text, "defrag", "--command-timeout=10m"),
+            },
+          ],
+    );
+
+function compaction(c: Case): Step[] {
+  const view = c.look.own.find(({ canRead }) => canRead) ?? c.look.own[0];
+  const revision = view?.status?.header?.revision ?? 0;
+  if (view === undefined || view.metrics?.value("etcd_debugging_mvcc_compact_revision") === revision) return [];
+  return [
+    {
+      text: "Save a backup, because the next step drops old values.",
+      command: c.ctlAt(view.endpoint.text, "snapshot", "save", `backup-${revision}.db`),
+    },
+    {
+      text: "Drop the history.",
+      command: c.ctl(["compaction", "--physical", "--command-timeout=10m", String(revision)]),
+    },
+  ];
+}
+
+const autoCompaction: Step = {
+  text: "Start all members with --auto-compaction-retention=24h, unless a client such as Kubernetes compacts.",
+};
+
+function quotaFindings(c: Case): Finding[] {
+  const { members } = c.look;
+  const full = members.filter(
+    (member) => (member.view?.status?.dbSize ?? 0) >= fullPart * (quotaOf(member) ?? Number.POSITIVE_INFINITY),
+  );
+  const hasAlarm = alarmsIn(c).some(({ type }) => type === "NOSPACE");
+  if (full.length === 0 && !hasAlarm) return [];
+  const evidence = members.flatMap((member) => {
+    const { dbSize, dbSizeInUse = 0 } = member.view?.status ?? {};
+    const quota = quotaOf(member);
+    return dbSize === undefined
+      ? []
+      : [
+          `${member.label}: ${sizeText(dbSize)}${quota === undefined ? "" : ` of ${sizeText(quota)}`}, ${sizeText(dbSizeInUse)} in use`,
+        ];
+  });
+  const shrink = full.length === 0 ? [] : [...compaction(c), ...defragmentations(c, members)];
+  const raise = {
+    text: "Delete keys, or restart the members one by one with a higher --quota-backend-bytes.",
+    onlyIf: "the database is still nearly full",
+  };
+  if (!hasAlarm)
+    return [
+      warning("quota-nearly-full", "", {
+        title: "the database is nearly full; at its quota, writes fail",
+        evidence,
+        steps: [...shrink, raise],
+      }),
+    ];
+  const disarm = { text: "Clear the alarm.", command: c.ctl(["alarm", "disarm"]) };
+  // The command clears all alarms.
+  const last = alarmsIn(c).some(({ type }) => type === "CORRUPT")
+    ? { ...disarm, onlyIf: "the CORRUPT alarm is dealt with" }
+    : disarm;
+  return [
+    critical("alarm-nospace", "", {
+      title: "the NOSPACE alarm is active, so writes fail",
+      evidence,
+      steps: [...shrink, raise, last],
+    }),
+  ];
+}
+
+function corruptFindings(c: Case): Finding[] {
+  const alarms = alarmsIn(c).filter(({ type }) => type === "CORRUPT");
+  if (alarms.length === 0) return [];
+  const evidence = alarms.map(({ member }) => `the alarm names ${member?.label ?? "no present member"}`);
+  const steps = [
+    { text: "Follow the steps of the finding data-differs.", onlyIf: "doctor reports it too" },
+    {
+      text: "Clear the alarm.",
+      command: c.ctl(["alarm", "disarm"]),
+      onlyIf: "all members answer, and their data is equal",
+    },
+  ];
+  return [critical("alarm-corrupt", "", { title: "the CORRUPT alarm is active, so writes fail", evidence, steps })];
+}
+
+function historyFindings(c: Case): Finding[] {
+  const member = c.look.members.find(({ view }) => view?.metrics !== undefined && view.status !== undefined);
+  const { status, metrics } = member?.view ?? {};
+  const [compacted, keys] = ["compact_revision", "keys_total"].map((name) =>
+    metrics?.value(`etcd_debugging_mvcc_${name}`),
+  );
+  if (member?.view === undefined || status === undefined || compacted === undefined || keys === undefined) return [];
+  const revision = status.header?.revision ?? 0;
+  const isPlanned = !["0", "", undefined].includes(flagOf(member.view, "auto-compaction-retention"));
+  const isLarge =
+    revision >= historyRevisionsMin ||
+    status.dbSizeInUse >= historyPart * (quotaOf(member) ?? Number.POSITIVE_INFINITY);
+  if (compacted > 0 || isPlanned || !isLarge || revision < 3 * keys) return [];
+  const evidence = [`${counted(revision, "revision")} of ${counted(keys, "key")} take ${sizeText(status.dbSizeInUse)}`];
+  const steps = [...compaction(c), ...defragmentations(c, c.look.members), autoCompaction];
+  return [
+    warning("no-compaction", "", {
+      title: "the history was never compacted, so the database grows until it is full",
+      evidence,
+      steps,
+    }),
+  ];
+}
+
+function slowSyncs(buckets: Buckets): string | undefined {
+  for (const { quantile, seconds, countMin } of syncLimits) {
+    const above = quantileOf(buckets, quantile)?.above ?? 0;
+    if (countOf(buckets) >= countMin && above >= seconds) {
+      return `${Math.round(100 - 100 * quantile)} % of ${counted(countOf(buckets), "sync")} of its log took more than ${above * 1000} ms`;
+    }
+  }
+  return undefined;
+}
+
+function diskFindings(c: Case, member: Patient): Finding[] {
+  const { label, view } = member;
+  const name = "etcd_disk_wal_fsync_duration_seconds";
+  const recent = view?.metrics?.buckets(name, c.before(member)?.view?.metrics) ?? [];
+  const evidence = slowSyncs(countOf(recent) >= syncLimits[0].countMin ? recent : (view?.metrics?.buckets(name) ?? []));
+  if (evidence === undefined) return [];
+  const steps = [
+    { text: "Give its log a disk of its own with --wal-dir, best an SSD, or stop what else writes there.", on: label },
+  ];
+  return [
+    warning("slow-disk", label, {
+      title: `the disk of ${label} is slow, which delays writes and can cost the leadership`,
+      evidence: [evidence],
+      steps,
+    }),
+  ];
+}
+
+export function spaceFindings(c: Case): Finding[] {
+  const { members } = c.look;
+  const quota = quotaFindings(c);
+  const wasteful = members.filter(({ view }) => isWasteful(view?.status?.dbSize ?? 0, view?.status?.dbSizeInUse ?? 0));
+  const evidence = wasteful.map(
+    ({ label, view }) =>
+      `${label}: ${sizeText(view?.status?.dbSizeInUse ?? 0)} of ${sizeText(view?.status?.dbSize ?? 0)} in use`,
+  );
+  const free = warning("free-space", "", {
+    title: "most of the database file is free space",
+    evidence,
+    steps: defragmentations(c, wasteful),
+  });
+  // The steps for the quota include those of the other two.
+  const history = historyFindings(c).map((finding) =>
+    quota.length > 0 ? { ...finding, steps: [autoCompaction] } : finding,
+  );
+  return [
+    ...corruptFindings(c),
+    ...quota,
+    ...history,
+    ...(wasteful.length > 0 && quota.length === 0 ? [free] : []),
+    ...members.flatMap((member) => diskFindings(c, member)),
+  ];
+}

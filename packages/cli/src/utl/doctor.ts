@@ -1,0 +1,58 @@
+/** Runs `doctor`. */
+import { resolve } from "node:path";
+import { silentLogger, strayCharacters } from "@quorate/base";
+import { hashOfFile, inspectDirectory, type OfflinePorts } from "@quorate/member";
+import { NodeClock } from "@quorate/platform";
+import { type Directory, directoryReport, type Hashes, isWhole } from "../doctor/directory-rules.ts";
+import { reportPrinter } from "../doctor/print.ts";
+import { CommandError, Exit } from "../io.ts";
+import type { UtlContext } from "./context.ts";
+
+/** People also name the folder `member`, or a part of it. */
+function dataDirOf({ disk }: UtlContext, given: string): string {
+  const path = resolve(given);
+  const above = path.replace(/[/\\]member([/\\](wal|snap|snap[/\\]db))?$/, "");
+  const isDirectory = (dir: string): boolean => disk.info(dir)?.kind === "directory";
+  try {
+    if (above !== path && !(isDirectory(path) && isDirectory(`${path}/member`))) return above;
+    if (isDirectory(path)) return path;
+  } catch {
+    return path; // The inspection names the cause.
+  }
+  const stray = strayCharacters(given);
+  const advice =
+    disk.info(path) === undefined
+      ? stray && `The name has ${stray}.`
+      : "For a backup, run `quorateutl snapshot status FILE`.";
+  throw new CommandError(Exit.badArgs, `${given} is not a directory`, advice);
+}
+
+async function hashesOf(directories: readonly Directory[], ports: OfflinePorts): Promise<Hashes> {
+  const whole = directories.filter(isWhole).filter(({ database }) => database.revision > 0);
+  const hashes = new Map<Directory, { hash: number; compactRevision: number }>();
+  const revision = Math.min(...whole.map(({ database }) => database.revision));
+  for (const one of whole.length > 1 ? whole : []) {
+    const hash = await hashOfFile(`${one.path}/member/snap/db`, revision, ports);
+    if (typeof hash === "object") hashes.set(one, hash);
+  }
+  return hashes;
+}
+
+export async function runDoctor(c: UtlContext): Promise<number> {
+  const print = reportPrinter(c.io, c.options.string("write-out"));
+  const walDir = c.options.string("wal-dir");
+  if (c.args.length === 0)
+    throw new CommandError(
+      Exit.badArgs,
+      "doctor needs a data directory",
+      "For a running cluster, use `quoratectl doctor`.",
+    );
+  if (walDir !== "" && c.args.length > 1)
+    throw new CommandError(Exit.badArgs, "--wal-dir belongs to one data directory, but several are given");
+  const ports = { disk: c.disk, clock: new NodeClock(), logger: silentLogger, lockWaitMs: 1 };
+  const directories: Directory[] = [];
+  for (const path of new Set(c.args.map((given) => dataDirOf(c, given)))) {
+    directories.push({ path, ...(await inspectDirectory(path, walDir || `${path}/member/wal`, ports)) });
+  }
+  return print(directoryReport(directories, await hashesOf(directories, ports)));
+}

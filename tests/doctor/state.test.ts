@@ -1,0 +1,270 @@
+/** Doctor finds wrong addresses, other clusters, different data, full databases, and weak settings. */
+import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Certificates } from "@quorate/platform/testing";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { clientOfTest, programs, scopeOfTest } from "../library/support.ts";
+import {
+  freePort,
+  pause,
+  realBinary,
+  runProgram,
+  ServerCluster,
+  type ServerMember,
+  waitFor,
+} from "../support/index.ts";
+import { doctor, doctorOfDirectories, expectHealthy, follow, kinds, startCluster, type Trio } from "./support.ts";
+
+const long = { timeout: 150_000 };
+const large = "v".repeat(200_000);
+
+async function restart(member: ServerMember, ...flags: string[]): Promise<void> {
+  await member.stop();
+  member.flags = [...member.flags, ...flags];
+  member.start();
+  await member.ready();
+}
+
+function delaySyncs({ process: { pid } }: ServerMember, ms: number): void {
+  const args = [
+    "-f",
+    "-q",
+    "-o",
+    "/dev/null",
+    "-e",
+    "trace=fdatasync",
+    "-e",
+    `inject=fdatasync:delay_exit=${ms * 1000}`,
+    "-p",
+    String(pid),
+  ];
+  scopeOfTest().spawn({ name: "strace", command: "strace", args });
+}
+
+/** Most systems let only root attach to a process that is not its child. */
+const mayAttach = process.getuid?.() === 0;
+const canTrace = await runProgram("strace", ["-o", "/dev/null", "true"]).then(
+  ({ code }) => code === 0 && mayAttach,
+  () => false,
+);
+
+test("no endpoint answers", async () => {
+  const report = await doctor([`127.0.0.1:${await freePort()}`]);
+  expect(report.findings).toMatchObject([{ code: "no-answer", evidence: [expect.stringContaining("ECONNREFUSED")] }]);
+});
+
+test.skipIf(!programs.includes("etcd-3.5"))("members of different versions", long, async () => {
+  const { cluster, trio } = await startCluster({ program: "etcd-3.6", members: ["etcd-3.5", "etcd-3.6", "etcd-3.6"] });
+  expect((await doctor(cluster.endpoints)).findings).toMatchObject([
+    {
+      code: "different-versions",
+      evidence: [expect.stringMatching(/^m2, m3: etcd 3.6/), expect.stringMatching(/^m1: etcd 3.5/)],
+    },
+  ]);
+  trio[0].program = "etcd-3.6";
+  await restart(trio[0]);
+  await expectHealthy(cluster.endpoints);
+});
+
+describe.each(kinds)("%s", (program) => {
+  test("endpoints of different clusters, also with equal IDs, and an endpoint of none", long, async () => {
+    const [own, other] = await Promise.all([
+      startCluster({ program, members: 1 }),
+      startCluster({ program, members: 1 }),
+    ]);
+    const both = [...own.cluster.endpoints, ...other.cluster.endpoints];
+    const different = await doctor(both);
+    expect(different.names).toEqual(["different-clusters"]);
+    await follow(different.find("different-clusters"), own.cluster);
+
+    const [original, twin] = [own.trio[0], other.trio[0]];
+    await twin.kill();
+    expect((await doctor(both)).names).toEqual([`endpoint-unreachable ${twin.clientUrl}`]);
+    rmSync(twin.dataDir, { recursive: true });
+    twin.flags.push(`--initial-advertise-peer-urls=${original.peerUrl}`, `--initial-cluster=m1=${original.peerUrl}`);
+    twin.start();
+    await twin.ready();
+    expect((await doctor(both)).names).toEqual(["split-cluster"]);
+    await expectHealthy([original.clientUrl, original.clientUrl.replace("127.0.0.1", "localhost")]);
+  });
+
+  test("an advertised client URL that leads nowhere", long, async () => {
+    const { cluster, trio } = await startCluster({ program });
+    await restart(trio[1], `--advertise-client-urls=http://127.0.0.1:${await freePort()}`);
+    for (const endpoints of [cluster.endpoints, [trio[0].clientUrl]])
+      expect((await doctor(endpoints)).names).toEqual(["client-url-unreachable m2"]);
+    await restart(trio[1], `--advertise-client-urls=${trio[1].clientUrl}`);
+    await expectHealthy(cluster.endpoints);
+  });
+
+  test("a member that does not listen at its peer URL", long, async () => {
+    const { cluster, trio } = await startCluster({ program });
+    await trio[2].stop();
+    trio[2].flags.push(`--listen-peer-urls=http://127.0.0.1:${await freePort()}`);
+    trio[2].start();
+    const report = await doctor(cluster.endpoints);
+    expect(JSON.stringify(report.findings.filter(({ subject }) => subject === "m3"))).toContain(
+      `${trio[2].peerUrl}: connect ECONNREFUSED`,
+    );
+  });
+
+  test("a member with different data", long, async () => {
+    const { cluster, trio, etcd } = await startCluster({ program });
+    await etcd.keyspace("").put("a", "the right value");
+    await pause(300);
+    await trio[1].stop();
+    // Quorate would notice a changed page, so the value is changed in a file that etcd has written last.
+    const path = join(trio[1].dataDir, "member/snap/db");
+    if (program === "quorate")
+      await waitFor(
+        "a copy without checksums",
+        async () =>
+          (await runProgram(realBinary("etcdutl-3.6") ?? "", ["defrag", "--data-dir", trio[1].dataDir])).code === 0,
+      );
+    writeFileSync(path, readFileSync(path, "latin1").replaceAll("the right value", "the wrong value"), "latin1");
+    trio[1].start();
+    await trio[1].ready();
+    const report = await doctor(cluster.endpoints);
+    expect(report.names).toEqual(["data-differs m2"]);
+    await cluster.stop();
+    expect((await doctorOfDirectories(...trio.map(({ dataDir }) => dataDir))).names).toEqual(["data-differs"]);
+    cluster.startAll();
+    await cluster.ready();
+    await follow(report.find("data-differs"), cluster);
+    await expectHealthy(cluster.endpoints);
+    expect((await clientOfTest({ endpoints: trio[1].clientUrl }).keyspace("").get("a"))?.value).toBe("the right value");
+  });
+
+  test("a database without compaction, then nearly full, and then with its alarm", long, async () => {
+    const { cluster, trio, etcd } = await startCluster({
+      program,
+      members: 1,
+      flags: ["--quota-backend-bytes=20000000"],
+    });
+    const keys = etcd.keyspace("");
+    const fillTo = async (bytes: number): Promise<void> => {
+      while ((await etcd.client.status()).dbSize < bytes) await keys.put("a", large).then(() => pause(25));
+    };
+    for (const [bytes, code] of [
+      [8e6, "no-compaction"],
+      [16.5e6, "quota-nearly-full"],
+      [30e6, "alarm-nospace"],
+    ] as const) {
+      await fillTo(bytes).catch((error: unknown) => expect(error).toMatchObject({ code: "noSpace" }));
+      await pause(300);
+      if (code === "alarm-nospace") {
+        await trio[0].stop();
+        expect((await doctorOfDirectories(trio[0].dataDir)).findings).toMatchObject([{ code }]);
+        trio[0].start();
+      }
+      const report = await doctor(cluster.endpoints);
+      expect(report.names).toEqual([code]);
+      await follow(report.find(code), cluster);
+      await expectHealthy(cluster.endpoints);
+    }
+    expect((await keys.get("a"))?.value).toBe(large);
+  });
+
+  test("much free space", long, async () => {
+    const { cluster, trio, etcd } = await startCluster({ program, members: 1 });
+    for (let at = 0; at < 100; at++) await etcd.keyspace("").put("a", large);
+    await etcd.client.compact({ revision: 101, physical: true });
+    await waitFor(
+      "the free pages",
+      async () => (await etcd.keyspace("").put("b", "")) && (await etcd.client.status()).dbSizeInUse < 2e6,
+      { intervalMs: 200 },
+    );
+    await trio[0].stop();
+    const copy = join(scopeOfTest().dir(), "it's a copy");
+    cpSync(trio[0].dataDir, copy, { recursive: true });
+    await follow((await doctorOfDirectories(copy)).find("free-space"), cluster);
+    expect((await doctorOfDirectories(copy)).names).toEqual([]);
+    trio[0].start();
+    const report = await doctor(cluster.endpoints);
+    expect(report.names).toEqual(["free-space"]);
+    await follow(report.find("free-space"), cluster);
+    await expectHealthy(cluster.endpoints);
+  });
+
+  test("a CORRUPT alarm", long, async () => {
+    const { cluster, etcd } = await startCluster({ program, members: 1 });
+    await etcd.client.alarm({ action: 1, alarm: 2, memberId: (await etcd.client.status()).leader });
+    const report = await doctor(cluster.endpoints);
+    expect(report.findings).toMatchObject([{ code: "alarm-corrupt", evidence: ["the alarm names m1"] }]);
+    await follow(report.find("alarm-corrupt"), cluster, "all members answer, and their data is equal");
+    await expectHealthy(cluster.endpoints);
+  });
+
+  test.skipIf(!canTrace)("a slow disk", long, async () => {
+    const {
+      cluster: { endpoints },
+      trio,
+    } = await startCluster({ program, members: 1 });
+    delaySyncs(trio[0], 70);
+    const keys = clientOfTest({ endpoints }).keyspace("");
+    await waitFor("a slow write", async () => {
+      const startedMs = performance.now();
+      return (await keys.put("a", "")) && performance.now() - startedMs > 70;
+    });
+    for (let at = 0; at < 60; at++) await keys.put("a", "");
+    expect((await doctor(endpoints)).names).toEqual(["slow-disk m1"]);
+  });
+
+  test("a certificate that ends soon, one that has ended, and TLS flags without effect", long, async () => {
+    const files = new Certificates();
+    onTestFinished(() => files.remove());
+    files.authority("ca", 400);
+    for (const [name, days] of [
+      ["own", 5],
+      ["good", 300],
+      ["over", -1],
+    ] as const)
+      files.certificate(name, { days });
+    const cluster = await ServerCluster.create(scopeOfTest(), { program, members: 1 });
+    const [member] = cluster.members as Trio;
+    const url = member.clientUrl.replace("http:", "https:");
+    const tls = [
+      `--cert-file=${files.path("own.pem")}`,
+      `--key-file=${files.path("own.key")}`,
+      `--trusted-ca-file=${files.path("ca.pem")}`,
+      "--client-cert-auth",
+    ];
+    const plain = [...member.flags, ...tls];
+    member.flags = [...plain, `--listen-client-urls=${url}`, `--advertise-client-urls=${url}`];
+    member.start();
+    const flags = [
+      `--cacert=${files.path("ca.pem")}`,
+      `--cert=${files.path("good.pem")}`,
+      `--key=${files.path("good.key")}`,
+    ];
+    const use = (name: string): void =>
+      ["pem", "key"].forEach((type) => files.replace(`own.${type}`, `${name}.${type}`));
+    expect((await doctor([url], ...flags)).names).toEqual(["certificate-expiring m1"]);
+    use("over");
+    expect((await doctor([url], ...flags)).names).toEqual(["no-answer", `certificate-expired ${url}`]);
+    use("good");
+    await expectHealthy([url], ...flags);
+    member.flags = plain;
+    await restart(member);
+    expect((await doctor(cluster.endpoints)).findings).toMatchObject([
+      { code: "tls-not-enforced", evidence: [expect.stringContaining("--client-cert-auth"), expect.anything()] },
+    ]);
+  });
+
+  test.skipIf(!canTrace)("a lagging member", long, async () => {
+    const { cluster } = await startCluster({ program });
+    const leader = await cluster.leader();
+    const slow = cluster.members.find((member) => member !== leader) as ServerMember;
+    delaySyncs(slow, 3000);
+    await pause(1000);
+    const keys = clientOfTest({ endpoints: leader.clientUrl }).keyspace("");
+    let isLoaded = true;
+    const load = (async () => {
+      while (isLoaded) await keys.put("a", "v".repeat(20_000)).catch(() => pause(10));
+    })();
+    await pause(5000);
+    const report = await doctor(cluster.endpoints).finally(() => (isLoaded = false));
+    await load;
+    expect(report.names, JSON.stringify(report)).toContain(`member-lagging ${slow.name}`);
+  });
+});
