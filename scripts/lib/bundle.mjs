@@ -31,6 +31,26 @@ const nodeRequire = {
   },
 };
 
+/**
+ * Returns a plugin that bundles the page of the console for browsers, in place of the import of `console-page.js`.
+ *
+ * @param {string[]} inputs gets the source files of the page.
+ */
+const consolePage = (inputs) => ({
+  name: "console-page",
+  setup(build) {
+    build.onResolve({ filter: /\/console-page\.js$/ }, () => ({ path: "console-page", namespace: "console-page" }));
+    build.onLoad({ filter: /./, namespace: "console-page" }, async () => {
+      const options = { platform: "browser", target: "es2022", minify: true, sourcemap: false, metafile: true };
+      const entryPoints = ["packages/cli/page/main.tsx"];
+      const { outputFiles, metafile } = await esbuild({ ...common, ...options, entryPoints, outdir: "page" });
+      inputs.push(...Object.keys(metafile.inputs));
+      const textOf = (type) => JSON.stringify(outputFiles.find(({ path }) => path.endsWith(type))?.text);
+      return { contents: `export const script = ${textOf(".js")}, style = ${textOf(".css")};` };
+    });
+  },
+});
+
 const common = {
   absWorkingDir: root,
   bundle: true,
@@ -81,6 +101,7 @@ export async function bundle(entry, outfile, plugins = []) {
  * its start. Rejects with esbuild's error if the sources are invalid.
  */
 export async function bundleCommands(entries, outdir, plugins = [], keepOldMs = oldChunkMs) {
+  const pageInputs = [];
   const { outputFiles, metafile } = await esbuild({
     ...common,
     entryPoints: entries,
@@ -90,14 +111,14 @@ export async function bundleCommands(entries, outdir, plugins = [], keepOldMs = 
     chunkNames: "chunks/[name]-[hash]",
     outExtension: { ".js": ".mjs" },
     external: wsAddons,
-    plugins: [nodeRequire, ...plugins],
+    plugins: [nodeRequire, consolePage(pageInputs), ...plugins],
   });
   // Write chunks first, so that a new command finds all its chunks.
   const isEntry = (file) => dirname(file.path) === outdir;
   const ordered = [...outputFiles].sort((a, b) => Number(isEntry(a)) - Number(isEntry(b)));
   const changed = new Set(ordered.filter(replace).map((file) => file.path));
   dropOldChunks(join(outdir, "chunks"), new Set(outputFiles.map((file) => file.path)), keepOldMs);
-  const contents = Buffer.from(licensesOf(Object.keys(metafile.inputs)));
+  const contents = Buffer.from(licensesOf([...Object.keys(metafile.inputs), ...pageInputs]));
   replace({ path: join(outdir, "THIRD-PARTY-LICENSES.txt"), contents });
   return Object.keys(entries).map((name) => {
     const loaded = loadedAtStart(metafile.outputs, join(outdir, `${name}.mjs`));

@@ -8,24 +8,25 @@ import { CommandError, Exit } from "../io.ts";
 import { systemText } from "../node-io.ts";
 import { type Option, Options, parseOptions, UsageError } from "../pflag.ts";
 import { DevMembers, launcher } from "./members.ts";
-import { clientUrl, type DevMember, type DevPlan, makePlan, parsePlan } from "./plan.ts";
+import { clientUrl, type DevMember, type DevPlan, endpointsOf, makePlan, parsePlan } from "./plan.ts";
 import { Screen } from "./screen.ts";
 import { statusOf } from "./status.ts";
 import { adviceText, stoppedText, type MemberState, statusLine, statusTable } from "./view.ts";
 
 const options: readonly Option[] = [
   { name: "data-dir", kind: "string", fallback: ".quorate-dev", help: "Directory for data, logs and ports" },
+  { name: "allow-changes", kind: "bool", fallback: "false", help: "Let the console change the cluster" },
   { name: "members", kind: "string", fallback: "3", help: "Number of members for a command" },
   { name: "help", letter: "h", kind: "bool", fallback: "false", help: "Print this help" },
 ];
 
 const help = `Starts a test cluster of three members on this machine and shows their state.
 
-  quorate dev [--data-dir DIRECTORY]     (default: .quorate-dev)
+  quorate dev [--data-dir DIRECTORY] [--allow-changes]     (default: .quorate-dev)
   quorate dev [--members N] -- COMMAND [ARGUMENTS]
 
 Clients connect to the ports 2379, 22379 and 32379, or to the next free ones. The directory keeps data and
-ports, so the next start with it continues the same cluster.
+ports, so the next start with it continues the same cluster. Its console is read-only without --allow-changes.
 
 With a command, the cluster is fresh, lives in memory, and has free ports. The command finds them in
 ETCDCTL_ENDPOINTS, and its exit code is that of quorate dev.
@@ -105,7 +106,7 @@ class DevCluster {
     this.#states = plan.members.map(({ name }) => ({ name, pid: undefined, status: undefined, ended: undefined }));
   }
 
-  async run(isNew: boolean): Promise<void> {
+  async run(isNew: boolean, allowsChanges: boolean): Promise<void> {
     const stopping = new Promise<void>((done) => {
       this.#stop = () => {
         this.#stopped = true;
@@ -118,11 +119,13 @@ class DevCluster {
     this.#listenToKeys();
     this.#screen.say(`${isNew ? "Starting a new cluster" : "Continuing the cluster"} in ${this.#folder}\n\n`);
     for (const member of this.#plan.members) this.#members.start(member);
+    const page = await (await import("../console/main.ts")).startOwnConsole(endpointsOf(this.#plan), allowsChanges);
+    this.#screen.say(`The console is at ${page?.url}\n\n`);
     const polling = this.#poll(stopping);
     await stopping;
     await polling;
     this.#screen.say("Stopping…\n");
-    await Promise.all(this.#clients.map((client) => client.close()));
+    await Promise.all([page?.close(), ...this.#clients.map((client) => client.close())]);
     await this.#members.stop(this.#leader);
     this.#screen.say("All members have stopped.\n");
   }
@@ -185,8 +188,10 @@ class DevCluster {
 
 async function withCommand(command: readonly string[], given: Options): Promise<number> {
   if ((command[0] ?? "") === "") throw new UsageError("a command must follow --");
-  if (given.given("data-dir"))
-    throw new UsageError("--data-dir has no effect with a command, whose cluster lives in memory");
+  for (const name of ["data-dir", "allow-changes"]) {
+    if (given.given(name))
+      throw new UsageError(`--${name} has no effect with a command, whose cluster lives in memory`);
+  }
   const members = given.string("members").trim();
   if (!/^[1-9]$/.test(members)) throw new UsageError("--members must be from 1 to 9");
   return await (await import("./with-command.ts")).runWithCluster(command, Number(members));
@@ -209,7 +214,7 @@ export async function runDev(args: readonly string[]): Promise<number> {
     const folder = resolve(given.string("data-dir"));
     const { plan, isNew } = await loadPlan(folder);
     await checkPorts(plan, folder);
-    await new DevCluster(plan, folder).run(isNew);
+    await new DevCluster(plan, folder).run(isNew, given.bool("allow-changes"));
     return Exit.success;
   } catch (error) {
     if (!(error instanceof UsageError) && !(error instanceof CommandError)) throw error;

@@ -1,0 +1,88 @@
+/** Every change passes this dialog: it shows the effects and the equal command first. */
+import { createContext, type Context, type JSX } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { Change } from "../src/console/messages.ts";
+import { Command, Loaded, Steps } from "./parts.tsx";
+import { ask, usePolled } from "./server.ts";
+
+export interface Wish {
+  readonly change: Change;
+  readonly onDone?: (() => void) | undefined;
+}
+
+/** Opens the dialog. */
+export const Propose: Context<(change: Change, onDone?: () => void) => void> = createContext(
+  (_change: Change, _onDone?: () => void): void => undefined,
+);
+
+export function Confirm({
+  wish,
+  allowsChanges,
+  onClose,
+}: {
+  wish: Wish;
+  allowsChanges: boolean;
+  onClose: () => void;
+}): JSX.Element {
+  const { change, onDone } = wish;
+  const dialog = useRef<HTMLDialogElement>(null);
+  const preview = usePolled("preview", { change });
+  const [run, setRun] = useState<"waiting" | "running" | Error>("waiting");
+  useEffect(() => dialog.current?.showModal(), []);
+  const apply = (): void => {
+    setRun("running");
+    ask("change", { change, basis: preview.value?.basis ?? "" }).then(
+      () => {
+        onDone?.();
+        dialog.current?.close();
+      },
+      (error: unknown) => setRun(error as Error),
+    );
+  };
+  return (
+    <dialog
+      ref={dialog}
+      onClose={onClose}
+      onCancel={(event) => run === "running" && event.preventDefault()}
+      aria-labelledby="confirm-title"
+    >
+      <h2 id="confirm-title">
+        {preview.value?.title ?? (preview.error === undefined ? "Checking the change" : "This change is not possible")}
+      </h2>
+      <Loaded from={preview}>
+        {({ effects, steps, command }) => (
+          <>
+            {steps !== undefined && <Steps steps={steps} />}
+            {effects.map((effect) => (
+              <p>{effect}</p>
+            ))}
+            <Command text={command} />
+          </>
+        )}
+      </Loaded>
+      {run instanceof Error && (
+        <p class="problem" role="alert">
+          {run.message}
+        </p>
+      )}
+      <footer class="row">
+        {!allowsChanges && (
+          <span class="quiet">This console is read-only. Run the command, or start it with --allow-changes.</span>
+        )}
+        <button type="button" autofocus disabled={run === "running"} onClick={() => dialog.current?.close()}>
+          Close
+        </button>
+        {allowsChanges && (
+          <button
+            type="button"
+            class="primary"
+            disabled={preview.value === undefined || run !== "waiting"}
+            onClick={apply}
+          >
+            {run === "running" ? "Working…" : "Apply"}
+          </button>
+        )}
+      </footer>
+    </dialog>
+  );
+}

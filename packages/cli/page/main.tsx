@@ -1,0 +1,102 @@
+/** The page of `quorate console`. Everything from the cluster is rendered as text, never as markup. */
+import "uplot/dist/uPlot.min.css";
+import "./style.css";
+import { type JSX, render } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { Confirm, Propose, type Wish } from "./confirm.tsx";
+import { KeysScreen } from "./keys.tsx";
+import { LeasesScreen } from "./leases.tsx";
+import { MembersScreen } from "./members.tsx";
+import { Findings, QuorumScreen } from "./quorum.tsx";
+import { OfflineError, usePolled } from "./server.ts";
+import { SpaceScreen } from "./space.tsx";
+
+const screens = {
+  quorum: "Quorum",
+  members: "Change members",
+  keys: "Keys",
+  leases: "Locks and leases",
+  space: "Space",
+} as const;
+type Screen = keyof typeof screens;
+
+const screenNow = (): Screen =>
+  Object.hasOwn(screens, location.hash.slice(1)) ? (location.hash.slice(1) as Screen) : "quorum";
+
+function LostConnection({ error, hasOld }: { error: Error; hasOld: boolean }): JSX.Element {
+  return (
+    <section class="verdict bad" role="alert">
+      <span class="mark" aria-hidden="true">
+        ?
+      </span>
+      <div>
+        <h1>
+          {error instanceof OfflineError ? "The connection to the console is lost" : "No member tells its status"}
+        </h1>
+        <p class="lines">{error.message}</p>
+        <p class="quiet">The page keeps trying.{hasOld && " What it shows below is the last known state."}</p>
+      </div>
+    </section>
+  );
+}
+
+function App(): JSX.Element {
+  const [screen, setScreen] = useState(screenNow);
+  const [wish, setWish] = useState<Wish>();
+  useEffect(() => addEventListener("hashchange", () => setScreen(screenNow())), []);
+  // A joint configuration may last less than a second.
+  const [isChanging, setChanging] = useState(false);
+  const { value: state, error } = usePolled("state", {}, isChanging ? 150 : 1000, Number(wish === undefined));
+  useEffect(() => setChanging(state?.operation !== undefined), [state]);
+  const health = usePolled("health", {}, 1600);
+  const content =
+    state &&
+    {
+      quorum: () => <QuorumScreen state={state} health={health} isStale={error !== undefined} />,
+      members: () => <MembersScreen state={state} />,
+      keys: () => <KeysScreen />,
+      leases: () => <LeasesScreen />,
+      space: () => <SpaceScreen health={health} />,
+    }[screen]();
+  return (
+    <Propose.Provider value={(change, onDone) => setWish({ change, onDone })}>
+      <header class="top">
+        <strong class="brand">Quorate</strong>
+        <nav aria-label="Screens">
+          {Object.entries(screens).map(([name, title]) => (
+            <a href={`#${name}`} aria-current={name === screen ? "page" : undefined}>
+              {title}
+            </a>
+          ))}
+        </nav>
+        {state !== undefined && (
+          <span class="quiet">
+            cluster <code>{state.clusterId}</code>{" "}
+            <span class="badge">{state.allowsChanges ? "changes allowed" : "read-only"}</span>
+          </span>
+        )}
+      </header>
+      <main>
+        {error !== undefined && <LostConnection error={error} hasOld={state !== undefined} />}
+        {error === undefined && state === undefined && (
+          <p class="quiet" role="status">
+            Asking the cluster…
+          </p>
+        )}
+        {error === undefined && state?.hasQuorum === false && screen !== "quorum" && (
+          <p class="problem" role="alert">
+            The cluster has no quorum, so it can neither write nor read current data.{" "}
+            <a href="#quorum">See what to do.</a>
+          </p>
+        )}
+        {error !== undefined && state === undefined && <Findings health={health} />}
+        <div class={error === undefined ? "stack" : "stack stale"}>{content}</div>
+      </main>
+      {wish !== undefined && (
+        <Confirm wish={wish} allowsChanges={state?.allowsChanges === true} onClose={() => setWish(undefined)} />
+      )}
+    </Propose.Provider>
+  );
+}
+
+render(<App />, document.body);

@@ -1,0 +1,117 @@
+/** Small parts that several screens use. */
+import type { ComponentChildren, JSX } from "preact";
+import { useState } from "preact/hooks";
+import type { CanLose, StepRow } from "../src/console/messages.ts";
+import { counted } from "../src/doctor/finding.ts";
+import { OfflineError, type Polled } from "./server.ts";
+
+export const canLoseText = ({ members, zones }: CanLose, hasZones = true): string =>
+  `${counted(members, "member")}${hasZones ? `, ${counted(zones, "zone")}` : ""}`;
+
+export function Card({
+  title,
+  actions,
+  children,
+}: {
+  title: string;
+  actions?: ComponentChildren;
+  children: ComponentChildren;
+}): JSX.Element {
+  return (
+    <section class="card" aria-label={title}>
+      <header>
+        <h2>{title}</h2>
+        {actions !== undefined && <div class="row">{actions}</div>}
+      </header>
+      {children}
+    </section>
+  );
+}
+
+export function Problem({ error }: { error: Error | undefined }): JSX.Element | null {
+  // The top of the page tells that it is offline.
+  if (error === undefined || error instanceof OfflineError) return null;
+  return (
+    <p class="problem" role="alert">
+      {error.message}
+    </p>
+  );
+}
+
+/** Shows an answer, its error, or that it is awaited. */
+export function Loaded<Value>({
+  from,
+  children,
+}: {
+  from: Polled<Value>;
+  children: (value: Value) => ComponentChildren;
+}): JSX.Element {
+  const { value, error } = from;
+  return (
+    <>
+      <Problem error={error} />
+      {value === undefined
+        ? error === undefined && (
+            <p class="quiet" role="status">
+              Loading…
+            </p>
+          )
+        : children(value)}
+    </>
+  );
+}
+
+/** A long command scrolls, and is copied whole. */
+export function Command({ text }: { text: string }): JSX.Element {
+  const [copied, setCopied] = useState<string>();
+  const copy = (): void =>
+    void navigator.clipboard.writeText(text).then(
+      () => setCopied(text),
+      () => undefined,
+    );
+  return (
+    <div class="command">
+      <code tabIndex={0}>{text}</code>
+      <button type="button" onClick={copy}>
+        {copied === text ? "Copied" : "Copy"}
+      </button>
+    </div>
+  );
+}
+
+export function Table({ columns, children }: { columns: readonly string[]; children: ComponentChildren }): JSX.Element {
+  return (
+    <div class="scrolling">
+      <table>
+        <thead>
+          <tr>{columns.map((name) => (name === "" ? <td /> : <th scope="col">{name}</th>))}</tr>
+        </thead>
+        <tbody>{children}</tbody>
+      </table>
+    </div>
+  );
+}
+
+/** @param done undefined for a plan that has not begun. */
+export function Steps({ steps, done }: { steps: readonly StepRow[]; done?: number }): JSX.Element {
+  const stateOf = (at: number): string =>
+    done === undefined ? "" : at < done ? "✓ done" : at === done ? "▶ now" : "later";
+  return (
+    <Table columns={[...(done === undefined ? [] : ["State"]), "Step", "Voters", "Can lose", "Undo"]}>
+      {steps.map(({ description, voters, outgoing, canLose, isReversible }, at) => (
+        <tr aria-current={at === done ? "step" : undefined}>
+          {done !== undefined && <td class="tight">{stateOf(at)}</td>}
+          <td>{description}</td>
+          <td>
+            {[outgoing, voters]
+              .filter((half) => half.length > 0)
+              .map((half) => half.join(", "))
+              .join(" and ")}
+          </td>
+          <td class={canLose.members === 0 ? "tight warn" : "tight"}>{canLoseText(canLose)}</td>
+          <td>{description === "now" ? "" : isReversible ? "yes" : "no"}</td>
+        </tr>
+      ))}
+    </Table>
+  );
+}

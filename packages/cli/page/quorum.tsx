@@ -1,0 +1,202 @@
+/** The first screen: does the cluster write, what can it lose, and which member is the problem? */
+import { halvesOf, hasQuorum, quorumOf, toleranceOf } from "@quorate/api";
+import type { JSX } from "preact";
+import { useContext, useState } from "preact/hooks";
+import type { ClusterState, Health, MemberRow } from "../src/console/messages.ts";
+import type { Finding } from "../src/doctor/finding.ts";
+import { Propose } from "./confirm.tsx";
+import { Figure, isWorking, signOf } from "./figure.tsx";
+import { canLoseText, Card, Command, Loaded, Table } from "./parts.tsx";
+import type { Polled } from "./server.ts";
+
+const hasZones = ({ members }: ClusterState): boolean => members.some(({ zone }) => zone !== "");
+
+function Verdict({ state, alarms }: { state: ClusterState; alarms: readonly string[] }): JSX.Element {
+  const { members, canLose, operation } = state;
+  const ill = members.filter((member) => !isWorking(member));
+  const [voters = []] = halvesOf(members);
+  const writes = state.hasQuorum && alarms.length === 0;
+  const level = writes ? (ill.length > 0 || (canLose.members === 0 && voters.length > 1) ? "warn" : "good") : "bad";
+  const count = `${voters.filter(isWorking).length} of ${voters.length} voters work, and ${quorumOf(voters.length)} are needed.`;
+  return (
+    <section class={`verdict ${level}`} role="status">
+      <span class="mark" aria-hidden="true">
+        {{ good: "✓", warn: "!", bad: "✕" }[level]}
+      </span>
+      <div>
+        <h1>
+          {writes
+            ? "The cluster writes"
+            : state.hasQuorum
+              ? "An alarm stops all writes"
+              : "No quorum: the cluster cannot write"}
+        </h1>
+        <p class="lead">{state.hasQuorum ? `Can lose ${canLoseText(canLose, hasZones(state))}` : count}</p>
+        {alarms.map((alarm) => (
+          <p>
+            Alarm: {alarm}. See <a href="#space">Space</a>.
+          </p>
+        ))}
+        {ill.map(({ label, state: what }) => (
+          <p>
+            <strong>{label}</strong> is {what.replace("-", " ")}.
+          </p>
+        ))}
+        {operation !== undefined && (
+          <p>
+            A <a href="#members">change of members</a> is running: {operation.steps[operation.stepsDone]?.description}
+          </p>
+        )}
+      </div>
+    </section>
+  );
+}
+
+function WhatIf({ state }: { state: ClusterState }): JSX.Element {
+  const [clicked, setClicked] = useState<ReadonlySet<string>>(new Set());
+  const gone = state.members.filter(({ id }) => clicked.has(id));
+  const toggle = (ids: readonly string[]): void =>
+    setClicked(
+      new Set(
+        ids.every((id) => clicked.has(id)) ? [...clicked].filter((id) => !ids.includes(id)) : [...clicked, ...ids],
+      ),
+    );
+  const sets = halvesOf(state.members).map((half) =>
+    half.map((member) => ({ zone: member.zone, isHealthy: isWorking(member) && !clicked.has(member.id) })),
+  );
+  const result =
+    state.hasQuorum && hasQuorum(sets)
+      ? `would still write, and could lose ${canLoseText(toleranceOf(sets), hasZones(state))} more`
+      : "would not write";
+  return (
+    <Card
+      title="Quorum"
+      actions={
+        gone.length > 0 && (
+          <button type="button" onClick={() => setClicked(new Set())}>
+            Bring all back
+          </button>
+        )
+      }
+    >
+      <p class={gone.length === 0 ? "what-if quiet" : "what-if"} role="status">
+        {gone.length === 0
+          ? "Click a member or a zone to see what its failure would do. This changes nothing."
+          : `Without ${gone.map(({ label }) => label).join(", ")}, the cluster ${result}.`}
+      </p>
+      <Figure members={state.members} hasQuorum={state.hasQuorum} away={clicked} onToggle={toggle} />
+    </Card>
+  );
+}
+
+function MemberLine({ member, canLead }: { member: MemberRow; canLead: boolean }): JSX.Element {
+  const { id, label, role, half, zone, state, reason, isLeader, lagEntries } = member;
+  const propose = useContext(Propose);
+  return (
+    <tr>
+      <th scope="row" title={id}>
+        {label}
+      </th>
+      <td>{zone || "–"}</td>
+      <td class="tight">
+        {isLeader ? "leader" : role}
+        {half && ` (${half})`}
+      </td>
+      <td class={`tight ${isWorking(member) ? "good" : "bad"}`} title={reason}>
+        {signOf(state)} {state}
+      </td>
+      <td>{(state !== "unreachable" && lagEntries?.toLocaleString("en-US")) || "–"}</td>
+      <td class="end">
+        {canLead && role === "voter" && !isLeader && isWorking(member) && (
+          <button
+            type="button"
+            aria-label={`Make ${label} the leader`}
+            onClick={() => propose({ kind: "moveLeader", id })}
+          >
+            Make leader
+          </button>
+        )}
+      </td>
+    </tr>
+  );
+}
+
+function FindingItem({ finding }: { finding: Finding }): JSX.Element {
+  const { severity, title, evidence, steps } = finding;
+  return (
+    <details class="finding">
+      <summary>
+        <span class={`badge ${severity === "critical" ? "bad" : "warn"}`}>{severity}</span> {title}
+      </summary>
+      <ul class="quiet">
+        {evidence.map((line) => (
+          <li>{line}</li>
+        ))}
+      </ul>
+      <ol>
+        {steps.map(({ text, command, on, onlyIf }) => (
+          <li>
+            {onlyIf !== undefined && (
+              <em>
+                Only if {onlyIf}
+                {on === undefined ? ": " : ", "}
+              </em>
+            )}
+            {on !== undefined && (
+              <strong>
+                {onlyIf === undefined ? "On" : "on"} {on}:{" "}
+              </strong>
+            )}
+            {text}
+            {command !== undefined && <Command text={command} />}
+          </li>
+        ))}
+      </ol>
+    </details>
+  );
+}
+
+export function Findings({ health }: { health: Polled<Health> }): JSX.Element {
+  return (
+    <Card title="Findings">
+      <Loaded from={health}>
+        {({ findings, isSettled }) =>
+          findings.length === 0 ? (
+            <p class="quiet">{isSettled ? "✓ Nothing needs action." : "Looking again, to see whether this passes…"}</p>
+          ) : (
+            findings.map((finding) => <FindingItem key={`${finding.code} ${finding.subject}`} finding={finding} />)
+          )
+        }
+      </Loaded>
+    </Card>
+  );
+}
+
+export function QuorumScreen({
+  state,
+  health,
+  isStale,
+}: {
+  state: ClusterState;
+  health: Polled<Health>;
+  isStale: boolean;
+}): JSX.Element {
+  return (
+    <>
+      {!isStale && <Verdict state={state} alarms={health.value?.alarms ?? []} />}
+      <div class="columns">
+        <WhatIf state={state} />
+        <div class="stack">
+          <Card title="Members">
+            <Table columns={["Name", "Zone", "Role", "State", "Lag", ""]}>
+              {state.members.map((member) => (
+                <MemberLine key={member.id} member={member} canLead={state.hasQuorum} />
+              ))}
+            </Table>
+          </Card>
+          <Findings health={health} />
+        </div>
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,67 @@
+/** Asks the server of the console. */
+import { useEffect, useState } from "preact/hooks";
+import type { Api } from "../src/console/messages.ts";
+
+type RequestOf<Name extends keyof Api> = Parameters<Api[Name]>[0];
+type AnswerOf<Name extends keyof Api> = Awaited<ReturnType<Api[Name]>>;
+
+/** The page has lost its server, which is not the same as a cluster that does not answer. */
+export class OfflineError extends Error {}
+
+export const withToken = (path: string): string =>
+  `${path}?token=${encodeURIComponent(new URLSearchParams(location.search).get("token") ?? "")}`;
+
+export async function ask<Name extends keyof Api>(name: Name, request: RequestOf<Name>): Promise<AnswerOf<Name>> {
+  const response = await fetch(withToken(`/api/${name}`), { method: "POST", body: JSON.stringify(request) }).catch(
+    () => undefined,
+  );
+  if (response === undefined)
+    throw new OfflineError("quorate console does not answer. Start it again, and open the address that it prints.");
+  if (response.ok) return (await response.json()) as AnswerOf<Name>;
+  throw new (response.status === 401 ? OfflineError : Error)((await response.text()).trim());
+}
+
+/** After a failure, `value` is the last answer. */
+export interface Polled<Value> {
+  readonly value?: Value | undefined;
+  readonly error?: Error | undefined;
+}
+
+/**
+ * Asks now, and again after each pause while the page is visible.
+ *
+ * @param pauseMs undefined asks only once.
+ * @param round another number asks again.
+ */
+export function usePolled<Name extends keyof Api>(
+  name: Name,
+  request: RequestOf<Name>,
+  pauseMs?: number,
+  round = 0,
+): Polled<AnswerOf<Name>> {
+  const key = JSON.stringify([name, request]);
+  const [last, setLast] = useState<Polled<AnswerOf<Name>> & { readonly key?: string }>({});
+  useEffect(() => {
+    let isOver = false;
+    let timer: number | undefined;
+    const again = (): void => {
+      if (!isOver && pauseMs !== undefined) timer = setTimeout(() => (document.hidden ? again() : poll()), pauseMs);
+    };
+    const poll = (): void => {
+      ask(name, request)
+        .then(
+          (value) => isOver || setLast({ key, value }),
+          (error: unknown) =>
+            isOver ||
+            setLast((old) => ({ key, value: old.key === key ? old.value : undefined, error: error as Error })),
+        )
+        .then(again, again);
+    };
+    poll();
+    return () => {
+      isOver = true;
+      clearTimeout(timer);
+    };
+  }, [key, pauseMs, round]);
+  return last.key === key ? last : {};
+}

@@ -1,0 +1,158 @@
+/** One key: its value as text, JSON or hex, and its older revisions. */
+import type { JSX } from "preact";
+import { useContext, useMemo, useState } from "preact/hooks";
+import type { KeyVersion } from "../src/console/messages.ts";
+import { encodeText, fromBase64, hexOf, parseHex, shown, textOf, toBase64 } from "./bytes.ts";
+import { Propose } from "./confirm.tsx";
+import { Card, Loaded } from "./parts.tsx";
+import { usePolled } from "./server.ts";
+
+type Form = "Text" | "JSON" | "Hex";
+
+/** Indents JSON, and leaves its numbers and strings as they are. Returns undefined for another text. */
+function indented(text: string): string | undefined {
+  try {
+    JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+  let depth = 0;
+  const line = (): string => `\n${"  ".repeat(Math.min(depth, 40))}`;
+  return text.replaceAll(/"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
+    if (token === "{" || token === "[") depth += 1;
+    if (token === "}" || token === "]") depth -= 1;
+    if (token === "{" || token === "[" || token === ",") return token + line();
+    return token === "}" || token === "]" ? line() + token : token === ":" ? ": " : token.trim();
+  });
+}
+
+function Editor({
+  name,
+  found,
+  isOld,
+  onSaved,
+}: {
+  name: string;
+  found: KeyVersion | null;
+  isOld: boolean;
+  onSaved: () => void;
+}): JSX.Element {
+  const propose = useContext(Propose);
+  const forms = useMemo((): Record<Form, (() => string) | undefined> => {
+    const bytes = fromBase64(found?.value ?? "");
+    const text = textOf(bytes);
+    const json = text && indented(text);
+    // A text area would turn a carriage return into a line feed.
+    const isText = text !== undefined && !/[^\P{Cc}\n\t]/u.test(text);
+    return { Text: isText ? () => text : undefined, JSON: json ? () => json : undefined, Hex: () => hexOf(bytes) };
+  }, [found]);
+  const [form, setForm] = useState<Form>(forms.Text === undefined ? "Hex" : "Text");
+  const [edited, setEdited] = useState<string>();
+  const stored = useMemo(() => forms[form]?.() ?? "", [forms, form]);
+  const text = edited ?? stored;
+  const isValid =
+    edited === undefined || (form === "Hex" ? parseHex(text) : form === "JSON" ? indented(text) : text) !== undefined;
+  const save = (): void => {
+    const value = form === "Hex" ? toBase64(parseHex(text) ?? new Uint8Array()) : encodeText(text);
+    propose({ kind: "save", key: name, value, modRevision: found?.modRevision ?? 0, lease: found?.lease }, onSaved);
+  };
+  return (
+    <>
+      <div class="row">
+        <div class="switch" role="group" aria-label="Form of the value">
+          {(["Text", "JSON", "Hex"] as const).map((one) => (
+            <button
+              type="button"
+              aria-pressed={one === form}
+              disabled={one !== form && (forms[one] === undefined || edited !== undefined)}
+              onClick={() => setForm(one)}
+            >
+              {one}
+            </button>
+          ))}
+        </div>
+        <span class="quiet">
+          {found === null
+            ? "This key does not exist yet."
+            : `Version ${found.version}, written at revision ${found.modRevision}${found.lease === undefined ? "" : `, lease ${found.lease}`}`}
+        </span>
+      </div>
+      <textarea
+        aria-label="Value"
+        aria-invalid={!isValid}
+        rows={10}
+        spellcheck={false}
+        readOnly={isOld}
+        value={text}
+        onInput={(event) => setEdited(event.currentTarget.value)}
+      />
+      {!isOld && (
+        <div class="row">
+          <button
+            type="button"
+            class="primary"
+            disabled={!isValid || (edited === undefined && found !== null)}
+            onClick={save}
+          >
+            Save…
+          </button>
+          {found !== null && (
+            <button type="button" onClick={() => propose({ kind: "delete", key: name, isPrefix: false }, onSaved)}>
+              Delete…
+            </button>
+          )}
+          {!isValid && (
+            <span class="bad" role="status">
+              This is not valid {form}.
+            </span>
+          )}
+        </div>
+      )}
+    </>
+  );
+}
+
+export function Value({ name, onChanged }: { name: string; onChanged: () => void }): JSX.Element {
+  /** The revisions that the user has stepped back through. */
+  const [trail, setTrail] = useState<readonly number[]>([]);
+  const [round, setRound] = useState(0);
+  const version = usePolled("key", { key: name, revision: trail.at(-1) ?? 0 }, undefined, round);
+  const { value: found } = version;
+  const reload = (): void => {
+    setTrail([]);
+    setRound(round + 1);
+    onChanged();
+  };
+  const actions = (
+    <>
+      <button
+        type="button"
+        disabled={(found?.version ?? 1) === 1}
+        onClick={() => setTrail([...trail, (found?.modRevision ?? 1) - 1])}
+      >
+        ← Older
+      </button>
+      <button type="button" disabled={trail.length === 0} onClick={() => setTrail(trail.slice(0, -1))}>
+        Newer →
+      </button>
+      <button type="button" onClick={reload}>
+        Reload
+      </button>
+    </>
+  );
+  return (
+    <Card title={shown(name)} actions={actions}>
+      <Loaded from={version}>
+        {(one) => (
+          <Editor
+            key={`${one?.modRevision} ${round}`}
+            name={name}
+            found={one}
+            isOld={trail.length > 0}
+            onSaved={reload}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}

@@ -1,0 +1,27 @@
+/** A change has two halves: one tells what it would do, and the other does it. */
+import type { Client } from "@quorate/client";
+import type { Look } from "../doctor/look.ts";
+import type { Change, Preview } from "./messages.ts";
+import type { Operations } from "./operations.ts";
+
+/** What changes work with. */
+export interface Tools {
+  readonly client: Client;
+  /** Returns a line of `quoratectl` for the endpoints of the console. */
+  readonly ctl: (...words: readonly string[]) => string;
+  readonly ctlAt: (endpoint: string, ...words: readonly string[]) => string;
+  /** Runs calls at one member. */
+  readonly at: <Result>(endpoint: string, use: (client: Client) => Promise<Result>) => Promise<Result>;
+  readonly look: () => Promise<Look>;
+  readonly operations: Operations;
+}
+
+export interface Action {
+  preview(): Promise<Omit<Preview, "basis"> & { readonly basis?: string }>;
+  /** @param basis from the preview. */
+  run(basis: string): Promise<void>;
+}
+
+export type Actions = {
+  readonly [Kind in Change["kind"]]: (tools: Tools, change: Extract<Change, { kind: Kind }>) => Action;
+};

@@ -1,0 +1,168 @@
+/** The changes of members and of space that the page can ask for. */
+import { AlarmAction, canLoseText, editText, newMemberEdit, survivesLess } from "@quorate/api";
+import { hexId, toMemberId } from "@quorate/base";
+import type { Edit } from "@quorate/client";
+import { sizeText } from "../doctor/finding.ts";
+import type { Patient } from "../doctor/look.ts";
+import { alarmsIn } from "../doctor/space-rules.ts";
+import type { Actions, Tools } from "./actions.ts";
+import type { Change } from "./messages.ts";
+import { counterOf, idOf, Refusal, stepRow } from "./rows.ts";
+
+/** A large database takes long to compact or defragment. */
+const longMs = 600_000;
+
+function editsOf({ add, remove }: Extract<Change, { kind: "members" }>): Edit[] {
+  const edits: Edit[] = [];
+  if (add !== undefined) {
+    const [member, peerUrl, zone] = [add.name, add.peerUrl, add.zone].map((text: unknown) => String(text).trim()) as [
+      string,
+      string,
+      string,
+    ];
+    edits.push({ action: "add", member, peerUrls: [peerUrl.replace(/(?<=:\d+)\/$/, "")], zone });
+  }
+  if (remove !== undefined) edits.push({ action: "remove", member: hexId(idOf(remove)) });
+  return edits;
+}
+
+function endpointOf({ label, view }: Patient): string {
+  if (view === undefined) throw new Refusal(`The console does not reach ${label}.`);
+  return view.endpoint.text;
+}
+
+/** etcd does not serve while it defragments, so the leader comes last. */
+async function inDefragmentOrder({ look }: Tools): Promise<Patient[]> {
+  const { members, status } = await look();
+  const ill = members.find(({ state }) => state !== "healthy");
+  if (ill !== undefined)
+    throw new Refusal(
+      `${ill.label} is ${ill.state}. A member may pause while it defragments, so repair the cluster first.`,
+    );
+  return members.toSorted((a, b) => Number(a.id === status.leader) - Number(b.id === status.leader));
+}
+
+export const clusterActions: Omit<Actions, "save" | "delete" | "revoke"> = {
+  moveLeader: ({ look, at, ctlAt }, change) => {
+    const id = toMemberId(idOf(change.id));
+    const find = async (): Promise<{ from: Patient; to: Patient }> => {
+      const { members, status } = await look();
+      const [from, to] = [status.leader, id].map((wanted) => members.find((member) => member.id === wanted));
+      if (from === undefined || to === undefined)
+        throw new Refusal("The cluster has no leader, or this member has left.");
+      return { from, to };
+    };
+    return {
+      preview: async () => {
+        const { from, to } = await find();
+        const effects = [`${from.label} stops leading. Writes wait for a moment.`];
+        return {
+          title: `Hand the leadership to ${to.label}`,
+          effects,
+          command: ctlAt(endpointOf(from), "move-leader", hexId(id)),
+        };
+      },
+      run: async () => void (await at(endpointOf((await find()).from), (client) => client.moveLeader(id))),
+    };
+  },
+
+  members: ({ client, ctl, operations }, change) => {
+    const edits = editsOf(change);
+    return {
+      preview: async () => {
+        const { before, steps, after, missingGuarantees, configuration } = await client.membership.plan(edits);
+        const isWeaker = survivesLess(after, before);
+        const flags = edits.map((edit) =>
+          editText({ ...newMemberEdit(), ...edit, peerUrls: "peerUrls" in edit ? [...edit.peerUrls] : [] }),
+        );
+        return {
+          title:
+            change.add === undefined
+              ? "Remove a member"
+              : change.remove === undefined
+                ? "Add a member"
+                : "Replace a member",
+          effects: [
+            ...(isWeaker
+              ? [`Afterwards the cluster survives less: ${canLoseText(after)}, instead of ${canLoseText(before)}.`]
+              : []),
+            ...(change.add === undefined
+              ? []
+              : ["Start the new member next. Until it has caught up, nothing else changes."]),
+            ...missingGuarantees,
+          ],
+          steps: [...(before === undefined ? [] : [{ ...before, description: "now" }]), ...steps].map(stepRow),
+          command: [ctl("member", "apply"), ...flags, ...(isWeaker ? ["--allow-lower-tolerance"] : [])].join(" "),
+          basis: `${isWeaker} ${configuration}`,
+        };
+      },
+      run: (basis) => {
+        const [isWeaker, configuration = ""] = basis.split(" ");
+        return operations.start({
+          edits,
+          configuration,
+          allowLowerTolerance: isWeaker === "true",
+          requestedBy: "quorate console",
+        });
+      },
+    };
+  },
+
+  cancel: ({ ctl, operations }) => ({
+    preview: async () => ({
+      title: "Cancel the change of members",
+      effects: ["Its learners are removed. The voters stay."],
+      command: ctl("member", "cancel"),
+    }),
+    run: () => operations.cancel(),
+  }),
+
+  compact: ({ client, ctl }, change) => {
+    const revision = counterOf(change.revision);
+    const effects = [
+      "Older values are gone for good. Watches that are further behind must read their keys again.",
+      "The files shrink only with a defragmentation.",
+    ];
+    return {
+      preview: async () => ({
+        title: `Drop the history before revision ${revision}`,
+        effects,
+        command: ctl("compaction", "--physical", String(revision)),
+      }),
+      run: async () => void (await client.compact({ revision, physical: true }, { timeoutMs: longMs })),
+    };
+  },
+
+  defragment: (tools) => ({
+    preview: async () => {
+      const members = await inDefragmentOrder(tools);
+      const freeOf = ({ view }: Patient): number => (view?.status?.dbSize ?? 0) - (view?.status?.dbSizeInUse ?? 0);
+      const effects = members.map((member) => `${member.label} gives back about ${sizeText(freeOf(member))}.`);
+      return {
+        title: "Defragment the members one by one",
+        effects,
+        command: tools.ctlAt(members.map(endpointOf).join(), "defrag", "--command-timeout=10m"),
+      };
+    },
+    run: async () => {
+      for (const member of await inDefragmentOrder(tools))
+        await tools.at(endpointOf(member), (client) => client.defragment({ timeoutMs: longMs }));
+    },
+  }),
+
+  disarm: ({ client, ctl, look }) => ({
+    preview: async () => {
+      const types = new Set(alarmsIn({ look: await look() }).map(({ type }) => type));
+      const effects = [...types].map((type) =>
+        type === "CORRUPT"
+          ? "CORRUPT ends, and a member with wrong data serves again. Replace that member first."
+          : `${type} ends. It returns if the database is still full.`,
+      );
+      return { title: "Disarm all alarms", effects, command: ctl("alarm", "disarm") };
+    },
+    run: async () => {
+      for (const alarm of (await client.alarm({ action: AlarmAction.GET })).alarms)
+        await client.alarm({ ...alarm, action: AlarmAction.DEACTIVATE });
+    },
+  }),
+};

@@ -1,0 +1,119 @@
+/** The changes of keys and leases that the page can ask for. */
+import { isUtf8 } from "node:buffer";
+import {
+  CompareResult,
+  CompareTarget,
+  newCompare,
+  newDeleteRangeRequest,
+  newPutRequest,
+  newRequestOp,
+  shellWord,
+} from "@quorate/api";
+import { hexId, toLeaseId } from "@quorate/base";
+import { counted } from "../doctor/finding.ts";
+import { goQuoteBytes, leaseHex } from "../print/go-text.ts";
+import type { Actions } from "./actions.ts";
+import { rangeOf } from "./keys.ts";
+import { readLease, readLock } from "./leases.ts";
+import { bytesOf, counterOf, idOf, Refusal } from "./rows.ts";
+
+/** Returns a key for a message. */
+const named = (key: Uint8Array): string => goQuoteBytes(key.subarray(0, 200));
+
+const isPlain = (bytes: Buffer): boolean => isUtf8(bytes) && !/\p{Cc}/u.test(bytes.toString());
+
+/** A transaction reads its keys and values in Go's quotes, so it can name any bytes. */
+const txnCommand = (start: string, lines: readonly string[]): string =>
+  `printf '%s\\n' ${[...lines, "", ""].map(shellWord).join(" ")} | ${start} txn`;
+
+function keyOf(base64: string): Buffer {
+  const key = bytesOf(base64);
+  if (key.length === 0)
+    throw new Refusal("The key is empty. The console does not write it, and does not delete the whole store.");
+  return key;
+}
+
+export const keyActions: Pick<Actions, "save" | "delete" | "revoke"> = {
+  save: ({ client, ctl }, change) => {
+    const [key, value, modRevision] = [keyOf(change.key), bytesOf(change.value), counterOf(change.modRevision)];
+    const lease = toLeaseId(change.lease === undefined ? 0n : idOf(change.lease));
+    const put = `put ${lease === 0n ? "" : `--lease=${leaseHex(lease)} `}-- ${goQuoteBytes(key)} ${goQuoteBytes(value)}`;
+    return {
+      preview: async () => ({
+        title: `${modRevision === 0 ? "Create" : "Save"} ${named(key)}`,
+        effects: [
+          modRevision === 0
+            ? "It is written only if the key does not exist."
+            : `It is written only if the key is unchanged since revision ${modRevision}.`,
+        ],
+        command: txnCommand(ctl(), [`mod(${goQuoteBytes(key)}) = "${modRevision}"`, "", put]),
+      }),
+      run: async () => {
+        const compare = [{ ...newCompare(), key, target: CompareTarget.MOD, modRevision }];
+        const success = [{ ...newRequestOp(), requestPut: { ...newPutRequest(), key, value, lease } }];
+        if (!(await client.txn({ compare, success })).succeeded)
+          throw new Refusal("Another client has written this key meanwhile. Nothing was saved. Reload the key first.");
+      },
+    };
+  },
+
+  delete: ({ client, ctl }, change) => {
+    const key = keyOf(change.key);
+    const range = change.isPrefix ? rangeOf(key) : { key };
+    const words = ["del", ...(change.isPrefix ? ["--prefix"] : []), "--"];
+    return {
+      preview: async () => {
+        const { count, header } = await client.range({ ...range, countOnly: true });
+        return {
+          title: `Delete ${counted(count, "key")}`,
+          effects: [
+            change.isPrefix ? `All keys that begin with ${named(key)} are deleted.` : `${named(key)} is deleted.`,
+          ],
+          command: isPlain(key)
+            ? ctl(...words, key.toString())
+            : txnCommand(ctl(), ["", `${words.join(" ")} ${goQuoteBytes(key)}`]),
+          basis: String(header?.revision ?? 0),
+        };
+      },
+      run: async (basis) => {
+        const isOld = {
+          result: CompareResult.LESS,
+          target: CompareTarget.CREATE,
+          createRevision: counterOf(Number(basis)) + 1,
+        };
+        const success = [{ ...newRequestOp(), requestDeleteRange: { ...newDeleteRangeRequest(), ...range } }];
+        const { succeeded } = await client.txn({ compare: [{ ...newCompare(), ...range, ...isOld }], success });
+        if (!succeeded)
+          throw new Refusal(
+            "Keys were created there after the count. Nothing was deleted. Try again to see the new count.",
+          );
+      },
+    };
+  },
+
+  revoke: ({ client, ctl }, change) => {
+    const id = toLeaseId(idOf(change.id));
+    return {
+      preview: async () => {
+        const lease = await readLease(client, id);
+        if (lease === undefined) throw new Refusal("This lease has ended already.");
+        const { keys, keyCount } = lease.row;
+        const locks = (await Promise.all(lease.lockNames.map((name) => readLock(client, name)))).map(
+          ({ name, queue: [holder, next] }) => {
+            const lock = named(bytesOf(name));
+            if (holder?.lease !== hexId(id)) return `Its owner loses its place in the queue for ${lock}.`;
+            return `Its owner loses ${lock}, and may not notice at once. ${next === undefined ? "Nobody waits for it." : `Lease ${next.lease} gets it.`}`;
+          },
+        );
+        const listed = `${keys.map((key) => named(bytesOf(key))).join(", ")}${keyCount > keys.length ? ", …" : ""}`;
+        const deleted = keyCount === 0 ? "It has no keys." : `${counted(keyCount, "key")} will be deleted: ${listed}.`;
+        return {
+          title: `Revoke lease ${hexId(id)}`,
+          effects: [...locks, deleted],
+          command: ctl("lease", "revoke", "--", leaseHex(id)),
+        };
+      },
+      run: async () => void (await client.leaseRevoke(id)),
+    };
+  },
+};

@@ -1,0 +1,90 @@
+/** `quorate console` serves a page that shows a cluster of Quorate or etcd. */
+import { errorText } from "@quorate/base";
+import { systemConnect } from "../connect.ts";
+import type { Context } from "../ctl/context.ts";
+import { globalOptions, prepare } from "../ctl/main.ts";
+import { CommandError, Exit, type Io } from "../io.ts";
+import { nodeIo } from "../node-io.ts";
+import { type Option, Options, parseOptions, UsageError } from "../pflag.ts";
+import { openBackend } from "./api.ts";
+import { ConsoleServer } from "./server.ts";
+
+const options: readonly Option[] = [
+  ...globalOptions,
+  { name: "port", kind: "uint", fallback: "0", help: "" },
+  { name: "allow-changes", kind: "bool", fallback: "false", help: "" },
+  { name: "help", letter: "h", kind: "bool", fallback: "false", help: "" },
+];
+
+const help = `Shows a cluster of Quorate or etcd in the browser: its quorum, members, keys, locks and space.
+
+  quorate console [--endpoints URL,...] [--allow-changes] [--port N]
+
+  --allow-changes   Let the page change the cluster. Otherwise it only shows the commands.
+  --port N          The port at 127.0.0.1. Default: a free one. From another machine, use ssh -L.
+
+It connects like quoratectl, with --cacert, --cert, --key, --user, and the variables such as ETCDCTL_ENDPOINTS.
+`;
+
+/** Options of quoratectl that would have no effect. */
+const unused = ["write-out", "hex"];
+
+export interface RunningConsole {
+  /** With the token. */
+  readonly url: string;
+  close(): Promise<void>;
+}
+
+async function serve(c: Context): Promise<RunningConsole> {
+  const [allowsChanges, port] = [c.options.bool("allow-changes"), c.options.number("port")];
+  try {
+    const server = new ConsoleServer(await openBackend(c, allowsChanges), allowsChanges);
+    const url = await server.listen(port).catch((error: unknown) => {
+      throw new CommandError(Exit.error, `--port ${port}: ${errorText(error)}`);
+    });
+    return { url, close: () => server.close().then(() => c.close()) };
+  } catch (error) {
+    await c.close();
+    throw error;
+  }
+}
+
+/** @returns undefined after the help was printed. @throws UsageError, CommandError */
+async function start(args: readonly string[], io: Io): Promise<RunningConsole | undefined> {
+  const given = new Options(options);
+  const [word] = parseOptions(args, given);
+  if (given.bool("help")) {
+    io.out(help);
+    return undefined;
+  }
+  if (word !== undefined)
+    throw new UsageError(`unknown argument ${JSON.stringify(word)}; name members with --endpoints`);
+  for (const name of unused) if (given.given(name)) throw new UsageError(`--${name} has no effect on the console`);
+  return await serve(await prepare(io, given, []));
+}
+
+/** Serves the console of `quorate dev`. The variables of the user are for another cluster. */
+export function startOwnConsole(endpoints: string, allowsChanges: boolean): Promise<RunningConsole | undefined> {
+  return start([`--endpoints=${endpoints}`, `--allow-changes=${allowsChanges}`], {
+    ...nodeIo(systemConnect),
+    variables: {},
+  });
+}
+
+/** Runs until SIGINT or SIGTERM. Returns the exit status. */
+export async function runConsole(args: readonly string[]): Promise<number> {
+  const io = nodeIo(systemConnect);
+  try {
+    const running = await start(args, io);
+    if (running === undefined) return Exit.success;
+    const stopped = new Promise((resolve) => io.onInterrupt(resolve));
+    io.out(`The console is at ${running.url}\nCtrl-C stops it.\n`);
+    await stopped;
+    await running.close();
+    return Exit.success;
+  } catch (error) {
+    if (!(error instanceof UsageError || error instanceof CommandError)) throw error;
+    io.err(`Error: ${error.message}\n${error instanceof UsageError ? `\n${help}` : ""}`);
+    return error instanceof CommandError ? error.exitCode : Exit.error;
+  }
+}

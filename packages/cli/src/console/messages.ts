@@ -1,0 +1,183 @@
+/** What the server of the console and its page tell each other, as JSON. IDs are hexadecimal, and bytes are base64. */
+import type { Finding } from "../doctor/finding.ts";
+
+export interface CanLose {
+  readonly members: number;
+  readonly zones: number;
+}
+
+export interface MemberRow {
+  readonly id: string;
+  /** The name, or the ID if it has none. */
+  readonly label: string;
+  readonly role: string;
+  /** `incoming` or `outgoing` in a joint configuration. */
+  readonly half: string;
+  readonly zone: string;
+  readonly state: string;
+  readonly reason: string;
+  readonly isLeader: boolean;
+  readonly lagEntries: number | undefined;
+  readonly peerUrls: readonly string[];
+}
+
+export interface StepRow {
+  readonly description: string;
+  readonly voters: readonly string[];
+  readonly outgoing: readonly string[];
+  readonly canLose: CanLose;
+  readonly isReversible: boolean;
+}
+
+export interface OperationRow {
+  readonly id: string;
+  readonly state: string;
+  readonly reason: string;
+  readonly edits: string;
+  readonly additions: readonly NewMemberRow[];
+  readonly requestedBy: string;
+  readonly startedAtMs: number;
+  readonly steps: readonly StepRow[];
+  readonly stepsDone: number;
+  readonly waitingFor: string;
+  readonly catchUps: readonly {
+    readonly member: string;
+    readonly unit: string;
+    readonly done: number;
+    readonly total: number;
+  }[];
+}
+
+export interface ClusterState {
+  readonly clusterId: string;
+  readonly allowsChanges: boolean;
+  readonly hasQuorum: boolean;
+  readonly canLose: CanLose;
+  readonly members: readonly MemberRow[];
+  /** Those of the healthy voters. */
+  readonly clientUrls: readonly string[];
+  /** The running change of members. */
+  readonly operation: OperationRow | undefined;
+}
+
+export interface SpaceRow {
+  readonly id: string;
+  readonly label: string;
+  readonly bytes: number;
+  readonly usedBytes: number;
+  readonly quotaBytes: number | undefined;
+}
+
+/** One point of the curves. Null if it is not known. */
+export interface Point {
+  readonly seconds: number;
+  readonly requestsPerSecond: number | null;
+  /** The mean time of a sync at the slowest member. */
+  readonly syncMs: number | null;
+}
+
+export interface Health {
+  readonly findings: readonly Finding[];
+  /** Some faults need another look. */
+  readonly isSettled: boolean;
+  readonly revision: number;
+  readonly space: readonly SpaceRow[];
+  readonly alarms: readonly string[];
+  readonly points: readonly Point[];
+}
+
+export interface KeyPage {
+  /** A folder ends with a slash. */
+  readonly children: readonly { readonly key: string; readonly isFolder: boolean }[];
+  /** The start of the next page. */
+  readonly next: string | undefined;
+}
+
+export interface KeyVersion {
+  readonly value: string;
+  readonly modRevision: number;
+  readonly createRevision: number;
+  readonly version: number;
+  readonly lease: string | undefined;
+}
+
+export interface LiveChanges {
+  /** The number of changes since the watch has begun. */
+  readonly count: number;
+  /** The last ones, newest first. */
+  readonly changes: readonly { readonly type: "put" | "delete"; readonly key: string; readonly revision: number }[];
+}
+
+export interface LeaseRow {
+  readonly id: string;
+  readonly secondsLeft: number;
+  readonly ttlSeconds: number;
+  readonly keyCount: number;
+  /** The first ones. */
+  readonly keys: readonly string[];
+}
+
+export interface LockRow {
+  readonly name: string;
+  /** The first is the holder. */
+  readonly queue: readonly { readonly lease: string; readonly value: string }[];
+  readonly count: number;
+}
+
+export interface LeasePage {
+  readonly total: number;
+  readonly leases: readonly LeaseRow[];
+  /** The locks and elections that these leases hold or wait for. */
+  readonly locks: readonly LockRow[];
+}
+
+export interface NewMemberRow {
+  readonly name: string;
+  readonly peerUrl: string;
+  readonly zone: string;
+}
+
+/** Everything that changes the cluster. */
+export type Change =
+  | { readonly kind: "moveLeader"; readonly id: string }
+  | { readonly kind: "members"; readonly add: NewMemberRow | undefined; readonly remove: string | undefined }
+  | { readonly kind: "cancel" }
+  | {
+      readonly kind: "save";
+      readonly key: string;
+      readonly value: string;
+      readonly modRevision: number;
+      readonly lease: string | undefined;
+    }
+  | { readonly kind: "delete"; readonly key: string; readonly isPrefix: boolean }
+  | { readonly kind: "revoke"; readonly id: string }
+  | { readonly kind: "compact"; readonly revision: number }
+  | { readonly kind: "defragment" }
+  | { readonly kind: "disarm" };
+
+/** What a change would do. */
+export interface Preview {
+  readonly title: string;
+  readonly effects: readonly string[];
+  readonly steps?: readonly StepRow[];
+  /** The same change with `quoratectl`. */
+  readonly command: string;
+  /** Names the state that the effects are true for. The change is refused if that has passed. */
+  readonly basis: string;
+}
+
+/** Each is a POST to `/api/NAME`. */
+export interface Api {
+  state(request: object): Promise<ClusterState>;
+  health(request: object): Promise<Health>;
+  history(request: object): Promise<readonly OperationRow[]>;
+  keys(request: { readonly prefix: string; readonly from: string | undefined }): Promise<KeyPage>;
+  /** Null if the key did not exist at that revision. 0 means now. */
+  key(request: { readonly key: string; readonly revision: number }): Promise<KeyVersion | null>;
+  changes(request: { readonly prefix: string }): Promise<LiveChanges>;
+  leases(request: { readonly offset: number }): Promise<LeasePage>;
+  preview(request: { readonly change: Change }): Promise<Preview>;
+  change(request: { readonly change: Change; readonly basis: string }): Promise<null>;
+}
+
+export const leasesPerPage = 50;

@@ -1,0 +1,103 @@
+/** Lets doctor look at the cluster as long as a page asks, and keeps the curves. */
+import { hexId } from "@quorate/base";
+import type { Diagnosis } from "../doctor/diagnosis.ts";
+import type { Finding } from "../doctor/finding.ts";
+import { type Look, type Patient, startOf } from "../doctor/look.ts";
+import { alarmsIn, quotaOf } from "../doctor/space-rules.ts";
+import type { Health, Point } from "./messages.ts";
+
+/** Pages that ask sooner share the last look. */
+const freshMs = 1500;
+const pointsMax = 300;
+/** A curve has a gap after this time without a look. */
+const gapMs = 30_000;
+/** Each member reads its whole database for a comparison of the data. */
+const compareMs = 600_000;
+const hashTimeoutMs = 5000;
+
+/** Returns how much a counter has grown. Undefined if the member has restarted. */
+function growth(name: string, now: Patient, before: Look): number | undefined {
+  const old = before.members.find(({ id }) => id === now.id)?.view;
+  const [from, to] = [old?.metrics?.value(name), now.view?.metrics?.value(name)];
+  const isSame = Math.abs((startOf(old) ?? 0) - (startOf(now.view) ?? 0)) < 1;
+  return from === undefined || to === undefined || !isSame ? undefined : to - from;
+}
+
+function pointOf(look: Look, before: Look | undefined): Point {
+  const seconds = look.wallMs / 1000;
+  if (before === undefined || look.wallMs - before.wallMs > gapMs)
+    return { seconds, requestsPerSecond: null, syncMs: null };
+  const requests = look.members.flatMap((member) => growth("grpc_server_started_total", member, before) ?? []);
+  const means = look.members.flatMap((member) => {
+    const [sum, count] = ["sum", "count"].map((part) =>
+      growth(`etcd_disk_wal_fsync_duration_seconds_${part}`, member, before),
+    );
+    return sum === undefined || count === undefined || count === 0 ? [] : (1000 * sum) / count;
+  });
+  return {
+    seconds,
+    requestsPerSecond:
+      requests.length === 0 ? null : (1000 * requests.reduce((a, b) => a + b)) / (look.wallMs - before.wallMs),
+    syncMs: means.length === 0 ? null : Math.max(...means),
+  };
+}
+
+export class Monitor {
+  /** Undefined before the first one. */
+  look: Look | undefined;
+  readonly #diagnosis: Diagnosis;
+  readonly #points: Point[] = [];
+  #health: Promise<Health> | undefined;
+  #staleAtMs = 0;
+  /** The first look compares nothing, so that it is quick. */
+  #compareAtMs = performance.now() + 4 * freshMs;
+  /** From the last comparison. */
+  #differences: readonly Finding[] = [];
+
+  constructor(diagnosis: Diagnosis) {
+    this.#diagnosis = diagnosis;
+  }
+
+  health(): Promise<Health> {
+    if (this.#health !== undefined && performance.now() < this.#staleAtMs) return this.#health;
+    this.#staleAtMs = Number.POSITIVE_INFINITY;
+    this.#health = this.#examine().finally(() => {
+      this.#staleAtMs = performance.now() + freshMs;
+    });
+    return this.#health;
+  }
+
+  async #examine(): Promise<Health> {
+    const compares = this.look !== undefined && performance.now() >= this.#compareAtMs;
+    const { look, report, isSettled, suspected } = await this.#diagnosis.next(compares ? hashTimeoutMs : undefined);
+    const isDifference = ({ code }: Finding): boolean => code === "data-differs";
+    if (compares) {
+      this.#differences = report.findings.filter(isDifference);
+      // A new difference needs a second look.
+      const isOpen = suspected.some(isDifference) && this.#differences.length === 0;
+      this.#compareAtMs = performance.now() + (isOpen ? 0 : this.#differences.length > 0 ? gapMs : compareMs);
+    }
+    if (this.#points.push(pointOf(look, this.look)) > pointsMax) this.#points.shift();
+    this.look = look;
+    const space = look.members.flatMap((member) => {
+      const { status } = member.view ?? {};
+      return status === undefined
+        ? []
+        : {
+            id: hexId(member.id),
+            label: member.label,
+            bytes: status.dbSize,
+            usedBytes: status.dbSizeInUse,
+            quotaBytes: quotaOf(member),
+          };
+    });
+    return {
+      findings: [...this.#differences, ...report.findings.filter((finding) => !isDifference(finding))],
+      isSettled,
+      revision: Math.max(0, ...look.own.map(({ status }) => status?.header?.revision ?? 0)),
+      space,
+      alarms: alarmsIn({ look }).map(({ type, member }) => `${type} (${member?.label ?? "no present member"})`),
+      points: [...this.#points],
+    };
+  }
+}

@@ -1,0 +1,5 @@
+/** The bundle of `packages/cli/page`, which the build puts in place of this import. */
+declare module "*/console-page.js" {
+  export const script: string;
+  export const style: string;
+}

@@ -1,0 +1,85 @@
+/** Converts the messages of a cluster to those of the page, and back. */
+import { editText, type MemberHealth, type Operation, type PlanStep } from "@quorate/api";
+import { hexId, parseHexId } from "@quorate/base";
+import type { MemberRow, OperationRow, StepRow } from "./messages.ts";
+
+/** The page has asked for something that cannot be done. The message is for the user. */
+export class Refusal extends Error {}
+
+export const toBase64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString("base64");
+
+export function bytesOf(base64: unknown): Buffer {
+  if (typeof base64 !== "string" || !/^[\w+/]*={0,2}$/.test(base64))
+    throw new Refusal("a key or a value is not base64");
+  return Buffer.from(base64, "base64");
+}
+
+export function idOf(text: unknown): bigint {
+  const id = typeof text === "string" ? parseHexId(text) : undefined;
+  if (id === undefined) throw new Refusal("an ID is not hexadecimal");
+  return id;
+}
+
+export function counterOf(value: unknown): number {
+  if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
+  throw new Refusal("a revision or an offset is no integer");
+}
+
+export const labelOf = ({ name, id }: Pick<MemberHealth, "name" | "id">): string => name || hexId(id);
+
+export function memberRow(member: MemberHealth, leader: bigint): MemberRow {
+  const { id, role, half, zone, state, reason, peerUrls } = member;
+  const lagEntries = member.isLagUnknown ? undefined : member.lagEntries;
+  return {
+    id: hexId(id),
+    label: labelOf(member),
+    role,
+    half,
+    zone,
+    state,
+    reason,
+    isLeader: id === leader,
+    lagEntries,
+    peerUrls,
+  };
+}
+
+export function stepRow({
+  description,
+  voters,
+  outgoing,
+  canLose = { members: 0, zones: 0 },
+  reversible,
+}: PlanStep): StepRow {
+  return { description, voters, outgoing, canLose, isReversible: reversible };
+}
+
+export function operationRow({
+  id,
+  state,
+  reason,
+  requestedBy,
+  startedAtMs,
+  plan,
+  stepsDone,
+  waitingFor,
+  catchUps,
+}: Operation): OperationRow {
+  const edits = (plan?.edits ?? []).map((edit) => editText(edit).slice(2)).join("; ");
+  const additions = (plan?.edits ?? []).flatMap(({ member: name, peerUrls, zone }) =>
+    peerUrls.map((peerUrl) => ({ name, peerUrl, zone })),
+  );
+  return {
+    id,
+    state,
+    reason,
+    edits,
+    additions,
+    requestedBy,
+    startedAtMs,
+    steps: plan?.steps.map(stepRow) ?? [],
+    stepsDone,
+    waitingFor,
+    catchUps,
+  };
+}

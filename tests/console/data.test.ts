@@ -1,0 +1,123 @@
+/** The screens for keys, locks and space, in a real browser. */
+import { dirname } from "node:path";
+import { describe, expect, test } from "vitest";
+import { kinds } from "../doctor/support.ts";
+import { ownBinary, runProgram } from "../support/index.ts";
+import { apply, card, goTo, hasBrowser, inspect, open, press, see, startCluster, startConsole } from "./support.ts";
+
+const long = { timeout: 180_000 };
+const markup = `<script>alert("$(x)")</script><img src=x onerror='alert(1)'>`.replace("/", "\\");
+
+describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
+  test("keys are browsed, saved with a comparison, and deleted after a count", long, async () => {
+    const { cluster, etcd } = await startCluster({ program, members: 1 });
+    const keys = etcd.keyspace("");
+    const page = await open((await startConsole(cluster, "--allow-changes")).url);
+    await goTo(page, "Keys");
+    await see(page, "The store is empty");
+    await inspect(page, `${program}-empty`);
+
+    await keys.put("app/config", '{"id":9007199254740993,"on":true}');
+    await keys.put(`app/${markup}`, markup);
+    await Promise.all(Array.from({ length: 150 }, (_, at) => keys.put(`app/users/${1000 + at}`, "")));
+    await see(card(page, "Live changes"), "152 changes");
+    await press(card(page, "Keys"), "app/");
+    await press(page, markup);
+    await expect.poll(() => page.getByLabel("Value", { exact: true }).inputValue()).toBe(markup);
+    expect(await page.locator("img").count()).toBe(0);
+
+    await press(page, "config");
+    await see(card(page, "app/config"), "Version 1");
+    await press(page, "JSON");
+    const value = page.getByLabel("Value", { exact: true });
+    expect(await value.inputValue()).toContain('\n  "id": 9007199254740993,');
+    await value.fill("{");
+    await see(page, "This is not valid JSON");
+    await value.fill("{}");
+    await keys.put("app/config", "other");
+    await press(page, "Save…");
+    await press(page, "Apply");
+    await see(page, "Another client has written this key");
+    await press(page, "Close");
+    await press(page, "Reload");
+    await see(page, "Version 2");
+    await value.fill("mine");
+    await press(page, "Save…");
+    await apply(page);
+    expect((await keys.get("app/config"))?.value).toBe("mine");
+    await see(page, "Version 3");
+    await inspect(page, `${program}-keys`);
+    await press(page, "← Older");
+    await expect.poll(() => value.inputValue()).toBe("other");
+
+    await press(page, "users/");
+    await press(page, "Next →");
+    await see(card(page, "Keys"), "1149");
+    await press(page, "Delete all…");
+    await see(page, "Delete 150 keys");
+    await apply(page);
+    expect(await keys.count()).toBe(2);
+  });
+
+  test("a lock is revoked, and space is won back", long, async () => {
+    const { cluster, etcd } = await startCluster({ program, members: 1, flags: ["--quota-backend-bytes=2000000"] });
+    const [holder, waiter] = [await etcd.session({ ttlSeconds: 60 }), await etcd.session({ ttlSeconds: 60 })];
+    await holder.lock("jobs/report");
+    const waiting = waiter.lock("jobs/report");
+    const page = await open((await startConsole(cluster, "--allow-changes")).url);
+    await goTo(page, "Locks and leases");
+    await see(card(page, "Locks and elections"), waiter.leaseId.toString(16));
+    await inspect(page, `${program}-locks`);
+    await press(page, `Revoke ${holder.leaseId.toString(16)}`);
+    await see(page, `Lease ${waiter.leaseId.toString(16)} gets it`);
+    await apply(page);
+    await waiting;
+
+    await goTo(page, "Space");
+    await see(page, "No alarm is active");
+    const put = () => etcd.keyspace("").put("large", "x".repeat(200_000));
+    await expect(async () => {
+      for (let round = 0; round < 1000; round++) await put();
+    }).rejects.toThrow("space exceeded");
+    await see(page, "An alarm stops all writes");
+    await see(card(page, "Requests"), "per second");
+    await inspect(page, `${program}-space`);
+    for (const action of ["Compact…", "Defragment…", "Disarm…"]) {
+      await press(page, action);
+      await apply(page);
+    }
+    await see(page, "No alarm is active");
+    await put();
+
+    const [download] = await Promise.all([page.waitForEvent("download"), page.getByText("Download a backup").click()]);
+    expect(await runProgram(ownBinary("quorateutl"), ["snapshot", "status", await download.path()])).toMatchObject({
+      code: 0,
+    });
+  });
+});
+
+test.runIf(hasBrowser)("a read-only console changes nothing, and its commands do what it shows", long, async () => {
+  const { cluster, etcd } = await startCluster({ program: "quorate", members: 1 });
+  const keys = etcd.keyspace("");
+  const page = await open((await startConsole(cluster)).url);
+  const runShown = async (): Promise<void> => {
+    const command = await page.locator("dialog .command code").innerText();
+    await see(page, "This console is read-only");
+    expect(await page.getByRole("button", { name: "Apply" }).count()).toBe(0);
+    await page.keyboard.press("Escape");
+    const env = { PATH: `${dirname(ownBinary("quoratectl"))}:${process.env["PATH"]}` };
+    expect(await runProgram("sh", ["-c", command], { env })).toMatchObject({ code: 0, stderr: "" });
+  };
+  await goTo(page, "Keys");
+  const key = `-${markup}`;
+  await page.getByLabel("Key or prefix").fill(key);
+  await press(page, "Open or create");
+  await page.getByLabel("Value", { exact: true }).fill(`${markup}\n%s ü`);
+  await press(page, "Save…");
+  await runShown();
+  expect((await keys.get(key))?.value).toBe(`${markup}\n%s ü`);
+  await press(page, "Reload");
+  await press(page, "Delete…");
+  await runShown();
+  expect(await keys.count()).toBe(0);
+});

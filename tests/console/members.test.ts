@@ -1,0 +1,104 @@
+/** The screens for the quorum and for changes of members, in a real browser. */
+import { describe, expect, test } from "vitest";
+import { kinds } from "../doctor/support.ts";
+import type { ServerMember } from "../support/index.ts";
+import { apply, card, goTo, hasBrowser, inspect, open, press, see, startCluster, startConsole } from "./support.ts";
+
+const long = { timeout: 180_000 };
+
+describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
+  test(
+    "the first screen follows a killed member, a lost quorum, their return, and the console's end",
+    long,
+    async () => {
+      const { cluster } = await startCluster({ program });
+      const served = await startConsole(cluster, "--allow-changes");
+      const page = await open(served.url);
+      await see(page, "The cluster writes");
+      await see(page, program === "quorate" ? "Can lose 1 member, 1 zone" : /^Can lose 1 member$/);
+      await see(page, "Nothing needs action");
+      await inspect(page, `${program}-healthy`);
+
+      await page.getByRole("button", { name: "What if m1 fails?" }).press("Enter");
+      await see(page, "Without m1, the cluster would still write");
+      await page
+        .locator("svg")
+        .getByText(program === "quorate" ? /^zone b$/ : /^m2$/)
+        .last()
+        .click();
+      await see(page, /Without m., m., the cluster would not write/);
+      await press(page, "Bring all back");
+
+      const leader = await cluster.leader();
+      const [next, victim] = cluster.members.filter((member) => member !== leader) as [ServerMember, ServerMember];
+      await press(page, `Make ${next.name} the leader`);
+      expect(await apply(page)).toContain("move-leader");
+      expect(await cluster.leader()).toBe(next);
+
+      await victim.kill();
+      await see(page, new RegExp(`^${victim.name} is (unreachable|dead)`));
+      await see(page, "Can lose 0 members");
+      await see(card(page, "Findings"), `${victim.name} does not answer`);
+      await inspect(page, `${program}-killed`);
+      await card(page, "Findings").locator("summary", { hasText: victim.name }).last().click();
+      await see(page, "systemctl");
+      await inspect(page, `${program}-finding`);
+
+      await next.kill();
+      await see(page, "No quorum: the cluster cannot write");
+      await see(card(page, "Findings"), /quorum/);
+      await inspect(page, `${program}-no-quorum`);
+      await goTo(page, "Keys");
+      await see(page, "The cluster has no quorum");
+      await goTo(page, "Quorum");
+
+      for (const member of [victim, next]) member.start();
+      await see(page, "Can lose 1 member");
+      expect(await served.program.stop()).toMatchObject({ code: 0 });
+      await see(page, "The connection to the console is lost");
+      await inspect(page, `${program}-offline`);
+    },
+  );
+
+  test("a member is replaced from the page, after a cancelled try", long, async () => {
+    const { cluster, etcd } = await startCluster({ program });
+    await etcd.keyspace("").put("a", "kept");
+    const page = await open((await startConsole(cluster, "--allow-changes")).url);
+    const name = `<img><script>alert("1")</script>'`;
+    const newcomer = await cluster.join("m4");
+    const plan = async (peerUrl: string): Promise<void> => {
+      await page.getByLabel("Member that leaves").selectOption({ label: "m3 (healthy)" });
+      await page.getByLabel("Name of the new member").fill(program === "quorate" ? name : "m4");
+      await page.getByLabel("Its peer URL").fill(peerUrl);
+      await press(page, "Show the plan");
+    };
+    await goTo(page, "Change members");
+    await plan("10.0.0.4");
+    await see(page, "This change is not possible");
+    await press(page, "Close");
+
+    await plan(` ${newcomer.peerUrl}/`);
+    await see(page, "Replace a member");
+    await inspect(page, `${program}-plan`);
+    await apply(page);
+    await press(page, "Cancel the change");
+    expect(await apply(page)).toMatch(/member cancel$/);
+
+    await plan(newcomer.peerUrl);
+    await apply(page);
+    await see(card(page, "Running change"), "quorate join");
+    await inspect(page, `${program}-running`);
+    if (program === "quorate") newcomer.startJoining(cluster.endpoints.slice(0, 2), `--name=${name}`, "--zone=c");
+    else newcomer.start();
+    await card(page, "Running change").waitFor({ state: "detached", timeout: 90_000 });
+    if (program === "quorate") await see(card(page, "History"), "quorate console");
+    await inspect(page, `${program}-replaced`);
+
+    await goTo(page, "Quorum");
+    await see(page, `Can lose 1 member${program === "quorate" ? ", 1 zone" : ""}`);
+    await expect
+      .poll(async () => (await card(page, "Members").getByRole("rowheader").allInnerTexts()).sort(), long)
+      .toEqual(program === "quorate" ? [name, "m1", "m2"] : ["m1", "m2", "m4"]);
+    expect(await page.locator("img").count()).toBe(0);
+  });
+});
