@@ -94,6 +94,7 @@ export {
   type MemberId,
   parseHexId,
   type ResponseMemory,
+  type Timer,
   toLeaseId,
   toMemberId,
   utf8Decode,
@@ -141,9 +142,17 @@ export { Session, SessionLostError, type SessionOptions } from "./concurrency/se
 export type { User } from "./login.ts";
 export { checkedSnapshot } from "./checked-snapshot.ts";
 export type { Atomic, AtomicOptions } from "./typed/atomically.ts";
-export type { TracedCall } from "./typed/calls.ts";
-export { bytes, type Codec, json, type StandardSchema, text } from "./typed/codecs.ts";
-export type { Entry } from "./typed/entries.ts";
+export type { TracedCall, Calls, Resource } from "./typed/calls.ts";
+export {
+  bytes,
+  type Codec,
+  json,
+  type StandardSchema,
+  text,
+  type SchemaResult,
+  type SchemaIssue,
+} from "./typed/codecs.ts";
+export type { Entry, Space, OnInvalid } from "./typed/entries.ts";
 export { ConditionError, InputError, InvalidValueError, OperationError, RestoredError } from "./typed/errors.ts";
 export { connect, type Etcd } from "./typed/etcd.ts";
 export type { Follower, FollowOptions } from "./typed/follow.ts";
@@ -152,12 +161,30 @@ export type { GetOptions, Keyspace, PutOptions } from "./typed/keyspace.ts";
 export type { CurrentLeader, LeadOptions, Term } from "./typed/lead.ts";
 export type { KeysOptions, Listing, ListOptions } from "./typed/listing.ts";
 export type { Lock } from "./typed/locks.ts";
-export type { SavedSnapshot } from "./typed/maintenance.ts";
-export type { ApplyOptions, NewMember } from "./typed/members.ts";
-export type { AnyOp, Condition, Written } from "./typed/operations.ts";
-export type { Instance } from "./typed/services.ts";
+export type { SavedSnapshot, Maintenance } from "./typed/maintenance.ts";
+export type { ApplyOptions, NewMember, Members } from "./typed/members.ts";
+export type {
+  AnyOp,
+  Condition,
+  Written,
+  LeaseOwner,
+  Ops,
+  When,
+  GetOp,
+  ListOp,
+  CountOp,
+  PutOp,
+  DeleteOp,
+  DeletePrefixOp,
+  Relation,
+  NumberTest,
+  Op,
+  ResultOf,
+} from "./typed/operations.ts";
+export type { Instance, Services } from "./typed/services.ts";
 export type { LiveSession, LiveSessionOptions, Registration } from "./typed/session.ts";
 export type { ConnectOptions, TlsSettings } from "./typed/settings.ts";
-export type { Txn, TxnResult } from "./typed/txn.ts";
+export type { Txn, TxnResult, Results } from "./typed/txn.ts";
 export type { Change, Changes, ChangesOptions, Watch } from "./typed/watch.ts";
+export type { Time } from "./time.ts";
 export * as protocol from "./protocol.ts";

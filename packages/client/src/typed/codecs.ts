@@ -11,12 +11,12 @@ export interface Codec<Value, Input = Value> {
   decode(bytes: Uint8Array): Value | Promise<Value>;
 }
 
-interface SchemaIssue {
+export interface SchemaIssue {
   readonly message: string;
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
-type SchemaResult<Value> =
+export type SchemaResult<Value> =
   | { readonly value: Value; readonly issues?: undefined }
   | { readonly issues: readonly SchemaIssue[] };
 

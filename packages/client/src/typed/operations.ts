@@ -41,7 +41,7 @@ export interface When<Input> {
   readonly version: NumberTest;
 }
 
-interface Op<Type, Value = unknown> extends Space<Value> {
+export interface Op<Type, Value = unknown> extends Space<Value> {
   readonly type: Type;
   /** For the operations on many keys, their start. */
   readonly key: string;
