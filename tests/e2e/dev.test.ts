@@ -42,6 +42,9 @@ test("the members of quorate dev stop when it is killed, and the next start cont
     const dev = scope.spawn({ name: "dev", command: ownBinary("quorate"), args: ["dev", "--data-dir", dataDir] });
     await dev.waitForOutput(/The cluster is ready/);
     expect(await membersIn(dataDir)).toHaveLength(3);
+    const [, url = ""] = await dev.waitForOutput(/The console is at (\S+)/);
+    const state = await fetch(url.replace("/?", "/api/state?"), { method: "POST", body: "{}" });
+    expect(await state.json()).toMatchObject({ allowsChanges: false, members: [{}, {}, {}] });
     await dev.kill();
     await waitFor("the members to stop", async () => (await membersIn(dataDir)).length === 0);
   }

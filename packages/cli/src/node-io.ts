@@ -82,6 +82,11 @@ const brokenPipe = 141;
 /** The real process. It exits without a message if the reader of its output is gone, as in `| head -1`. */
 export function nodeIo(connect: Connect): Io {
   process.stdout.on("error", (error: NodeJS.ErrnoException) => process.exit(error.code === "EPIPE" ? brokenPipe : 1));
+  return guestIo(connect);
+}
+
+/** The real process, for a part of a command that handles the end of its reader itself. */
+export function guestIo(connect: Connect): Io {
   const toFile = fileOutput((reason) => {
     process.stderr.write(`Error: ${reason}\n`);
     process.exit(1);

@@ -4,7 +4,7 @@ import { systemConnect } from "../connect.ts";
 import type { Context } from "../ctl/context.ts";
 import { globalOptions, prepare } from "../ctl/main.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
-import { nodeIo } from "../node-io.ts";
+import { guestIo, nodeIo } from "../node-io.ts";
 import { type Option, Options, parseOptions, UsageError } from "../pflag.ts";
 import { openBackend } from "./api.ts";
 import { ConsoleServer } from "./server.ts";
@@ -66,7 +66,7 @@ async function start(args: readonly string[], io: Io): Promise<RunningConsole | 
 /** Serves the console of `quorate dev`. The variables of the user are for another cluster. */
 export function startOwnConsole(endpoints: string, allowsChanges: boolean): Promise<RunningConsole | undefined> {
   return start([`--endpoints=${endpoints}`, `--allow-changes=${allowsChanges}`], {
-    ...nodeIo(systemConnect),
+    ...guestIo(systemConnect),
     variables: {},
   });
 }
