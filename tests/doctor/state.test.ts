@@ -25,8 +25,11 @@ async function restart(member: ServerMember, ...flags: string[]): Promise<void> 
   await member.ready();
 }
 
-function delaySyncs({ process: { pid } }: ServerMember, ms: number): void {
+/** Only those of the log: etcd tells no status while it syncs its database. */
+function delaySyncs({ process: { pid }, dataDir }: ServerMember, ms: number): void {
   const args = [
+    "-P",
+    `${dataDir}/member/wal/0000000000000000-0000000000000000.wal`,
     "-f",
     "-q",
     "-o",
@@ -260,7 +263,7 @@ describe.each(kinds)("%s", (program) => {
     const keys = clientOfTest({ endpoints: leader.clientUrl }).keyspace("");
     let isLoaded = true;
     const load = (async () => {
-      while (isLoaded) await keys.put("a", "v".repeat(20_000)).catch(() => pause(10));
+      while (isLoaded) await keys.put("a", "v".repeat(1000)).catch(() => pause(10));
     })();
     await pause(5000);
     const report = await doctor(cluster.endpoints).finally(() => (isLoaded = false));

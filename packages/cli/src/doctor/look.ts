@@ -64,7 +64,7 @@ export const processesIn = (views: readonly (View | undefined)[]): number[] =>
 const usefulness = ({ canRead, status }: View): number => Number(canRead) * 2 ** 52 + (status?.raftIndex ?? 0);
 
 /** Without rights, a read proves nothing. But a member loses its leader when that loses its quorum. */
-const reachesQuorum = (view: View): boolean =>
+export const reachesQuorum = (view: View): boolean =>
   view.canRead ||
   view.health?.hasQuorum === true ||
   (view.health === undefined && hasLeader(view) && view.isReadDenied);

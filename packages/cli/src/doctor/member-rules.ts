@@ -3,7 +3,7 @@ import { layoutWarnings } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { Case } from "./case.ts";
 import { counted, critical, type Finding, type Step, warning } from "./finding.ts";
-import { hasLeader, type Patient, processesIn, startOf } from "./look.ts";
+import { hasLeader, type Patient, processesIn, startOf, reachesQuorum } from "./look.ts";
 import { continueFrom, directoryOf, service } from "./recovery.ts";
 
 /** So many lost connections to a member, seen by another one that has run no longer than `recentSeconds`, are no plan. */
@@ -44,24 +44,28 @@ function flappingEvidence(c: Case, member: Patient): string | undefined {
   if (restarts >= 2) return `it has restarted ${restarts} times while doctor watched`;
   const nowSeconds = c.look.wallMs / 1000;
   if (member.view !== undefined && nowSeconds - (startOf(member.view) ?? 0) > youngSeconds) return undefined;
-  for (const { label, view } of c.look.members) {
-    const losses =
-      view?.metrics?.value("etcd_network_disconnected_peers_total", { Remote: hexId(member.id) }) ??
-      view?.health?.members.find(({ id }) => id === member.id)?.reconnections ??
-      0;
-    const seconds = Math.round(nowSeconds - (startOf(view) ?? 0));
-    if (losses > disconnectsMax && seconds <= recentSeconds && member.view !== undefined)
-      return `${label} has lost its connection to it ${losses} times within ${seconds} s`;
-  }
-  return undefined;
+  const witnesses = c.look.members
+    .filter(({ id, view }) => id !== member.id && view !== undefined)
+    .map(({ label, view }) => ({
+      label,
+      losses:
+        view?.metrics?.value("etcd_network_disconnected_peers_total", { Remote: hexId(member.id) }) ??
+        view?.health?.members.find(({ id }) => id === member.id)?.reconnections ??
+        0,
+      seconds: Math.round(nowSeconds - (startOf(view) ?? 0)),
+    }));
+  // A busy member of etcd may count one restart of a peer several times, so the others must agree.
+  if (member.view === undefined || witnesses.some(({ losses }) => losses <= disconnectsMax)) return undefined;
+  const recent = witnesses.find(({ seconds }) => seconds <= recentSeconds);
+  return recent && `${recent.label} has lost its connection to it ${recent.losses} times within ${recent.seconds} s`;
 }
 
-/** A member lags if it lacks what was committed at the look before. */
+/** A member lags if it is too far behind for a read, or lacks what was committed at the look before. */
 function lagOf(c: Case, member: Patient): number {
   const [applied, committed] = [member.view?.status?.raftAppliedIndex, c.earlier.at(-1)?.status.commitIndex];
   if (member.state === "catching-up") return Math.max(1, member.lagEntries);
-  if (applied === undefined || committed === undefined) return 0;
-  return applied < committed && c.look.status.hasQuorum ? c.look.status.commitIndex - applied : 0;
+  if (member.view === undefined || applied === undefined || !c.look.status.hasQuorum) return 0;
+  return applied < (committed ?? 0) || !reachesQuorum(member.view) ? c.look.status.commitIndex - applied : 0;
 }
 
 function unstarted(c: Case, member: Patient): Finding {
