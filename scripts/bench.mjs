@@ -3,7 +3,7 @@ import { becomeProgram } from "./lib/program.mjs";
 import { setup } from "./setup.mjs";
 
 const usage = `usage: npm run bench -- [--quick] [options]
-       npm run bench -- --turns | --costs | --growth | --sizes | --proxy | --backup | --replace | --access | --library [options]
+       npm run bench -- --light | --turns | --costs | --growth | --sizes | --proxy | --backup | --replace | --access | --library [options]
 
 docs/benchmarks.md describes the method, and what each of these measures.
 
@@ -33,6 +33,14 @@ Requests to one member:
   put-one-member    as put, with 500 clients
   range-limit       100 clients read the first thousand of a million keys
   range-count       1,000 clients count a million keys
+
+With --light, compared with etcd 3.7:
+
+  idle              three members without requests
+  first-puts        the first 10,000 puts after a start: 16 clients, 1.5 kB, TLS between members
+  warm-puts         the same clients after 40,000 puts, without TLS
+  kubernetes        12,500 writes of 16 clients through an API server, with mutual TLS. Needs kube-apiserver in PATH
+  watchers          one new member, one writer, and 500 watchers of a prefix
 
 Watches and leases, compared with etcd 3.7. The results also show the longest turn of Quorate's event loop, in
 milliseconds of CPU time:

@@ -68,7 +68,7 @@ async function checkRanges(url: string, keys: number, limit: number): Promise<vo
 }
 
 /** Checks that all members have the same data at the same revision. */
-async function checkHashes(urls: readonly string[]): Promise<void> {
+export async function checkHashes(urls: readonly string[]): Promise<void> {
   const revisions = await Promise.all(
     urls.map((url) =>
       withClient(url, async (client) => (await client.range({ ...allKeys, limit: 1 })).header?.revision ?? 0),

@@ -11,6 +11,7 @@ import { runBackup } from "./backup.ts";
 import { runCosts } from "./costs.ts";
 import { runGrowth } from "./growth.ts";
 import { runLibrary } from "./library.ts";
+import { runLight } from "./light/run.ts";
 import {
   type Load,
   type LoadResult,
@@ -28,6 +29,7 @@ import {
   readBackupOptions,
   readCostOptions,
   readGrowthOptions,
+  readLightOptions,
   readOptions,
   readProxyOptions,
   readReplaceOptions,
@@ -60,6 +62,7 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   if (values["library"] === true)
     return () =>
       runLibrary({ rounds: Number(values["rounds"] ?? 5), requests: values["quick"] === true ? 2000 : 10_000 });
+  if (values["light"] === true) return () => runLight(readLightOptions(values));
   if (values["proxy"] === true) return () => runProxies(readProxyOptions(values));
   if (values["costs"] === true) return () => runCosts(readCostOptions(values));
   if (values["growth"] === true) return () => runGrowth(readGrowthOptions(values));

@@ -7,6 +7,8 @@ import type { CostOptions } from "./costs.ts";
 import type { ProxyOptions } from "./proxy.ts";
 import type { ReplaceOptions } from "./replace.ts";
 import { growthAxes, type GrowthAxis, type GrowthOptions } from "./growth.ts";
+import type { LightOptions } from "./light/run.ts";
+import { lightWorkloads } from "./light/workloads.ts";
 import { type Workload, workloads } from "./load.ts";
 import { type SizeOptions, sizeParts } from "./sizes.ts";
 import type { TurnOptions } from "./turns.ts";
@@ -48,6 +50,7 @@ export function readValues(): Values {
       replace: { type: "boolean", default: false },
       access: { type: "boolean", default: false },
       library: { type: "boolean", default: false },
+      light: { type: "boolean", default: false },
       proxy: { type: "boolean", default: false },
       costs: { type: "boolean", default: false },
       growth: { type: "boolean", default: false },
@@ -165,6 +168,15 @@ export function readOwnClientsOptions(values: Values): OwnClientsOptions {
     flags: list(textOf(values["flags"])) ?? [],
     nodeOptions: list(textOf(values["node-options"])) ?? [],
   };
+}
+
+/** Reads the options of `--light`. */
+export function readLightOptions(values: Values): LightOptions {
+  const all = Object.keys(lightWorkloads);
+  const unknown = list(textOf(values["only"]))?.find((name) => !all.includes(name));
+  if (unknown !== undefined) throw new Error(`--only ${unknown}: with --light there are ${all.join(", ")}`);
+  const { quick, ...shared } = readOwnClientsOptions(values);
+  return { ...shared, only: chosen(all, values), scale: quick ? 0.1 : 1 };
 }
 
 export function readOptions(values: Values): Options {

@@ -1,0 +1,91 @@
+/** The loads of most clusters: nearly idle, just started, with TLS, and with a few requests at a time. */
+import { pause, realBinary } from "../../support/index.ts";
+import { checkHashes } from "../answers.ts";
+import { runLoad } from "../load.ts";
+import { withClient } from "../member-calls.ts";
+import { keyOf, putAll } from "../own-clients/writers.ts";
+import { threadMicrosOf, usageOf } from "../usage.ts";
+import { ManyWatches } from "../watch/many-watches.ts";
+import { type Started, startCluster, type Trial } from "./clusters.ts";
+import { startApiServer, writeConfigMaps, writesEach } from "./kubernetes.ts";
+
+/** Figures by their names. Less is better. */
+export type Figures = Readonly<Record<string, number>>;
+
+const clients = 16;
+
+/** Measures the CPU time of all members for each of the `count` operations of `work`. */
+async function cpuOf({ cluster, pids }: Started, count: number, work: () => Promise<void>): Promise<Figures> {
+  const [before, mainBefore] = [usageOf(pids), threadMicrosOf(pids).main];
+  await work();
+  const [after, mainAfter] = [usageOf(pids), threadMicrosOf(pids).main];
+  await checkHashes(cluster.endpoints);
+  return {
+    "CPU µs": (after.cpuMicros - before.cpuMicros) / count,
+    "first thread µs": (mainAfter - mainBefore) / count,
+    "peak MB": after.peakMegabytes,
+  };
+}
+
+async function put({ cluster }: Started, requests: number): Promise<void> {
+  const { errors } = await runLoad({
+    workload: "put",
+    endpoints: cluster.endpoints,
+    clients,
+    requests,
+    valueBytes: 1500,
+  });
+  if (errors > 0) throw new Error(`${errors} of ${requests} puts failed`);
+}
+
+async function idle(trial: Trial): Promise<Figures> {
+  const { cluster, pids } = await startCluster(trial);
+  await pause(15_000 * trial.scale);
+  const [before, startedMs] = [threadMicrosOf(pids).all, performance.now()];
+  await pause(30_000 * trial.scale);
+  const perSecond = (threadMicrosOf(pids).all - before) / (performance.now() - startedMs);
+  await cluster.ready();
+  return { "CPU ms a second": perSecond };
+}
+
+async function firstPuts(trial: Trial): Promise<Figures> {
+  const started = await startCluster(trial, { tls: ["peers"] });
+  const requests = 10_000 * trial.scale;
+  return await cpuOf(started, requests, () => put(started, requests));
+}
+
+async function warmPuts(trial: Trial): Promise<Figures> {
+  const started = await startCluster(trial);
+  const requests = 20_000 * trial.scale;
+  await put(started, 2 * requests);
+  return await cpuOf(started, requests, () => put(started, requests));
+}
+
+async function kubernetes(trial: Trial): Promise<Figures> {
+  const started = await startCluster(trial, { tls: ["peers", "clients"] });
+  const api = await startApiServer(trial, realBinary("kube-apiserver") as string, started.secureUrls);
+  const count = 2_500 * trial.scale;
+  return await cpuOf(started, count * writesEach, () => writeConfigMaps(api, count, clients));
+}
+
+async function watchers(trial: Trial): Promise<Figures> {
+  const started = await startCluster(trial, { members: 1 });
+  const url = started.cluster.endpoints[0] as string;
+  const [watches, count] = [500, 5_000 * trial.scale];
+  const crowd = new ManyWatches(url, { connections: 10, streams: watches });
+  trial.scope.defer(() => crowd.close());
+  return await cpuOf(started, count, async () => {
+    await crowd.watch(watches, () => ({ key: Buffer.from("watched/"), rangeEnd: Buffer.from("watched0") }));
+    await withClient(url, (client) => putAll(client, { count, clients: 1, keyAt: (at) => keyOf("watched/", at) }));
+    await crowd.received(count * watches);
+  });
+}
+
+/** The workloads by name, for `--only`. */
+export const lightWorkloads: Readonly<Record<string, (trial: Trial) => Promise<Figures>>> = {
+  idle,
+  "first-puts": firstPuts,
+  "warm-puts": warmPuts,
+  kubernetes,
+  watchers,
+};
