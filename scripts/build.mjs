@@ -4,7 +4,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { bundleCommands, bundleLibraries, bundleThread, nextToBundle } from "./lib/bundle.mjs";
+import { bundleCommands, bundleForCache, bundleLibraries, bundleThread, nextToBundle } from "./lib/bundle.mjs";
 import { root, since } from "./lib/run.mjs";
 
 export const commands = ["quorate", "quoratectl", "quorateutl"];
@@ -31,8 +31,9 @@ export async function buildAll({ quiet, forPacking = false }) {
     const library = "packages/cli/src/library";
     const libraries = { testing: `${library}/test-cluster/index.ts`, embed: `${library}/embed/index.ts` };
     const dist = join(root, "packages/cli/dist");
-    const [built] = await Promise.all([
-      bundleCommands(entries, dist, [], keepOldMs),
+    const [built, ctl] = await Promise.all([
+      bundleCommands({ ...entries, quoratectl: sourceOf("cached-ctl") }, dist, [], keepOldMs),
+      bundleForCache(sourceOf("quoratectl"), join(dist, "quoratectl.cjs")),
       bundleThread(`${library}/thread-main.ts`, dist),
       bundleLibraries(libraries, dist, "esm"),
       bundleLibraries(libraries, dist, "cjs"),
@@ -45,7 +46,8 @@ export async function buildAll({ quiet, forPacking = false }) {
         keepOldMs,
       ),
     ]);
-    for (const { name, bytes, changed } of built) {
+    for (const { name, ...own } of built) {
+      const { bytes, changed } = name === "quoratectl" ? ctl : own;
       const state = changed ? "built" : "is current";
       if (changed || !quiet)
         console.log(`${name.padEnd(12)} ${state}, loads ${(bytes / 1000).toFixed(0)} kB at its start`);

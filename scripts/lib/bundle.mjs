@@ -158,6 +158,23 @@ export async function bundleLibraries(entries, outdir, format) {
 }
 
 /**
+ * Bundles a command into one CommonJS file for `runCached`.
+ *
+ * @param {string} entry
+ * @param {string} outfile
+ * @returns {Promise<{ bytes: number, changed: boolean }>}
+ */
+export async function bundleForCache(entry, outfile) {
+  const options = { ...common, entryPoints: [entry], outfile, format: "cjs", sourcemap: false };
+  // esbuild would keep this library, although it removes the code that imports it.
+  const plugins = [nextToBundle(/\/self-signed\.ts$/, "only-for-servers")];
+  const small = { minifyWhitespace: true, lineLimit: 200, supported: { "dynamic-import": false } };
+  const { outputFiles } = await esbuild({ ...options, ...small, plugins });
+  if (outputFiles[0].text.includes("only-for-servers")) throw new Error(`${entry} creates certificates`);
+  return { bytes: outputFiles[0].contents.length, changed: replace(outputFiles[0]) };
+}
+
+/**
  * Bundles the main module of a thread into `thread-source.cjs`, which exports it as a text for `new Worker`.
  *
  * @param {string} entry

@@ -1,6 +1,7 @@
 import { errorText } from "@quorate/base";
 import { readFileSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
+import { NodeDisk } from "@quorate/platform";
 import type { Connect } from "@quorate/client";
 import { bytesToText } from "./byte-text.ts";
 import { fileOutput } from "./file-output.ts";
@@ -104,7 +105,7 @@ export function guestIo(connect: Connect): Io {
     variables: process.env,
     readFile: readFileOrThrow,
     connect,
-    openDisk: async () => new (await import("@quorate/platform")).NodeDisk(),
+    openDisk: async () => new NodeDisk(),
     isTerminal: process.stderr.isTTY,
     nowMs: () => performance.now(),
     drained: () => new Promise((resolve) => void process.stdout.write("", () => resolve())),

@@ -5,4 +5,4 @@ import { obeySignalsAsFirstProcess } from "../first-process.ts";
 import { exitWhenFlushed, nodeIo } from "../node-io.ts";
 
 obeySignalsAsFirstProcess();
-exitWhenFlushed(await runCtl(commandLineArguments(), nodeIo(systemConnect)));
+void runCtl(commandLineArguments(), nodeIo(systemConnect)).then(exitWhenFlushed);

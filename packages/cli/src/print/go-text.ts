@@ -20,8 +20,8 @@ function quoteSymbol(symbol: string): string {
   const point = symbol.codePointAt(0) as number;
   const short = named.get(point);
   if (short !== undefined) return short;
-  if (symbol === " " || /[\p{L}\p{M}\p{N}\p{P}\p{S}]/u.test(symbol)) return symbol;
   if (point < 0x20 || point === 0x7f) return `\\x${hex(point, 2)}`;
+  if (point < 0x7f || /[\p{L}\p{M}\p{N}\p{P}\p{S}]/u.test(symbol)) return symbol;
   return point < 0x10000 ? `\\u${hex(point, 4)}` : `\\U${hex(point, 8)}`;
 }
 

@@ -1,0 +1,42 @@
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { buildSync } from "esbuild";
+import { expect, onTestFinished, test } from "vitest";
+
+function install() {
+  const dir = mkdtempSync(join(tmpdir(), "quorate-cache-"));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const entryPoints = [join(import.meta.dirname, "bin/cached-ctl.ts")];
+  buildSync({ entryPoints, bundle: true, format: "esm", outfile: join(dir, "main.mjs") });
+  const write = (word) => writeFileSync(join(dir, "quoratectl.cjs"), `require("node:fs").writeSync(1, "${word}");`);
+  const run = () => execFileSync(process.execPath, [join(dir, "main.mjs")], { encoding: "utf8", timeout: 20_000 });
+  const cache = () => join(dir, ".cache", readdirSync(join(dir, ".cache")).join());
+  write("old");
+  return { dir, write, run, cache };
+}
+
+test("the code cache is written once, and is not used for another bundle of the same length", () => {
+  const { write, run, cache } = install();
+  expect(run()).toBe("old");
+  const { ino } = statSync(cache());
+  expect([run(), statSync(cache()).ino]).toEqual(["old", ino]);
+  write("new");
+  expect([run(), run()]).toEqual(["new", "new"]);
+});
+
+test("a command replaces a code cache that V8 refuses", () => {
+  const { dir, run, cache } = install();
+  run();
+  const refused = Buffer.concat([readFileSync(join(dir, "quoratectl.cjs")), Buffer.alloc(100)]);
+  writeFileSync(cache(), refused);
+  expect(run()).toBe("old");
+  expect(readFileSync(cache()).equals(refused)).toBe(false);
+});
+
+test("a command runs where it cannot write a code cache", () => {
+  const { dir, run } = install();
+  writeFileSync(join(dir, ".cache"), "");
+  expect([run(), run()]).toEqual(["old", "old"]);
+});

@@ -1,0 +1,47 @@
+/** Runs a CommonJS bundle with V8's code cache. Node 20 has no such cache, and ES modules cannot use this one. */
+
+// An import of these modules would also load everything that they load on demand.
+const fs = process.getBuiltinModule("node:fs");
+const { basename, dirname, join } = process.getBuiltinModule("node:path");
+const { Script } = process.getBuiltinModule("node:vm");
+
+/** A cache file starts with a copy of its source, because V8 compares only the lengths. */
+function readCache(path: string, source: Buffer): Buffer | undefined {
+  try {
+    const bytes = fs.readFileSync(path);
+    return source.equals(bytes.subarray(0, source.length)) ? bytes.subarray(source.length) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** V8 does not check the content. So the file gets its name only when it is complete and durable. */
+function writeCache(path: string, content: () => Buffer): void {
+  const fresh = `${path}.${process.pid}`;
+  let descriptor: number | undefined;
+  try {
+    fs.mkdirSync(dirname(path), { recursive: true });
+    descriptor = fs.openSync(fresh, "wx", 0o644);
+    fs.writeFileSync(descriptor, content());
+    fs.fsyncSync(descriptor);
+    fs.renameSync(fresh, path);
+  } catch {
+    // The disk is full, or this user cannot change the installation. Commands then only start more slowly.
+    if (descriptor !== undefined) fs.rmSync(fresh, { force: true });
+  }
+}
+
+/**
+ * Runs a bundle that requires only modules of Node. The first run writes the cache when it ends. The cache is next to the
+ * bundle, because only users who can change the bundle should be able to change the cache.
+ */
+export function runCached(filename: string): void {
+  const path = join(dirname(filename), ".cache", `${basename(filename)}-${process.version}-${process.arch}`);
+  const source = fs.readFileSync(filename);
+  const cachedData = readCache(path, source);
+  const script = new Script(`(function (require) {${source.toString()}\n})`, { filename, cachedData });
+  if (script.cachedDataRejected !== false) {
+    process.once("exit", () => writeCache(path, () => Buffer.concat([source, script.createCachedData()])));
+  }
+  (script.runInThisContext() as (require: (name: string) => unknown) => void)((name) => process.getBuiltinModule(name));
+}
