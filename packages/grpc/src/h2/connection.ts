@@ -292,7 +292,7 @@ export abstract class Connection implements FrameSink, SenderOwner, Flushable, R
   flushTurn(): void {
     this.#flushWanted = false;
     if (this.sender.closed) return;
-    this.sender.output.flush();
+    this.sender.flush();
     this.sender.startTurn();
   }
 

@@ -26,6 +26,7 @@ const streamPendingBytesMax = 64 * 1024;
 const messagePrefixBytes = 5;
 /** Maximum number of waiting streams that one turn resumes, and of frames that it sends. 20,000 responses can wait. */
 const streamsPerTurn = 500;
+const sizingPing: Uint8Array = Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7);
 
 /** Receives the events of the sender. Implemented by the connection. */
 export interface SenderOwner {
@@ -54,6 +55,7 @@ export class Sender {
   #resuming: Iterator<Http2Stream> | undefined;
   /** How many frames `pump` may still send in this turn. */
   #framesLeft = streamsPerTurn;
+  #owesSizingAck = false;
   closed = false;
   /** Number of sent DATA and HEADERS frames. Pings are legitimate while it grows. */
   productiveFrames = 0;
@@ -98,6 +100,30 @@ export class Sender {
   ping(ack: boolean, bytes: Uint8Array, start: number): void {
     const buffer = this.#frame(8, FrameType.ping, ack ? Flag.ack : 0, 0);
     for (let i = 0; i < 8; i++) buffer[this.#payloadAt + i] = bytes[start + i] as number;
+  }
+
+  /**
+   * Acknowledges a ping. A client of grpc-go pings whenever it receives data and no such ping is open, to size its
+   * windows. That acknowledgement follows the next output. Alone, it would double the writes for small responses.
+   */
+  answerPing(bytes: Uint8Array, start: number): void {
+    if (!this.#owesSizingAck && sizingPing.every((byte, i) => bytes[start + i] === byte)) this.#owesSizingAck = true;
+    else this.ping(true, bytes, start);
+  }
+
+  /** Call this regularly, so that a connection without output acknowledges too. */
+  answerDelayedPing(): void {
+    if (this.#owesSizingAck) this.#owner.wantFlush();
+  }
+
+  /** Gives all output to the socket. */
+  flush(): void {
+    if (this.#owesSizingAck) {
+      this.#owesSizingAck = false;
+      this.#head(sizingPing.length, FrameType.ping, Flag.ack, 0);
+      this.output.put(sizingPing);
+    }
+    this.output.flush();
   }
 
   reset(streamId: number, code: number): void {
@@ -373,7 +399,7 @@ export class Sender {
   /** Sends the remaining output, then half-closes the socket. */
   end(): void {
     if (this.closed) return;
-    this.output.flush();
+    this.flush();
     this.closed = true;
     if (!this.#socket.destroyed) this.#socket.end();
   }

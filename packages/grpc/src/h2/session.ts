@@ -323,7 +323,7 @@ export abstract class Session extends Connection {
       return;
     }
     this.#countIdleFrame();
-    this.sender.ping(true, bytes, start);
+    this.sender.answerPing(bytes, start);
     this.onPing();
   }
 

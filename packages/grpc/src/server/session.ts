@@ -315,6 +315,7 @@ export class ServerSession extends Session {
       this.#pingSentMs = -1;
       return;
     }
+    this.sender.answerDelayedPing();
     this.#keepAlive(nowMs);
   }
 
