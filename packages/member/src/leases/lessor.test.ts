@@ -295,24 +295,27 @@ test("at most 1000 requests of other members can wait for the keys of leases, an
   expect(statuses.filter((status) => status === 200)).toHaveLength(1000);
 });
 
+/** Gives each lease so many keys that its list needs several turns. Returns the order in which the lists are read. */
+function slowLists({ clock }, { machine: { leases } }) {
+  const order = [];
+  leases.slotsOf = () => Array.from({ length: 30_000 }, (_, i) => i);
+  leases.keyAt = (_slot, lease) => {
+    if (order.at(-1) !== lease) order.push(lease);
+    return utf8Encode("k");
+  };
+  const nowMs = clock.nowMs.bind(clock);
+  let lateMs = 0;
+  clock.nowMs = () => nowMs() + (lateMs += 5);
+  return order;
+}
+
 test("a member lists the keys of a lease itself, one list after the other, and the leader tells only the time", async () => {
   const cluster = await TestCluster.start(3);
   const ids = Array.from({ length: 5 }, (_, i) => toLeaseId(BigInt(i + 1)));
   for (const lease of ids) await grant(cluster, leaderOf(cluster), 60, lease);
   const follower = followerOf(cluster);
   const atLeader = vi.spyOn(leaderOf(cluster).machine.leases, "slotsOf");
-  const { leases } = follower.machine;
-  const order: LeaseId[] = [];
-  leases.slotsOf = () => Array.from({ length: 30_000 }, (_, i) => i);
-  leases.keyAt = (_slot, lease) => {
-    if (order.at(-1) !== lease) order.push(lease);
-    return utf8Encode("k");
-  };
-  // Each look at the clock takes so long that a list needs several turns.
-  const { clock } = cluster;
-  const nowMs = clock.nowMs.bind(clock);
-  let lateMs = 0;
-  clock.nowMs = () => nowMs() + (lateMs += 5);
+  const order = slowLists(cluster, follower);
   const ask = async (lease: LeaseId): Promise<void> => {
     const { grantedTtlSeconds, encodedKeys } = await follower.leases.timeToLive(lease, true);
     expect([grantedTtlSeconds, encodedKeys.length]).toEqual([60, 31]);
@@ -320,6 +323,22 @@ test("a member lists the keys of a lease itself, one list after the other, and t
   await cluster.settle(Promise.all(ids.map(ask)));
   expect(order).toEqual(ids);
   expect(atLeader).not.toHaveBeenCalled();
+});
+
+test("the leader builds the lists of leased keys for other members one after the other", async () => {
+  const cluster = await TestCluster.start(3);
+  const leader = leaderOf(cluster);
+  const ids = Array.from({ length: 5 }, (_, i) => toLeaseId(BigInt(i + 1)));
+  for (const lease of ids) await grant(cluster, leader, 60, lease);
+  const order = slowLists(cluster, leader);
+  const ask = (id) =>
+    leader.leases.answer(
+      leasePaths.timeToLive,
+      leasepb.encodeLeaseInternalRequest({ leaseTimeToLiveRequest: { id, keys: true } }),
+    );
+  const answers = await cluster.settle(Promise.all(ids.map(ask)));
+  expect(answers.map(({ status }) => status)).toEqual(ids.map(() => 200));
+  expect(order).toEqual(ids);
 });
 
 test("the lease clock stops while the process is stopped", async () => {
