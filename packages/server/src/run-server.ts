@@ -1,6 +1,6 @@
 import { errorText, hideSecrets } from "@quorate/base";
 import { BootError, type StopReason } from "@quorate/member";
-import { LogOutputs, NodeDisk, notifyReady, ZapLogger } from "@quorate/platform";
+import { LogOutputs, NodeDisk, notifyReady, tuneV8, ZapLogger } from "@quorate/platform";
 import { type FlagProblem, type ServerConfig, versionText } from "./flags/index.ts";
 import type { Joining } from "./joining.ts";
 import { hasLog } from "./member-options.ts";
@@ -46,6 +46,7 @@ export async function runServer(args: readonly string[], env: Environment, joini
       }
       logger.log("info", "Running: ", { args: ["quorate", ...hideSecrets(args)] });
       for (const notice of command.notices) logger.log(notice.level, notice.message, notice.fields);
+      tuneV8(command.config.memoryLimitBytes);
       return await serve(command.config, logger, env, joining);
     }
   }
