@@ -76,6 +76,8 @@ class NodeTimer implements Timer {
 export class NodeClock implements Clock {
   /** Called with the duration of each turn. */
   onTurn: ((ms: number) => void) | undefined;
+  /** Called with the delay of each timer. */
+  onTimer: ((lateMs: number) => void) | undefined;
   #runs: (() => void)[] = [];
   #spare: (() => void)[] = [];
   #requestedMs = 0;
@@ -106,10 +108,12 @@ export class NodeClock implements Clock {
   startTimer(delayMs: number, fire: () => void): Timer {
     const measured = (): void => {
       const startedMs = performance.now();
+      this.onTimer?.(startedMs - timer.dueMs);
       fire();
       this.onTurn?.(performance.now() - startedMs);
     };
-    return new NodeTimer(delayMs, measured, this.#timers);
+    const timer = new NodeTimer(delayMs, measured, this.#timers);
+    return timer;
   }
 
   nextTurn(run: () => void): void {

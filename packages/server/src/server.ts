@@ -252,6 +252,7 @@ export class QuorateServer {
     metrics.calls.hasHistograms = config.hasExtensiveMetrics;
     metrics.calls.onSlow = slowCallLog(logger, clock, config.warningUnaryRequestDurationMs);
     clock.onTurn = (ms) => metrics.loop.onTurn(ms);
+    clock.onTimer = (lateMs) => metrics.loop.onTimer(lateMs);
     const scheduler = newScheduler(clock);
     const ports: MemberPorts = {
       clock,
@@ -405,7 +406,6 @@ export class QuorateServer {
     await clients;
     await this.member.stop();
     await this.#transport.close();
-    this.#metrics.stop();
     this.#certificates.stop();
     this.#passwords.close();
     this.#logger.log("info", "closed etcd server", facts);

@@ -34,3 +34,33 @@ test("a leader that fails to set the cluster version tries again until it succee
   expect([proposals, membership.clusterVersion]).toEqual([4, "3.6.0"]);
   monitor.stop();
 });
+
+test("a leader asks for the versions of the members only while the cluster version can change", async () => {
+  const clock = new VirtualClock();
+  const downgrade = { targetVersion: "" };
+  const membership = { clusterVersion: "3.6.0", list: () => [{ id: 2n, peerUrls: [] }] };
+  let questions = 0;
+  const context = partialContext({
+    clock,
+    localId: 1n,
+    lead: 1n,
+    options: { serverVersion: "3.6.14" },
+    membership,
+    directory: { versions: async () => void (questions += 1) },
+    storage: { machine: { downgrade } },
+  });
+  const monitor = new ClusterVersionMonitor(context, {});
+  const questionsInRound = async () => {
+    questions = 0;
+    await clock.advance(4000);
+    return questions;
+  };
+  monitor.start();
+  expect(await questionsInRound()).toBe(0);
+  downgrade.targetVersion = "3.5.0";
+  expect(await questionsInRound()).toBe(1);
+  downgrade.targetVersion = "";
+  membership.clusterVersion = "3.5.0";
+  expect(await questionsInRound()).toBe(1);
+  monitor.stop();
+});

@@ -73,9 +73,17 @@ export class ClusterVersionMonitor {
       });
   }
 
+  /** The version cannot rise above that of this member, so the others need not be asked. */
+  #isFinal(current: Version): boolean {
+    const { options, storage } = this.#context;
+    const own = parseVersion(options.serverVersion);
+    return storage.machine.downgrade.targetVersion === "" && own !== undefined && compareMinor(own, current) <= 0;
+  }
+
   async #decide(): Promise<void> {
     const { clusterVersion } = this.#context.membership;
     const current = parseVersion(clusterVersion);
+    if (current !== undefined && this.#isFinal(current)) return;
     const versions = await memberVersions(this.#context, this.#context.requestTimeoutMs);
     if (!this.#isLeader) return;
     const lowest = lowestOf(versions);

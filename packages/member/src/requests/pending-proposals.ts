@@ -169,6 +169,7 @@ export class PendingProposals<T> {
 
   /** Fails timed-out proposals. @param reason returns the error of proposals that Raft had accepted. */
   expire(reason: TimeoutReason): void {
+    if (this.waitingCount === 0 && this.queuedCount === 0) return;
     const limit = this.#clock.nowMs() - this.#timeoutMs;
     this.#failWaiting(
       (proposal) => proposal.startedMs <= limit,

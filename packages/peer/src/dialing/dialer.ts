@@ -12,8 +12,11 @@ import { clientTlsOptions, HostLookups, type TlsPolicy } from "@quorate/platform
 import type { ResponseSplitter } from "../streams/response-splitter.ts";
 import { parseTarget, type UrlTarget } from "./urls.ts";
 
-/** Do not reuse a connection after this time, because the peer may be about to close it. */
-const reuseWithinMs = 4_000;
+/**
+ * Do not reuse a connection after this time, because etcd closes it after 5 s. It is longer than the interval of probes,
+ * so that they need no TLS handshakes.
+ */
+const reuseWithinMs = 4_500;
 /** The same as in etcd. */
 const tcpKeepAliveMs = 30_000;
 

@@ -1,28 +1,26 @@
-import { monitorEventLoopDelay, type IntervalHistogram } from "node:perf_hooks";
+import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
 import { Histogram, type MetricsWriter } from "./exposition.ts";
 
 const millisecond = 1 / 1000;
 /** Upper bounds in seconds. The leader sends a heartbeat every 0.1 s, and no turn should take 0.02 s. */
 const turnBounds: readonly number[] = [0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1];
-/** Interval between two measurements of the delay. */
-const samplingMs = 10;
 
 /** Measures the turns of the event loop. A leader whose loop stalls loses its leadership. */
 export class LoopMonitor {
   readonly #turns: Histogram = new Histogram(turnBounds);
-  readonly #delay: IntervalHistogram;
+  readonly #delayMicros: RecordableHistogram = createHistogram();
   #longest = 0;
-
-  constructor() {
-    this.#delay = monitorEventLoopDelay({ resolution: samplingMs });
-    this.#delay.enable();
-  }
 
   /** Called after each turn. */
   onTurn(ms: number): void {
     const seconds = ms * millisecond;
     this.#turns.observe(seconds);
     if (seconds > this.#longest) this.#longest = seconds;
+  }
+
+  /** Called for each timer of the member. A timer only for this measurement would be most of the work of an idle member. */
+  onTimer(lateMs: number): void {
+    this.#delayMicros.record(Math.max(1, Math.round(lateMs * 1000)));
   }
 
   write(w: MetricsWriter): void {
@@ -34,21 +32,12 @@ export class LoopMonitor {
       "Longest turn of the event loop since the start, in seconds.",
       this.#longest,
     );
-    const seconds = (nanoseconds: number): number => Math.max(0, nanoseconds / 1e9 - samplingMs * millisecond);
+    const delays = this.#delayMicros;
     w.metric(
       "quorate_event_loop_delay_seconds",
       "gauge",
-      "Delay of timers since the start in seconds, measured every 10 ms.",
-      [
-        [{ quantile: "0.5" }, seconds(this.#delay.percentile(50))],
-        [{ quantile: "0.99" }, seconds(this.#delay.percentile(99))],
-        [{ quantile: "0.999" }, seconds(this.#delay.percentile(99.9))],
-        [{ quantile: "1" }, seconds(this.#delay.max)],
-      ],
+      "Delay of timers since the start in seconds. At least one fires in each heartbeat interval.",
+      [0.5, 0.99, 0.999, 1].map((share) => [{ quantile: String(share) }, delays.percentile(100 * share) / 1e6]),
     );
-  }
-
-  stop(): void {
-    this.#delay.disable();
   }
 }

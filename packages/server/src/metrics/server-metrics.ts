@@ -96,8 +96,4 @@ export class ServerMetrics {
     w.gauge("promhttp_metric_handler_requests_in_flight", "Current number of scrapes being served.", 1);
     this.#scrapes += 1;
   }
-
-  stop(): void {
-    this.loop.stop();
-  }
 }

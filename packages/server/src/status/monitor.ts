@@ -1,7 +1,8 @@
 /**
  * Keeps the status of the cluster current at this member.
  *
- * The leader hears every member, so its view counts, and the others fetch it once a second. Without a leader, or under
+ * The leader hears every member, so its view counts, and the others fetch it once a second, or less often in a
+ * healthy cluster without writes. Without a leader, or under
  * one of etcd, a member asks all others and judges by their answers.
  */
 import {
@@ -20,6 +21,8 @@ import { ToleranceLog } from "./tolerance-log.ts";
 const roundMs = 1000;
 /** A member that needs longer does not answer. The status call waits for this at most twice. */
 const askTimeoutMs = 900;
+/** A follower of an idle cluster asks in one of this many rounds. After a longer pause, it would need a new connection. */
+const calmRoundsPerLook = 4;
 const noBody = new Uint8Array(0);
 
 export interface MonitorParts {
@@ -36,6 +39,9 @@ export class StatusMonitor {
   #latest: ClusterStatusResponse | undefined;
   #running: Promise<ClusterStatusResponse> | undefined;
   #rounds: Repeated | undefined;
+  #calmRounds = 0;
+  /** What this member knew by itself in the last round. */
+  #evidence = "";
 
   constructor(member: Member, parts: MonitorParts) {
     this.#member = member;
@@ -49,9 +55,23 @@ export class StatusMonitor {
     const log = new ToleranceLog(logger, clock.nowMs());
     this.#rounds = repeat({ clock, logger }, roundMs, "reading the status of the cluster", async () => {
       this.#view.onRound();
+      if (this.#maySkipRound()) return;
       const status = await this.read();
       if (this.#rounds !== undefined) log.onStatus(status, clock.nowMs());
     });
+  }
+
+  /** A follower notices most changes by itself. Only the leader knows that another member hangs, or is cut off from it. */
+  #maySkipRound(): boolean {
+    const { leader, members } = this.#view;
+    const { id, term, committed } = this.#member;
+    const before = this.#evidence;
+    this.#evidence = [leader, term, committed, ...members.map((one) => this.#parts.activeSince(one.id))].join();
+    const isHealthy =
+      this.#latest?.hasQuorum === true && this.#latest.members.every(({ state }) => state === "healthy");
+    this.#calmRounds = isHealthy && leader !== id && this.#evidence === before ? this.#calmRounds + 1 : 0;
+    // The log reports a finding after its second round.
+    return this.#calmRounds > 2 && this.#calmRounds % calmRoundsPerLook !== 0;
   }
 
   stop(): void {
@@ -59,7 +79,7 @@ export class StatusMonitor {
     this.#rounds = undefined;
   }
 
-  /** The status without a wait. At a follower, it is about a second old. */
+  /** The status without a wait. At a follower, it is up to four seconds old. */
   get latest(): ClusterStatusResponse {
     return this.#member.isLeader || this.#latest === undefined ? this.#view.status() : this.#latest;
   }
