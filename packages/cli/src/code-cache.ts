@@ -2,7 +2,7 @@
 
 // An import of these modules would also load everything that they load on demand.
 const fs = process.getBuiltinModule("node:fs");
-const { basename, dirname, join } = process.getBuiltinModule("node:path");
+const paths = process.getBuiltinModule("node:path");
 const { Script } = process.getBuiltinModule("node:vm");
 
 /** A cache file starts with a copy of its source, because V8 compares only the lengths. */
@@ -20,7 +20,7 @@ function writeCache(path: string, content: () => Buffer): void {
   const fresh = `${path}.${process.pid}`;
   let descriptor: number | undefined;
   try {
-    fs.mkdirSync(dirname(path), { recursive: true });
+    fs.mkdirSync(paths.dirname(path), { recursive: true });
     descriptor = fs.openSync(fresh, "wx", 0o644);
     fs.writeFileSync(descriptor, content());
     fs.fsyncSync(descriptor);
@@ -36,7 +36,11 @@ function writeCache(path: string, content: () => Buffer): void {
  * bundle, because only users who can change the bundle should be able to change the cache.
  */
 export function runCached(filename: string): void {
-  const path = join(dirname(filename), ".cache", `${basename(filename)}-${process.version}-${process.arch}`);
+  const path = paths.join(
+    paths.dirname(filename),
+    ".cache",
+    `${paths.basename(filename)}-${process.version}-${process.arch}`,
+  );
   const source = fs.readFileSync(filename);
   const cachedData = readCache(path, source);
   const script = new Script(`(function (require) {${source.toString()}\n})`, { filename, cachedData });

@@ -5,4 +5,8 @@ import { obeySignalsAsFirstProcess } from "../first-process.ts";
 import { exitWhenFlushed, nodeIo } from "../node-io.ts";
 
 obeySignalsAsFirstProcess();
-void runCtl(commandLineArguments(), nodeIo(systemConnect)).then(exitWhenFlushed);
+// The bundle is CommonJS, which has no await at its top level.
+runCtl(commandLineArguments(), nodeIo(systemConnect)).then(exitWhenFlushed, (error: unknown) => {
+  console.error(error);
+  exitWhenFlushed(1);
+});
