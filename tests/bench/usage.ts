@@ -42,17 +42,10 @@ export function usageOf(pids: readonly number[]): Usage {
   };
 }
 
-/** Reads the exact CPU time of the running threads, and of the first thread of each process alone. */
-export function threadMicrosOf(pids: readonly number[]): { readonly all: number; readonly main: number } {
-  const sums = { all: 0, main: 0 };
-  for (const pid of pids) {
-    for (const thread of readdirSync(`/proc/${pid}/task`)) {
-      const micros = Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8").split(" ")[0]) / 1000;
-      sums.all += micros;
-      if (thread === String(pid)) sums.main += micros;
-    }
-  }
-  return sums;
+/** Reads the exact CPU time of the threads that run now. */
+export function threadMicrosOf(pids: readonly number[]): number {
+  const threads = pids.flatMap((pid) => readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`));
+  return threads.reduce((sum, path) => sum + Number.parseInt(readFileSync(`${path}/schedstat`, "utf8")) / 1000, 0);
 }
 
 /** Resets the highest resident memory to the current one. */

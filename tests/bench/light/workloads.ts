@@ -16,13 +16,12 @@ const clients = 16;
 
 /** Measures the CPU time of all members for each of the `count` operations of `work`. */
 async function cpuOf({ cluster, pids }: Started, count: number, work: () => Promise<void>): Promise<Figures> {
-  const [before, mainBefore] = [usageOf(pids), threadMicrosOf(pids).main];
+  const before = usageOf(pids);
   await work();
-  const [after, mainAfter] = [usageOf(pids), threadMicrosOf(pids).main];
+  const after = usageOf(pids);
   await checkHashes(cluster.endpoints);
   return {
     "CPU µs": (after.cpuMicros - before.cpuMicros) / count,
-    "first thread µs": (mainAfter - mainBefore) / count,
     "peak MB": after.peakMegabytes,
   };
 }
@@ -41,9 +40,9 @@ async function put({ cluster }: Started, requests: number): Promise<void> {
 async function idle(trial: Trial): Promise<Figures> {
   const { cluster, pids } = await startCluster(trial);
   await pause(15_000 * trial.scale);
-  const [before, startedMs] = [threadMicrosOf(pids).all, performance.now()];
+  const [before, startedMs] = [threadMicrosOf(pids), performance.now()];
   await pause(30_000 * trial.scale);
-  const perSecond = (threadMicrosOf(pids).all - before) / (performance.now() - startedMs);
+  const perSecond = (threadMicrosOf(pids) - before) / (performance.now() - startedMs);
   await cluster.ready();
   return { "CPU ms a second": perSecond };
 }
@@ -71,8 +70,8 @@ async function kubernetes(trial: Trial): Promise<Figures> {
 async function watchers(trial: Trial): Promise<Figures> {
   const started = await startCluster(trial, { members: 1 });
   const url = started.cluster.endpoints[0] as string;
-  const [watches, count] = [500, 5_000 * trial.scale];
-  const crowd = new ManyWatches(url, { connections: 10, streams: watches });
+  const [watches, count] = [500, 1_000 * trial.scale];
+  const crowd = new ManyWatches(url, { connections: watches, streams: watches });
   trial.scope.defer(() => crowd.close());
   return await cpuOf(started, count, async () => {
     await crowd.watch(watches, () => ({ key: Buffer.from("watched/"), rangeEnd: Buffer.from("watched0") }));
