@@ -283,10 +283,11 @@ export abstract class Connection implements FrameSink, SenderOwner, Flushable, R
 
   // Turns
 
-  wantFlush(): void {
+  /** @param isResponse whether a caller waits for this output. */
+  wantFlush(isResponse = false): void {
     if (this.#flushWanted) return;
     this.#flushWanted = true;
-    this.options.flusher.add(this);
+    this.options.flusher.add(this, isResponse);
   }
 
   flushTurn(): void {

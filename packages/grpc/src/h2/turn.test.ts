@@ -40,3 +40,13 @@ test("when flushing many connections takes too long, it continues in later turns
   expect(count).toBeGreaterThan(3);
   expect(flushed).toEqual([...names, "late"]);
 });
+
+test("a response does not wait for the output of many streams, and many responses do not stop that output", () => {
+  const { flusher, turns, flushed, connection } = slowFlusher();
+  for (let i = 0; i < 100; i++) flusher.add(connection(`stream${i}`));
+  for (let i = 0; i < 100; i++) flusher.add(connection(`response${i}`), true);
+  turns.shift()?.();
+  expect(flushed.slice(0, 4)).toEqual(["response0", "stream0", "response1", "stream1"]);
+  while (turns.length > 0) turns.shift()?.();
+  expect(new Set(flushed).size).toBe(200);
+});

@@ -56,6 +56,7 @@ export interface CallSession extends StreamSession {
   abandonedCalls: number;
   /** Counts buffered bytes of incomplete messages. Returns false if they exceed the limit. */
   countHeldBytes(bytes: number): boolean;
+  wantFlush(isResponse: boolean): void;
   /** Called after data that may have taken long to process. */
   onExpensiveData(): void;
   /** Returns received bytes to the flow-control windows. */

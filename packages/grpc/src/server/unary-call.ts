@@ -137,6 +137,7 @@ export class UnaryCall extends GrpcStream implements ServerCall {
       return;
     }
     if (!this.beginAnswer(GrpcCode.ok)) return;
+    this.session.wantFlush(true);
     this.sendHead();
     this.session.server.stats.messagesSent += 1;
     const { sender } = this.session;
