@@ -40,7 +40,7 @@ With --light, compared with etcd 3.7:
   first-puts        the first 10,000 puts after a start: 16 clients, 1.5 kB, TLS between members
   warm-puts         the same clients after 40,000 puts, without TLS
   kubernetes        12,500 writes of 16 clients through an API server, with mutual TLS. Needs kube-apiserver in PATH
-  watchers          one new member, one writer, and 500 watchers of a prefix with a connection each
+  watchers          one new member, one writer, and 500 watchers of all keys with a connection each
 
 Watches and leases, compared with etcd 3.7. The results also show the longest turn of Quorate's event loop, in
 milliseconds of CPU time:

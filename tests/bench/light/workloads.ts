@@ -1,9 +1,7 @@
 /** The loads of most clusters: nearly idle, just started, with TLS, and with a few requests at a time. */
 import { pause, realBinary } from "../../support/index.ts";
 import { checkHashes } from "../answers.ts";
-import { runLoad } from "../load.ts";
-import { withClient } from "../member-calls.ts";
-import { keyOf, putAll } from "../own-clients/writers.ts";
+import { type Load, runLoad } from "../load.ts";
 import { threadMicrosOf, usageOf } from "../usage.ts";
 import { ManyWatches } from "../watch/many-watches.ts";
 import { type Started, startCluster, type Trial } from "./clusters.ts";
@@ -26,25 +24,28 @@ async function cpuOf({ cluster, pids }: Started, count: number, work: () => Prom
   };
 }
 
-async function put({ cluster }: Started, requests: number): Promise<void> {
-  const { errors } = await runLoad({
-    workload: "put",
-    endpoints: cluster.endpoints,
-    clients,
-    requests,
-    valueBytes: 1500,
-  });
+async function put(
+  { cluster }: Started,
+  requests: number,
+  load: Pick<Load, "clients" | "valueBytes"> = { clients, valueBytes: 1500 },
+): Promise<void> {
+  const { errors } = await runLoad({ workload: "put", endpoints: cluster.endpoints, requests, ...load });
   if (errors > 0) throw new Error(`${errors} of ${requests} puts failed`);
 }
 
 async function idle(trial: Trial): Promise<Figures> {
   const { cluster, pids } = await startCluster(trial);
-  await pause(15_000 * trial.scale);
-  const [before, startedMs] = [threadMicrosOf(pids), performance.now()];
-  await pause(30_000 * trial.scale);
-  const perSecond = (threadMicrosOf(pids) - before) / (performance.now() - startedMs);
+  const startedMs = performance.now();
+  const after = async (seconds: number): Promise<number> => {
+    await pause(startedMs + seconds * 1000 * trial.scale - performance.now());
+    const [before, fromMs] = [threadMicrosOf(pids), performance.now()];
+    await pause(20_000 * trial.scale);
+    return (threadMicrosOf(pids) - before) / (performance.now() - fromMs);
+  };
+  // V8 compiles for some minutes.
+  const figures = { "CPU ms/s after 15 s": await after(15), "CPU ms/s after 120 s": await after(120) };
   await cluster.ready();
-  return { "CPU ms a second": perSecond };
+  return figures;
 }
 
 async function firstPuts(trial: Trial): Promise<Figures> {
@@ -70,12 +71,13 @@ async function kubernetes(trial: Trial): Promise<Figures> {
 async function watchers(trial: Trial): Promise<Figures> {
   const started = await startCluster(trial, { members: 1 });
   const url = started.cluster.endpoints[0] as string;
-  const [watches, count] = [500, 1_000 * trial.scale];
+  const [watches, count] = [500, 2_000 * trial.scale];
   const crowd = new ManyWatches(url, { connections: watches, streams: watches });
   trial.scope.defer(() => crowd.close());
   return await cpuOf(started, count, async () => {
-    await crowd.watch(watches, () => ({ key: Buffer.from("watched/"), rangeEnd: Buffer.from("watched0") }));
-    await withClient(url, (client) => putAll(client, { count, clients: 1, keyAt: (at) => keyOf("watched/", at) }));
+    await crowd.watch(watches, () => ({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }));
+    // The writer is another program, so it does not wait until this one has read the events.
+    await put(started, count, { clients: 1 });
     await crowd.received(count * watches);
   });
 }
