@@ -102,3 +102,23 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     expect(await page.locator("img").count()).toBe(0);
   });
 });
+
+// A real joint configuration ends within milliseconds. So the page gets the real state, with one more voter.
+test.runIf(hasBrowser)("the first screen draws both majorities of a joint configuration", long, async () => {
+  const { cluster } = await startCluster({ program: "quorate" });
+  const page = await open((await startConsole(cluster)).url);
+  await see(page, "A write needs 2 of m1, m2, m3");
+  await page.route("**/api/state*", async (route) => {
+    const state = await (await route.fetch()).json();
+    const leaving = state.members.find(({ label }) => label === "m3");
+    state.members.push({ ...leaving, id: "4", label: "m4", half: "incoming", isLeader: false });
+    leaving.half = "outgoing";
+    await route.fulfill({ json: state });
+  });
+  await see(page, "New voters: 2 of m1, m2, m4");
+  await see(page, "Old voters: 2 of m1, m2, m3");
+  await inspect(page, "joint");
+  for (const name of ["m3", "m4"]) await page.getByRole("button", { name: `What if ${name} fails?` }).press("Enter");
+  await see(page, "Without m3, m4, the cluster would still write");
+  await page.unrouteAll({ behavior: "wait" });
+});

@@ -71,7 +71,7 @@ export function Command({ text }: { text: string }): JSX.Element {
     );
   return (
     <div class="command">
-      <code tabIndex={0}>{text}</code>
+      <code tabIndex={0}>{text.split(/(\s+)/).map((part, at) => (at % 2 === 0 ? <span>{part}</span> : part))}</code>
       <button type="button" onClick={copy}>
         {copied === text ? "Copied" : "Copy"}
       </button>
