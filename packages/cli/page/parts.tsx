@@ -80,9 +80,10 @@ export function Command({ text }: { text: string }): JSX.Element {
 }
 
 export function Table({ columns, children }: { columns: readonly string[]; children: ComponentChildren }): JSX.Element {
+  const labels = Object.fromEntries(columns.map((name, at) => [`--column-${at + 1}`, JSON.stringify(name)]));
   return (
     <div class="scrolling">
-      <table>
+      <table style={labels}>
         <thead>
           <tr>{columns.map((name) => (name === "" ? <td /> : <th scope="col">{name}</th>))}</tr>
         </thead>
