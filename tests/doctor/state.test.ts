@@ -159,6 +159,7 @@ describe.each(kinds)("%s", (program) => {
         await trio[0].stop();
         expect((await doctorOfDirectories(trio[0].dataDir)).findings).toMatchObject([{ code }]);
         trio[0].start();
+        await waitFor("the start", () => etcd.client.status());
       }
       const report = await doctor(cluster.endpoints);
       expect(report.names).toEqual([code]);

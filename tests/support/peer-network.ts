@@ -7,7 +7,7 @@ import type { Scope } from "./scope.ts";
 /** A connection between two members, with both its sockets. */
 interface Link {
   readonly to: string;
-  /** The advertised URL of the member that connects. Empty until its first request. */
+  /** The advertised URL of the member that connects. Empty until a request names it. */
   from: string;
   readonly sockets: readonly [Socket, Socket];
 }
@@ -16,9 +16,8 @@ interface Link {
  * The network between the members of a cluster. A test can cut off single members.
  *
  * Members advertise the URLs of proxies. While a member is cut off, the proxies drop its data in both directions, as in
- * a real partition: connections stay open, and no member gets an error. The first request of a connection tells which
- * member sends it. Requests to the leader about leases are an exception: they do not contain the sender, so those of a
- * cut-off member still arrive.
+ * a real partition: connections stay open, and no member gets an error. The requests of a connection tell which
+ * member sends them. Those about leases and the status do not, so they still arrive from a cut-off member.
  */
 export class PeerNetwork {
   readonly #advertised = new Map<ServerMember, string>();
@@ -67,7 +66,8 @@ export class PeerNetwork {
       });
     }
     incoming.on("data", (bytes) => {
-      if (link.from === "") link.from = /^x-peerurls: ([^,\r]+)/im.exec(bytes.toString("latin1"))?.[1] ?? "?";
+      // Raft's requests name their sender in a header, and those about identities in the body.
+      link.from ||= /(?:^x-peerurls: |"peerUrls":\[")([^,"\r]+)/im.exec(bytes.toString("latin1"))?.[1] ?? "";
       if (!this.#isCut(link)) outgoing.write(bytes);
     });
     outgoing.on("data", (bytes) => {

@@ -153,11 +153,13 @@ export class Prober {
 
   /** @param clusterId an address that the user has not given gets a token only if it belongs to this cluster. */
   async view(endpoint: Endpoint, clusterId?: bigint): Promise<View> {
-    const http = Promise.all([
-      getText(endpoint, "/metrics", this.tls, this.#timeoutMs),
-      getText(endpoint, "/debug/vars", this.tls, this.#timeoutMs),
-      endpoint.tls ? this.knock(endpoint) : undefined,
-    ]);
+    const askHttp = (): Promise<[HttpAnswer, HttpAnswer, HttpAnswer | undefined]> =>
+      Promise.all([
+        getText(endpoint, "/metrics", this.tls, this.#timeoutMs),
+        getText(endpoint, "/debug/vars", this.tls, this.#timeoutMs),
+        endpoint.tls ? this.knock(endpoint) : undefined,
+      ]);
+    const http = askHttp();
     let answer = await this.#send(endpoint, MaintenanceMethods.status, emptyBytes, false);
     let { header } = decoded(answer, decodeStatusResponse) ?? {};
     let isTrusted = clusterId === undefined || header?.clusterId === clusterId;
@@ -181,7 +183,9 @@ export class Prober {
             this.#ask(endpoint, isTrusted, MembershipMethods.status, emptyBytes, this.#timeoutMs + 1000),
             this.#ask(endpoint, isTrusted, KVMethods.range, read),
           ]);
-    const [scrape, vars, handshake] = await http;
+    const first = await http;
+    // The member may have started between the two kinds of questions.
+    const [scrape, vars, handshake] = first[0].isRefused && answer.ok ? await askHttp() : first;
     const metrics = scrape.body === undefined ? undefined : new Metrics(scrape.body);
     const named = isDenied ? parseHexId(metrics?.samples("etcd_server_id")[0]?.labels["server_id"] ?? "") : undefined;
     header = status?.header ?? header;
