@@ -24,12 +24,12 @@ async function metric(member, name) {
   return Number(lines.find((line) => line.startsWith(`${name} `))?.slice(name.length));
 }
 
-test("an idle member wakes fewer than 80 times a second, and opens no new connections", async () => {
+test("an idle member wakes fewer than 80 times a second, and keeps the connections of its probes", async () => {
   const before = cluster.members.map((member) => ({ wakeUps: wakeUps(member), sockets: sockets(member) }));
   await pause(9000);
   for (const [at, member] of cluster.members.entries()) {
     expect((wakeUps(member) - before[at].wakeUps) / 9).toBeLessThan(80);
-    // Each follower may need a second connection when a probe and another question coincide. New probes would replace four.
+    // A few other connections may be new. Probes without reuse would replace four.
     expect(sockets(member).filter((socket) => !before[at].sockets.includes(socket)).length).toBeLessThan(3);
   }
 }, 30_000);

@@ -35,7 +35,7 @@ export const budgets = {
   peerStream: { ms: 2 },
   socketReads: { ms: 3, leastMs: 1 },
   socketWrites: { ms: 5 },
-  /** The part of it for streams alone. Short turns let new requests pass, while the waiting events add up. */
+  /** Writes while no unary response waits. Between such short turns, the member reads new requests. */
   streamWrites: { ms: 1 },
   lanes: {
     /** Long work for clients, such as large ranges, and the end of thousands of calls. */

@@ -26,6 +26,7 @@ const streamPendingBytesMax = 64 * 1024;
 const messagePrefixBytes = 5;
 /** Maximum number of waiting streams that one turn resumes, and of frames that it sends. 20,000 responses can wait. */
 const streamsPerTurn = 500;
+/** The payload of the pings with which grpc-go estimates the bandwidth-delay product (BDP). */
 const sizingPing: Uint8Array = Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7);
 
 /** Receives the events of the sender. Implemented by the connection. */

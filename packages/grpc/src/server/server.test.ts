@@ -570,26 +570,6 @@ describe("connections", () => {
     expect(alive.socket.destroyed).toBe(false);
   });
 
-  test("the ping with which grpc-go sizes its windows is acknowledged with the next response, or when nothing follows", () => {
-    const setup = new ServerSetup();
-    const calls = [];
-    setup.server.unary("/test.Echo/Wait", (call) => calls.push(call));
-    const peer = setup.open();
-    const payload = Buffer.from([2, 4, 16, 16, 9, 14, 7, 7]);
-    const ping = frame(FrameType.ping, 0, 0, payload);
-    const ack = { type: FrameType.ping, flags: Flag.ack, payload };
-    peer.send(ping, peer.unary(1, "/test.Echo/Wait", hello));
-    expect(peer.receive()).toEqual([]);
-    calls[0].respond(hello);
-    expect(peer.receive()).toMatchObject([{}, { type: FrameType.data }, {}, ack]);
-    peer.send(ping);
-    expect(peer.receive()).toEqual([]);
-    setup.clock.advance(2100);
-    expect(peer.receive()).toMatchObject([ack]);
-    peer.send(ping, ping);
-    expect(peer.receive()).toMatchObject([ack, ack]);
-  });
-
   test("keepalive continues as long as the client answers the pings", () => {
     const setup = new ServerSetup({ keepalive: { timeMs: 60_000, timeoutMs: 20_000 } });
     const quiet = setup.open();

@@ -18,7 +18,7 @@ export class LoopMonitor {
     if (seconds > this.#longest) this.#longest = seconds;
   }
 
-  /** Called for each timer of the member. A timer only for this measurement would be most of the work of an idle member. */
+  /** Called for each timer of the member. A timer only for this measurement would wake an idle member too often. */
   onTimer(lateMs: number): void {
     this.#delayMicros.record(Math.max(1, Math.round(lateMs * 1000)));
   }

@@ -2,8 +2,8 @@
  * Keeps the status of the cluster current at this member.
  *
  * The leader hears every member, so its view counts, and the others fetch it once a second, or less often in a
- * healthy cluster without writes. Without a leader, or under
- * one of etcd, a member asks all others and judges by their answers.
+ * healthy cluster without writes. Without a leader, or under one of etcd, a member asks all others and judges
+ * by their answers.
  */
 import {
   type ClusterStatusResponse,
