@@ -124,6 +124,7 @@ test("a member can stop in the middle of a long change, although a Raft snapshot
   const snapshotCount = keys + 100;
   const { cluster, leader } = await start(1, { snapshotCount });
   while (leader.applied < snapshotCount) await cluster.settle(cluster.put(leader, "more", "v"));
+  const before = leader.machine.store.revision;
   slowDown(cluster);
   // Both are applied in one turn. After the put, a snapshot is due.
   cluster.put(leader, "more", "v").catch(() => undefined);
@@ -142,4 +143,6 @@ test("a member can stop in the middle of a long change, although a Raft snapshot
   const member = await cluster.boot("m1");
   await cluster.clock.until(() => member.isLeader && member.applied >= member.committed);
   expect(countIn(member)).toBe(0);
+  // If the last commit had contained a part of the deletion, the rest would get another revision.
+  expect(member.machine.store.revision).toBe(before + 2);
 });
