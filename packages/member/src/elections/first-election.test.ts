@@ -15,6 +15,7 @@ function starting({ preVote = true, isCaughtUp = (): boolean => true } = {}, vot
   const node = {
     lead: noMember,
     role: "follower",
+    term: 2,
     status: () => ({ config: { voters, votersOutgoing: [] } }),
   };
   const context = partialContext({
@@ -43,6 +44,14 @@ describe("first election", () => {
     expect(actions).toEqual(["campaign after 200"]);
     await clock.advance(5_000);
     expect(actions).toHaveLength(1);
+  });
+
+  test("a member of a new cluster requests votes as soon as a quorum is connected", async () => {
+    const { clock, actions, active, node } = starting();
+    node.term = 1;
+    active.add(second);
+    await clock.advance(60);
+    expect(actions).toEqual(["campaign after 0"]);
   });
 
   test("a starting member waits for the normal election timeout if there is a leader, or if no member connects for 5 s", async () => {

@@ -85,7 +85,8 @@ export class FirstElection {
       "active-remote-members": voters.filter((id) => this.#isActive(id) && id !== localId).length,
     });
     const behind = voters.filter((id) => this.#loop.isBehind?.(id) === true);
-    if (preVote) this.#elections.campaignInTurn(listenTicks * heartbeatMs, behind);
+    // A member is in term 1 until its first election, so a leader is unlikely.
+    if (preVote) this.#elections.campaignInTurn(node.term === 1 ? 0 : listenTicks * heartbeatMs, behind);
     else this.#advanceTicks(Math.ceil(elapsedMs / heartbeatMs));
   }
 
