@@ -34,7 +34,7 @@ export async function buildAll({ quiet, forPacking = false }) {
     const [built, ctl] = await Promise.all([
       bundleCommands({ ...entries, quoratectl: sourceOf("cached-ctl") }, dist, [], keepOldMs),
       bundleForCache(sourceOf("quoratectl"), join(dist, "quoratectl.cjs")),
-      bundleThread(`${library}/thread-main.ts`, dist),
+      bundleThread({ source: `${library}/thread-main.ts`, cached: `${library}/cached-thread.ts` }, dist),
       bundleLibraries(libraries, dist, "esm"),
       bundleLibraries(libraries, dist, "cjs"),
       // For Jest, which cannot load an ES module.

@@ -157,6 +157,15 @@ export async function bundleLibraries(entries, outdir, format) {
   (await esbuild({ ...options, plugins: [threadSource] })).outputFiles.forEach(replace);
 }
 
+/** What `runCached` needs. With lines, a stack trace does not print the whole text. */
+const cacheable = {
+  format: "cjs",
+  sourcemap: false,
+  minifyWhitespace: true,
+  lineLimit: 200,
+  supported: { "dynamic-import": false },
+};
+
 /**
  * Bundles a command into one CommonJS file for `runCached`.
  *
@@ -165,27 +174,30 @@ export async function bundleLibraries(entries, outdir, format) {
  * @returns {Promise<{ bytes: number, changed: boolean }>}
  */
 export async function bundleForCache(entry, outfile) {
-  const options = { ...common, entryPoints: [entry], outfile, format: "cjs", sourcemap: false };
+  const options = { ...common, ...cacheable, entryPoints: [entry], outfile };
   // esbuild would keep this library, although it removes the code that imports it.
   const plugins = [nextToBundle(/\/self-signed\.ts$/, "only-for-servers")];
-  const small = { minifyWhitespace: true, lineLimit: 200, supported: { "dynamic-import": false } };
-  const { outputFiles } = await esbuild({ ...options, ...small, plugins });
+  const { outputFiles } = await esbuild({ ...options, plugins });
   if (outputFiles[0].text.includes("only-for-servers")) throw new Error(`${entry} creates certificates`);
   return { bytes: outputFiles[0].contents.length, changed: replace(outputFiles[0]) };
 }
 
 /**
- * Bundles the main module of a thread into `thread-source.cjs`, which exports it as a text for `new Worker`.
+ * Bundles the main modules of threads into `thread-source.cjs`, which exports them as texts for `new Worker`.
  *
- * @param {string} entry
+ * @param {{ source: string, cached: string }} entries
  * @param {string} outdir
  */
-export async function bundleThread(entry, outdir) {
-  const options = { ...common, entryPoints: [entry], format: "cjs", sourcemap: false, minifyWhitespace: true };
-  // With lines, a stack trace does not print the whole text.
-  const { outputFiles } = await esbuild({ ...options, lineLimit: 200, external: wsAddons });
-  const text = JSON.stringify(`${outputFiles[0]?.text}//# sourceURL=quorate-thread\n`);
-  replace({ path: join(outdir, "thread-source.cjs"), contents: Buffer.from(`module.exports = ${text};\n`) });
+export async function bundleThread(entries, outdir) {
+  const options = { ...common, ...cacheable, external: wsAddons };
+  const textOf = async (entry) => {
+    const { outputFiles } = await esbuild({ ...options, entryPoints: [entry] });
+    return JSON.stringify(`${outputFiles[0]?.text}//# sourceURL=quorate-thread\n`);
+  };
+  const [source, cached] = await Promise.all([entries.source, entries.cached].map(textOf));
+  const filename = 'typeof __filename === "string" ? __filename : undefined';
+  const contents = Buffer.from(`module.exports = { source: ${source}, cached: ${cached}, filename: ${filename} };\n`);
+  replace({ path: join(outdir, "thread-source.cjs"), contents });
 }
 
 /** Returns the files that a command loads at its start, with paths relative to the root. */

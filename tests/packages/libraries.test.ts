@@ -1,5 +1,5 @@
 /** Uses the packed libraries as programs do: from ESM and CommonJS, under test runners, bundled, and with their types. */
-import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "esbuild";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -92,8 +92,24 @@ test.each(["esm", "cjs"] as const)(
       outfile: join(elsewhere, name),
     });
     expect([warnings, await run(elsewhere, process.execPath, name)]).toEqual([[], "done\n"]);
+    expect(readdirSync(elsewhere)).toEqual([name]);
   },
 );
+
+test("the first test cluster writes a code cache, and later ones use it", async () => {
+  const folder = join(project, "node_modules/quorate/packages/cli/dist/.cache");
+  rmSync(folder, { recursive: true, force: true });
+  const program = write(
+    "cached.mjs",
+    `${imports.esm} const cluster = await testCluster(); await cluster.client().keyspace("").put("a", ""); await cluster.close();`,
+  );
+  const files = (): number[] => readdirSync(folder).map((name) => statSync(join(folder, name)).ino);
+  await node(program);
+  const written = files();
+  expect(written).toHaveLength(1);
+  await node(program);
+  expect(files()).toEqual(written);
+});
 
 test("the libraries work under node:test with fake timers", async () => {
   const text = `${imports.esm} import test from "node:test"; ${await story()} test("story", (t) => (t.mock.timers.enable(), story()));`;

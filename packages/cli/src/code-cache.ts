@@ -34,14 +34,15 @@ function writeCache(path: string, content: () => Buffer): void {
 /**
  * Runs a bundle that requires only modules of Node. The first run writes the cache when it ends. The cache is next to the
  * bundle, because only users who can change the bundle should be able to change the cache.
+ *
+ * @param source the code, if the file contains it in another form.
  */
-export function runCached(filename: string): void {
+export function runCached(filename: string, source: Buffer = fs.readFileSync(filename)): void {
   const path = paths.join(
     paths.dirname(filename),
     ".cache",
     `${paths.basename(filename)}-${process.version}-${process.arch}`,
   );
-  const source = fs.readFileSync(filename);
   const cachedData = readCache(path, source);
   const script = new Script(`(function (require) {${source.toString()}\n})`, { filename, cachedData });
   if (script.cachedDataRejected !== false) {

@@ -16,6 +16,8 @@ export interface ThreadData {
   readonly host: "cluster" | "member";
   /** The source of this thread, for those that it starts. */
   readonly source: string;
+  /** The installed file that contains the source. Empty in a user's bundle. */
+  readonly filename: string;
   /** One counter of the events that the program has not taken yet. */
   readonly unread: Int32Array;
 }

@@ -1,7 +1,7 @@
 /** The program's side of a thread that runs members. */
 import { Worker } from "node:worker_threads";
 import { InputError } from "@quorate/client";
-import source from "../../dist/thread-source.cjs";
+import thread from "../../dist/thread-source.cjs";
 import type { ThreadData, ThreadMessage, ThreadRequest } from "./messages.ts";
 
 type MethodOf<Host> = {
@@ -20,10 +20,13 @@ export class Thread<Host, Event = never> {
 
   constructor(host: ThreadData["host"], onEvent?: (event: Event) => void) {
     const unread = new Int32Array(new SharedArrayBuffer(4));
-    const workerData: ThreadData = { host, source, unread };
+    const { source, cached } = thread;
+    const filename = thread.filename?.endsWith("thread-source.cjs") ? thread.filename : "";
+    const workerData: ThreadData = { host, source, filename, unread };
+    const main = host === "cluster" && filename !== "" ? cached : source;
     // Loaders and agents of the program have no business in this thread.
     const env = { ...process.env, NODE_OPTIONS: "" };
-    this.#worker = new Worker(source, { eval: true, workerData, execArgv: [], env, name: "quorate" });
+    this.#worker = new Worker(main, { eval: true, workerData, execArgv: [], env, name: "quorate" });
     this.#worker.on("message", (message: ThreadMessage) => {
       if (message.kind === "event") {
         Atomics.sub(unread, 0, 1);

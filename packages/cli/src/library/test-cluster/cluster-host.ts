@@ -214,6 +214,11 @@ export class ClusterHost {
     return this.#inOrder(() => this.#administer((admin) => admin.compact()));
   }
 
+  /** Ends the thread from within, which lets it write its code cache. */
+  exit(): void {
+    process.exit();
+  }
+
   loseAnswer(): void {
     this.#answersToLose += 1;
   }

@@ -124,7 +124,8 @@ export async function testCluster(options: TestClusterOptions = {}): Promise<Tes
   );
   let closed: Promise<void> | undefined;
   const close = (): Promise<void> => {
-    closed ??= clients.close().then(() => thread.close());
+    // The call ends together with the thread.
+    closed ??= clients.close().then(() => thread.call("exit").catch(() => thread.close()));
     return closed;
   };
   return {
