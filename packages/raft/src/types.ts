@@ -8,12 +8,13 @@ import type { LogIndex, MemberId, Term } from "@quorate/base";
 export const EntryType = { normal: 0, confChange: 1, confChangeV2: 2 } as const;
 export type EntryType = (typeof EntryType)[keyof typeof EntryType];
 
-/** One entry of the replicated log. `data` never changes. */
+/** One entry of the replicated log. */
 export interface Entry {
   readonly type: EntryType;
   readonly term: Term;
   readonly index: LogIndex;
-  readonly data: Uint8Array;
+  /** Its content never changes, but the codec moves it into `encoded`. */
+  data: Uint8Array;
   /**
    * The encoded `raftpb.Entry`, after the codec has created it. The log file and the messages to other members share
    * it.

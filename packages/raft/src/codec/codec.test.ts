@@ -262,6 +262,14 @@ describe("entries", () => {
     );
   });
 
+  test.each([1, 700, 5000, 40_000])("an encoded entry holds its %i bytes of data only once", (size) => {
+    const data = Uint8Array.from({ length: size }, (_, at) => at);
+    const entry = newEntry(0, 1, 2, data);
+    const { buffer } = codec.encodeEntry(entry);
+    expect(entry.data.buffer).toBe(buffer);
+    expect(Buffer.compare(entry.data, data)).toBe(0);
+  });
+
   test("entries that share memory for their encodings do not overwrite each other", () => {
     const many = Array.from({ length: 500 }, (_, i) => newEntry(0, 1, i, new Uint8Array(700).fill(i)));
     for (const e of many) codec.encodeEntry(e);

@@ -106,6 +106,8 @@ export function encodeEntry(entry: Entry): Uint8Array {
   }
   writeEntry(entry, bytes, 0);
   entry.encoded = bytes;
+  // Otherwise the log of a leader would hold all data twice.
+  if (entry.data.length > 0) entry.data = bytes.subarray(size - entry.data.length);
   return bytes;
 }
 
