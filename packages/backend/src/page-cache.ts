@@ -3,8 +3,9 @@ import { PageSlabs } from "./page-slabs.ts";
 import { NewPages } from "./new-pages.ts";
 import { type Page, pageCost, type PageMemory } from "./page.ts";
 
-/** New pages may use one part in this number of the cache. */
+/** New pages may use one part in this number of the cache, up to a limit. Every write load fills this part. */
 const newPagesPart = 8;
+const newPagesBytesMax = 8 * 1024 * 1024;
 /**
  * Requests for a page count as one until this number of other new pages was added. For example, a range requests a page
  * once for each of its rows.
@@ -24,7 +25,7 @@ const slabsMin = 16;
  *                                  └──▶ evicted, number remembered ──read again──┘
  * ```
  *
- * Pages that are used once stay in the first part, an eighth of the memory. So restarts, compactions and long ranges do
+ * Pages that are used once stay in the first part, which is small. So restarts, compactions and long ranges do
  * not evict the pages that requests use often. An evicted page is often still in the page cache of the operating
  * system.
  *
@@ -52,7 +53,7 @@ export class PageCache {
 
   /** @param pageBytes the size of a page without overflow. */
   constructor(bytesMax: number, pageBytes: number) {
-    this.#newBytesMax = Math.floor(bytesMax / newPagesPart);
+    this.#newBytesMax = Math.min(Math.floor(bytesMax / newPagesPart), newPagesBytesMax);
     const pages = Math.floor(this.#newBytesMax / pageBytes / slabsMin);
     this.slabBytes = Math.max(pageBytes, Math.min(slabBytesMax, pages * pageBytes));
     this.#sameUse = Math.min(sameUseMax, Math.floor(this.#newBytesMax / pageBytes / 4));

@@ -114,6 +114,13 @@ describe("the page cache", () => {
     expect(cache.bytes).toBeLessThanOrEqual(limit / 8);
   });
 
+  test("in a large page cache, pages that are used once take at most 8 MiB", () => {
+    const cache = new PageCache(256 * 2 ** 20, 4096);
+    for (let id = 2; id < 3000; id++) cache.add(page(id));
+    expect(cache.bytes / 2 ** 20).toBeGreaterThan(7.9);
+    expect(cache.bytes / 2 ** 20).toBeLessThanOrEqual(8);
+  });
+
   test("a scan of many pages does not evict pages that were used twice", () => {
     const cache = new PageCache(limit, 4096);
     // Twelve pages are new at a time. A use counts after four more were added.
