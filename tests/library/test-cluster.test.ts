@@ -1,4 +1,12 @@
-import { CompactedError, InputError, json, RestoredError, SessionLostError } from "@quorate/client";
+import {
+  AlarmAction,
+  AlarmType,
+  CompactedError,
+  InputError,
+  json,
+  RestoredError,
+  SessionLostError,
+} from "@quorate/client";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Etcd3 } from "etcd3";
@@ -139,6 +147,19 @@ test.each([false, true])(
     }
   },
 );
+
+test("reset removes alarms and roles, also if a follower has just received them", async () => {
+  const cluster = await clusterOfTest({ members: 3 });
+  const leader = await cluster.leader();
+  const { client } = (cluster.members.find((member) => member !== leader) ?? leader).client();
+  for (let round = 0; round < 2; round++) {
+    await client.auth.roleAdd("extra");
+    await client.alarm({ action: AlarmAction.ACTIVATE, alarm: AlarmType.NOSPACE });
+    await cluster.reset();
+    expect((await client.alarm({ action: AlarmAction.GET })).alarms).toEqual([]);
+    expect((await client.auth.roleList()).roles).toEqual([]);
+  }
+});
 
 test("fake timers and a blocked loop touch neither the members nor the client", async () => {
   vi.useFakeTimers({

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { hexId, type LeaseId, noMember } from "@quorate/base";
 import { InputError, type User } from "@quorate/client";
+import type { Member } from "@quorate/member";
 import { temporaryPolicy } from "@quorate/platform";
 import { type ClusterSetUp, HostedMember } from "./hosted-member.ts";
 import { type Seed, StoreAdmin } from "./store-admin.ts";
@@ -108,13 +109,13 @@ export class ClusterHost {
   }
 
   /** Runs a step at the leader, and waits until the majority has applied it. */
-  async #administer<T>(step: (admin: StoreAdmin) => Promise<T>): Promise<T> {
+  async #administer<T>(step: (admin: StoreAdmin, leader: Member) => Promise<T>): Promise<T> {
     const leader = await this.#leader();
     if (this.#admin?.endpoint !== leader.directEndpoint) {
       this.#admin?.close().catch(() => undefined);
       this.#admin = new StoreAdmin(leader.directEndpoint, this.#ca, this.#plan.root);
     }
-    const result = await step(this.#admin);
+    const result = await step(this.#admin, leader.core as Member);
     const applied = leader.core?.applied ?? 0;
     await this.#until("the followers", () => this.#majority().every(({ core }) => (core?.applied ?? 0) >= applied));
     return result;
@@ -235,8 +236,8 @@ export class ClusterHost {
       }
       await Promise.all(members.filter(({ isUp, mustRejoin }) => !isUp && !mustRejoin).map((member) => member.start()));
       for (const member of members) if (!member.isUp) await this.#start(member);
-      await this.#administer(async (admin) => {
-        await admin.clear();
+      await this.#administer(async (admin, { machine }) => {
+        await admin.clear(machine);
         await admin.fill(this.#plan.seed);
       });
     });

@@ -2,6 +2,7 @@
 import { AlarmAction, KvError } from "@quorate/api";
 import { errorText, type LeaseId, utf8Encode } from "@quorate/base";
 import { Client, InputError, type User } from "@quorate/client";
+import type { Member } from "@quorate/member";
 
 export type Seed = readonly (readonly [key: string, value: Uint8Array])[];
 
@@ -47,22 +48,23 @@ export class StoreAdmin {
     );
   }
 
-  /** Removes alarms, leases, keys, users and roles. Authentication stays on only with its user. */
-  async clear(): Promise<void> {
+  /**
+   * Removes alarms, leases, keys, users and roles. Authentication stays on only with its user.
+   *
+   * @param machine the state of the leader. A request for it would pass through the log.
+   */
+  async clear(machine: Member["machine"]): Promise<void> {
     const client = this.#client;
-    const { auth } = client;
-    const [{ alarms }, { leases }, { users }, { roles }, { enabled }] = await Promise.all([
-      client.alarm({ action: AlarmAction.GET }),
-      client.leases(),
-      auth.userList(),
-      auth.roleList(),
-      auth.status(),
-    ]);
-    const isExtra = (name: string): boolean => !enabled || name !== "root";
-    await inBatches(alarms, (alarm) => client.alarm({ ...alarm, action: AlarmAction.DEACTIVATE }));
+    const { leases } = await client.leases();
+    await inBatches(machine.alarms.list(), (alarm) => client.alarm({ ...alarm, action: AlarmAction.DEACTIVATE }));
     // Leases end first, so that no waiting client can take a lock that becomes free.
     await inBatches(leases, ({ id }) => this.revoke(id));
     await client.deleteRange(allKeys);
+    // At revision 1, no user or role has ever existed.
+    if (machine.auth.revision === 1) return;
+    const { auth } = client;
+    const [{ users }, { roles }] = await Promise.all([auth.userList(), auth.roleList()]);
+    const isExtra = (name: string): boolean => !machine.auth.isEnabled || name !== "root";
     await inBatches(users.filter(isExtra), (name) => auth.userDelete(name));
     await inBatches(roles.filter(isExtra), (name) => auth.roleDelete(name));
   }
