@@ -3,7 +3,7 @@ import { PageSlabs } from "./page-slabs.ts";
 import { NewPages } from "./new-pages.ts";
 import { type Page, pageCost, type PageMemory } from "./page.ts";
 
-/** New pages may use one part in this number of the cache, up to a limit. Every write load fills this part. */
+/** New pages may use one part in this number of the cache, up to a limit, because writes always fill this part. */
 const newPagesPart = 8;
 const newPagesBytesMax = 8 * 1024 * 1024;
 /**

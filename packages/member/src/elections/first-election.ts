@@ -85,7 +85,7 @@ export class FirstElection {
       "active-remote-members": voters.filter((id) => this.#isActive(id) && id !== localId).length,
     });
     const behind = voters.filter((id) => this.#loop.isBehind?.(id) === true);
-    // A member is in term 1 until its first election, so a leader is unlikely.
+    // Term 1 means that the cluster is new. It probably has no leader yet, so the member does not wait for one.
     if (preVote) this.#elections.campaignInTurn(node.term === 1 ? 0 : listenTicks * heartbeatMs, behind);
     else this.#advanceTicks(Math.ceil(elapsedMs / heartbeatMs));
   }

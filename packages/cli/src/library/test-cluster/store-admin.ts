@@ -51,7 +51,7 @@ export class StoreAdmin {
   /**
    * Removes alarms, leases, keys, users and roles. Authentication stays on only with its user.
    *
-   * @param machine the state of the leader. A request for it would pass through the log.
+   * @param machine the state of the leader. Reading it is faster than asking through the API.
    */
   async clear(machine: Member["machine"]): Promise<void> {
     const client = this.#client;

@@ -124,7 +124,7 @@ export async function testCluster(options: TestClusterOptions = {}): Promise<Tes
   );
   let closed: Promise<void> | undefined;
   const close = (): Promise<void> => {
-    // The call ends together with the thread.
+    // The thread ends before it can answer, so this call always rejects.
     closed ??= clients.close().then(() => thread.call("exit").catch(() => thread.close()));
     return closed;
   };
