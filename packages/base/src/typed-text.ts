@@ -40,7 +40,8 @@ const doubts: readonly (readonly [RegExp, string])[] = [
   [/\s#/, 'a comment with "#"'],
   [/^~[/\\]/, 'a "~" that no shell has replaced by the home directory'],
   [/\$[{(]?[A-Z_]{2}/, "a variable that was not replaced by its value"],
-  [/^["“][^"”]*$|^[^"“]*["”]$/, "a single quotation mark"],
+  // With escapes, the bundles are ASCII, which V8 loads faster and stores in half the memory.
+  [/^["\u201c][^"\u201d]*$|^[^"\u201c]*["\u201d]$/, "a single quotation mark"],
   [/\r(?!\n)/, "a carriage return (CR) in its middle"],
   [/\ufffd/, "bytes that are not UTF-8"],
 ];

@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { processFacts } from "./process-facts.ts";
+import { descriptorLimit } from "./process-facts.ts";
 
 /** File descriptors for the log, the database and other members. etcd keeps the same number. */
 const reservedDescriptors = 150;
@@ -8,7 +8,7 @@ const reservedForPeers = 100;
 const peerConnectionsMost = 4096;
 
 /** Returns how many connections to the peer port a process may accept that can open `descriptorsMax` files. */
-export function peerConnectionsMax(descriptorsMax: number | undefined = processFacts().descriptorsMax): number {
+export function peerConnectionsMax(descriptorsMax: number | undefined = descriptorLimit()): number {
   if (descriptorsMax === undefined) return peerConnectionsMost;
   return Math.min(peerConnectionsMost, Math.max(reservedForPeers, Math.floor(descriptorsMax / 16)));
 }
@@ -27,7 +27,7 @@ export class ConnectionBudget {
    */
   constructor(
     onRefused: (max: number) => void,
-    descriptorsMax: number | undefined = processFacts().descriptorsMax,
+    descriptorsMax: number | undefined = descriptorLimit(),
     reserved: number = reservedDescriptors - reservedForPeers + peerConnectionsMax(descriptorsMax),
   ) {
     const max = (descriptorsMax ?? Number.POSITIVE_INFINITY) - reserved;

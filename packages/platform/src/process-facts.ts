@@ -61,13 +61,18 @@ function addressSpace(stat: string): number {
 /** Returns the resident memory of this process in bytes. Undefined on Linux without `/proc`. */
 export const residentBytes = (): number | undefined => attempt(() => process.memoryUsage.rss());
 
+const readLimits = (): string | undefined => attempt(() => read("/proc/self/limits"));
+
+/** Returns how many files and sockets this process may open. Undefined if the operating system does not tell. */
+export const descriptorLimit = (): number | undefined => limit(readLimits(), "Max open files");
+
 /** Reads all statistics. Never throws. */
 export function processFacts(): ProcessFacts {
-  const limits = attempt(() => read("/proc/self/limits"));
+  const limits = readLimits();
   const netstat = attempt(() => read("/proc/self/net/netstat"));
   return {
     openDescriptors: attempt(() => readdirSync("/proc/self/fd").length),
-    descriptorsMax: limit(limits, "Max open files"),
+    descriptorsMax: descriptorLimit(),
     virtualBytes: attempt(() => addressSpace(read("/proc/self/stat"))),
     virtualBytesMax: limit(limits, "Max address space"),
     receivedBytes: column(netstat, "IpExt", "InOctets"),

@@ -95,6 +95,8 @@ const shadowed =
  * @throws FlagFailure for a malformed value, or if a flag and its variable are both set.
  */
 export function parseVariables(env: Environment, values: FlagValues): Notice[] {
+  // A member inside another program gets no variables, and should not search for hundreds of names.
+  if (Object.keys(env).length === 0) return [];
   const notices: Notice[] = [];
   const special = env["ETCD_VERSION"];
   if (special !== undefined && special !== "") {
