@@ -8,7 +8,7 @@ import {
   Storage,
   whyUnreachable,
 } from "@quorate/member";
-import { type DialSettings, listenAsApplicant, peerMemory, PeerTransport } from "@quorate/peer";
+import { type DialSettings, listenAsApplicant, type Neighbour, peerMemory, PeerTransport } from "@quorate/peer";
 import {
   NodeClock,
   NodeDisk,
@@ -237,10 +237,10 @@ export class QuorateServer {
     onStop: (reason: StopReason) => void,
     around: Surroundings = {},
   ): Promise<QuorateServer> {
-    const { joining, portFor, clock = new NodeClock() } = around;
+    const { joining, network, clock = new NodeClock() } = around;
     await checkAddresses(config);
     const tls = around.tls ?? (await openTlsPolicies(config, logger));
-    const dial: DialSettings = { tls: tls.peer, localAddress: localAddress(config), portFor };
+    const dial: DialSettings = { tls: tls.peer, localAddress: localAddress(config), network };
     logLocalAddress(config, logger);
     const slowMs = config.warningApplyDurationMs;
     const { authToken } = config;
@@ -358,6 +358,11 @@ export class QuorateServer {
   /** The ports of the first URLs, which the system chooses for port 0. Undefined until they are open. */
   get ports(): { readonly client: number | undefined; readonly peer: number | undefined } {
     return { client: this.#listeners.port, peer: this.#peerPort };
+  }
+
+  /** This member, for others in the same thread. */
+  get asNeighbour(): Neighbour {
+    return this.#transport.asNeighbour;
   }
 
   #whyNotReady(): string | undefined {

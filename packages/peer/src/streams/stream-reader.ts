@@ -43,6 +43,7 @@ export class StreamReader {
   readonly #peer: PeerContext;
   readonly #kind: StreamKind;
   readonly #inbox: Inbox;
+  readonly #meetNeighbour: () => boolean;
   #request: ClientRequest | undefined;
   #timer: Timer | undefined;
   #dialedMs = Number.NEGATIVE_INFINITY;
@@ -50,10 +51,12 @@ export class StreamReader {
   #refused = 0;
   #stopped = false;
 
-  constructor(peer: PeerContext, kind: StreamKind, inbox: Inbox) {
+  /** @param meetNeighbour called before each dial. While it returns true, no stream is needed. */
+  constructor(peer: PeerContext, kind: StreamKind, inbox: Inbox, meetNeighbour: () => boolean) {
     this.#peer = peer;
     this.#kind = kind;
     this.#inbox = inbox;
+    this.#meetNeighbour = meetNeighbour;
   }
 
   start(): void {
@@ -77,7 +80,7 @@ export class StreamReader {
     const { clock, urls, host, peerId, dialer, activity, limits } = this.#peer;
     this.#dialedMs = clock.nowMs();
     const url = urls.pick();
-    if (url === undefined) {
+    if (url === undefined || this.#meetNeighbour()) {
       this.#dialLater();
       return;
     }

@@ -1,6 +1,7 @@
 import { type MemberId, noMember, toClusterId } from "@quorate/base";
 import type { TlsPolicy } from "@quorate/platform";
 import type { PeerLimits } from "../limits.ts";
+import type { LocalNetwork } from "../neighbours.ts";
 import { PeerTransport } from "../transport.ts";
 import { FakeHost, MemoryLogger, processClock } from "./fake-host.ts";
 
@@ -15,6 +16,7 @@ export interface TestMember {
 export interface TestMemberOptions {
   readonly limits?: Partial<PeerLimits>;
   readonly tls?: TlsPolicy;
+  readonly network?: LocalNetwork;
   readonly listenUrl?: string;
   readonly clusterId?: bigint;
   readonly serverVersion?: string;
@@ -31,6 +33,7 @@ export async function startMember(id: bigint, options: TestMemberOptions = {}): 
     clock: { ...processClock, wallMs: () => processClock.wallMs() + (options.dateAheadMs ?? 0) },
     logger,
     dialTimeoutMs: 2_000,
+    network: options.network,
     ...(options.tls === undefined ? {} : { tls: options.tls }),
     ...(options.limits === undefined ? {} : { limits: options.limits }),
   });
