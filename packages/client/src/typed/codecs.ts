@@ -28,13 +28,17 @@ export interface StandardSchema<Input, Value> {
   };
 }
 
+/** Also knows the promises of another realm, as under Jest. The first test avoids a call into C++ for most values. */
+export const isPromise = <T>(result: T | Promise<T>): result is Promise<T> =>
+  typeof (result as Promise<T> | undefined)?.then === "function" && types.isPromise(result);
+
 /** Calls `next` with a result, at once if it is not a promise. */
 export function andThen<A, B>(result: A | Promise<A>, next: (value: A) => B): B | Promise<B> {
-  return types.isPromise(result) ? result.then(next) : next(result);
+  return isPromise(result) ? result.then(next) : next(result);
 }
 
 export const toText = (bytes: Uint8Array): string =>
-  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
+  (Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)).toString();
 
 function decodeText(bytes: Uint8Array): string {
   const decoded = toText(bytes);

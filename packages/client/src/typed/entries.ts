@@ -3,7 +3,7 @@ import { types } from "node:util";
 import type { KeyValue } from "@quorate/api";
 import { errorText, type LeaseId, utf8Encode } from "@quorate/base";
 import { prefixEnd } from "../client.ts";
-import { andThen, type Codec, toText } from "./codecs.ts";
+import { andThen, type Codec, isPromise, toText } from "./codecs.ts";
 import { InputError, InvalidValueError } from "./errors.ts";
 import { checkText, demand } from "./input.ts";
 
@@ -54,7 +54,7 @@ function guarded<T>(run: () => T | Promise<T>, key: () => string, revision?: num
   };
   try {
     const result = run();
-    return types.isPromise(result) ? result.catch(fail) : result;
+    return isPromise(result) ? result.catch(fail) : result;
   } catch (cause) {
     return fail(cause);
   }

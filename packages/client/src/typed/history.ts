@@ -60,7 +60,7 @@ export class History {
     this.#known = known;
     this.#last = known?.newest.map((kv) => ({ type: "put", kv, prevKv: undefined })) ?? [];
     const request = { ...range, startRevision: from, prevKv, progressNotify: true };
-    this.#batches = calls.client.watch(request, { signal, announcesStarts: true });
+    this.#batches = calls.client.watch(request, { signal, announcesStarts: true, joinsBatches: true });
     this.#end = firstOf(signal, calls.closing, this.#closing.signal);
     calls.countWatch(1);
     const onEnd = (): void => {

@@ -1,7 +1,7 @@
 /** The changes of a keyspace, one revision at a time. */
-import { types } from "node:util";
 import { throwIfAborted } from "../signals.ts";
 import type { Calls } from "./calls.ts";
+import { isPromise } from "./codecs.ts";
 import { type Entry, entryOrError, entryOrSkip, keyIn, keyOf, type OnInvalid, rangeIn, type Space } from "./entries.ts";
 import { InputError, InvalidValueError } from "./errors.ts";
 import { History } from "./history.ts";
@@ -40,6 +40,12 @@ export interface Watch<Value> extends AsyncIterableIterator<Changes<Value>>, Asy
   close(): Promise<void>;
 }
 
+/** A spread would take several times as long. */
+function toPut<Value>({ key, value, modRevision, createRevision, version, leaseId }: Entry<Value>): Change<Value> {
+  const put = { type: "put", key, value, modRevision, createRevision, version } as const;
+  return leaseId === undefined ? put : { ...put, leaseId };
+}
+
 async function* changesIn<Value>(
   history: History,
   space: Space<Value>,
@@ -48,15 +54,17 @@ async function* changesIn<Value>(
   try {
     for (let events = await history.next(); events !== undefined; events = await history.next()) {
       let changes: Change<Value>[] = [];
-      for (const [at, { type, kv, prevKv }] of events.entries()) {
+      let at = 0;
+      for (const { type, kv, prevKv } of events) {
+        at += 1;
         const decoded = type === "put" ? entryOrSkip(space, kv, onInvalid) : undefined;
-        const entry = types.isPromise(decoded) ? await decoded : decoded;
+        const entry = isPromise(decoded) ? await decoded : decoded;
         const change: Change<Value> | undefined =
-          type === "put" ? entry && { type, ...entry } : { type, key: keyOf(space, kv) };
+          type === "put" ? entry && toPut(entry) : { type, key: keyOf(space, kv) };
         const previous = prevKv && (await entryOrError(space, prevKv));
         const hasPrevious = previous !== undefined && !(previous instanceof InvalidValueError);
         if (change !== undefined) changes.push(hasPrevious ? { ...change, previous } : change);
-        if (changes.length === 0 || events[at + 1]?.kv.modRevision === kv.modRevision) continue;
+        if (changes.length === 0 || events[at]?.kv.modRevision === kv.modRevision) continue;
         throwIfAborted(signal);
         yield { revision: kv.modRevision, changes };
         changes = [];

@@ -509,3 +509,16 @@ test("a malformed message ends a snapshot with an error", async () => {
   const client = new Client({ followMembers: false, endpoints: ["a:1"], connect, timeoutMs: 5000 });
   await expect(client.snapshot().next()).rejects.toMatchObject({ name: "ClientError", status: Status.internal });
 });
+
+test("a watch with joinsBatches joins unread events, but not across a progress notification", async () => {
+  const { watch, served } = await watching(fakeCluster(["a:1"]), { key }, { joinsBatches: true });
+  served.events(0, [put(11)], 11);
+  served.events(0, [put(12), put(13)], 13);
+  served.events(0, [], 20);
+  served.events(0, [put(21)], 21);
+  served.events(0, [put(22)], 22);
+  await settle();
+  const batches = [await watch.next(), await watch.next(), await watch.next()];
+  expect(batches.map(revisions)).toEqual([[11, 12, 13], [], [21, 22]]);
+  expect(batches.map(({ value }) => value?.header.revision)).toEqual([13, 20, 22]);
+});

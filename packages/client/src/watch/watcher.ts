@@ -47,6 +47,8 @@ export interface WatchOptions {
   readonly leaderTimeoutMs?: number | undefined;
   /** Delivers a batch with `isStart` when the watch begins, and each time that it continues on a new stream. */
   readonly announcesStarts?: boolean | undefined;
+  /** Joins the events of unread batches into one batch, which costs less CPU to read. */
+  readonly joinsBatches?: boolean | undefined;
 }
 
 /** The stream that several watchers share. */
@@ -70,6 +72,12 @@ const unreadBytesMax = 1024 * 1024;
 /** Estimated memory of a batch in addition to its bytes. */
 const batchBytes = 256;
 
+/** A batch that can still grow. */
+interface OpenBatch extends WatchBatch {
+  header: ResponseHeader;
+  readonly events: WatchEvent[];
+}
+
 const done: IteratorResult<WatchBatch, undefined> = { done: true, value: undefined };
 
 export class Watcher {
@@ -82,13 +90,14 @@ export class Watcher {
   readonly #signal: AbortSignal | undefined;
   readonly #owner: WatchOwner;
   readonly #announcesStarts: boolean;
+  readonly #joinsBatches: boolean;
   /**
    * All events before this revision are in batches. 0 until the server has created a watch without a start revision.
    */
   #nextRevision: number;
   /** Events of a revision that is not complete yet. */
   #part: WatchEvent[] = [];
-  #unread: { readonly batch: WatchBatch; readonly bytes: number }[] = [];
+  #unread: { readonly batch: OpenBatch; bytes: number }[] = [];
   #unreadBytes = 0;
   #readers: Reader[] = [];
   /** The stream of the last announced start. */
@@ -107,6 +116,7 @@ export class Watcher {
     this.#signal = options.signal;
     this.#owner = owner;
     this.#announcesStarts = options.announcesStarts === true;
+    this.#joinsBatches = options.joinsBatches === true;
     this.#nextRevision = request.startRevision ?? 0;
     this.leaderTimeoutMs = options.leaderTimeoutMs ?? Number.POSITIVE_INFINITY;
     this.#signal?.addEventListener("abort", this.#onAbort, { once: true });
@@ -194,13 +204,19 @@ export class Watcher {
     return events;
   }
 
-  #deliver(batch: WatchBatch, bytes: number): void {
+  #deliver(batch: OpenBatch, bytes: number): void {
     const reader = this.#readers.shift();
     if (reader !== undefined) {
       reader.resolve({ done: false, value: batch });
       return;
     }
-    this.#unread.push({ batch, bytes: bytes + batchBytes });
+    const last = this.#joinsBatches && batch.events.length > 0 ? this.#unread.at(-1) : undefined;
+    if (last === undefined || last.batch.events.length === 0) this.#unread.push({ batch, bytes: bytes + batchBytes });
+    else {
+      for (const event of batch.events) last.batch.events.push(event);
+      last.batch.header = batch.header;
+      last.bytes += bytes + batchBytes;
+    }
     this.#unreadBytes += bytes + batchBytes;
     if (this.#unreadBytes <= unreadBytesMax || this.#parked) return;
     this.#parked = true;
