@@ -4,7 +4,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { bundleCommands, bundleForCache, bundleLibraries, bundleThread, nextToBundle } from "./lib/bundle.mjs";
+import { bundleCommands, bundleForCache, bundleLibraries, bundleThread, shortNames } from "./lib/bundle.mjs";
 import { root, since } from "./lib/run.mjs";
 
 export const commands = ["quorate", "quoratectl", "quorateutl"];
@@ -27,7 +27,11 @@ export async function buildAll({ quiet, forPacking = false }) {
   const started = performance.now();
   try {
     const keepOldMs = forPacking ? 0 : undefined;
-    const client = { index: "packages/client/src/index.ts", testing: "packages/client/src/testing/index.ts" };
+    const client = {
+      index: "packages/client/src/index.ts",
+      protocol: "packages/client/src/protocol.ts",
+      testing: "packages/client/src/testing/index.ts",
+    };
     const library = "packages/cli/src/library";
     const libraries = { testing: `${library}/test-cluster/index.ts`, embed: `${library}/embed/index.ts` };
     const dist = join(root, "packages/cli/dist");
@@ -38,13 +42,8 @@ export async function buildAll({ quiet, forPacking = false }) {
       bundleLibraries(libraries, dist, "esm"),
       bundleLibraries(libraries, dist, "cjs"),
       // For Jest, which cannot load an ES module.
-      bundleLibraries(client, join(root, "packages/client/dist"), "cjs"),
-      bundleCommands(
-        { ...client, protocol: "packages/client/src/protocol.ts" },
-        join(root, "packages/client/dist"),
-        [nextToBundle(/^\.\/protocol\.ts$/, "./protocol.mjs")],
-        keepOldMs,
-      ),
+      bundleLibraries(client, join(root, "packages/client/dist"), "cjs", [shortNames]),
+      bundleCommands(client, join(root, "packages/client/dist"), [shortNames], keepOldMs),
     ]);
     for (const { name, ...own } of built) {
       const { bytes, changed } = name === "quoratectl" ? ctl : own;

@@ -6,7 +6,7 @@ import { removeGlobalLink } from "./global-link.ts";
 
 function completeClient(root: string): void {
   const client = join(root, "packages/client");
-  const entries = [join(client, "src/index.ts"), join(client, "src/testing/index.ts")];
+  const entries = ["index", "protocol", "testing/index"].map((name) => join(client, `src/${name}.ts`));
   writeDeclarations(entries, join(root, "packages"), join(client, "dist/types"));
   for (const name of ["LICENSE", "NOTICE"]) copyFileSync(join(root, name), join(client, name));
   copyFileSync(join(root, "docs/client.md"), join(client, "README.md"));

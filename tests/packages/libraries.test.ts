@@ -3,6 +3,7 @@ import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } fr
 import { join } from "node:path";
 import { build } from "esbuild";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { innerNames } from "../../scripts/lib/bundle.mjs";
 import { clusterOfTest, scopeOfTest } from "../library/support.ts";
 import { freePort, repositoryRoot, Scope } from "../support/index.ts";
 import { installPacked, run, timeoutMs } from "./install.ts";
@@ -49,9 +50,11 @@ test.each(snippets)("example $number of $document prints what its comments say",
 });
 
 const imports = {
-  esm: `import assert from "node:assert"; import { CompactedError, connect, json, protocol } from "@quorate/client";
+  esm: `import assert from "node:assert"; import { CompactedError, connect, json } from "@quorate/client";
+    import * as protocol from "@quorate/client/protocol";
     import { testCluster } from "quorate/testing"; import { startMember } from "quorate/embed";`,
-  cjs: `const assert = require("node:assert"); const { CompactedError, connect, json, protocol } = require("@quorate/client");
+  cjs: `const assert = require("node:assert"); const { CompactedError, connect, json } = require("@quorate/client");
+    const protocol = require("@quorate/client/protocol");
     const { testCluster } = require("quorate/testing"); const { startMember } = require("quorate/embed");`,
 };
 
@@ -132,8 +135,8 @@ test("the libraries work under Jest with fake timers from the start, and leave n
   expect(report).toMatchObject({ numPassedTests: 1, openHandles: [] });
 });
 
-test("a program that imports connect gets at most 200 kB of minified code", async () => {
-  const stdin = { contents: 'export { connect, json } from "@quorate/client";', resolveDir: project };
+test("all exports of the client take at most 200 kB of minified code", async () => {
+  const stdin = { contents: 'export * from "@quorate/client";', resolveDir: project };
   const { outputFiles } = await build({
     stdin,
     bundle: true,
@@ -145,7 +148,20 @@ test("a program that imports connect gets at most 200 kB of minified code", asyn
   expect(outputFiles[0]?.contents.length).toBeLessThanOrEqual(200_000);
 });
 
-const typed = `import { Client, connect, decodeKeyValue, type Entry, type Etcd, json, type KeyValue, protocol, utf8Encode } from "@quorate/client";
+test("the build shortens no name that is in the types of the client, or in a string", () => {
+  const dist = join(project, "node_modules/@quorate/client/dist");
+  const textsIn = (folder: string, ending: string): string[] =>
+    readdirSync(folder, { recursive: true, encoding: "utf8" })
+      .filter((name) => name.endsWith(ending))
+      .map((name) => readFileSync(join(folder, name), "utf8"));
+  const words = textsIn(join(dist, "types/client"), ".d.ts").flatMap((text) => text.match(/\w+/g) ?? []);
+  const strings = textsIn(dist, ".mjs").flatMap((text) => text.match(/(?<=")\w+(?=")/g) ?? []);
+  expect([words.length > 0, strings.length > 0]).toEqual([true, true]);
+  expect([...words, ...strings].filter((name) => innerNames.includes(name))).toEqual([]);
+});
+
+const typed = `import { Client, connect, decodeKeyValue, type Entry, type Etcd, json, type KeyValue, utf8Encode } from "@quorate/client";
+  import * as protocol from "@quorate/client/protocol";
   import { startMember } from "quorate/embed";
   import { testCluster } from "quorate/testing";
   export async function main() {

@@ -187,4 +187,3 @@ export type { ConnectOptions, TlsSettings } from "./typed/settings.ts";
 export type { Txn, TxnResult, Results } from "./typed/txn.ts";
 export type { Change, Changes, ChangesOptions, Watch } from "./typed/watch.ts";
 export type { Time } from "./time.ts";
-export * as protocol from "./protocol.ts";

@@ -1,2 +1,2 @@
-// The packed client has this in a file of its own, so that a bundler leaves it out unless a program uses it.
+/** `@quorate/client/protocol`: the paths and codecs of all calls, for those that `Client` has no method for. */
 export * from "@quorate/api/protocol";
