@@ -10,9 +10,18 @@ import {
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Etcd3 } from "etcd3";
-import { expect, test, vi } from "vitest";
-import { ctlOk, ownBinary, realBinary, runProgram } from "../support/index.ts";
-import { block, clientOfTest, clusterOfTest, errorOf, scopeOfTest, type TestCluster, testCluster } from "./support.ts";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { ctlOk, freePort, ownBinary, realBinary, runProgram } from "../support/index.ts";
+import {
+  block,
+  clientOfTest,
+  clusterOfTest,
+  errorOf,
+  scopeOfTest,
+  startMember,
+  type TestCluster,
+  testCluster,
+} from "./support.ts";
 
 type Member = TestCluster["members"][number];
 const threeOf = ({ members }: TestCluster): [Member, Member, Member] => members as [Member, Member, Member];
@@ -148,17 +157,64 @@ test.each([false, true])(
   },
 );
 
-test("reset removes alarms and roles, also if a follower has just received them", async () => {
+test("reset removes alarms, leases and roles, also if a follower has just received them", async () => {
   const cluster = await clusterOfTest({ members: 3 });
   const leader = await cluster.leader();
   const { client } = (cluster.members.find((member) => member !== leader) ?? leader).client();
-  for (let round = 0; round < 2; round++) {
+  for (const alarm of [AlarmType.NOSPACE, AlarmType.CORRUPT]) {
     await client.auth.roleAdd("extra");
-    await client.alarm({ action: AlarmAction.ACTIVATE, alarm: AlarmType.NOSPACE });
+    await client.leaseGrant(100);
+    await client.alarm({ action: AlarmAction.ACTIVATE, alarm });
     await cluster.reset();
+    expect((await client.leases()).leases).toEqual([]);
     expect((await client.alarm({ action: AlarmAction.GET })).alarms).toEqual([]);
     expect((await client.auth.roleList()).roles).toEqual([]);
   }
+});
+
+test("reset restores the first members after a client has changed them, and otherwise keeps the revision", async () => {
+  const cluster = await clusterOfTest({ members: 3, auth: true, seed: { a: "1" } });
+  const etcd = cluster.client();
+  const keys = etcd.keyspace("");
+  const apply = (...edits: Parameters<typeof etcd.members.apply>[0]) =>
+    etcd.members.apply(edits, { allowLowerTolerance: true });
+  const changes = [
+    () => apply({ action: "remove", member: "m2" }, { action: "remove", member: "m3" }),
+    () => apply({ action: "demote", member: "m1" }),
+  ];
+  for (const change of changes) {
+    await keys.put("b", "2");
+    await change();
+    await cluster.reset();
+    const { members } = await etcd.client.memberList();
+    expect(members.map(({ name, isLearner }) => `${name} ${isLearner}`).sort()).toEqual([
+      "m1 false",
+      "m2 false",
+      "m3 false",
+    ]);
+    expect(await keys.list().toArray()).toMatchObject([{ key: "a" }]);
+  }
+  const { revision } = await keys.put("b", "2");
+  await threeOf(cluster)[0].wipe();
+  for (const member of cluster.members) await member.kill();
+  await cluster.reset();
+  expect((await keys.get("a"))?.modRevision).toBeGreaterThan(revision);
+});
+
+test("a member that has joined from outside may lead, and must be stopped before a reset", async () => {
+  const cluster = await clusterOfTest({ members: 3 });
+  const peers = `http://127.0.0.1:${await freePort()}`;
+  const guest = await startMember({ name: "guest", dataDir: scopeOfTest().dir(), join: cluster.endpoints, peers });
+  onTestFinished(() => guest.close());
+  await expect.poll(async () => (await guest.client().members.status()).voters, { timeout: 10_000 }).toBe(4);
+  const { client } = (await cluster.leader()).client();
+  await client.moveLeader((await client.memberList()).members.find(({ name }) => name === "guest")!.id);
+  await threeOf(cluster)[0].restart();
+  await expect(cluster.leader()).rejects.toThrow("a member that has joined the test cluster is its leader");
+  await expect(cluster.reset()).rejects.toThrow("guest has joined the test cluster; stop it before reset()");
+  await guest.close();
+  await cluster.reset();
+  expect((await cluster.client().members.status()).voters).toBe(3);
 });
 
 test("fake timers and a blocked loop touch neither the members nor the client", async () => {

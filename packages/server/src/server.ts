@@ -1,4 +1,4 @@
-import { type Disk, hexId, LogLimit, newScheduler } from "@quorate/base";
+import { type Disk, hexId, LogLimit, type MemberId, newScheduler } from "@quorate/base";
 import {
   type ClusterDirectory,
   Member,
@@ -358,6 +358,10 @@ export class QuorateServer {
   /** The ports of the first URLs, which the system chooses for port 0. Undefined until they are open. */
   get ports(): { readonly client: number | undefined; readonly peer: number | undefined } {
     return { client: this.#listeners.port, peer: this.#peerPort };
+  }
+
+  isConnected(id: MemberId): boolean {
+    return this.#status.isConnected(id);
   }
 
   /** This member, for others in the same thread. */

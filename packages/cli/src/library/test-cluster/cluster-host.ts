@@ -22,6 +22,8 @@ export interface StartedCluster {
 
 const pollMs = 2;
 const waitMsMax = 30_000;
+/** The members notice within this time that one from outside has stopped. */
+const guestEndMs = 2000;
 
 export class ClusterHost {
   readonly #members: HostedMember[] = [];
@@ -96,13 +98,16 @@ export class ClusterHost {
   }
 
   async #settle(): Promise<void> {
-    await this.#until("a leader", () => this.#majority().length === 0 || this.#agreedLeader() !== undefined);
+    const followsGuest = (member: HostedMember): boolean => member.isServing && member.followsGuest;
+    // Without a majority, there is nothing to wait for.
+    await this.#until("a leader", () => this.#majority().every(followsGuest) || this.#agreedLeader() !== undefined);
   }
 
   async #leader(): Promise<HostedMember> {
     await this.#settle();
     const leader = this.#agreedLeader();
     if (leader !== undefined) return leader;
+    if (this.#majority().length > 0) throw new InputError("a member that has joined the test cluster is its leader");
     throw new InputError(
       "the cluster has no leader, because no majority runs together; call restart(), resume() or heal() first",
     );
@@ -224,20 +229,44 @@ export class ClusterHost {
     this.#answersToLose += 1;
   }
 
+  /** Tells whether a client has added, removed, demoted or moved a member. */
+  #hasOtherMembers(): boolean {
+    const cores = this.#members.flatMap(({ core }) => core ?? []);
+    const [newest] = cores.sort((a, b) => b.applied - a.applied);
+    // A member that has just started still applies old changes.
+    if (newest === undefined || newest.applied < newest.committed) return false;
+    const found = newest.machine.membership.list().map(({ peerUrls, isLearner }) => (isLearner ? "" : peerUrls.join()));
+    return found.length !== this.#members.length || this.#members.some(({ peerUrl }) => !found.includes(peerUrl));
+  }
+
+  async #startEmpty(): Promise<void> {
+    const guests = (): string[] => this.#members.flatMap((member) => member.connectedGuests());
+    const endMs = performance.now() + guestEndMs;
+    await this.#until("its guests", () => guests().length === 0 || performance.now() > endMs);
+    const [guest] = guests();
+    if (guest !== undefined) throw new InputError(`${guest} has joined the test cluster; stop it before reset()`);
+    await Promise.all(this.#members.map((member) => member.kill()));
+    this.#wipe(this.#members);
+    await Promise.all(this.#members.map((member) => member.start()));
+  }
+
   reset(): Promise<void> {
     return this.#inOrder(async () => {
       this.#answersToLose = 0;
       const members = this.#members;
       this.#connect([]);
       for (const member of members) member.pause(false);
-      if (members.filter(({ mustRejoin }) => mustRejoin).length * 2 >= members.length) {
-        await Promise.all(members.map((member) => member.kill()));
-        this.#wipe(members);
-      }
+      if (members.filter(({ mustRejoin }) => mustRejoin).length * 2 >= members.length) await this.#startEmpty();
       await Promise.all(members.filter(({ isUp, mustRejoin }) => !isUp && !mustRejoin).map((member) => member.start()));
+      let isChanged = false;
+      await this.#until("a leader", () => {
+        isChanged = this.#hasOtherMembers();
+        return isChanged || this.#agreedLeader() !== undefined;
+      });
+      if (isChanged) await this.#startEmpty();
       for (const member of members) if (!member.isUp) await this.#start(member);
-      await this.#administer(async (admin, { machine }) => {
-        await admin.clear(machine);
+      await this.#administer(async (admin, leader) => {
+        await admin.clear(leader);
         await admin.fill(this.#plan.seed);
       });
     });

@@ -1,6 +1,6 @@
 /** One member of a test cluster: the real server, with memory as its disk, behind relays. */
-import { type Call, errorText, MemoryDisk } from "@quorate/base";
-import type { Member, StopReason } from "@quorate/member";
+import { type Call, errorText, hexId, MemoryDisk } from "@quorate/base";
+import type { Member, RemoteMember, StopReason } from "@quorate/member";
 import { type TlsPolicy, ZapLogger } from "@quorate/platform";
 import { QuorateServer, runJob, type Surroundings } from "@quorate/server";
 import { configure, toFlags } from "../configure.ts";
@@ -76,6 +76,24 @@ export class HostedMember {
     return this.#server?.member;
   }
 
+  /** The members that have joined from outside, as this member knows them. */
+  #guests(): readonly RemoteMember[] {
+    const isHosted = (urls: readonly string[]): boolean =>
+      this.#cluster.members.some(({ peerUrl }) => urls.includes(peerUrl));
+    return this.core?.machine.membership.list().filter(({ peerUrls }) => !isHosted(peerUrls)) ?? [];
+  }
+
+  get followsGuest(): boolean {
+    return this.#guests().some(({ id }) => id === this.core?.lead);
+  }
+
+  /** Returns the names of the guests that run. */
+  connectedGuests(): string[] {
+    return this.#guests()
+      .filter(({ id }) => this.#server?.isConnected(id))
+      .map(({ id, name }) => name || hexId(id));
+  }
+
   get endpoint(): string {
     return this.#clientUrl(this.#front?.clients.port);
   }
@@ -89,7 +107,7 @@ export class HostedMember {
     return `${this.#cluster.tls === undefined ? "http" : "https"}://127.0.0.1:${port}`;
   }
 
-  get #peerUrl(): string {
+  get peerUrl(): string {
     return `http://127.0.0.1:${this.#front?.peers.port}`;
   }
 
@@ -102,8 +120,8 @@ export class HostedMember {
       "listen-client-urls": this.#clientUrl(),
       "advertise-client-urls": this.endpoint,
       "listen-peer-urls": "http://127.0.0.1:0",
-      "initial-advertise-peer-urls": this.#peerUrl,
-      "initial-cluster": members.map((member) => `${member.name}=${member.#peerUrl}`).join(),
+      "initial-advertise-peer-urls": this.peerUrl,
+      "initial-cluster": members.map((member) => `${member.name}=${member.peerUrl}`).join(),
       "initial-cluster-token": token,
       "initial-cluster-state": this.mustRejoin ? "existing" : "new",
       rejoin: String(this.mustRejoin),
@@ -122,7 +140,7 @@ export class HostedMember {
       network: {
         portFor: (port) => [...this.#links].find(([to]) => to.#front?.peers.port === port)?.[1].port ?? port,
         neighbourAt: (url) => {
-          const to = this.#cluster.members.find((member) => member.#peerUrl === url);
+          const to = this.#cluster.members.find((member) => member.peerUrl === url);
           if (to === undefined || this.#isHeldFrom(to)) return undefined;
           return this.#isUp && to.#server !== undefined ? to.#server.asNeighbour : "down";
         },

@@ -51,15 +51,17 @@ export class StoreAdmin {
   /**
    * Removes alarms, leases, keys, users and roles. Authentication stays on only with its user.
    *
-   * @param machine the state of the leader. Reading it is faster than asking through the API.
+   * @param leader reading its state is faster than asking through the API.
    */
-  async clear(machine: Member["machine"]): Promise<void> {
+  async clear(leader: Member): Promise<void> {
     const client = this.#client;
-    const { leases } = await client.leases();
+    const { machine } = leader;
+    // A follower may have acknowledged a write that the leader has not applied yet.
+    await leader.whenLinearizable();
     await inBatches(machine.alarms.list(), (alarm) => client.alarm({ ...alarm, action: AlarmAction.DEACTIVATE }));
     // Leases end first, so that no waiting client can take a lock that becomes free.
-    await inBatches(leases, ({ id }) => this.revoke(id));
-    await client.deleteRange(allKeys);
+    await inBatches(machine.leases.list(), ({ id }) => this.revoke(id));
+    if (machine.store.keys > 0) await client.deleteRange(allKeys);
     // At revision 1, no user or role has ever existed.
     if (machine.auth.revision === 1) return;
     const { auth } = client;

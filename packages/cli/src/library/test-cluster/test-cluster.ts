@@ -58,7 +58,10 @@ export interface TestCluster extends AsyncDisposable {
   compact(): Promise<number>;
   /** The next put, deletion or writing transaction happens, but its connection breaks before the response. */
   loseAnswer(): Promise<void>;
-  /** Ends all faults and leases, and leaves only the keys of `seed`. Revisions go on, and clients stay open. */
+  /**
+   * Ends all faults and leases, and leaves only the keys of `seed`. Clients stay open. Revisions go on, unless most members
+   * were wiped or a client has changed the members: then the first members start again without data.
+   */
   reset(): Promise<void>;
   close(): Promise<void>;
 }
