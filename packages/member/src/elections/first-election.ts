@@ -3,8 +3,8 @@ import type { MemberContext } from "../context.ts";
 import type { EarlyElection } from "./early-election.ts";
 import { electionTicks, isOnlyVoter } from "../loop/raft-config.ts";
 
-/** Interval between two checks of the connections. */
-const checkIntervalMs = 50;
+/** The connections are checked twice per heartbeat interval, and at least this often. */
+const checkIntervalMsMax = 50;
 /** After this time without a quorum of connections, the member waits for the normal election timeout. */
 const giveUpMs = 5_000;
 /** An existing leader would send a heartbeat within this number of heartbeat intervals after it is connected. */
@@ -66,7 +66,8 @@ export class FirstElection {
   }
 
   #checkLater(): void {
-    this.#timer = this.#context.clock.startTimer(checkIntervalMs, () => this.#check());
+    const { clock, options } = this.#context;
+    this.#timer = clock.startTimer(Math.min(options.heartbeatMs / 2, checkIntervalMsMax), () => this.#check());
   }
 
   #check(): void {

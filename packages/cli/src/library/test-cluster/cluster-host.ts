@@ -18,6 +18,7 @@ export interface ClusterPlan {
 export interface StartedCluster {
   readonly members: readonly { readonly name: string; readonly endpoint: string }[];
   readonly ca: string | undefined;
+  readonly clusterId: bigint;
 }
 
 const pollMs = 2;
@@ -49,8 +50,11 @@ export class ClusterHost {
     for (let at = 1; at <= plan.members; at++) members.push(new HostedMember(`m${at}`, setUp));
     await Promise.all(members.map((member) => member.listen()));
     await Promise.all(members.map((member) => member.start()));
-    await this.#administer((admin) => admin.fill(plan.seed));
-    return { members: members.map(({ name, endpoint }) => ({ name, endpoint })), ca: this.#ca };
+    const clusterId = await this.#administer(async (admin, leader) => {
+      await admin.fill(plan.seed);
+      return leader.clusterId;
+    });
+    return { members: members.map(({ name, endpoint }) => ({ name, endpoint })), ca: this.#ca, clusterId };
   }
 
   /** Runs one step at a time, in the order of the calls. */

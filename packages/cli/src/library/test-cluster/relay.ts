@@ -41,6 +41,7 @@ export class Relay {
   readonly #server: Server = createServer({ noDelay: true, allowHalfOpen: true }, (socket) => this.#accept(socket));
   readonly #links: Set<Link> = new Set();
   readonly #state: () => RelayState;
+  #port = 0;
 
   private constructor(state: () => RelayState) {
     this.#state = state;
@@ -50,11 +51,12 @@ export class Relay {
   static async open(state: () => RelayState): Promise<Relay> {
     const relay = new Relay(state);
     await once(relay.#server.listen(0, "127.0.0.1"), "listening");
+    relay.#port = (relay.#server.address() as AddressInfo).port;
     return relay;
   }
 
   get port(): number {
-    return (this.#server.address() as AddressInfo).port;
+    return this.#port;
   }
 
   #accept(socket: Socket): void {

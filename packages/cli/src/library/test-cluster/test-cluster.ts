@@ -112,7 +112,11 @@ export async function testCluster(options: TestClusterOptions = {}): Promise<Tes
   const endpoints = started.members.map(({ endpoint }) => endpoint);
   const tls = started.ca === undefined ? undefined : { ca: started.ca };
   const clients = new Clients();
-  const client = (more: ConnectOptions = {}): Etcd => clients.open({ endpoints, tls, user: plan.root, ...more });
+  const client = (more: ConnectOptions = {}): Etcd => {
+    // With the ID, the client need not ask most members for it before its first call.
+    const own = more.endpoints === undefined ? { clusterId: started.clusterId } : {};
+    return clients.open({ endpoints, tls, user: plan.root, ...own, ...more });
+  };
   const members = started.members.map(
     ({ name, endpoint }, index): TestMember => ({
       name,
