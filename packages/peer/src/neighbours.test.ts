@@ -3,6 +3,7 @@ import { MessageType } from "@quorate/raft";
 import { afterEach, expect, test } from "vitest";
 import type { LocalNetwork } from "./neighbours.ts";
 import { callIdentity } from "./queries/identity-call.ts";
+import { LeaseQueries } from "./queries/lease-queries.ts";
 import { fetchVersion } from "./queries/queries.ts";
 import { introduce, streamsOf, type TestMember, untilStreaming } from "./testing/cluster.ts";
 import { everyMessage, messageWith, sortedBytes } from "./testing/messages.ts";
@@ -85,4 +86,16 @@ test("a neighbour answers queries as over a socket, within their time limit, and
   expect((await ask(20))[1]).toMatchObject({ kind: "silent", error: "timeout" });
   state.isDown = true;
   expect(await ask()).toMatchObject([undefined, { kind: "silent" }]);
+});
+
+test("a neighbour answers requests about leases with their bytes and their status", async () => {
+  const { b, state, options } = await neighbours();
+  b.host.leases = async (path, body) =>
+    path === "/leases" ? { status: 200, body } : { status: 404, body: "lease not found" };
+  const ask = (path: string) => new LeaseQueries(options).ask([b.url], path, Uint8Array.of(0xff, 0), 5000);
+  expect([await ask("/leases"), await ask("/leases/internal"), state.dials]).toEqual([
+    { status: 200, body: Buffer.of(0xff, 0) },
+    { status: 404, body: "lease not found" },
+    0,
+  ]);
 });

@@ -5,7 +5,7 @@
 import type { MemberId } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import { featuresHeader } from "./headers.ts";
-import { identityPath, type PeerHost, statusPath } from "./host.ts";
+import { identityPath, type PeerBinaryAnswer, type PeerHost, statusPath } from "./host.ts";
 
 /** The end of a link at a neighbour. */
 export interface NeighbourLink {
@@ -30,21 +30,27 @@ export interface LocalNetwork {
   neighbourAt(url: string): Neighbour | "down" | undefined;
 }
 
-export interface NeighbourAnswer {
-  readonly body: Uint8Array | string | undefined;
+export interface NeighbourAnswer extends PeerBinaryAnswer {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-type Query = (host: PeerHost, body: string) => Promise<NeighbourAnswer>;
+type Query = (host: PeerHost, body: Buffer, path: string) => Promise<NeighbourAnswer>;
 
-/** The queries that a start needs, by path. */
+const refused: NeighbourAnswer = { status: 400, body: "malformed request" };
+const answerWith = (body: Uint8Array | string | undefined): NeighbourAnswer =>
+  body === undefined ? refused : { status: 200, body };
+const askLeases: Query = async (host, body, path) => (await host.leases?.(path, body)) ?? refused;
+
+/** The frequent queries, by path. */
 export const neighbourQueries: ReadonlyMap<string, Query> = new Map<string, Query>([
-  [identityPath, async (host, body) => ({ body: await host.identity?.(body) })],
-  [statusPath, async (host) => ({ body: host.statusView?.() })],
+  [identityPath, async (host, body) => answerWith(await host.identity?.(body.toString()))],
+  [statusPath, async (host) => answerWith(host.statusView?.())],
+  ["/leases", askLeases],
+  ["/leases/internal", askLeases],
   [
     "/version",
     async (host) => ({
-      body: host.versionJson(),
+      ...answerWith(host.versionJson()),
       headers: host.features === undefined ? {} : { [featuresHeader.toLowerCase()]: host.features.join(",") },
     }),
   ],

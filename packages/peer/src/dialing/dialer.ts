@@ -194,7 +194,7 @@ export class Dialer {
     if (neighbour === "down") throw new Error(`${method} ${url}${path}: the member does not run`);
     const query = neighbourQueries.get(path);
     if (neighbour !== undefined && query !== undefined) {
-      return await answerWithin(options.timeoutMs, query(neighbour.host, Buffer.from(options.body ?? []).toString()));
+      return await answerWithin(options.timeoutMs, query(neighbour.host, Buffer.from(options.body ?? []), path));
     }
     try {
       return await this.#exchangeOnce(url, method, path, options);
@@ -244,9 +244,9 @@ async function answerWithin(timeoutMs: number, answer: Promise<NeighbourAnswer>)
   const tooLate = new Promise<never>((_resolve, reject) => {
     timer = setTimeout(() => reject(new Error("timeout")), timeoutMs);
   });
-  const { body, headers = {} } = await Promise.race([answer, tooLate]).finally(() => clearTimeout(timer));
-  const bytes = Buffer.from(body ?? "");
-  return { status: body === undefined ? 400 : 200, headers, bytes, body: bytes.toString() };
+  const { status, body, headers = {} } = await Promise.race([answer, tooLate]).finally(() => clearTimeout(timer));
+  const bytes = Buffer.from(body);
+  return { status, headers, bytes, body: bytes.toString() };
 }
 
 /** Reads a short response. Rejects if it is too long or incomplete. */

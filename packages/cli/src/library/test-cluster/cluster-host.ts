@@ -21,7 +21,7 @@ export interface StartedCluster {
   readonly clusterId: bigint;
 }
 
-const pollMs = 2;
+const pollMs = 1;
 const waitMsMax = 30_000;
 /** The members notice within this time that one from outside has stopped. */
 const guestEndMs = 2000;
