@@ -33,6 +33,8 @@ export class Acquaintance {
   answeredMs: number = Number.NEGATIVE_INFINITY;
   askedMs: number = Number.NEGATIVE_INFINITY;
   asking: "no" | "yes" | "again" = "no";
+  /** How often its card was wanted since the last tick, while no request was running. */
+  wants = 0;
   /** When its processes were met, oldest first. */
   readonly startsMs: number[] = [];
   readonly #earlierBadges: string[] = [];

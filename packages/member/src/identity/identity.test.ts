@@ -1,5 +1,6 @@
 import { type LogFields, utf8Encode } from "@quorate/base";
 import type { MemoryDisk } from "@quorate/base/testing";
+import { MessageType, newMessage } from "@quorate/raft";
 import { describe, expect, test, vi } from "vitest";
 import type { Member } from "../member.ts";
 import { AttributePublisher } from "../membership/attribute-publisher.ts";
@@ -144,6 +145,17 @@ test.each([1, 2, 3, 4, 5])("a cluster of %i members that are all copies starts w
     await cluster.boot(name);
     await cluster.clock.advance(3000);
   }
+  await put("after");
+});
+
+test("a late message of a process that has ended causes only a few requests for its card", async () => {
+  const { cluster, put, a, b } = await started();
+  const [from, to] = [cluster.node(a).running, cluster.node(b).running];
+  const asked = vi.spyOn(from, "answerIdentity");
+  to.step(newMessage(MessageType.heartbeatResp, to.id, from.id, from.term), "streamed", `${from.identity.badge}0`);
+  await cluster.clock.advance(1000);
+  expect(asked.mock.calls.length).toBeGreaterThan(0);
+  expect(asked.mock.calls.length).toBeLessThanOrEqual(44);
   await put("after");
 });
 

@@ -12,6 +12,8 @@ export type Greeting = { readonly kind: "card"; readonly card: Card } | Exclude<
 /** A member that is missing, silent or fenced is asked again after this number of heartbeat intervals. */
 const repeatHeartbeats = 2;
 const quietHeartbeats = 3;
+/** A held message of a process that has ended wants a card again after each answer, until it is dropped. */
+const asksPerTickMax = 4;
 /** A process that is not in the list of members is forgotten after this time without a message. */
 const strangerMs = 60_000;
 
@@ -68,10 +70,12 @@ export class Meetings {
     for (const peer of this.#peers.values()) {
       if (peer.wasHeard) peer.heardMs = nowMs;
       peer.wasHeard = false;
+      const isPutOff = peer.wants > asksPerTickMax;
+      peer.wants = 0;
       if (!this.urls.has(peer.id) && (membership.isRemoved(peer.id) || nowMs - peer.heardMs > strangerMs)) {
         this.#byBadge.delete(peer.badge);
         this.#peers.delete(peer.id);
-      } else if (peer.asking === "no" && this.#isDue(peer, nowMs)) this.want(peer.id);
+      } else if (peer.asking === "no" && (isPutOff || this.#isDue(peer, nowMs))) this.want(peer.id);
     }
   }
 
@@ -103,6 +107,7 @@ export class Meetings {
       peer.asking = "again";
       return;
     }
+    if (++peer.wants > asksPerTickMax) return;
     peer.asking = "yes";
     peer.askedMs = this.#context.clock.nowMs();
     this.ask(id, this.#context.options.electionMs)

@@ -7,6 +7,7 @@ import {
 } from "node:http";
 import { Agent as SecureAgent, request as secureRequest } from "node:https";
 import { connect, isIP, type Socket, type TcpNetConnectOpts } from "node:net";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { type ConnectionOptions, connect as secureConnect } from "node:tls";
 import { clientTlsOptions, HostLookups, type TlsPolicy } from "@quorate/platform";
 import { type LocalNetwork, type Neighbour, type NeighbourAnswer, neighbourQueries } from "../neighbours.ts";
@@ -245,6 +246,8 @@ async function answerWithin(timeoutMs: number, answer: Promise<NeighbourAnswer>)
     timer = setTimeout(() => reject(new Error("timeout")), timeoutMs);
   });
   const { status, body, headers = {} } = await Promise.race([answer, tooLate]).finally(() => clearTimeout(timer));
+  // As with a socket, other work has its turn before the caller can ask again.
+  await nextTurn();
   const bytes = Buffer.from(body);
   return { status, headers, bytes, body: bytes.toString() };
 }
