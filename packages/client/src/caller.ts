@@ -8,23 +8,25 @@ import { type Endpoint, parseEndpoint } from "./endpoint.ts";
 import { ClientError, closedError, codeOfMessage, deadlineError, toError } from "./errors.ts";
 import { grpcConnect, limitsDefault } from "./grpc-transport.ts";
 import { GuardedTransport } from "./guarded-transport.ts";
-import { within } from "./limits.ts";
+import { type Why, within } from "./limits.ts";
 import { isStaleToken, Login, type User } from "./login.ts";
 import { MemberList } from "./member-list.ts";
 import { foundNoLeader, givesUp, mayRepeat, mayResume, type Repeat } from "./repeating.ts";
 import { expectManyListeners, firstOf, throwIfAborted, unlessAborted } from "./signals.ts";
 import { SilenceMonitor } from "./silence-monitor.ts";
 import { globalTime, realTime, sleep, type Time } from "./time.ts";
-import type {
-  CallOptions,
-  Connect,
-  ConnectionLimits,
-  Failure,
-  Fields,
-  Outcome,
-  Stream,
-  StreamTransport,
-  TlsOptions,
+import {
+  type CallOptions,
+  type Connect,
+  type ConnectionLimits,
+  type Failure,
+  type Fields,
+  isLeaderField,
+  type Outcome,
+  requireLeader,
+  type Stream,
+  type StreamTransport,
+  type TlsOptions,
 } from "./transport.ts";
 
 export interface CallerOptions {
@@ -119,10 +121,7 @@ export interface CallerStream extends Stream {
   abandon(): void;
 }
 
-/**
- * Metadata that requires a leader. A member without one refuses the call, and ends a stream when it loses the leader.
- */
-export const requireLeader: readonly [name: string, value: string] = ["hasleader", "true"];
+export { requireLeader };
 
 const requestBytesMaxDefault = 2 * 1024 * 1024;
 const timeoutMsDefault = 5000;
@@ -135,9 +134,6 @@ const pauseMsMax = 400;
 const shutOutMs = 300;
 
 const isClosedByServer = ({ message }: Failure): boolean => /closed|reset|EPIPE/i.test(message);
-
-const isLeaderField = ([name, value]: Fields[number]): boolean =>
-  name === requireLeader[0] && value === requireLeader[1];
 
 const streamEnded: Failure = {
   ok: false,
@@ -165,6 +161,8 @@ interface Attempt {
 
 /** Sends calls. Starts with the first endpoint, and changes to the next one after a failure. */
 export class Caller {
+  /** Why calls have failed since the last one that reached a quorum. It explains the deadline of a call with several steps. */
+  lastFailure: Why | undefined;
   readonly time: Time;
   readonly #guard: ClusterGuard | undefined;
   readonly #options: CallerOptions;
@@ -535,6 +533,7 @@ export class Caller {
       const { connection, outcome } = made ?? (await this.#attempt(chosen, path, message, options, mayMove));
       if (outcome.ok) {
         this.#members?.onAnswer(connection);
+        if (request.waitsForLeader === true) this.lastFailure = undefined;
         return outcome.message;
       }
       throwIfAborted(signal);
@@ -550,6 +549,7 @@ export class Caller {
       }
       if (code !== undefined) leaderless = code === "noLeader" ? toError(outcome, endpoint.text) : undefined;
       if (outcome.status === Status.deadlineExceeded) {
+        if (outcome.explanation !== undefined) this.lastFailure = outcome;
         // "No leader" would tell the caller that the write has not happened.
         if (repeat === "write") leaderless = undefined;
         throw (
@@ -561,6 +561,7 @@ export class Caller {
       const { explanation, reason, details } = (isShutOut ? this.explainOutage?.(endpoint.text) : undefined) ?? outcome;
       if (reason === "NO_QUORUM") why = { explanation, reason, details };
       else if (why.reason === undefined) why = { explanation: `last error, from ${endpoint.text}: ${outcome.message}` };
+      this.lastFailure = why;
       const count = (given ?? this.#connections.all).length;
       const patience = {
         hasDeadline: timeoutMs !== Number.POSITIVE_INFINITY,

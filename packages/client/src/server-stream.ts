@@ -42,6 +42,8 @@ export async function* receiveStream<Response>(
     // The reader may never come back.
     stream.cancel();
     waiting = [];
+    // A complete stream is not complete without the dropped messages.
+    if (end?.error === undefined) end = undefined;
     finish(caller.isClosed ? closedError() : new AbortError("the call was given up", { cause: signal?.reason }));
   };
   abandoned.signal.addEventListener("abort", abort, { once: true });
@@ -55,9 +57,10 @@ export async function* receiveStream<Response>(
       if (waiting.length > 0) continue;
       if (end?.error !== undefined) throw end.error;
       if (end !== undefined) return;
-      stream.resume();
       await new Promise<void>((resolve) => {
         wake = resolve;
+        // This may deliver the rest of the stream at once.
+        stream.resume();
       });
     }
   } finally {

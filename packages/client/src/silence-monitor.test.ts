@@ -15,7 +15,7 @@ import {
 } from "@quorate/api";
 import { toClusterId, toLeaseId } from "@quorate/base";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import type { CallerOptions } from "./caller.ts";
+import { type CallerOptions, requireLeader } from "./caller.ts";
 import { Client } from "./client.ts";
 import { Session } from "./concurrency/session.ts";
 import { failed, fakeConnect } from "./testing/index.ts";
@@ -39,6 +39,8 @@ class Cluster {
   /** `member startRevision` of each watch. */
   readonly watches: string[] = [];
   needsUser = false;
+  /** This member holds its reads. After `leaderlessAtMs`, it refuses new calls that require a leader. */
+  cutOff: { name: string; leaderlessAtMs: number } | undefined;
   readonly #names: readonly string[];
   readonly #frozen = new Map<string, (() => void)[]>();
   readonly #ttl: number;
@@ -96,6 +98,11 @@ class Cluster {
         };
         setTimeout(() => finish(failed(Status.deadlineExceeded, "deadline")), timeoutMs);
         const answer = (): void => finish(this.#answer(path, metadata.length > 0));
+        if (host === this.cutOff?.name) {
+          const isRefused = performance.now() >= this.cutOff.leaderlessAtMs && metadata.includes(requireLeader);
+          if (isRefused) return void setTimeout(() => finish(failed(Status.unavailable, "etcdserver: no leader")), 5);
+          if (path === KVMethods.range) return;
+        }
         const held = this.#frozen.get(host);
         if (held === undefined) setTimeout(answer, 5);
         else held.push(answer);
@@ -143,6 +150,19 @@ test("a running read moves away from a frozen member, but a write and a call for
   cluster.thaw("a");
   await Promise.all(all);
   expect(cluster.calls.filter((call) => /Put|HashKV/.test(call))).toEqual(["a Put", "a HashKV"]);
+});
+
+test("a running read that requires a leader moves away when its member has lost the leader", async () => {
+  const cluster = new Cluster();
+  const client = await started(cluster, { endpoints: ["http://a:1", "http://b:1"], metadata: [requireLeader] });
+  cluster.cutOff = { name: "a", leaderlessAtMs: performance.now() + 1500 };
+  const done = vi.fn();
+  const read = client.range({ key }).then(done);
+  await pass(1400);
+  expect(done).not.toHaveBeenCalled();
+  await pass(800);
+  expect(done).toHaveBeenCalled();
+  await read;
 });
 
 test("a watch leaves a frozen member within five seconds, and again when the next one freezes", async () => {

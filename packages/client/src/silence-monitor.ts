@@ -10,13 +10,16 @@
  *
  * Nothing moves unless another member answers. So a pause of the only member, or of the network, breaks nothing.
  * Time is counted in ticks, so that a pause of this process does not count as silence of a member.
+ *
+ * A member that is cut off answers probes, but holds the reads that it took while it had a leader. So while reads that
+ * require a leader wait, the probe requires one too, and they get its refusal.
  */
 import { encodeStatusRequest, MaintenanceMethods, Status } from "@quorate/api";
 import type { Timer } from "@quorate/base";
 import type { Connection, Connections } from "./connections.ts";
 import { codeOfMessage } from "./errors.ts";
 import type { Time } from "./time.ts";
-import type { CallOptions, Outcome } from "./transport.ts";
+import { type CallOptions, isLeaderField, type Outcome, requireLeader } from "./transport.ts";
 
 const tickMs = 200;
 /** A member is probed after this time without an answer to a request. */
@@ -55,6 +58,8 @@ class Traffic {
   workedAt = Number.NEGATIVE_INFINITY;
   /** Each sends a running read to another member too. */
   readonly reads: Set<(to: Connection) => void> = new Set();
+  /** Each ends a running read that requires a leader. */
+  readonly leaderReads: Set<Done> = new Set();
   /** Each ends a stream that its owner will open again. */
   readonly streams: Set<() => void> = new Set();
 
@@ -101,7 +106,7 @@ export class SilenceMonitor {
    */
   unary(to: Connection, path: string, message: Uint8Array, options: CallOptions, mayMove: boolean, done: Done): void {
     const { transport } = to;
-    const { reads } = this.#ask(to);
+    const { reads, leaderReads } = this.#ask(to);
     const startedMs = mayMove ? this.#owner.time.nowMs() : 0;
     let last = to;
     let isDone = false;
@@ -117,8 +122,10 @@ export class SilenceMonitor {
       this.unary(other, path, message, { ...options, timeoutMs }, false, finish);
     };
     if (mayMove) reads.add(move);
+    if (mayMove && options.metadata.some(isLeaderField)) leaderReads.add(finish);
     transport.unary(path, message, options, (outcome) => {
       if (mayMove) reads.delete(move);
+      leaderReads.delete(finish);
       if (!isOwnEnd(outcome)) this.onAnswer(to);
       finish(outcome, to);
     });
@@ -184,7 +191,7 @@ export class SilenceMonitor {
   }
 
   #check(connection: Connection, traffic: Traffic): void {
-    const patience = traffic.isAsked ? askedTicks : idleTicks;
+    const patience = traffic.isAsked || traffic.leaderReads.size > 0 ? askedTicks : idleTicks;
     if (traffic.probedAt === undefined && this.#now - traffic.quietSince < patience) return;
     const unanswered = this.#now - (traffic.probedAt ??= this.#now);
     this.#probe(connection);
@@ -214,12 +221,15 @@ export class SilenceMonitor {
     const traffic = this.#trafficOf(connection);
     if (traffic.isProbing) return;
     traffic.isProbing = true;
-    const options = { metadata: [], timeoutMs: probeTimeoutMs, signal: this.#owner.closing };
+    const metadata = traffic.leaderReads.size > 0 ? [requireLeader] : [];
+    const options = { metadata, timeoutMs: probeTimeoutMs, signal: this.#owner.closing };
     connection.transport.unary(MaintenanceMethods.status, encodeStatusRequest({}), options, (outcome) => {
       traffic.isProbing = false;
       if (showsWorkingMember(outcome)) traffic.workedAt = this.#now;
       // Without a running probe, nothing would notice that the member is back. So it gets another chance.
       if (!isOwnEnd(outcome) || !traffic.isWaiting) this.onAnswer(connection);
+      if (outcome.ok || codeOfMessage(outcome.message) !== "noLeader") return;
+      for (const finish of takeAll(traffic.leaderReads)) finish(outcome, connection);
     });
   }
 }

@@ -27,6 +27,14 @@ export type StreamEnd = { readonly ok: true } | Failure;
 /** Metadata. Names are in lower case. */
 export type Fields = ReadonlyArray<readonly [name: string, value: string]>;
 
+/**
+ * Metadata that requires a leader. A member without one refuses the call, and ends a stream when it loses the leader.
+ */
+export const requireLeader: readonly [name: string, value: string] = ["hasleader", "true"];
+
+export const isLeaderField = ([name, value]: Fields[number]): boolean =>
+  name === requireLeader[0] && value === requireLeader[1];
+
 export interface CallOptions {
   readonly metadata: Fields;
   /** Timeout in milliseconds. Infinity disables it. */
