@@ -150,7 +150,9 @@ export const innerNames = `
   frameBytesMax hasNewData headerBytesMax localClosed onDataPiece onExpensiveData pendingAt pendingBytes pendingOffset
   productiveFrames receiveLarge receiveWindow remoteClosed resetStream sendWindowChange settingsSeen streamWindowBytes
   takeDrain takeHeaders takeMessage takeReset takeUnprocessed unsentBytes wantFlush wantsDrain windowUpdate
-  deadlineAtMs wheelNext wheelPrevious wheelSlot`
+  compressionError continueResponse flushTurn incompleteLength onHeaderList receivedBytes setInitialWindow
+  setPeerTableBytes takeFrameEnd waitingBytes waitsForReady windowOf
+  leastMs startsMax deadlineAtMs wheelNext wheelPrevious wheelSlot`
   .trim()
   .split(/\s+/);
 

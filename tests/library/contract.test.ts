@@ -360,6 +360,36 @@ describe.each(programs)("%s", (program) => {
     expect(JSON.parse(stdout).revision).toBe(revision);
   });
 
+  test("a snapshot that arrives faster than it is written is saved each time", async () => {
+    const large = etcd.keyspace("large/");
+    for (let at = 0; at < 3; at++) await large.put(`${at}`, "x".repeat(700_000));
+    const path = join(scope.dir("large"), "backup.db");
+    for (let round = 0; round < 5; round++)
+      expect((await etcd.maintenance.saveSnapshot(path, { timeoutMs: 10_000 })).bytes).toBeGreaterThan(2e6);
+    await large.deleteAll();
+  });
+
+  test("closing a registration leaves a newer one of the same address", async () => {
+    const session = await other().session();
+    const register = (metadata: number) => session.register("twice", { address: "a:1", metadata });
+    const [first, second] = [await register(1), await register(2)];
+    await first.close();
+    expect(await etcd.services.list("twice")).toMatchObject([{ metadata: 2 }]);
+    await second.close();
+    expect(await etcd.services.list("twice")).toEqual([]);
+  });
+
+  test("a follower tells apart keys that are not UTF-8", async () => {
+    const keys = [Buffer.from("é/a\ufffd"), ...[0xfe, 0xff].map((byte) => Buffer.of(...Buffer.from("é/a"), byte))];
+    for (const key of keys) await etcd.client.put({ key, value: Buffer.from("v") });
+    const follower = other().keyspace("é/").follow();
+    await follower.ready;
+    expect([...follower.current.keys()]).toEqual(["a\ufffd", "a\udcfe", "a\udcff"]);
+    await etcd.client.deleteRange({ key: keys[1] as Buffer });
+    await waitFor("the deletion", () => follower.current.size === 2);
+    expect(follower.current.has("a\udcff")).toBe(true);
+  });
+
   test("calls are traced with their method and key", async () => {
     const seen: unknown[] = [];
     const onEnd = (call: unknown): void => void seen.push(call);

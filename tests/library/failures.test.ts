@@ -1,6 +1,6 @@
 /** What a program sees when members, networks and its own thread fail. */
 import { AbortError, CompactedError, isOutcomeUnknown, SessionLostError } from "@quorate/client";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { freePort, pause, waitFor } from "../support/index.ts";
 import { block, clientOfTest, clusterOfTest, errorOf, take, valuesOf, whenAborted } from "./support.ts";
 
@@ -256,4 +256,83 @@ test("a call with a user ends at its own deadline while the login hangs, and clo
   await expect(etcd.keyspace("").get("a", { timeoutMs: 200 })).rejects.toThrow("context deadline exceeded");
   await Promise.all([etcd.close(), used.close()]);
   expect(performance.now() - startedMs).toBeLessThan(8000);
+});
+
+test("after a lost response, tryLock still takes a free lock each time", async () => {
+  const cluster = await clusterOfTest();
+  const session = await cluster.client().session();
+  await cluster.loseAnswer();
+  for (let round = 0; round < 100; round++) {
+    const lock = await session.tryLock("l");
+    expect(lock, `round ${round}`).toBeDefined();
+    await lock?.close();
+  }
+});
+
+test("without a quorum, calls of several steps explain their deadline, and afterwards a held lock does not", async () => {
+  const cluster = await clusterOfTest({ members: 3 });
+  const own = await cluster.leader();
+  const others = cluster.members.filter((member) => member !== own);
+  const etcd = own.client();
+  const session = await etcd.session({ ttlSeconds: 600 });
+  const limits = { timeoutMs: 1500 };
+  for (const member of others) await member.kill();
+  await expect(etcd.keyspace("").get("a", limits)).rejects.toMatchObject({ reason: "NO_QUORUM" });
+  const calls = [
+    session.tryLock("l", limits),
+    session.register("api", { address: "a:1" }, limits),
+    etcd.atomically((t) => t.get(etcd.keyspace(""), "a"), limits),
+  ];
+  for (const error of await Promise.all(calls.map(errorOf)))
+    expect(error).toMatchObject({ reason: "NO_QUORUM", explanation: expect.stringContaining("m2") });
+  await others[0]?.restart();
+  await (await etcd.session()).lock("held");
+  expect(await errorOf(session.lock("held", { timeoutMs: 200 }))).toMatchObject({ status: 4, reason: undefined });
+});
+
+test("an error handler that rejects causes a warning", async () => {
+  const cluster = await clusterOfTest({ seed: { a: Uint8Array.of(0xff) } });
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
+  onTestFinished(() => warn.mockRestore());
+  const thrown = new Error("in the handler");
+  await cluster
+    .client()
+    .keyspace("")
+    .follow({ onError: () => Promise.reject(thrown) }).ready;
+  await vi.waitFor(() => expect(warn).toHaveBeenCalledWith(thrown));
+});
+
+test("a transaction without operations does not compare the old state of a member that is cut off", async () => {
+  const cluster = await clusterOfTest({ members: 3, seed: { a: "old" } });
+  const leader = await cluster.leader();
+  const etcd = (cluster.members.find((one) => one !== leader) ?? leader).client();
+  const check = () => etcd.txn({ if: [etcd.keyspace("").when("a").value("old")] });
+  expect(await check()).toMatchObject({ succeeded: true, results: [] });
+  const cutting = cluster.partition(cluster.members.find((one) => one !== leader) ?? leader);
+  await pause(50);
+  await leader.client().keyspace("").put("a", "new");
+  const checked = check();
+  await cutting;
+  await cluster.heal();
+  expect(await checked).toMatchObject({ succeeded: false, results: [] });
+});
+
+test("a follower is right if its cluster starts empty before the watch has begun", async () => {
+  const cluster = await clusterOfTest();
+  const keys = cluster.client().keyspace("");
+  await keys.put("old", "");
+  // The watch begins when the first values are decoded.
+  let goOn = (): void => undefined;
+  const wiped = new Promise<void>((resolve) => (goOn = resolve));
+  const decode = vi.fn(() => wiped);
+  const follower = cluster
+    .client()
+    .keyspace("", { encode: () => new Uint8Array(), decode })
+    .follow();
+  await waitFor("the first list", () => decode.mock.calls.length > 0);
+  await cluster.members[0]?.wipe();
+  await keys.get("a");
+  for (const key of ["a", "b"]) await keys.put(key, "");
+  goOn();
+  await waitFor("the new keys", () => [...follower.current.keys()].sort().join() === "a,b");
 });

@@ -62,6 +62,27 @@ describe.each(programs.filter((program) => ["quorate", "etcd-3.6"].includes(prog
     expect(await whenAborted(session.signal)).toBeInstanceOf(SessionLostError);
   });
 
+  test("after the restore of a backup without a lock, its holder and its waiter learn of the loss", async () => {
+    const scope = scopeOfTest();
+    const cluster = await ServerCluster.start(scope, { program, members: 1, flags });
+    const [member] = cluster.members as [ServerMember];
+    const etcd = clientOfTest({ endpoints: cluster.endpoints });
+    const [holder, waiter] = [await etcd.session({ ttlSeconds: 600 }), await etcd.session({ ttlSeconds: 600 })];
+    const backup = join(scope.dir(), "backup.db");
+    await etcd.maintenance.saveSnapshot(backup);
+    const lock = await holder.lock("l");
+    const waiting = errorOf(waiter.lock("l"));
+    const metrics = async (): Promise<string> => await (await fetch(`${member.clientUrl}/metrics`)).text();
+    await waitFor("the watches", async () => (await metrics()).includes("etcd_debugging_mvcc_watcher_total 2\n"));
+    await restore(member, backup, "quorate-test");
+    member.start();
+    expect(await whenAborted(lock.signal)).toBeInstanceOf(SessionLostError);
+    expect(await waiting).toBeInstanceOf(SessionLostError);
+    expect(await holder.tryLock("l")).toBeUndefined();
+    await lock.close();
+    expect(await waiter.tryLock("l")).toBeDefined();
+  });
+
   test("a cluster that takes over the address and the name of one member is never used", async () => {
     const scope = scopeOfTest();
     const cluster = await ServerCluster.start(scope, { program });

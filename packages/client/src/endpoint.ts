@@ -16,6 +16,14 @@ export class EndpointError extends Error {
 
 const defaultPort = 2379;
 
+function invalid(text: string): EndpointError {
+  const shown = text.replace(/^(\s*\w+:\/\/)?.*@/s, "$1***@");
+  const advice = shown === text ? "" : ", and give the user separately";
+  return new EndpointError(
+    `invalid endpoint ${JSON.stringify(shown)}; use host:port or a URL such as https://host:port${advice}`,
+  );
+}
+
 /**
  * Parses `host:port`, `http://host:port`, `https://host:port`, `unix:path` or `unixs:path`.
  *
@@ -26,19 +34,12 @@ export function parseEndpoint(text: string, tlsByDefault = false): Endpoint {
   const unix = /^(unixs?):(?:\/\/)?(.+)$/.exec(given);
   if (unix !== null) return { text: given, tls: unix[1] === "unixs", host: unix[2] as string, port: 0, unix: true };
   const match = /^(?:(https?):\/\/)?([^/?#\s]*)\/?$/i.exec(given);
-  if (match === null || match[2] === "")
-    throw new EndpointError(
-      `invalid endpoint ${JSON.stringify(text)}; use host:port or a URL such as https://host:port`,
-    );
+  if (match === null || match[2] === "") throw invalid(text);
   const scheme = match[1]?.toLowerCase();
   const authority = match[2] as string;
   const parts = /^(?:\[([^\]]+)\]|([^:]*))(?::(\d{1,5}))?$/.exec(authority);
   const port = parts?.[3] === undefined ? defaultPort : Number(parts[3]);
   const host = parts?.[1] ?? parts?.[2] ?? "";
-  if (parts === null || host === "" || port > 65535) {
-    throw new EndpointError(
-      `invalid endpoint ${JSON.stringify(text)}; use host:port or a URL such as https://host:port`,
-    );
-  }
+  if (parts === null || host === "" || port > 65535) throw invalid(text);
   return { text: given, tls: scheme === undefined ? tlsByDefault : scheme === "https", host, port, unix: false };
 }

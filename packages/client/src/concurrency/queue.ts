@@ -60,15 +60,24 @@ export async function retryRead<T>(read: () => Promise<T>, signal: AbortSignal |
   }
 }
 
-/** Waits until the key that existed at `revision` is deleted. Also returns if the history since then was compacted. */
+/** Waits until the key that existed at `revision` is deleted. May return earlier, like `untilEvent`. */
 export function untilDeleted(client: Client, key: Uint8Array, revision: number, signal: AbortSignal): Promise<void> {
   return untilEvent(client, { key, startRevision: revision + 1, filters: [FilterType.NOPUT] }, signal);
 }
 
-/** Waits for the first event of a watch. Also returns if its history was compacted. */
+/**
+ * Waits for the first event of a watch. Also returns if its history was compacted, or if a backup may have been restored,
+ * which needs a new stream. So the caller must read again.
+ */
 export async function untilEvent(client: Client, request: WatchRequest, signal: AbortSignal): Promise<void> {
   try {
-    for await (const { events } of client.watch(request, { signal })) if (events.length > 0) return;
+    let starts = 0;
+    for await (const { header, events, isStart } of client.watch(request, { signal, announcesStarts: true })) {
+      if (events.length > 0) return;
+      const mayBeRestored = isStart === true && (++starts > 1 || header.revision + 1 < (request.startRevision ?? 0));
+      // The pause is for a member that only lags.
+      if (mayBeRestored) return await sleep(realTime, retryMs, signal);
+    }
   } catch (error) {
     if (!(error instanceof CompactedError)) throw error;
   }

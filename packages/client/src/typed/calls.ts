@@ -64,6 +64,10 @@ export class Calls {
     return this.#closing.signal;
   }
 
+  get lastFailure(): Caller["lastFailure"] {
+    return this.caller.lastFailure;
+  }
+
   /** Returns the options for one request that needs a quorum. */
   request(limits: CallLimits | undefined): CallerRequest {
     const isEndless = (limits?.timeoutMs ?? this.caller.timeoutMs) === Number.POSITIVE_INFINITY;
@@ -178,11 +182,8 @@ export class Calls {
 }
 
 /** Reports a problem of work in the background: to the program's handler, or as a warning of the process. */
-export function report(onError: ((error: Error) => void) | undefined, error: Error): void {
-  try {
-    if (onError === undefined) process.emitWarning(error);
-    else onError(error);
-  } catch (thrown) {
-    process.emitWarning(thrown instanceof Error ? thrown : String(thrown));
-  }
+export function report(onError: ((error: Error) => unknown) | undefined, error: Error): void {
+  const warn = (thrown: unknown): void => process.emitWarning(thrown instanceof Error ? thrown : String(thrown));
+  // The handler may throw or reject.
+  new Promise((resolve) => resolve((onError ?? warn)(error))).catch(warn);
 }

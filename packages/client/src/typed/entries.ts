@@ -1,4 +1,5 @@
 /** Converts between the keys and values of a program and those of the store. */
+import { isUtf8 } from "node:buffer";
 import { types } from "node:util";
 import type { KeyValue } from "@quorate/api";
 import { errorText, type LeaseId, utf8Encode } from "@quorate/base";
@@ -9,7 +10,7 @@ import { checkText, demand } from "./input.ts";
 
 /** A key with its value. */
 export interface Entry<Value> {
-  /** Without the prefix of the keyspace. */
+  /** Without the prefix of the keyspace. A key that is not UTF-8 has U+DC00 added to each byte above 127. */
   readonly key: string;
   readonly value: Value;
   /** The revision of the last write. */
@@ -45,7 +46,13 @@ export function rangeIn({ prefix }: Pick<Space, "prefix">, start = ""): Required
   return { key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd: prefixEnd(key) };
 }
 
-export const keyOf = ({ prefix }: Pick<Space, "prefix">, kv: KeyValue): string => toText(kv.key).slice(prefix.length);
+export function keyOf({ prefix }: Pick<Space, "prefix">, { key }: KeyValue): string {
+  const text = toText(key);
+  if (!text.includes("\ufffd") || isUtf8(key)) return text.slice(prefix.length);
+  // Different keys must stay different. Python's "surrogateescape" uses the same characters.
+  const escape = (byte: number): string => String.fromCharCode(byte < 0x80 ? byte : 0xdc00 + byte);
+  return Array.from(key.subarray(Buffer.byteLength(prefix)), escape).join("");
+}
 
 /** Runs a method of a codec, and converts its error. */
 function guarded<T>(run: () => T | Promise<T>, key: () => string, revision?: number): T | Promise<T> {

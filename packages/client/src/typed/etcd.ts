@@ -103,7 +103,7 @@ export class Etcd implements AsyncDisposable {
     return readLeader(this.#calls, name, options);
   }
 
-  /** Ends watches and campaigns, closes the sessions, waits for running requests, and disconnects. Idempotent. */
+  /** Ends watches and campaigns, closes the sessions, waits for requests that have been sent, and disconnects. Idempotent. */
   close(): Promise<void> {
     return this.#calls.close();
   }

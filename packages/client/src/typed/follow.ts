@@ -22,7 +22,7 @@ export interface FollowOptions extends CallLimits {
    * Receives each `InvalidValueError`, and refusals such as a lost permission. The copy goes on in both cases. By
    * default, they are warnings of the process.
    */
-  readonly onError?: ((error: Error) => void) | undefined;
+  readonly onError?: ((error: Error) => unknown) | undefined;
 }
 
 /** The new state of a key. Undefined if it is deleted. */

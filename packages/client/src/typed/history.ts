@@ -92,8 +92,9 @@ export class History {
     this.#revision = from === 0 ? header.revision : from - 1;
     this.#since = this.#known === undefined ? this.#revision + 1 : 1;
     this.#clusterId = this.#known?.clusterId ?? header.clusterId;
-    // Perhaps only this member lags.
-    if (header.revision < this.#revision || header.clusterId !== this.#clusterId) await this.#verify();
+    // The cluster may have been restored since the known keys were read. A lower revision can also mean that this member lags.
+    const isDoubtful = this.#known !== undefined || header.revision < this.#revision;
+    if (isDoubtful || header.clusterId !== this.#clusterId) await this.#verify();
   }
 
   /**

@@ -32,7 +32,7 @@ export interface LeadOptions extends CallLimits {
   /** After a crash, the next process waits for this time. Default: 15. */
   readonly ttlSeconds?: number | undefined;
   /** Receives each loss, and the first error of each outage. By default, they are warnings of the process. */
-  readonly onError?: ((error: Error) => void) | undefined;
+  readonly onError?: ((error: Error) => unknown) | undefined;
 }
 
 /** One time as the leader. */

@@ -34,6 +34,8 @@ export class SessionLocks {
   readonly #onKeyLost: () => void;
   /** The tasks of a session share one key for each name. */
   readonly #turns: Turns = new Turns();
+  /** Who may write the key: the task whose turn it is, or the removal of a stray key. */
+  readonly #writers: Turns = new Turns();
   /** The names whose key may still be created by a request that has timed out. */
   readonly #doubtful: Set<string> = new Set();
 
@@ -59,7 +61,15 @@ export class SessionLocks {
     try {
       lost.throwIfAborted();
       const endTurn = waits ? await this.#turns.take(name, end.signal) : this.#turns.tryTake(name);
-      return endTurn && (await this.#acquire(name, waits, end.signal, value, endTurn));
+      if (endTurn === undefined) return undefined;
+      const endWriting = await this.#writers.take(name, end.signal).catch((error: unknown) => {
+        endTurn();
+        throw error;
+      });
+      return await this.#acquire(name, waits, end.signal, value, () => {
+        endWriting();
+        endTurn();
+      });
     } catch (error) {
       if (error instanceof KvError && error.code === "leaseNotFound") this.#session.lose();
       throw lost.reason instanceof SessionLostError ? lost.reason : error;
@@ -153,7 +163,7 @@ export class SessionLocks {
     const { signal } = this.#session;
     const key = utf8Encode(text);
     const removeOne = async (): Promise<void> => {
-      const endTurn = await this.#turns.take(name, signal);
+      const endTurn = await this.#writers.take(name, signal);
       let revision: number;
       try {
         const { header, kvs } = await calls.client.range({ key }, calls.request({ signal }));

@@ -76,6 +76,7 @@ export interface Ops<Value, Input> {
   /** Reads all entries in one response. */
   list(prefix?: string): ListOp<Value>;
   count(prefix?: string): CountOp;
+  /** `txn` encodes the value, so do not change it before. */
   put(key: string, value: Input, options?: { readonly session?: LeaseOwner | undefined }): PutOp;
   delete(key: string): DeleteOp;
   deletePrefix(prefix: string): DeletePrefixOp;
@@ -94,14 +95,16 @@ export function checkSession(session: LeaseOwner | undefined): void {
 }
 
 export function opsOf<Value, Input>({ prefix, codec }: Space<Value, Input>): Ops<Value, Input> {
-  const op = <Type>(type: Type, key: string): Op<Type, Value> => {
+  const op = <Type extends string>(type: Type, key: string, extra?: unknown): Op<Type, Value> => {
     checkText("the key", key);
+    // `keys.map(op.get)` passes an index.
+    if (typeof extra === "object") throw new InputError(`op.${type} takes no options`);
     return { type, prefix, key, codec };
   };
   return {
-    get: (key) => op("get", key),
-    list: (start = "") => op("list", start),
-    count: (start = "") => op("count", start),
+    get: (key, extra?: unknown) => op("get", key, extra),
+    list: (start = "", extra?: unknown) => op("list", start, extra),
+    count: (start = "", extra?: unknown) => op("count", start, extra),
     put: (key, value, options = {}) => {
       checkNames("op.put", options, ["session"]);
       checkSession(options.session);
@@ -134,7 +137,10 @@ export function whenOf<Input>({ prefix, codec }: Space<unknown, Input>, key: str
   return {
     exists: () => test("version")(">", 0),
     missing: () => test("version")(0),
-    value: (operand) => ({ target: "value", prefix, codec, key, relation: "=", operand }),
+    value: (operand, extra?: unknown) => {
+      if (extra !== undefined) throw new InputError("value() tests for equality, and takes only the value");
+      return { target: "value", prefix, codec, key, relation: "=", operand };
+    },
     modRevision: test("modRevision"),
     createRevision: test("createRevision"),
     version: test("version"),

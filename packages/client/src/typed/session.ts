@@ -76,6 +76,8 @@ export class LiveSession implements AsyncDisposable {
   readonly #calls: Calls;
   readonly #session: Session;
   readonly #locks: SessionLocks;
+  /** The newest registration of each key. Closing an older one must not delete the key. */
+  readonly #registrations: Map<string, object> = new Map();
   #closed: Promise<void> | undefined;
 
   /** Use `session()` of the client. */
@@ -143,13 +145,21 @@ export class LiveSession implements AsyncDisposable {
     const keys = serviceKeys(calls, service);
     const key = keyIn(keys, id);
     const value = { Op: 0, Addr: address, Metadata: metadata };
-    await within(calls, calls.withTimeout(options), (signal) =>
+    const own = await within(calls, calls.withTimeout(options), (signal) =>
       calls.persist(signal, () => keys.put(id, value, { session: this, signal })),
     );
+    const name = keys.prefix + id;
+    this.#registrations.set(name, own);
     // A new process at the same address may have taken over the key.
     const isOwn = { ...newCompare(), key, target: CompareTarget.LEASE, lease: this.leaseId };
-    const remove = (): Promise<unknown> =>
-      calls.client.txn({ compare: [isOwn], success: [deleteOp({ key })] }, calls.request({ signal: this.signal }));
+    const remove = async (): Promise<void> => {
+      if (this.#registrations.get(name) !== own) return;
+      await calls.client.txn(
+        { compare: [isOwn], success: [deleteOp({ key })] },
+        calls.request({ signal: this.signal }),
+      );
+      if (this.#registrations.get(name) === own) this.#registrations.delete(name);
+    };
     let closed: Promise<void> | undefined;
     const close = (): Promise<void> => {
       closed ??= calls
@@ -159,7 +169,7 @@ export class LiveSession implements AsyncDisposable {
         });
       return closed;
     };
-    return { key: keys.prefix + id, close, [Symbol.asyncDispose]: close };
+    return { key: name, close, [Symbol.asyncDispose]: close };
   }
 
   /** Revokes the lease, which deletes its keys and releases its locks. Without a quorum, the lease ends by itself. */

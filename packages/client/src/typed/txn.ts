@@ -153,6 +153,9 @@ export async function runTxn<Then extends readonly AnyOp[], Else extends readonl
   const compare = await toCompares(txn.if);
   const [success, failure] = [await toRequests("then", txn.then), await toRequests("else", txn.else)];
   const writes = [...success, ...failure].some(({ requestRange }) => requestRange === undefined);
+  // Without operations, a member would compare its own state, which may be old.
+  if (success.length + failure.length === 0 && compare[0])
+    success.push(rangeOp({ key: compare[0].key, countOnly: true }));
   const { succeeded, header, responses } = await calls[writes ? "write" : "read"]("txn", "", options, (request) =>
     calls.client.txn({ compare, success, failure }, request),
   ).catch(throwForLease);
