@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { Certificates } from "@quorate/platform/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { freePorts, ServerCluster, waitFor } from "../support/index.ts";
-import { block, errorOf, type MemberSettings, programs, scopeOfTest, startMember } from "./support.ts";
+import { block, clusterOfTest, errorOf, type MemberSettings, programs, scopeOfTest, startMember } from "./support.ts";
 
 async function start(settings: MemberSettings) {
   const member = await startMember(settings);
@@ -38,6 +38,21 @@ test("a member keeps its data and its users across a restart, and logs only to i
   expect(records).toContainEqual(expect.objectContaining({ level: "info", msg: "closed etcd server" }));
   const again = await start({ ...settings, log: () => expect.fail("a broken logger") });
   expect((await again.client().keyspace("").get("a"))?.value).toBe("1");
+});
+
+test("the first member resolves after an election timeout without the others, also if its log rejects", async () => {
+  const [first] = (await settingsOf("a", "b", "c")) as [MemberSettings];
+  const startedMs = performance.now();
+  await start({ ...first, log: () => Promise.reject(new Error("a broken logger")) });
+  expect(performance.now() - startedMs).toBeLessThan(6000);
+});
+
+test("a refused join names the option for the user", async () => {
+  const { endpoints } = await clusterOfTest({ auth: true });
+  const { name, dataDir, cluster } = await alone();
+  await expect(startMember({ name, dataDir, join: endpoints, peers: cluster?.[name] })).rejects.toThrow(
+    "in startMember, --user is the option user",
+  );
 });
 
 test("three members start one after the other, and a blocked program does not cost the leadership", async () => {
@@ -127,6 +142,7 @@ test.each([
   [{ replace: "old" }, "only with join"],
   [{ flags: ["--log-outputs=stderr"] }, "use the option log"],
   [{ flags: ["--no-such-flag"] }, "no-such-flag"],
+  [{ flags: ["--listen-client-urls=http://127.0.0.1:1"] }, "also needs the option clients"],
   [{ flags: ["--help"] }, "starts no member"],
   [{ user: { username: "root" } }, 'user has no option "username"'],
   [{ logger: console }, 'no option "logger"'],

@@ -3,8 +3,15 @@ import { connect, type ConnectOptions, type Etcd, type LiveSession } from "@quor
 /** The clients of a test cluster or an embedded member, which end with it. */
 export class Clients {
   readonly #all: Set<Etcd> = new Set();
+  readonly #owner: string;
+  #isClosed = false;
+
+  constructor(owner: "cluster" | "member") {
+    this.#owner = owner;
+  }
 
   open(options: ConnectOptions): Etcd {
+    if (this.#isClosed) throw new Error(`the ${this.#owner} is closed`);
     for (const old of this.#all) if (old.client.isClosed) this.#all.delete(old);
     const etcd = connect(options);
     this.#all.add(etcd);
@@ -16,6 +23,7 @@ export class Clients {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     await Promise.all([...this.#all].map((etcd) => etcd.close()));
   }
 }

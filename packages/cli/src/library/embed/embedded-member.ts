@@ -3,7 +3,7 @@ import { connect, type ConnectOptions, type Etcd } from "@quorate/client";
 import { Clients } from "../clients.ts";
 import { Thread } from "../thread.ts";
 import type { MemberHost } from "./member-host.ts";
-import { type LogRecord, type MemberSettings, planOf, type StopReason } from "./settings.ts";
+import { type LogRecord, type MemberSettings, optionsIn, planOf, type StopReason } from "./settings.ts";
 
 export interface EmbeddedMember extends AsyncDisposable {
   readonly name: string;
@@ -13,7 +13,7 @@ export interface EmbeddedMember extends AsyncDisposable {
   readonly stopped: Promise<StopReason>;
   /** After `stopped`: what went wrong, if anything did. */
   readonly error: Error | undefined;
-  /** Returns a new client. It uses other members if this one stops, and ends with `close()`. */
+  /** Returns a new client. After its first call, it uses other members if this one stops, and ends with `close()`. */
   client(options?: ConnectOptions): Etcd;
   /** Closes the clients, hands over the leadership, and stops. The member stays in its cluster. */
   close(): Promise<void>;
@@ -30,14 +30,12 @@ export async function startMember(settings: MemberSettings): Promise<EmbeddedMem
   // This checks the user. A client connects only at its first call.
   await connect({ endpoints: "localhost", user }).close();
   const thread = new Thread<MemberHost, string>("member", (line) => {
-    try {
-      log?.(JSON.parse(line) as LogRecord);
-    } catch {
-      // A broken logger must not end the program, and with it the member.
-    }
+    // A logger that throws or rejects must not end the program, and with it the member.
+    new Promise((resolve) => resolve(log?.(JSON.parse(line) as LogRecord))).catch(() => undefined);
   });
   const { endpoints, tls } = await thread.call("start", plan).catch(async (error: unknown) => {
     await thread.close();
+    if (error instanceof Error) error.message += optionsIn(error.message);
     throw error;
   });
   let error: Error | undefined;
@@ -54,7 +52,7 @@ export async function startMember(settings: MemberSettings): Promise<EmbeddedMem
       },
     )
     .then((reason) => thread.close().then(() => reason));
-  const clients = new Clients();
+  const clients = new Clients("member");
   const close = async (): Promise<void> => {
     await clients.close();
     // The member may have stopped by itself.

@@ -1,6 +1,6 @@
 /** Runs an embedded member in this thread. */
 import { once } from "node:events";
-import { type AddressInfo, createServer } from "node:net";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorText } from "@quorate/base";
 import { EndpointError, InputError, parseEndpoint, type TlsOptions } from "@quorate/client";
@@ -26,11 +26,16 @@ export interface MemberEnd {
 /** Time for closing the server, in addition to the time for its running calls. */
 const closeMs = 5000;
 
+/**
+ * The member opens this port only when it is ready. A closed connection stays on the port for a while, so that the system
+ * gives it to nobody else meanwhile.
+ */
 async function withFreePort(url: string): Promise<string> {
   if (!url.endsWith(":0")) return url;
-  const probe = createServer();
+  const probe = createServer((socket) => socket.end());
   await once(probe.listen(0, parseEndpoint(url).host), "listening");
-  const { port } = probe.address() as AddressInfo;
+  const { address, port } = probe.address() as AddressInfo;
+  await once(connect(port, address).resume(), "close").catch(() => undefined);
   await once(probe.close(), "close");
   return `${url.slice(0, -1)}${port}`;
 }
@@ -97,7 +102,8 @@ export class MemberHost {
     );
     for (const { level, message, fields } of notices) logger.log(level, message, fields);
     const { member } = await this.#open(config, logger, joining);
-    const isAlone = member.machine.membership.list().length <= 1;
+    // A new member has not applied its list of members yet.
+    const isAlone = (member.machine.membership.list().length || plan.firstMembers) <= 1;
     const mayWait = member.isLearner || member.isPendingVoter || isAlone;
     const late = sleep(mayWait ? member.requestTimeoutMs : config.electionTimeoutMs, undefined, { ref: false });
     const end = await Promise.race([this.#ready, late, this.#ended]);

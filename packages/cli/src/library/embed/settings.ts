@@ -37,7 +37,7 @@ export interface MemberSettings {
   /** Further flags of `quorate --help`, such as `--memory-limit=384MiB` or those for TLS. */
   readonly flags?: readonly string[] | undefined;
   /** Receives the log. Without it, nothing is logged. */
-  readonly log?: ((record: LogRecord) => void) | undefined;
+  readonly log?: ((record: LogRecord) => unknown) | undefined;
 }
 
 /** The checked settings, for the thread. */
@@ -48,6 +48,8 @@ export interface MemberPlan {
   readonly join:
     | { readonly endpoints: readonly string[]; readonly replace: string | undefined; readonly user: User | undefined }
     | undefined;
+  /** The number of members in `cluster`. 0 with `join`. */
+  readonly firstMembers: number;
   readonly hasLog: boolean;
 }
 
@@ -65,6 +67,14 @@ const optionOfFlag: Readonly<Record<string, string>> = {
   "enable-log-rotation": "log",
   "log-rotation-config-json": "log",
 };
+
+/** The server's advice names flags. Returns a sentence with their options, or an empty text. */
+export function optionsIn(message: string): string {
+  const named = Object.entries({ ...optionOfFlag, user: "user" })
+    .filter(([flag]) => new RegExp(`--${flag}(?![\\w-])`).test(message))
+    .map(([flag, option]) => `--${flag} is the option ${option}`);
+  return named.length === 0 ? "" : ` (in startMember, ${named.join(", and ")})`;
+}
 
 function urlsOf(what: string, given: Urls): string[] {
   const urls = [given].flat().flatMap((text) => {
@@ -126,6 +136,9 @@ export function planOf(settings: MemberSettings): MemberPlan {
   if ((cluster === undefined) === (join === undefined)) {
     throw new InputError("startMember needs either cluster, for a first member, or join, for a later one");
   }
+  if (clients === undefined && flags.some((flag) => /^\s*--?listen-client-urls/.test(flag))) {
+    throw new InputError("--listen-client-urls also needs the option clients, the URL that clients use");
+  }
   if (join === undefined && (peers !== undefined || replace !== undefined)) {
     throw new InputError("peers and replace have an effect only with join");
   }
@@ -140,6 +153,7 @@ export function planOf(settings: MemberSettings): MemberPlan {
     ],
     clients: clients === undefined ? [] : memberUrlsOf("clients", clients),
     join: join === undefined ? undefined : { endpoints: urlsOf("join", join), replace, user },
+    firstMembers: Object.keys(cluster ?? {}).length,
     hasLog: log !== undefined,
   };
 }
