@@ -201,6 +201,38 @@ test("reset restores the first members after a client has changed them, and othe
   expect((await keys.get("a"))?.modRevision).toBeGreaterThan(revision);
 });
 
+test.each([false, true])("reset works after a client has locked out the cluster; with auth: %s", async (auth) => {
+  const cluster = await clusterOfTest({ auth, seed: { a: "1" } });
+  for (let round = 0; round < 2; round++) {
+    const users = cluster.client().client.auth;
+    if (auth) await users.userChangePassword("root", "other");
+    else {
+      await users.userAdd("root", "other");
+      await users.userGrantRole("root", "root");
+      await users.enable();
+    }
+    await expect(cluster.compact()).rejects.toThrow("a client has changed the authentication");
+    await cluster.reset();
+    expect((await cluster.client().keyspace("").get("a"))?.value).toBe("1");
+  }
+});
+
+test("faults count the voters that a client has left, and refuse before they do damage", async () => {
+  const cluster = await clusterOfTest({ members: 3 });
+  const etcd = cluster.client();
+  const options = { allowLowerTolerance: true };
+  await etcd.members.apply([{ action: "demote", member: "m1" }], options);
+  await expect(cluster.killLeader()).rejects.toThrow("no majority would be left");
+  await expect(threeOf(cluster)[1].wipe()).rejects.toThrow("m2 could not rejoin");
+  await etcd.members.apply(
+    ["m1", "m2"].map((member) => ({ action: "remove", member })),
+    options,
+  );
+  expect((await cluster.leader()).name).toBe("m3");
+  await cluster.close();
+  expect(() => cluster.client()).toThrow("the cluster is closed");
+});
+
 test("a member that has joined from outside may lead, and must be stopped before a reset", async () => {
   const cluster = await clusterOfTest({ members: 3 });
   const peers = `http://127.0.0.1:${await freePort()}`;
@@ -208,7 +240,7 @@ test("a member that has joined from outside may lead, and must be stopped before
   onTestFinished(() => guest.close());
   await expect.poll(async () => (await guest.client().members.status()).voters, { timeout: 10_000 }).toBe(4);
   const { client } = (await cluster.leader()).client();
-  await client.moveLeader((await client.memberList()).members.find(({ name }) => name === "guest")!.id);
+  for (const { name, id } of (await client.memberList()).members) if (name === "guest") await client.moveLeader(id);
   await threeOf(cluster)[0].restart();
   await expect(cluster.leader()).rejects.toThrow("a member that has joined the test cluster is its leader");
   await expect(cluster.reset()).rejects.toThrow("guest has joined the test cluster; stop it before reset()");
@@ -297,6 +329,7 @@ test("quorate dev passes SIGTERM on to its command, which can still use the clus
 test.each([
   [["--", "no-such-program"], 127, "command not found"],
   [["--", "npm test"], 127, "pass each word as an argument"],
+  [["--", `${import.meta.filename}/x`], 126, "Error: cannot run"],
   [["--"], 1, "a command must follow --"],
   [["npm", "test"], 1, "write -- before a command"],
   [["--members=3"], 1, "only with a command"],

@@ -6,7 +6,8 @@ import { InputError, type User } from "@quorate/client";
 import type { Member } from "@quorate/member";
 import { temporaryPolicy } from "@quorate/platform";
 import { type ClusterSetUp, HostedMember } from "./hosted-member.ts";
-import { type Seed, StoreAdmin } from "./store-admin.ts";
+import { Quorum } from "./quorum.ts";
+import { LockedOutError, type Seed, StoreAdmin, throwForLogin } from "./store-admin.ts";
 
 export interface ClusterPlan {
   readonly members: number;
@@ -28,6 +29,7 @@ const guestEndMs = 2000;
 
 export class ClusterHost {
   readonly #members: HostedMember[] = [];
+  readonly #quorum: Quorum = new Quorum(this.#members);
   #plan: ClusterPlan = { members: 0, seed: [], hasTls: false, root: undefined };
   #ca: string | undefined;
   #admin: StoreAdmin | undefined;
@@ -76,13 +78,6 @@ export class ClusterHost {
     return this.#members[index] as HostedMember;
   }
 
-  /** Returns the running members that reach a majority. Empty if there is none. */
-  #majority(without?: HostedMember): HostedMember[] {
-    const running = this.#members.filter((member) => member.isUp && !member.isPaused && member !== without);
-    const sides = running.map(({ side }) => running.filter((other) => other.side === side));
-    return sides.find((side) => side.length * 2 > this.#members.length) ?? [];
-  }
-
   async #until(what: string, isDone: () => boolean): Promise<void> {
     for (const endMs = performance.now() + waitMsMax; !isDone(); await sleep(pollMs)) {
       if (performance.now() < endMs) continue;
@@ -95,7 +90,7 @@ export class ClusterHost {
 
   /** Returns the leader that all members of the majority follow. */
   #agreedLeader(): HostedMember | undefined {
-    const majority = this.#majority();
+    const majority = this.#quorum.majority();
     const leader = majority.find(({ core }) => core?.isLeader === true && core.appliedTerm === core.term);
     const follows = ({ isServing, core }: HostedMember): boolean => isServing && core?.lead === leader?.core?.id;
     return majority.every(follows) ? leader : undefined;
@@ -104,14 +99,18 @@ export class ClusterHost {
   async #settle(): Promise<void> {
     const followsGuest = (member: HostedMember): boolean => member.isServing && member.followsGuest;
     // Without a majority, there is nothing to wait for.
-    await this.#until("a leader", () => this.#majority().every(followsGuest) || this.#agreedLeader() !== undefined);
+    await this.#until(
+      "a leader",
+      () => this.#quorum.majority().every(followsGuest) || this.#agreedLeader() !== undefined,
+    );
   }
 
   async #leader(): Promise<HostedMember> {
     await this.#settle();
     const leader = this.#agreedLeader();
     if (leader !== undefined) return leader;
-    if (this.#majority().length > 0) throw new InputError("a member that has joined the test cluster is its leader");
+    if (this.#quorum.majority().length > 0)
+      throw new InputError("a member that has joined the test cluster is its leader");
     throw new InputError(
       "the cluster has no leader, because no majority runs together; call restart(), resume() or heal() first",
     );
@@ -124,9 +123,11 @@ export class ClusterHost {
       this.#admin?.close().catch(() => undefined);
       this.#admin = new StoreAdmin(leader.directEndpoint, this.#ca, this.#plan.root);
     }
-    const result = await step(this.#admin, leader.core as Member);
+    const result = await step(this.#admin, leader.core as Member).catch(throwForLogin);
     const applied = leader.core?.applied ?? 0;
-    await this.#until("the followers", () => this.#majority().every(({ core }) => (core?.applied ?? 0) >= applied));
+    await this.#until("the followers", () =>
+      this.#quorum.majority().every(({ core }) => (core?.applied ?? 0) >= applied),
+    );
     return result;
   }
 
@@ -138,7 +139,7 @@ export class ClusterHost {
   killLeader(): Promise<number> {
     return this.#inOrder(async () => {
       const leader = await this.#leader();
-      if (this.#majority(leader).length === 0) {
+      if (this.#quorum.majority(leader).length === 0) {
         throw new InputError(
           "no new leader could be elected, because no majority would be left; start with { members: 3 }, restart the others, or call kill() of the member",
         );
@@ -162,7 +163,7 @@ export class ClusterHost {
 
   async #start(member: HostedMember): Promise<void> {
     if (member.mustRejoin) {
-      if (this.#majority()[0]?.side !== member.side) {
+      if (this.#quorum.majority()[0]?.side !== member.side) {
         throw new InputError(
           `${member.name} has lost its data, so it needs a majority of other members to rejoin; restart them first, or call reset()`,
         );
@@ -175,14 +176,21 @@ export class ClusterHost {
   #wipe(members: readonly HostedMember[]): void {
     for (const member of members) member.wipe();
     // Nobody remembers the old cluster.
-    if (this.#members.every(({ mustRejoin }) => mustRejoin))
-      for (const member of this.#members) member.mustRejoin = false;
+    if (!this.#members.every(({ mustRejoin }) => mustRejoin)) return;
+    for (const member of this.#members) member.mustRejoin = false;
+    this.#quorum.forget();
   }
 
   wipe(index: number): Promise<void> {
     return this.#change(async () => {
       const member = this.#at(index);
       const wasUp = member.isUp;
+      const isRemembered = this.#members.some((other) => other !== member && !other.mustRejoin);
+      if (wasUp && isRemembered && this.#quorum.majority(member)[0]?.side !== member.side) {
+        throw new InputError(
+          `${member.name} could not rejoin, because it would reach no majority of other members; to erase its data anyway, call kill() first`,
+        );
+      }
       await member.kill();
       this.#wipe([member]);
       if (wasUp) await this.#start(member);
@@ -208,7 +216,7 @@ export class ClusterHost {
     return this.#change(async () => {
       this.#connect(sides);
       const knowsState = (member: HostedMember): boolean =>
-        member.isPaused || (member.core?.lead ?? noMember) === noMember || this.#majority().includes(member);
+        member.isPaused || (member.core?.lead ?? noMember) === noMember || this.#quorum.majority().includes(member);
       await this.#until("the members without a majority to lose their leader", () => this.#members.every(knowsState));
     });
   }
@@ -233,16 +241,6 @@ export class ClusterHost {
     this.#answersToLose += 1;
   }
 
-  /** Tells whether a client has added, removed, demoted or moved a member. */
-  #hasOtherMembers(): boolean {
-    const cores = this.#members.flatMap(({ core }) => core ?? []);
-    const [newest] = cores.sort((a, b) => b.applied - a.applied);
-    // A member that has just started still applies old changes.
-    if (newest === undefined || newest.applied < newest.committed) return false;
-    const found = newest.machine.membership.list().map(({ peerUrls, isLearner }) => (isLearner ? "" : peerUrls.join()));
-    return found.length !== this.#members.length || this.#members.some(({ peerUrl }) => !found.includes(peerUrl));
-  }
-
   async #startEmpty(): Promise<void> {
     const guests = (): string[] => this.#members.flatMap((member) => member.connectedGuests());
     const endMs = performance.now() + guestEndMs;
@@ -264,15 +262,18 @@ export class ClusterHost {
       await Promise.all(members.filter(({ isUp, mustRejoin }) => !isUp && !mustRejoin).map((member) => member.start()));
       let isChanged = false;
       await this.#until("a leader", () => {
-        isChanged = this.#hasOtherMembers();
+        isChanged = this.#quorum.hasOtherMembers();
         return isChanged || this.#agreedLeader() !== undefined;
       });
       if (isChanged) await this.#startEmpty();
       for (const member of members) if (!member.isUp) await this.#start(member);
-      await this.#administer(async (admin, leader) => {
-        await admin.clear(leader);
-        await admin.fill(this.#plan.seed);
-      });
+      try {
+        await this.#administer((admin, leader) => admin.clear(leader));
+      } catch (error) {
+        if (!(error instanceof LockedOutError)) throw error;
+        await this.#startEmpty();
+      }
+      await this.#administer((admin) => admin.fill(this.#plan.seed));
     });
   }
 }

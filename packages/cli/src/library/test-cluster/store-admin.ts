@@ -14,6 +14,18 @@ async function inBatches<Item>(items: readonly Item[], send: (item: Item) => Pro
   for (let at = 0; at < items.length; at += batchMax) await Promise.all(items.slice(at, at + batchMax).map(send));
 }
 
+export class LockedOutError extends InputError {}
+
+const loginCodes: readonly string[] = ["userEmpty", "authFailed", "permissionDenied"];
+
+/** Throws the error, as a LockedOutError if a client has turned on authentication or changed the user of the cluster. */
+export function throwForLogin(error: unknown): never {
+  if (!(error instanceof KvError && loginCodes.includes(error.code))) throw error;
+  throw new LockedOutError(
+    `a client has changed the authentication of the test cluster (${error.message}); call reset()`,
+  );
+}
+
 export class StoreAdmin {
   readonly endpoint: string;
   readonly #client: Client;
@@ -61,7 +73,8 @@ export class StoreAdmin {
     await inBatches(machine.alarms.list(), (alarm) => client.alarm({ ...alarm, action: AlarmAction.DEACTIVATE }));
     // Leases end first, so that no waiting client can take a lock that becomes free.
     await inBatches(machine.leases.list(), ({ id }) => this.revoke(id));
-    if (machine.store.keys > 0) await client.deleteRange(allKeys);
+    // With authentication, this also shows whether the user of the cluster still works.
+    if (machine.store.keys > 0 || machine.auth.isEnabled) await client.deleteRange(allKeys);
     // At revision 1, no user or role has ever existed.
     if (machine.auth.revision === 1) return;
     const { auth } = client;

@@ -1,4 +1,5 @@
 /** A real cluster for tests. Its members run in one worker thread, with memory in place of disks. */
+import { once } from "node:events";
 import {
   type ConnectOptions,
   type Etcd,
@@ -60,7 +61,7 @@ export interface TestCluster extends AsyncDisposable {
   loseAnswer(): Promise<void>;
   /**
    * Ends all faults and leases, and leaves only the keys of `seed`. Clients stay open. Revisions go on, unless most members
-   * were wiped or a client has changed the members: then the first members start again without data.
+   * were wiped or a client has changed the members or locked out `user`: then the first members start again without data.
    */
   reset(): Promise<void>;
   close(): Promise<void>;
@@ -96,6 +97,9 @@ function leaseIdOf(given: Parameters<TestCluster["expire"]>[0]): LeaseId {
   return toLeaseId(parsed);
 }
 
+/** A thread that has not ended by itself after this time is terminated. */
+const exitMsMax = 5000;
+
 /** Lets sessions find out now whether their leases exist. */
 async function check(sessions: readonly { check?(): Promise<void> }[]): Promise<void> {
   await Promise.allSettled(sessions.map(async (session) => await session.check?.()));
@@ -111,7 +115,7 @@ export async function testCluster(options: TestClusterOptions = {}): Promise<Tes
   });
   const endpoints = started.members.map(({ endpoint }) => endpoint);
   const tls = started.ca === undefined ? undefined : { ca: started.ca };
-  const clients = new Clients();
+  const clients = new Clients("cluster");
   const client = (more: ConnectOptions = {}): Etcd => {
     // With the ID, the client need not ask most members for it before its first call.
     const own = more.endpoints === undefined ? { clusterId: started.clusterId } : {};
@@ -130,11 +134,12 @@ export async function testCluster(options: TestClusterOptions = {}): Promise<Tes
     }),
   );
   let closed: Promise<void> | undefined;
-  const close = (): Promise<void> => {
+  const endThread = async (): Promise<void> => {
     // The thread ends before it can answer, so this call always rejects.
-    closed ??= clients.close().then(() => thread.call("exit").catch(() => thread.close()));
-    return closed;
+    await Promise.race([thread.call("exit").catch(() => undefined), once(AbortSignal.timeout(exitMsMax), "abort")]);
+    await thread.close();
   };
+  const close = (): Promise<void> => (closed ??= clients.close().then(endThread));
   return {
     endpoints: [...endpoints],
     members,
