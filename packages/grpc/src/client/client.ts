@@ -11,6 +11,7 @@ import { GrpcCode } from "../status.ts";
 import { systemClock } from "../system-clock.ts";
 import { Backoff, defaultBackoff, systemRandom } from "./backoff.ts";
 import { Call, type ClientCall } from "./call.ts";
+import { withDirectRead } from "./direct-read.ts";
 import type { CallOptions, ClientKeepaliveOptions, ClientState, GrpcClientOptions } from "./options.ts";
 import { ClientSession, type SessionOwner } from "./session.ts";
 import { smallMessageBytes } from "./stream.ts";
@@ -161,7 +162,7 @@ export class GrpcClient implements SessionOwner {
     this.#setState("connecting", "");
     let socket: Socket;
     try {
-      socket = this.#open();
+      socket = withDirectRead((onread) => this.#open(onread));
     } catch (error) {
       this.#onConnectError(String(error));
       return;
@@ -198,12 +199,12 @@ export class GrpcClient implements SessionOwner {
     else begin();
   }
 
-  #open(): Socket {
+  #open(onread: net.OnReadOpts): Socket {
     const { target } = this.#options;
     const secrets = this.#options.tls;
     if (secrets === undefined)
-      return "connect" in target ? target.connect() : net.connect({ ...target, noDelay: true });
-    const where = "connect" in target ? { socket: target.connect() } : target;
+      return "connect" in target ? target.connect() : net.connect({ ...target, noDelay: true, onread });
+    const where = "connect" in target ? { socket: target.connect() } : { ...target, onread };
     const name = "host" in target && net.isIP(target.host) === 0 ? { servername: target.host } : {};
     const own = typeof secrets === "function" ? secrets() : secrets;
     const options: tls.ConnectionOptions = { ALPNProtocols: ["h2"], minVersion: "TLSv1.2", ...name, ...where, ...own };
