@@ -47,11 +47,14 @@ export function rangeIn({ prefix }: Pick<Space, "prefix">, start = ""): Required
 }
 
 export function keyOf({ prefix }: Pick<Space, "prefix">, { key }: KeyValue): string {
-  const text = toText(key);
-  if (!text.includes("\ufffd") || isUtf8(key)) return text.slice(prefix.length);
+  if (isUtf8(key)) return toText(key).slice(prefix.length);
   // Different keys must stay different. Python's "surrogateescape" uses the same characters.
-  const escape = (byte: number): string => String.fromCharCode(byte < 0x80 ? byte : 0xdc00 + byte);
-  return Array.from(key.subarray(Buffer.byteLength(prefix)), escape).join("");
+  let text = "";
+  for (let at = Buffer.byteLength(prefix); at < key.length; at++) {
+    const byte = key[at] as number;
+    text += String.fromCharCode(byte < 0x80 ? byte : 0xdc00 + byte);
+  }
+  return text;
 }
 
 /** Runs a method of a codec, and converts its error. */
