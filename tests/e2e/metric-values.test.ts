@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from "vitest";
-import { ctl, realBinary, Scope, ServerCluster } from "../support/index.ts";
+import { ctl, realBinary, Scope, ServerCluster, waitFor } from "../support/index.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
@@ -46,18 +46,26 @@ async function countsAt(url: string): Promise<ReadonlyMap<string, number>> {
   return counts;
 }
 
+/** etcd counts a commit after a sync that may end later than the response. */
+const settledCountsAt = (url: string): Promise<ReadonlyMap<string, number>> =>
+  waitFor("equal counts of committed and applied proposals", async () => {
+    const counts = await countsAt(url);
+    const countOf = (what: string): number | undefined => counts.get(`etcd_server_proposals_${what}_total`);
+    return countOf("committed") === countOf("applied") && counts;
+  });
+
 /** Runs all steps. Returns which metrics each step changed, and by how much. */
 async function changesOf(program: string): Promise<readonly string[]> {
   const cluster = await ServerCluster.start(scope, { program, members: 1 });
   const { endpoints } = cluster;
   const url = endpoints[0] ?? "";
   const changes: string[] = [];
-  let before = await countsAt(url);
+  let before = await settledCountsAt(url);
   for (const [command = "", ...args] of steps) {
     const isTxn = command === "txn";
     const input = isTxn ? `${args.map((part) => (part === "" ? "" : `${part}\n`)).join("\n")}\n` : "";
     await ctl(isTxn ? [command] : [command, ...args], { program: "etcdctl-3.6", endpoints, input });
-    const after = await countsAt(url);
+    const after = await settledCountsAt(url);
     for (const name of [...after.keys()].sort()) {
       const change = (after.get(name) ?? 0) - (before.get(name) ?? 0);
       if (change !== 0) changes.push(`${command} ${args.join(" / ")}: ${name} ${change}`);

@@ -8,7 +8,7 @@ import { type Endpoint, parseEndpoint } from "./endpoint.ts";
 import { ClientError, closedError, codeOfMessage, deadlineError, toError } from "./errors.ts";
 import { grpcConnect, limitsDefault } from "./grpc-transport.ts";
 import { GuardedTransport } from "./guarded-transport.ts";
-import { type Why, within } from "./limits.ts";
+import { within } from "./limits.ts";
 import { isStaleToken, Login, type User } from "./login.ts";
 import { MemberList } from "./member-list.ts";
 import { foundNoLeader, givesUp, mayRepeat, mayResume, type Repeat } from "./repeating.ts";
@@ -162,7 +162,7 @@ interface Attempt {
 /** Sends calls. Starts with the first endpoint, and changes to the next one after a failure. */
 export class Caller {
   /** Why calls have failed since the last one that reached a quorum. It explains the deadline of a call with several steps. */
-  lastFailure: Why | undefined;
+  lastFailure: Pick<Failure, "explanation" | "reason" | "details"> | undefined;
   readonly time: Time;
   readonly #guard: ClusterGuard | undefined;
   readonly #options: CallerOptions;

@@ -5,7 +5,7 @@ import { expectManyListeners, firstOf, throwIfAborted } from "./signals.ts";
 import type { Time } from "./time.ts";
 import type { Failure } from "./transport.ts";
 
-export type Why = Pick<Failure, "explanation" | "reason" | "details">;
+type Why = Pick<Failure, "explanation" | "reason" | "details">;
 
 /**
  * Runs `steps` with a signal that fires at the end of the call.
