@@ -48,7 +48,8 @@ export async function runVitest(args, { long, capture = false, timeoutMs = 3_600
   const dir = mkdtempSync(join(tmpdir(), "quorate-test-"));
   const report = join(dir, "report.json");
   const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${report}`];
-  const env = { ...process.env, ...(long ? { QUORATE_LONG_TESTS: "true" } : {}) };
+  // Extra authorities add 0.1 s to each start of Node, and only long tests download anything.
+  const env = { ...process.env, ...(long ? { QUORATE_LONG_TESTS: "true" } : { NODE_EXTRA_CA_CERTS: undefined }) };
   const { code, output } = await run(
     process.execPath,
     [join(root, "node_modules/vitest/vitest.mjs"), "run", ...reporters, ...args],
