@@ -84,6 +84,8 @@ describe("the clock", () => {
   test("turnNow first fires the timers that are due, in order and once", async () => {
     const clock = new NodeClock();
     const fired: string[] = [];
+    // Otherwise a pause between the starts would change the order.
+    const now = vi.spyOn(performance, "now").mockReturnValue(clock.nowMs());
     clock.startTimer(102, () => fired.push("two"));
     const third = clock.startTimer(103, () => fired.push("three"));
     clock.startTimer(101, () => {
@@ -92,6 +94,7 @@ describe("the clock", () => {
     });
     const late = clock.startTimer(60_000, () => fired.push("late"));
     clock.turnNow();
+    now.mockRestore();
     expect(fired).toEqual([]);
     for (const endMs = clock.nowMs() + 104; clock.nowMs() < endMs; );
     clock.turnNow();
