@@ -269,7 +269,7 @@ test("after a lost response, tryLock still takes a free lock each time", async (
   }
 });
 
-test("without a quorum, calls of several steps explain their deadline, and afterwards a held lock does not", async () => {
+test("timeouts of calls with several steps name a missing quorum, but only while it is missing", async () => {
   const cluster = await clusterOfTest({ members: 3 });
   const own = await cluster.leader();
   const others = cluster.members.filter((member) => member !== own);

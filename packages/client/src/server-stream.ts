@@ -42,7 +42,7 @@ export async function* receiveStream<Response>(
     // The reader may never come back.
     stream.cancel();
     waiting = [];
-    // A complete stream is not complete without the dropped messages.
+    // Messages were dropped, so the reader must get an error, even if the stream has ended well.
     if (end?.error === undefined) end = undefined;
     finish(caller.isClosed ? closedError() : new AbortError("the call was given up", { cause: signal?.reason }));
   };

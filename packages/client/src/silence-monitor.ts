@@ -11,8 +11,8 @@
  * Nothing moves unless another member answers. So a pause of the only member, or of the network, breaks nothing.
  * Time is counted in ticks, so that a pause of this process does not count as silence of a member.
  *
- * A member that is cut off answers probes, but holds the reads that it took while it had a leader. So while reads that
- * require a leader wait, the probe requires one too, and they get its refusal.
+ * A member that is cut off answers probes, but not the reads that it accepted while it had a leader. So if such reads
+ * require a leader, the probe requires one too. If the member refuses the probe, the reads fail with the same error.
  */
 import { encodeStatusRequest, MaintenanceMethods, Status } from "@quorate/api";
 import type { Timer } from "@quorate/base";

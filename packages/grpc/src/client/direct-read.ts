@@ -1,4 +1,4 @@
-/** Reads sockets without Node's streams, which take an eighth of the CPU of a client that receives small messages. */
+/** Reads sockets without Node's streams, which take a tenth of the CPU of a client that receives small messages. */
 import type { OnReadOpts, Socket } from "node:net";
 
 /** All sockets share it, because each read is copied at once. */

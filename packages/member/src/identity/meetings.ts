@@ -12,7 +12,7 @@ export type Greeting = { readonly kind: "card"; readonly card: Card } | Exclude<
 /** A member that is missing, silent or fenced is asked again after this number of heartbeat intervals. */
 const repeatHeartbeats = 2;
 const quietHeartbeats = 3;
-/** A held message of a process that has ended wants a card again after each answer, until it is dropped. */
+/** Without this limit, a held message of an ended process would cause a new request after each answer. */
 const asksPerTickMax = 4;
 /** A process that is not in the list of members is forgotten after this time without a message. */
 const strangerMs = 60_000;

@@ -13,7 +13,7 @@ export interface EmbeddedMember extends AsyncDisposable {
   readonly stopped: Promise<StopReason>;
   /** After `stopped`: what went wrong, if anything did. */
   readonly error: Error | undefined;
-  /** Returns a new client. After its first call, it uses other members if this one stops, and ends with `close()`. */
+  /** Returns a new client. It ends with `close()`. After its first call, it uses other members if this one stops. */
   client(options?: ConnectOptions): Etcd;
   /** Closes the clients, hands over the leadership, and stops. The member stays in its cluster. */
   close(): Promise<void>;

@@ -6,7 +6,7 @@ type Listed = Pick<RemoteMember, "peerUrls" | "isLearner">;
 
 export class Quorum {
   readonly #members: readonly HostedMember[];
-  /** The last result of `#current`. */
+  /** The last list that `#current` has returned. */
   #known: readonly Listed[] | undefined;
 
   constructor(members: readonly HostedMember[]) {
