@@ -11,7 +11,7 @@ const layers = [
   ["state", "wal", "backend", "watch"],
   ["member", "platform"],
   ["calls", "locks", "grpc", "peer", "client"],
-  ["server", "proxy"],
+  ["server", "proxy", "doctor"],
   ["cli", "sim", "crash", "history"],
 ];
 const lower = [];
@@ -24,6 +24,7 @@ below.calls = ["base", "api"]; // Knows no transport and no member.
 below.grpc = ["base"]; // Knows nothing about etcd.
 below.client = ["base", "api", "grpc", "platform"]; // Users install it without the server.
 below.proxy = ["base", "api", "platform", "calls", "grpc", "client"]; // Knows no member, only etcd's API.
+below.doctor = ["base", "api", "member", "platform", "client"]; // Sees a cluster from outside.
 below.history = ["base"]; // Checks recordings of any etcd.
 below.sim.push("history");
 below.crash.push("sim"); // For the model of the store.
@@ -34,7 +35,7 @@ const core = "^packages/(base|api|raft|mvcc|state|wal|backend|watch|member)/";
 const testCode = "\\.(test|bench)\\.ts$|/(testing|conformance|test|testdata|fixtures)/";
 /** Files that other packages may import: index.ts, helpers for tests, and the other entries in a package.json. */
 const entryPoints =
-  "^packages/([^/]+/(src/index\\.ts|(src/)?(testing|conformance)/.*)|server/src/flags/version\\.ts|cli/src/library/[^/]+/index\\.ts|api/src/protocol\\.ts|platform/src/tls/pem\\.ts|client/src/typed/input\\.ts)$";
+  "^packages/([^/]+/(src/index\\.ts|(src/)?(testing|conformance)/.*)|server/src/flags/version\\.ts|cli/src/library/[^/]+/index\\.ts|doctor/src/finding\\.ts|api/src/protocol\\.ts|platform/src/tls/pem\\.ts|client/src/typed/input\\.ts)$";
 
 /** @type {import("dependency-cruiser").IConfiguration} */
 module.exports = {

@@ -1,5 +1,6 @@
 export * from "./bytes.ts";
 export * from "./calls.ts";
+export * from "./control-characters.ts";
 export * from "./counter.ts";
 export * from "./crc32c.ts";
 export * from "./errors.ts";

@@ -1,8 +1,8 @@
 /** The members on a circle, by zone. Each majority is a shape around its working voters. */
 import { halvesOf, quorumOf } from "@quorate/api";
+import { groupsOf } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
 import type { MemberRow } from "../src/console/messages.ts";
-import { groupsOf } from "../src/doctor/finding.ts";
 
 const memberRadius = 104;
 const zoneRadius = 168;

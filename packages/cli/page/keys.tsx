@@ -1,7 +1,7 @@
 /** The keys as a tree by slashes, one folder and one page at a time. */
+import { counted } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
-import { counted } from "../src/doctor/finding.ts";
 import { encodeText, fromBase64, shown, toBase64 } from "./bytes.ts";
 import { Propose } from "./confirm.tsx";
 import { Card, Loaded, Table } from "./parts.tsx";

@@ -1,9 +1,9 @@
 /** Plans a change of members, and follows it. */
 import { shellWord } from "@quorate/api";
+import { sizeText } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
 import type { ClusterState, OperationRow } from "../src/console/messages.ts";
-import { sizeText } from "../src/doctor/finding.ts";
 import { Propose } from "./confirm.tsx";
 import { Figure } from "./figure.tsx";
 import { Card, Command, Loaded, Steps, Table } from "./parts.tsx";

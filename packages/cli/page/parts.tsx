@@ -1,8 +1,8 @@
 /** Small parts that several screens use. */
+import { counted } from "@quorate/doctor/finding";
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { CanLose, StepRow } from "../src/console/messages.ts";
-import { counted } from "../src/doctor/finding.ts";
 import { OfflineError, type Polled } from "./server.ts";
 
 export const canLoseText = ({ members, zones }: CanLose, hasZones = true): string =>

@@ -1,9 +1,9 @@
 /** The first screen: does the cluster write, what can it lose, and which member is the problem? */
 import { halvesOf, hasQuorum, quorumOf, toleranceOf } from "@quorate/api";
+import type { Finding } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
 import type { ClusterState, Health, MemberRow } from "../src/console/messages.ts";
-import type { Finding } from "../src/doctor/finding.ts";
 import { Propose } from "./confirm.tsx";
 import { Figure, isWorking, signOf } from "./figure.tsx";
 import { canLoseText, Card, Command, Loaded, Table } from "./parts.tsx";

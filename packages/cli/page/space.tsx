@@ -1,9 +1,9 @@
 /** The size of the databases, alarms, and curves of requests and of the disks. */
+import { sizeText } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
 import { useContext, useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
 import type { Health, Point } from "../src/console/messages.ts";
-import { sizeText } from "../src/doctor/finding.ts";
 import { Propose } from "./confirm.tsx";
 import { Card, Loaded, Table } from "./parts.tsx";
 import { type Polled, withToken } from "./server.ts";

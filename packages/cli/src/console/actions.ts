@@ -1,6 +1,6 @@
 /** A change has two halves: one tells what it would do, and the other does it. */
 import type { Client } from "@quorate/client";
-import type { Look } from "../doctor/look.ts";
+import type { Look } from "@quorate/doctor";
 import type { Change, Preview } from "./messages.ts";
 import type { Operations } from "./operations.ts";
 

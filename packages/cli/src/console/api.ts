@@ -2,9 +2,9 @@
 import { type ClusterStatusResponse, shellWord } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import { checkedSnapshot, Client } from "@quorate/client";
+import type { Look } from "@quorate/doctor";
 import type { Context } from "../ctl/context.ts";
-import type { Look } from "../doctor/look.ts";
-import { commandStartOf, diagnosisOf } from "../doctor/of-context.ts";
+import { commandStartOf, diagnosisOf } from "../ctl/diagnosis.ts";
 import type { Action, Actions, Tools } from "./actions.ts";
 import { clusterActions } from "./cluster-changes.ts";
 import { keyActions } from "./key-changes.ts";

@@ -2,9 +2,7 @@
 import { AlarmAction, canLoseText, editText, newMemberEdit, survivesLess } from "@quorate/api";
 import { hexId, toMemberId } from "@quorate/base";
 import type { Edit } from "@quorate/client";
-import { sizeText } from "../doctor/finding.ts";
-import type { Patient } from "../doctor/look.ts";
-import { alarmsIn } from "../doctor/space-rules.ts";
+import { alarmsIn, type Patient, sizeText } from "@quorate/doctor";
 import type { Actions, Tools } from "./actions.ts";
 import type { Change } from "./messages.ts";
 import { counterOf, idOf, Refusal, stepRow } from "./rows.ts";

@@ -10,7 +10,7 @@ import {
   shellWord,
 } from "@quorate/api";
 import { hexId, toLeaseId } from "@quorate/base";
-import { counted } from "../doctor/finding.ts";
+import { counted } from "@quorate/doctor";
 import { goQuoteBytes, leaseHex } from "../print/go-text.ts";
 import type { Actions } from "./actions.ts";
 import { rangeOf } from "./keys.ts";

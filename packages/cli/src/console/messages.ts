@@ -1,5 +1,5 @@
 /** What the server of the console and its page tell each other, as JSON. IDs are hexadecimal, and bytes are base64. */
-import type { Finding } from "../doctor/finding.ts";
+import type { Finding } from "@quorate/doctor/finding";
 
 export interface CanLose {
   readonly members: number;

@@ -1,9 +1,6 @@
 /** Lets doctor look at the cluster as long as a page asks, and keeps the curves. */
 import { hexId } from "@quorate/base";
-import type { Diagnosis } from "../doctor/diagnosis.ts";
-import type { Finding } from "../doctor/finding.ts";
-import { type Look, type Patient, startOf } from "../doctor/look.ts";
-import { alarmsIn, quotaOf } from "../doctor/space-rules.ts";
+import { alarmsIn, type Diagnosis, type Finding, type Look, type Patient, quotaOf, startOf } from "@quorate/doctor";
 import type { Health, Point } from "./messages.ts";
 
 /** Pages that ask sooner share the last look. */

@@ -1,4 +1,4 @@
-/** The command doctor. Its work is in `doctor/`, so that other commands start faster. */
+/** The command doctor. It loads `@quorate/doctor` only when it runs, so that other commands start faster. */
 import { CommandError, Exit } from "../io.ts";
 import type { CtlCommand } from "./command.ts";
 
@@ -16,8 +16,8 @@ export const doctor: CtlCommand = {
       );
     }
     const [{ reportPrinter }, { diagnosisOf }] = await Promise.all([
-      import("../doctor/print.ts"),
-      import("../doctor/of-context.ts"),
+      import("../print/report.ts"),
+      import("./diagnosis.ts"),
     ]);
     const print = reportPrinter(c.io, c.options.string("write-out"));
     const diagnosis = await diagnosisOf(c);

@@ -1,9 +1,8 @@
 /** Shows a running change of members: its steps, the lines that start new machines, and the catch-up of learners. */
 import { type CatchUp, isAddition, type MemberEdit, type MemberHealth, type Operation, shellWord } from "@quorate/api";
-import { noMember } from "@quorate/base";
+import { escapeControls, noMember } from "@quorate/base";
 import type { Io } from "../io.ts";
 import { humanBytes } from "../print/go-text.ts";
-import { shown } from "../print/status-advice.ts";
 
 const barWidth = 24;
 /** Without a terminal, a wait is printed when it has lasted for this time. */
@@ -63,7 +62,8 @@ export class OperationView {
     if (plan.steps.length > 0) this.#steps = plan.steps.map(({ description }) => description);
     const done = state === "succeeded" ? this.#steps.length : stepsDone;
     for (const [at, text] of this.#steps.slice(0, done).entries()) {
-      if (!this.#printedSteps.has(text)) this.#print(`[${at + 1}/${this.#steps.length}] ${shown(text)}: done\n`);
+      if (!this.#printedSteps.has(text))
+        this.#print(`[${at + 1}/${this.#steps.length}] ${escapeControls(text)}: done\n`);
       this.#printedSteps.add(text);
     }
     if (state !== "running" || ending !== "") return;
@@ -73,7 +73,7 @@ export class OperationView {
       );
     }
     if (plan.isSingleSteps && operation.id !== "")
-      for (const text of plan.missingGuarantees) this.#once(`Warning: ${shown(text)}\n`);
+      for (const text of plan.missingGuarantees) this.#once(`Warning: ${escapeControls(text)}\n`);
     if (this.#io.isTerminal)
       this.#draw([...catchUps.map((one) => this.#bar(one)), ...(waitingFor === "" ? [] : [`Waiting: ${waitingFor}`])]);
     else if (waitingFor !== this.#waiting.text)
@@ -85,7 +85,7 @@ export class OperationView {
     const waiting = this.#waiting;
     if (waiting.isPrinted || this.#io.nowMs() - waiting.sinceMs < waitShownMs) return;
     waiting.isPrinted = true;
-    this.#print(`Waiting: ${shown(waiting.text)}\n`);
+    this.#print(`Waiting: ${escapeControls(waiting.text)}\n`);
   }
 
   #once(text: string): void {
@@ -108,7 +108,7 @@ export class OperationView {
 
   /** A line that wraps could not be replaced, so wrapping is off meanwhile. */
   #draw(lines: readonly string[]): void {
-    if (lines.length > 0) this.#io.err(`\x1b[?7l${lines.map((line) => `${shown(line)}\n`).join("")}\x1b[?7h`);
+    if (lines.length > 0) this.#io.err(`\x1b[?7l${lines.map((line) => `${escapeControls(line)}\n`).join("")}\x1b[?7h`);
     this.#liveLines = lines.length;
   }
 

@@ -1,7 +1,7 @@
 /** The output of `member status`. */
 import { type ClusterStatusResponse, halvesOf, type MemberHealth, quorumOf } from "@quorate/api";
-import { hexId, noMember } from "@quorate/base";
-import { adviceOn, type Invocation, nameOf, shown } from "./status-advice.ts";
+import { escapeControls, hexId, noMember } from "@quorate/base";
+import { adviceOn, type Invocation, nameOf } from "./status-advice.ts";
 import { asciiTable, columns } from "./table.ts";
 
 export function statusJson(status: ClusterStatusResponse): string {
@@ -48,10 +48,10 @@ const header = ["NAME", "ID", "ROLE", "ZONE", "STATE", "LAG", "LAST CONTACT", "R
 function rowOf(member: MemberHealth, { leader }: ClusterStatusResponse): string[] {
   const notes = [member.id === leader ? "leader" : "", member.half].filter((note) => note !== "");
   return [
-    shown(member.name) || "-",
+    escapeControls(member.name) || "-",
     hexId(member.id),
     notes.length === 0 ? member.role : `${member.role} (${notes.join(", ")})`,
-    shown(member.zone) || "-",
+    escapeControls(member.zone) || "-",
     member.state,
     member.isLagUnknown ? "unknown" : String(member.lagEntries),
     agoText(member.lastContactMs),
@@ -98,13 +98,13 @@ export function statusText(
       ? []
       : [
           [
-            `Operation ${shown(status.operation)} is running. \`quoratectl member history\` shows it, and \`quoratectl member cancel\` ends it.`,
+            `Operation ${escapeControls(status.operation)} is running. \`quoratectl member history\` shows it, and \`quoratectl member cancel\` ends it.`,
           ],
         ]),
     ...adviceOn({ ...status, members: sorted }, invocation),
     ...(missingGuarantees.length === 0
       ? []
-      : [["Missing guarantees:", ...missingGuarantees.map((text) => `  ${shown(text)}`)]]),
+      : [["Missing guarantees:", ...missingGuarantees.map((text) => `  ${escapeControls(text)}`)]]),
   ];
   const table = invocation.isBoxed ? asciiTable(header, rows) : columns([header, ...rows]);
   return [title, table, ...paragraphs.map((lines) => `${lines.join("\n")}\n`)].join("\n");

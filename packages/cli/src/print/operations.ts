@@ -9,8 +9,7 @@ import {
   quorumOf,
   survivesLess,
 } from "@quorate/api";
-import { hexId, noMember } from "@quorate/base";
-import { shown } from "./status-advice.ts";
+import { escapeControls, hexId, noMember } from "@quorate/base";
 import { asciiTable, columns } from "./table.ts";
 
 function stateJson(step: PlanStep | undefined): object {
@@ -54,7 +53,7 @@ export function operationJson({ id, state, reason, requestedBy, startedAtMs, end
 }
 
 function table(header: readonly string[], rows: readonly (readonly string[])[], isBoxed: boolean): string {
-  const cells = rows.map((row) => row.map(shown));
+  const cells = rows.map((row) => row.map(escapeControls));
   return isBoxed ? asciiTable(header, cells) : columns([header, ...cells]);
 }
 
@@ -87,7 +86,7 @@ export function planText(plan: Plan, isBoxed: boolean): string {
   const missing =
     missingGuarantees.length === 0
       ? []
-      : ["", "Missing guarantees:", ...missingGuarantees.map((text) => `  ${shown(text)}`)];
+      : ["", "Missing guarantees:", ...missingGuarantees.map((text) => `  ${escapeControls(text)}`)];
   return `${table(header, [["", "now", ...stateCells(before), ""], ...rows], isBoxed)}\n${[verdict, ...missing].join("\n")}\n`;
 }
 
@@ -101,7 +100,7 @@ export function outcomeText({ id, state, reason, plan }: Operation): string {
       : state === "cancelled" && !reason.includes(";")
         ? "was cancelled"
         : `${state}: ${reason}`;
-  return shown(
+  return escapeControls(
     `${subject} ${end}. The voters are ${plan?.after?.voters.join(", ")}. The cluster can lose ${canLoseText(plan?.after)}.`,
   );
 }

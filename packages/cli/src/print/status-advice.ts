@@ -1,6 +1,6 @@
 /** What `member status` tells an operator to do next. */
 import { type ClusterStatusResponse, layoutWarnings, type MemberHealth, shellWord } from "@quorate/api";
-import { hexId } from "@quorate/base";
+import { escapeControls, hexId } from "@quorate/base";
 
 /** How the tool was called. Advised commands connect in the same way. */
 export interface Invocation {
@@ -8,11 +8,7 @@ export interface Invocation {
   readonly options: readonly string[];
 }
 
-/** Escapes control characters, because names and zones come from other machines. */
-export const shown = (text: string): string =>
-  text.replace(/\p{Cc}/gu, (character) => `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`);
-
-export const nameOf = ({ name, id }: MemberHealth): string => shown(name) || hexId(id);
+export const nameOf = ({ name, id }: MemberHealth): string => escapeControls(name) || hexId(id);
 
 const isWorkingVoter = ({ role, state }: MemberHealth): boolean => role === "voter" && state === "healthy";
 
@@ -21,14 +17,14 @@ function commandStart({ header, members }: ClusterStatusResponse, { endpoints, o
   const voters = members.filter(isWorkingVoter);
   const isVoter = voters.some(({ id }) => id === header?.memberId);
   const urls = isVoter || voters.length === 0 ? endpoints : voters.flatMap(({ clientUrls }) => clientUrls);
-  return shown(["quoratectl", "--endpoints", urls.join(","), ...options].map(shellWord).join(" "));
+  return escapeControls(["quoratectl", "--endpoints", urls.join(","), ...options].map(shellWord).join(" "));
 }
 
 /** @param start undefined without a quorum, because then no change of members works. */
 function stepsFor(member: MemberHealth, start: string | undefined): string[] {
   const change = (verb: string, words: string): string[] =>
     start === undefined ? [] : [`${words}: \`${start} member ${verb} ${hexId(member.id)}\``];
-  const urls = shown(member.peerUrls.join(","));
+  const urls = escapeControls(member.peerUrls.join(","));
   const rejoin = start === undefined || member.isForeign ? [] : ["If its disk is lost, start it with --rejoin."];
   switch (member.state) {
     case "unstarted":
@@ -82,12 +78,15 @@ export function adviceOn(status: ClusterStatusResponse, invocation: Invocation):
   const ofMembers = status.members.flatMap((member) => {
     const steps = stepsFor(member, start);
     const what = member.state === "healthy" ? `a ${member.role}` : member.state;
-    const reason = member.reason === "" ? "" : `: ${shown(member.reason).replace(/\.$/, "")}`;
+    const reason = member.reason === "" ? "" : `: ${escapeControls(member.reason).replace(/\.$/, "")}`;
     return steps.length === 0 ? [] : [[`${nameOf(member)} is ${what}${reason}.`, ...steps.map((step) => `  ${step}`)]];
   });
   if (!status.hasQuorum) return [...ofMembers, withoutQuorum(status)];
   return [
     ...ofMembers,
-    ...layoutWarnings(status.members).map(({ problem, advice }) => [`Warning: ${problem}.`, `  ${shown(advice)}`]),
+    ...layoutWarnings(status.members).map(({ problem, advice }) => [
+      `Warning: ${problem}.`,
+      `  ${escapeControls(advice)}`,
+    ]),
   ];
 }

@@ -1,11 +1,11 @@
 /** Runs `doctor`. */
 import { resolve } from "node:path";
 import { silentLogger, strayCharacters } from "@quorate/base";
+import { type Directory, directoryReport, type Hashes, isWhole } from "@quorate/doctor";
 import { hashOfFile, inspectDirectory, type OfflinePorts } from "@quorate/member";
 import { NodeClock } from "@quorate/platform";
-import { type Directory, directoryReport, type Hashes, isWhole } from "../doctor/directory-rules.ts";
-import { reportPrinter } from "../doctor/print.ts";
 import { CommandError, Exit } from "../io.ts";
+import { reportPrinter } from "../print/report.ts";
 import type { UtlContext } from "./context.ts";
 
 /** People also name the folder `member`, or a part of it. */

@@ -1,6 +1,5 @@
-/** The output of both doctors. */
-import { CommandError, Exit, type Io } from "../io.ts";
-import { shown } from "../print/status-advice.ts";
+/** A report as text for people. */
+import { escapeControls } from "@quorate/base";
 import { counted, type Finding, type Report, type Step } from "./finding.ts";
 
 function stepLines({ text, command, on, onlyIf }: Step, at: number): string[] {
@@ -18,7 +17,7 @@ const detailLines = ({ evidence, steps }: Pick<Finding, "evidence" | "steps">): 
   ...steps.flatMap(stepLines),
 ];
 
-function reportText({ summary, findings, unchecked, recovery }: Report): string {
+export function reportText({ summary, findings, unchecked, recovery }: Report): string {
   const paragraphs = [
     [summary],
     ...findings.map((finding) => [
@@ -34,16 +33,5 @@ function reportText({ summary, findings, unchecked, recovery }: Report): string 
     ],
   ];
   // Names and errors come from other machines.
-  return paragraphs.map((lines) => `${lines.map(shown).join("\n")}\n`).join("\n");
-}
-
-/** Returns a function that prints a report, and returns the exit code. @throws CommandError for an unknown form. */
-export function reportPrinter(io: Io, form: string): (report: Report) => number {
-  if (form !== "simple" && form !== "json")
-    throw new CommandError(Exit.badFeature, "unsupported output format", "Use -w simple or json.");
-  return (report) => {
-    const isHealthy = report.findings.length === 0;
-    io.out(form === "json" ? `${JSON.stringify({ isHealthy, ...report })}\n` : reportText(report));
-    return isHealthy ? Exit.success : Exit.error;
-  };
+  return paragraphs.map((lines) => `${lines.map(escapeControls).join("\n")}\n`).join("\n");
 }

@@ -1,8 +1,6 @@
 import { shellWord } from "@quorate/api";
-import { type Context, toCommandError } from "../ctl/context.ts";
-import type { CommandStart } from "./case.ts";
-import { Diagnosis } from "./diagnosis.ts";
-import { Prober } from "./prober.ts";
+import { type CommandStart, Diagnosis, Prober } from "@quorate/doctor";
+import { type Context, toCommandError } from "./context.ts";
 
 /** A member that needs longer for its status counts as silent, unless --dial-timeout is higher. */
 const answerMs = 2000;
