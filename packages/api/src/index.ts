@@ -19,6 +19,7 @@ export * from "./missing-quorum.ts";
 export * from "./planning/edits.ts";
 export * from "./planning/layout.ts";
 export * from "./planning/plan.ts";
+export * from "./planning/states.ts";
 export * from "./planning/steps.ts";
 export type { UpperSnake } from "./reasons.ts";
 export * from "./refusal-details.ts";

@@ -4,8 +4,7 @@ import { memberText, shellWord } from "../advice.ts";
 import { KvError, type KvErrorCode, type RefusalReason } from "../errors.ts";
 import type { MemberEdit } from "../gen/quorate.gen.ts";
 import { type LayoutMember, nameOrId } from "./layout.ts";
-
-export type EditAction = "add" | "add-learner" | "remove" | "promote" | "demote";
+import { actionOf, type EditAction, isKnownEdit, type KnownEdit } from "./states.ts";
 
 const editsMax = 32;
 const urlsMax = 8;
@@ -14,7 +13,16 @@ const word = /^[^\s,=@\p{C}-][^,=@\p{C}]{0,62}$/u;
 const httpUrl = /^https?:\/\/(?<host>\[[\da-f:.]+\]|[\w.-]{1,253}):(?<port>\d{1,5})$/i;
 const unixUrl = /^unixs?:\/\/[\w./:-]{1,200}$/;
 
-export const isAddition = ({ action }: MemberEdit): boolean => action === "add" || action === "add-learner";
+const addsMember: Readonly<Record<EditAction | "unknown", boolean>> = {
+  add: true,
+  "add-learner": true,
+  remove: false,
+  promote: false,
+  demote: false,
+  unknown: false,
+};
+
+export const isAddition = (edit: MemberEdit): boolean => addsMember[actionOf(edit)];
 
 /** Returns an edit as the flag of `member apply`. */
 export function editText(edit: MemberEdit): string {
@@ -41,7 +49,7 @@ function checkUrl(url: string): void {
   }
 }
 
-function newMember(edit: MemberEdit): MemberEdit {
+function newMember(edit: KnownEdit): KnownEdit {
   const rule = 'It has 1 to 63 characters, no ",", "=" or "@", and does not begin with "-".';
   if (!word.test(edit.member)) refuse("badEdits", `${quoted(edit.member)} cannot be the name of a member. ${rule}`);
   if (edit.zone !== "" && !word.test(edit.zone)) refuse("badEdits", `${quoted(edit.zone)} cannot be a zone. ${rule}`);
@@ -66,11 +74,8 @@ function findMember(members: readonly LayoutMember[], given: string): LayoutMemb
   return refuse("badEdits", `${quoted(given)} means ${meant.map(memberText).join(" and ")}. Give the ID instead.`);
 }
 
-function knownMember(members: readonly LayoutMember[], edit: MemberEdit): MemberEdit {
+function knownMember(members: readonly LayoutMember[], edit: KnownEdit): KnownEdit {
   const { action } = edit;
-  if (action !== "remove" && action !== "promote" && action !== "demote") {
-    refuse("badEdits", `${quoted(action)} is no action. Use add, add-learner, remove, promote or demote.`);
-  }
   const found = findMember(members, edit.member);
   if (action === "promote" && found.role === "voter") {
     refuse("memberNotLearner", `${memberText(found)} is a voter already. Leave this edit out.`, undefined, found);
@@ -79,6 +84,13 @@ function knownMember(members: readonly LayoutMember[], edit: MemberEdit): Member
     refuse("badEdits", `${memberText(found)} has no vote to lose. Leave this edit out.`, undefined, found);
   }
   return { action, member: nameOrId(found), id: found.id, peerUrls: [], zone: "" };
+}
+
+function resolveEdit(members: readonly LayoutMember[], edit: MemberEdit): KnownEdit {
+  if (!isKnownEdit(edit)) {
+    refuse("badEdits", `${quoted(edit.action)} is no action. Use add, add-learner, remove, promote or demote.`);
+  }
+  return isAddition(edit) ? newMember(edit) : knownMember(members, edit);
 }
 
 function checkFree(edit: MemberEdit, staying: readonly LayoutMember[], earlier: readonly MemberEdit[]): void {
@@ -109,18 +121,18 @@ function checkFree(edit: MemberEdit, staying: readonly LayoutMember[], earlier: 
  *
  * @throws KvError that explains the first edit that does not fit.
  */
-export function resolveEdits(members: readonly LayoutMember[], given: readonly MemberEdit[]): MemberEdit[] {
+export function resolveEdits(members: readonly LayoutMember[], given: readonly MemberEdit[]): KnownEdit[] {
   if (given.length === 0 || given.length > editsMax) {
     refuse("badEdits", `Give 1 to ${editsMax} edits: --add, --add-learner, --remove, --promote or --demote.`);
   }
-  const edits = given.map((edit) => (isAddition(edit) ? newMember(edit) : knownMember(members, edit)));
+  const edits = given.map((edit) => resolveEdit(members, edit));
   const twice = edits.find(({ id }, at) => id !== noMember && edits.findIndex((other) => other.id === id) !== at);
   if (twice !== undefined) refuse("badEdits", `Two edits name ${quoted(twice.member)}. Give one for each member.`);
-  const actionOf = ({ id }: LayoutMember): string | undefined => edits.find((edit) => edit.id === id)?.action;
-  const staying = members.filter((member) => actionOf(member) !== "remove");
+  const actionFor = ({ id }: LayoutMember): EditAction | undefined => edits.find((edit) => edit.id === id)?.action;
+  const staying = members.filter((member) => actionFor(member) !== "remove");
   const additions = edits.filter(isAddition);
   for (const [at, edit] of additions.entries()) checkFree(edit, staying, additions.slice(0, at));
-  const keepsVoter = staying.some((member) => member.role === "voter" && actionOf(member) !== "demote");
+  const keepsVoter = staying.some((member) => member.role === "voter" && actionFor(member) !== "demote");
   if (!keepsVoter && !edits.some(({ action }) => action === "add" || action === "promote")) {
     refuse("notEnoughStarted", "No voter would be left, so the cluster would end. Keep or add one.", "LAST_VOTER");
   }

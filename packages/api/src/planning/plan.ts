@@ -4,6 +4,7 @@ import { KvError } from "../errors.ts";
 import type { ApplyRequest, MemberEdit, Plan, PlanStep } from "../gen/quorate.gen.ts";
 import { resolveEdits } from "./edits.ts";
 import { canLoseText, configurationOf, type Layout, nameOrId, namesOf, stateOf, survivesLess } from "./layout.ts";
+import type { KnownEdit, KnownPlan } from "./states.ts";
 import { type Step, stepsFor } from "./steps.ts";
 
 /** How long an operation waits for a member that is not catching up, unless its request says otherwise. */
@@ -13,7 +14,7 @@ export const waitTimeoutMsDefault: number = 10 * 60_000;
 const shown = ({ edits: _edits, keepsQuorum: _keepsQuorum, ...step }: Step): PlanStep => step;
 
 /** Returns the plan for edits that `resolveEdits` has checked. Some of them may be done. */
-export function planFor(layout: Layout, edits: readonly MemberEdit[]): Plan {
+export function planFor(layout: Layout, edits: readonly KnownEdit[]): KnownPlan {
   const steps = stepsFor(layout, edits).map(shown);
   const before = stateOf(layout.members);
   const last = steps.at(-1) ?? before;
@@ -38,7 +39,7 @@ export function planFor(layout: Layout, edits: readonly MemberEdit[]): Plan {
  *
  * @throws KvError if an edit does not fit, or if a step would take the quorum away.
  */
-export function makePlan(layout: Layout, given: readonly MemberEdit[]): Plan {
+export function makePlan(layout: Layout, given: readonly MemberEdit[]): KnownPlan {
   const edits = resolveEdits(layout.members, given);
   if (layout.isSingleSteps && edits.some(({ action }) => action === "demote")) {
     const explanation =
@@ -66,7 +67,7 @@ export function checkConfiguration({ members }: Layout, planned: string): void {
 /** Returns a change of the members that is no part of a running plan. Undefined if there is none. */
 export function foreignChange(
   { members }: Layout,
-  { configuration, edits }: Plan,
+  { configuration, edits }: KnownPlan,
   isRemoved: (id: MemberId) => boolean,
 ): string | undefined {
   const roles = new Map(configuration.split(",").map((member) => member.split(":", 2) as [string, string]));

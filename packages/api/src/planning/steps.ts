@@ -11,30 +11,32 @@
  */
 import { type MemberId, noMember } from "@quorate/base";
 import { halvesOf } from "../cluster-status.ts";
-import type { MemberEdit, PlanStep } from "../gen/quorate.gen.ts";
+import type { PlanStep } from "../gen/quorate.gen.ts";
 import { hasQuorum, toleranceOf } from "../tolerance.ts";
 import { isAddition } from "./edits.ts";
 import { type Layout, type LayoutMember, nameOrId, namesOf, stateOf } from "./layout.ts";
-
-export type StepAction =
-  | "add-learner"
-  | "catch-up"
-  | "move-leader"
-  | "enter-joint"
-  | "leave-joint"
-  | "promote"
-  | "remove";
+import type { KnownEdit, StepAction } from "./states.ts";
 
 export interface Step extends PlanStep {
   action: StepAction;
   /** The edits that the step serves. */
-  readonly edits: readonly MemberEdit[];
+  readonly edits: readonly KnownEdit[];
   /** Whether the healthy voters are a quorum after the step. */
   readonly keepsQuorum: boolean;
 }
 
+const isReversible: Readonly<Record<StepAction, boolean>> = {
+  "add-learner": true,
+  "catch-up": true,
+  "move-leader": true,
+  "enter-joint": false,
+  "leave-joint": false,
+  promote: false,
+  remove: false,
+};
+
 /** A member while the steps are played through. */
-type Piece = { -readonly [Key in keyof LayoutMember]: LayoutMember[Key] } & { readonly edit: MemberEdit | undefined };
+type Piece = { -readonly [Key in keyof LayoutMember]: LayoutMember[Key] } & { readonly edit: KnownEdit | undefined };
 
 const isVoter = ({ role }: Piece): boolean => role === "voter";
 const isRemoved = ({ edit }: Piece): boolean => edit?.action === "remove";
@@ -53,12 +55,12 @@ class Planner {
   readonly steps: Step[] = [];
   #pieces: Piece[];
   #leader: MemberId;
-  readonly #edits: readonly MemberEdit[];
+  readonly #edits: readonly KnownEdit[];
   /** The additions that are not made yet. */
-  readonly #additions: MemberEdit[];
+  readonly #additions: KnownEdit[];
   readonly #caughtUp: Set<Piece> = new Set();
 
-  constructor({ members, leader }: Layout, edits: readonly MemberEdit[]) {
+  constructor({ members, leader }: Layout, edits: readonly KnownEdit[]) {
     this.#edits = edits;
     this.#leader = leader;
     this.#pieces = members.map((member) => {
@@ -68,7 +70,7 @@ class Planner {
     this.#additions = edits.filter((edit) => isAddition(edit) && !members.some(({ id }) => id === edit.id));
   }
 
-  #newName(edit: MemberEdit): string {
+  #newName(edit: KnownEdit): string {
     const isReused = this.#edits.some((other) => other !== edit && other.member === edit.member);
     return isReused ? `${edit.member} (new)` : edit.member;
   }
@@ -80,18 +82,18 @@ class Planner {
       action,
       description,
       mustBeUp: action === "catch-up" ? [...state.mustBeUp, ...namesOf(about)] : state.mustBeUp,
-      reversible: action === "add-learner" || action === "catch-up" || action === "move-leader",
+      reversible: isReversible[action],
       edits: about.flatMap(({ edit }) => edit ?? []),
       keepsQuorum: scoreOf(this.#pieces) >= 0,
     });
   }
 
-  #freeUrlsOf({ peerUrls }: MemberEdit): void {
+  #freeUrlsOf({ peerUrls }: KnownEdit): void {
     const holds = (piece: Piece): boolean => isRemoved(piece) && piece.peerUrls.some((url) => peerUrls.includes(url));
     for (const holder of this.#pieces.filter(holds)) this.#remove(holder);
   }
 
-  #add(edit: MemberEdit): void {
+  #add(edit: KnownEdit): void {
     this.#freeUrlsOf(edit);
     const piece: Piece = { ...edit, name: this.#newName(edit), role: "learner", half: "", isHealthy: false, edit };
     this.#pieces.push(piece);
@@ -205,7 +207,7 @@ class Planner {
 }
 
 /** Returns the steps that are left. @param edits from `resolveEdits`. Single steps cannot demote. */
-export function stepsFor(layout: Layout, edits: readonly MemberEdit[]): Step[] {
+export function stepsFor(layout: Layout, edits: readonly KnownEdit[]): Step[] {
   const planner = new Planner(layout, edits);
   if (layout.isSingleSteps) planner.singly();
   else planner.jointly();

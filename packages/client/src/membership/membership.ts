@@ -9,6 +9,7 @@ import {
   encodeHistoryRequest,
   encodeOperationRequest,
   encodePlanRequest,
+  isRunning,
   KvError,
   type MemberEdit,
   MembershipMethods,
@@ -117,7 +118,7 @@ export class Membership {
       return yield* new SingleSteps(this.#caller, toRequest(request), options.signal).run();
     }
     yield operation;
-    if (operation.state === "running") yield* this.watch(operation.id, options);
+    if (isRunning(operation)) yield* this.watch(operation.id, options);
   }
 
   /** Ends an operation, and returns when its learners are removed. @param id empty for the running one. */

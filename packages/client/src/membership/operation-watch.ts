@@ -1,4 +1,4 @@
-import { decodeOperation, encodeOperationRequest, MembershipMethods, type Operation } from "@quorate/api";
+import { decodeOperation, encodeOperationRequest, isRunning, MembershipMethods, type Operation } from "@quorate/api";
 import type { Caller } from "../caller.ts";
 import { isTemporary } from "../errors.ts";
 import { firstOf, throwIfAborted } from "../signals.ts";
@@ -72,7 +72,7 @@ export async function* watchOperation(
         id = operation.id;
         failingSinceMs = undefined;
         yield operation;
-        if (operation.state !== "running") return;
+        if (!isRunning(operation)) return;
       }
     } catch (error) {
       failingSinceMs ??= caller.nowMs();

@@ -13,6 +13,7 @@ import {
   explainQuorum,
   foreignChange,
   isAddition,
+  type KnownPlan,
   KvError,
   layoutOfStatus,
   MaintenanceMethods,
@@ -20,7 +21,7 @@ import {
   type MemberEdit,
   newOperation,
   type Operation,
-  type Plan,
+  type OperationState,
   stateOf,
   type Step,
   stepsDone,
@@ -53,7 +54,7 @@ export async function planSingleSteps(
   edits: readonly MemberEdit[],
   configuration: string,
   options?: RequestOptions,
-): Promise<Plan> {
+): Promise<KnownPlan> {
   const status = await readClusterStatus(caller, options);
   if (!status.hasQuorum) {
     throw new KvError("noLeader", explainQuorum(status.members, status.header?.memberId ?? noMember, caller.endpoints));
@@ -96,13 +97,13 @@ export class SingleSteps {
     checkTolerance(plan, this.#request);
     const operation: Operation = {
       ...newOperation(),
-      state: "running",
+      state: "running" satisfies OperationState,
       plan,
       requestedBy,
       startedAtMs: Date.now(),
       waitTimeoutMs: waitTimeoutMs || waitTimeoutMsDefault,
     };
-    let end = { state: "succeeded", reason: "" };
+    let end: { state: OperationState; reason: string } = { state: "succeeded", reason: "" };
     try {
       yield* this.#takeSteps(operation, plan);
     } catch (error) {
@@ -115,7 +116,7 @@ export class SingleSteps {
     yield { ...operation, ...end, endedAtMs: Date.now(), plan: { ...plan, steps: [], after } };
   }
 
-  async *#takeSteps(operation: Operation, plan: Plan): AsyncGenerator<Operation, void, undefined> {
+  async *#takeSteps(operation: Operation, plan: KnownPlan): AsyncGenerator<Operation, void, undefined> {
     const caller = this.#caller;
     let shown = operation;
     for (let sinceMs = caller.nowMs(); ; ) {
@@ -149,7 +150,7 @@ export class SingleSteps {
   }
 
   /** Returns undefined if the status is older than the last step. */
-  async #stepsLeft(plan: Plan): Promise<Step[] | undefined> {
+  async #stepsLeft(plan: KnownPlan): Promise<Step[] | undefined> {
     // The change may remove the only member that this client knows.
     await this.#caller.findMembers();
     const status = await readClusterStatus(this.#caller, { signal: this.#signal });
@@ -177,7 +178,7 @@ export class SingleSteps {
     });
   }
 
-  async #takeNext(plan: Plan, steps: readonly Step[]): Promise<Partial<Operation>> {
+  async #takeNext(plan: KnownPlan, steps: readonly Step[]): Promise<Partial<Operation>> {
     const [first, second] = steps;
     const progress = { stepsDone: stepsDone(plan.steps, steps) };
     const wait = first?.action === "catch-up" ? this.#catchUp(first.edits) : undefined;
@@ -208,7 +209,7 @@ export class SingleSteps {
     return undefined;
   }
 
-  async #take({ action }: Step, edit: MemberEdit, plan: Plan): Promise<void> {
+  async #take({ action }: Step, edit: MemberEdit, plan: KnownPlan): Promise<void> {
     if (action === "move-leader") return await this.#moveLeader(edit.id, plan);
     // A call that was cancelled could still take effect.
     const call = (path: string, message: Uint8Array): Promise<Uint8Array> => this.#caller.call(path, message, "write");
@@ -229,7 +230,7 @@ export class SingleSteps {
   }
 
   /** Only the leader accepts this call. If it cannot be reached from here, the members elect another after its removal. */
-  async #moveLeader(leader: MemberId, { edits }: Plan): Promise<void> {
+  async #moveLeader(leader: MemberId, { edits }: KnownPlan): Promise<void> {
     this.#movedFrom = leader;
     const members = this.#status?.members ?? [];
     const isLeaving = (id: MemberId): number =>
@@ -254,7 +255,7 @@ export class SingleSteps {
   }
 
   /** Removes the new members that have no vote. Returns what the reason of the failure must add. */
-  async #removeLearners({ edits }: Plan): Promise<string> {
+  async #removeLearners({ edits }: KnownPlan): Promise<string> {
     const caller = this.#caller;
     const added = edits.filter((edit) => isAddition(edit) && edit.id !== noMember);
     for (const deadlineMs = caller.nowMs() + undoMs; added.length > 0; await caller.pause(pollMs)) {

@@ -1,5 +1,12 @@
 /** The members of the cluster, and changes of them. */
-import { type ClusterStatusResponse, newOperation, type Operation, type Plan } from "@quorate/api";
+import {
+  type ClusterStatusResponse,
+  editActions,
+  newOperation,
+  type Operation,
+  type Plan,
+  stateOfOperation,
+} from "@quorate/api";
 import { within } from "../limits.ts";
 import type { Edit } from "../membership/membership.ts";
 import { throwIfAborted } from "../signals.ts";
@@ -23,12 +30,15 @@ export interface NewMember {
   readonly zone?: string | undefined;
 }
 
-const actions = ["add", "add-learner", "remove", "promote", "demote"];
-
 function checkEdits(edits: readonly Edit[]): void {
   demand(Array.isArray(edits), "the edits", 'an array such as [{ action: "remove", member: "m3" }]', edits);
   for (const edit of edits as readonly Edit[]) {
-    demand(actions.includes(edit?.action), "the action of an edit", `one of ${actions.join(", ")}`, edit?.action);
+    demand(
+      editActions.includes(edit?.action),
+      "the action of an edit",
+      `one of ${editActions.join(", ")}`,
+      edit?.action,
+    );
     const adds = edit.action === "add" || edit.action === "add-learner";
     checkNames(`the edit ${edit.action}`, edit, ["action", "member", ...(adds ? ["peerUrls", "zone"] : [])]);
     checkName("the member of an edit", edit.member);
@@ -72,7 +82,7 @@ export class Members {
       for await (last of this.#calls.client.membership.change({ edits, id, allowLowerTolerance }, { signal })) {
         onProgress?.(last);
       }
-      if (last.state === "succeeded") return last;
+      if (stateOfOperation(last) === "succeeded") return last;
       throwIfAborted(signal);
       throw new OperationError(last);
     });

@@ -1,4 +1,4 @@
-import { isAddition, KvError } from "@quorate/api";
+import { actionOf, isAddition, KvError } from "@quorate/api";
 import { hexId, type MemberId, noMember, RepeatFilter } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
@@ -45,7 +45,7 @@ export class VoterPromoter {
       const [first, second] = edits.filter(isAddition);
       return (
         first?.id === localId &&
-        first.action === "add" &&
+        actionOf(first) === "add" &&
         second === undefined &&
         this.#context.membership.get(localId)?.isLearner === true
       );

@@ -1,12 +1,12 @@
 /** What the leader knows about the members, in the form of the planner. */
-import { isAddition, type Layout, type LayoutMember, type MemberEdit, type Operation } from "@quorate/api";
+import { isAddition, type KnownEdit, knownEditsOf, type Layout, type LayoutMember, type Operation } from "@quorate/api";
 import type { MemberContext } from "../context.ts";
 import { supports } from "../membership/profiles.ts";
 import type { Readiness } from "../membership/readiness.ts";
 import { recordedMembers } from "./history.ts";
 
 /** Returns the members that cannot apply joint entries, and so force single steps. */
-export function lackingSupport(context: MemberContext, edits: readonly MemberEdit[]): LayoutMember[] {
+export function lackingSupport(context: MemberContext, edits: readonly KnownEdit[]): LayoutMember[] {
   return recordedMembers(context.storage.machine).filter(({ id, name }) => {
     const { standing } = context.identity.peer(id);
     // It proves its support before it receives a joint entry.
@@ -19,7 +19,7 @@ export function lackingSupport(context: MemberContext, edits: readonly MemberEdi
 export function layoutOf(
   context: MemberContext,
   readiness: Pick<Readiness, "isHealthy">,
-  edits: readonly MemberEdit[],
+  edits: readonly KnownEdit[],
 ): Layout {
   const members = recordedMembers(context.storage.machine);
   return {
@@ -30,6 +30,6 @@ export function layoutOf(
 }
 
 /** Returns the members that an operation has added, and that have no vote yet. */
-export function ownLearners({ membership }: MemberContext, { plan }: Operation): MemberEdit[] {
-  return (plan?.edits ?? []).filter((edit) => isAddition(edit) && membership.get(edit.id)?.isLearner === true);
+export function ownLearners({ membership }: MemberContext, operation: Operation): KnownEdit[] {
+  return knownEditsOf(operation).filter((edit) => isAddition(edit) && membership.get(edit.id)?.isLearner === true);
 }

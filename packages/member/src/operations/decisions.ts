@@ -1,18 +1,24 @@
 import {
   type ApplyRequest,
+  asRunning,
   type CatchUp,
   checkConfiguration,
   checkTolerance,
   editText,
   isAddition,
+  isRunning,
+  knownEditsOf,
+  type KnownOperation,
+  type KnownPlan,
   KvError,
   makePlan,
   type MemberEdit,
   nameOrId,
   newOperation,
   type Operation,
-  type Plan,
   resolveEdits,
+  stateOfOperation,
+  type Step,
   stepsDone,
   stepsFor,
   waitTimeoutMsDefault,
@@ -71,7 +77,7 @@ export class Decisions {
   }
 
   /** Needs `mayDecide`. */
-  plan(given: readonly MemberEdit[], configuration = ""): Plan {
+  plan(given: readonly MemberEdit[], configuration = ""): KnownPlan {
     const { membership, storage } = this.#context;
     const running = runningOperation(storage.machine.own);
     if (running !== undefined) {
@@ -117,11 +123,12 @@ export class Decisions {
     const edits = plan.edits.map((edit) =>
       isAddition(edit) ? { ...edit, id: newMemberId(this.#context, edit.peerUrls, known) } : edit,
     );
-    const operation: Operation = {
+    const operation: KnownOperation = {
       ...newOperation(),
       id: request.id,
       index: node.lastIndex + 1,
       state: "running",
+      ending: "",
       plan: { ...plan, edits },
       requestedBy: request.requestedBy,
       startedAtMs: Math.max(0, Math.floor(clock.wallMs())),
@@ -142,13 +149,13 @@ export class Decisions {
     const { membership, storage } = this.#context;
     const operation = id === "" ? runningOperation(storage.machine.own) : findOperation(storage.machine.own, id);
     if (operation === undefined) throw this.notFound(id);
-    if (operation.ending !== "" || operation.state === "cancelled") return operation;
-    if (operation.state === "running" && membership.joint === undefined && this.#stepsLeft(operation).length > 0) {
-      this.#parts.driver.end(operation, "cancelled", "it was cancelled");
+    if (operation.ending !== "" || stateOfOperation(operation) === "cancelled") return operation;
+    const running = asRunning(operation);
+    if (running !== undefined && membership.joint === undefined && this.#stepsLeft(operation).length > 0) {
+      this.#parts.driver.end(running, "cancelled", "it was cancelled");
       return operation;
     }
-    const what =
-      operation.state === "running" ? "is changing the voters already, and will finish" : `has ${operation.state}`;
+    const what = running !== undefined ? "is changing the voters already, and will finish" : `has ${operation.state}`;
     const explanation = `Operation ${operation.id} ${what}. To go back, apply the opposite change; ${this.#advice("history")} shows its edits.`;
     throw new KvError("changeRefused", { reason: "TOO_LATE_TO_CANCEL", explanation });
   }
@@ -161,14 +168,14 @@ export class Decisions {
     });
   }
 
-  #stepsLeft({ plan }: Operation): ReturnType<typeof stepsFor> {
-    const edits = plan?.edits ?? [];
+  #stepsLeft(operation: Operation): Step[] {
+    const edits = knownEditsOf(operation);
     return stepsFor(layoutOf(this.#context, this.#parts.readiness, edits), edits);
   }
 
   /** Adds what only the leader knows. */
   withProgress(operation: Operation): Operation {
-    if (operation.state !== "running" || operation.ending !== "") return operation;
+    if (!isRunning(operation) || operation.ending !== "") return operation;
     const left = this.#stepsLeft(operation);
     const learners = left[0]?.action === "catch-up" ? left[0].edits : [];
     return {

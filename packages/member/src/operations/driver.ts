@@ -1,10 +1,16 @@
 import {
   canLoseText,
+  type EditAction,
   editText,
+  type Ending,
   foreignChange,
   isAddition,
+  isKnownEdit,
+  isKnownPlan,
+  type KnownEdit,
+  type KnownOperation,
+  type KnownPlan,
   type Layout,
-  type MemberEdit,
   nameOrId,
   type Operation,
   type Plan,
@@ -119,7 +125,7 @@ export class OperationDriver {
     this.#context.schedule();
   }
 
-  #moveLeader(edits: readonly MemberEdit[] | undefined): void {
+  #moveLeader(edits: readonly KnownEdit[] | undefined): void {
     const isFit = (id: MemberId): boolean => this.#readiness.isHealthy(id) && supports(this.#context, id, "operations");
     const stays = (id: MemberId): boolean =>
       edits?.some((edit) => edit.id === id && (edit.action === "remove" || edit.action === "demote")) !== true;
@@ -136,10 +142,18 @@ export class OperationDriver {
     }
   }
 
-  #drive(operation: Operation, plan: Plan): void {
+  #drive(operation: KnownOperation, plan: Plan): void {
     if (operation.ending !== "") {
       const [learner] = ownLearners(this.#context, operation);
       return learner === undefined ? this.#finish(operation, plan, operation.ending) : this.#log.remove(learner.id);
+    }
+    if (!isKnownPlan(plan)) {
+      const unknown = plan.edits.filter((edit) => !isKnownEdit(edit)).map(editText);
+      return this.end(
+        operation,
+        "failed",
+        `the leader runs an earlier release, which cannot execute ${unknown.join(" ")}`,
+      );
     }
     const layout = layoutOf(this.#context, this.#readiness, plan.edits);
     const change = foreignChange(layout, plan, (id) => this.#context.membership.isRemoved(id));
@@ -161,7 +175,7 @@ export class OperationDriver {
   }
 
   /** Falls back to single steps if a member has turned out to run etcd. @returns false if it has stored a change. */
-  #keepsPlan(operation: Operation, plan: Plan, layout: Layout): boolean {
+  #keepsPlan(operation: KnownOperation, plan: KnownPlan, layout: Layout): boolean {
     if (!layout.isSingleSteps) return true;
     const lacking = lackingSupport(this.#context, plan.edits);
     const names = lacking.map((member) => plan.edits.find(({ id }) => id === member.id)?.member ?? nameOrId(member));
@@ -169,7 +183,7 @@ export class OperationDriver {
     const left = layout.members.filter(
       ({ id }) => !plan.edits.some((edit) => edit.action === "remove" && edit.id === id),
     );
-    const isDemoted = ({ action, id }: MemberEdit): boolean =>
+    const isDemoted = ({ action, id }: KnownEdit): boolean =>
       action === "demote" && this.#context.membership.get(id)?.isLearner === false;
     const drivers = left.filter(({ id, role }) => role === "voter" && !lacking.some((one) => one.id === id));
     if (plan.edits.some(isDemoted) || drivers.length === 0) {
@@ -183,7 +197,7 @@ export class OperationDriver {
   }
 
   /** Judges the next step by the present health and by the zones that the new members really have. */
-  #whyUnsafe(operation: Operation, plan: Plan, layout: Layout, steps: readonly Step[]): Obstacle | undefined {
+  #whyUnsafe(operation: KnownOperation, plan: KnownPlan, layout: Layout, steps: readonly Step[]): Obstacle | undefined {
     const { options, storage } = this.#context;
     const blocked = (text: string): Obstacle => ({ text, isProgress: false });
     if (steps[0]?.action === "add-learner") {
@@ -202,7 +216,7 @@ export class OperationDriver {
     return blocked(`the cluster could lose only ${canLoseText(after)} afterwards${zones.join("")}`);
   }
 
-  #wait(operation: Operation, { text, isProgress }: Obstacle): void {
+  #wait(operation: KnownOperation, { text, isProgress }: Obstacle): void {
     const { clock, logger } = this.#context;
     const key = this.#keyOf(operation);
     const sinceMs = this.#waiting?.key === key && !isProgress ? this.#waiting.sinceMs : clock.nowMs();
@@ -216,39 +230,45 @@ export class OperationDriver {
     }
   }
 
-  #take({ action, edits, description }: Step, all: readonly MemberEdit[]): void {
+  #take({ action, edits, description }: Step, all: readonly KnownEdit[]): void {
     const { logger, membership, options } = this.#context;
-    const idsOf = (...actions: string[]): MemberId[] =>
+    const idsOf = (...actions: EditAction[]): MemberId[] =>
       edits.flatMap((edit) => (actions.includes(edit.action) ? edit.id : []));
     const [edit] = edits;
     if (action === "move-leader") return this.#moveLeader(all);
     if (edit === undefined) return;
     logger.log("info", "a change of members takes a step", { step: description });
-    if (action === "add-learner") {
-      const isExtra = membership.list().filter(({ isLearner }) => isLearner).length >= options.learnersMax;
-      this.#log.addLearner(
-        { id: edit.id, peerUrls: edit.peerUrls, isLearner: true, name: "", clientUrls: [] },
-        isExtra,
-      );
-    } else if (action === "enter-joint") {
-      this.#log.changeJointly({
-        kind: "enter",
-        promoted: idsOf("add", "promote"),
-        demoted: idsOf("demote"),
-        removed: idsOf("remove"),
-      });
-    } else if (action === "promote") this.#log.promote(edit.id);
-    else if (action === "remove") this.#log.remove(edit.id);
+    switch (action) {
+      case "add-learner": {
+        const isExtra = membership.list().filter(({ isLearner }) => isLearner).length >= options.learnersMax;
+        const member = { id: edit.id, peerUrls: edit.peerUrls, isLearner: true, name: "", clientUrls: [] };
+        return this.#log.addLearner(member, isExtra);
+      }
+      case "enter-joint":
+        return this.#log.changeJointly({
+          kind: "enter",
+          promoted: idsOf("add", "promote"),
+          demoted: idsOf("demote"),
+          removed: idsOf("remove"),
+        });
+      case "promote":
+        return this.#log.promote(edit.id);
+      case "remove":
+        return this.#log.remove(edit.id);
+      default:
+        // `#drive` waits for learners, and `advance` leaves a joint configuration.
+        action satisfies "catch-up" | "leave-joint";
+    }
   }
 
   /** Lets an operation remove its learners, and then end. Call this only if `mayDecide`. */
-  end(operation: Operation, ending: "cancelled" | "failed", reason: string): void {
+  end(operation: KnownOperation, ending: Ending, reason: string): void {
     this.#log.store({ ...operation, ending, reason });
     this.#isAppending = true;
   }
 
   /** This entry follows the last change, so its commit proves that the final configuration is in force. */
-  #finish(operation: Operation, plan: Plan, state: string): void {
+  #finish(operation: KnownOperation, plan: Plan, state: "succeeded" | Ending): void {
     const { clock, logger } = this.#context;
     const after = stateOf(layoutOf(this.#context, this.#readiness, []).members);
     const endedAtMs = Math.max(0, Math.floor(clock.wallMs()));

@@ -1,5 +1,5 @@
 /** Records the changes of members that belong to no operation. Every member derives the same row from their entries. */
-import { type LayoutMember, nameOrId, newOperation, newPlan, stateOf } from "@quorate/api";
+import { type HistoryAction, type LayoutMember, nameOrId, newOperation, newPlan, stateOf } from "@quorate/api";
 import type { LogIndex } from "@quorate/base";
 import type { ChangeMarks, MembershipEffect, StateMachine } from "@quorate/state";
 import { isPendingVoter } from "../membership/pending-voters.ts";
@@ -29,13 +29,20 @@ export interface AppliedChange {
   readonly before: readonly LayoutMember[];
 }
 
-const actions = { added: "add", promoted: "promote", demoted: "demote", updated: "update", removed: "remove" } as const;
+const actions: Readonly<Record<MembershipEffect["kind"], HistoryAction>> = {
+  added: "add",
+  promoted: "promote",
+  demoted: "demote",
+  updated: "update",
+  removed: "remove",
+};
 
 export function recordChange(machine: StateMachine, index: LogIndex, { effect, marks, before }: AppliedChange): void {
   const after = recordedMembers(machine);
   const id = effect.kind === "removed" ? effect.id : effect.member.id;
   const member = (effect.kind === "removed" ? before : after).find((one) => one.id === id);
-  const action = effect.kind === "added" && member?.role === "learner" ? "add-learner" : actions[effect.kind];
+  const action: HistoryAction =
+    effect.kind === "added" && member?.role === "learner" ? "add-learner" : actions[effect.kind];
   const urls = effect.kind === "added" || effect.kind === "updated" ? effect.member.peerUrls : [];
   const peerUrls = urls.slice(0, 4).map((url) => url.slice(0, textMax));
   const edit = { action, id, member: nameOrId(member ?? { id, name: "" }), peerUrls, zone: "" };
@@ -45,6 +52,7 @@ export function recordChange(machine: StateMachine, index: LogIndex, { effect, m
     ...newOperation(),
     index,
     state: "succeeded",
+    ending: "",
     requestedBy: typeof marks.by === "string" ? marks.by.slice(0, textMax) : "",
     startedAtMs: atMs,
     endedAtMs: atMs,

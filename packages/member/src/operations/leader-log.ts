@@ -1,5 +1,5 @@
 import { emptyBytes, type LogIndex, type MemberId, type Term } from "@quorate/base";
-import type { Operation } from "@quorate/api";
+import type { KnownOperation } from "@quorate/api";
 import { type ConfChange, ConfChangeType, type ConfChangeV2 } from "@quorate/raft";
 import {
   changeContext,
@@ -48,7 +48,7 @@ export class LeaderLog {
     return isApplied && this.isCurrent && !node.isTransferring;
   }
 
-  store(operation: Operation, more: readonly OwnRow[] = []): void {
+  store(operation: KnownOperation, more: readonly OwnRow[] = []): void {
     const { node, storage } = this.#context;
     node.propose([this.#requests.ownEntry([operationRow(storage.machine.own, operation), ...more])]);
     this.#onAppended();

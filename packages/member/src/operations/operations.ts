@@ -11,6 +11,7 @@ import {
   encodePlan,
   encodePlanRequest,
   errorTable,
+  isRunning,
   KvError,
   type MemberEdit,
   nameOrId,
@@ -79,14 +80,14 @@ export class Operations {
   /** Resolves when the cluster has stored the operation. */
   async apply(request: ApplyRequest, signal?: Signal): Promise<Operation> {
     const first = this.#decisions.repeated(request);
-    if (first !== undefined && first.state !== "running") return first;
+    if (first !== undefined && !isRunning(first)) return first;
     return decodeOperation(await this.#call("apply", encodeApplyRequest(request), signal));
   }
 
   /** Resolves when the operation has ended. @param id empty for the running one. */
   async cancel(id: string, signal?: Signal): Promise<Operation> {
     let operation = decodeOperation(await this.#call("cancel", encodeOperationRequest({ id }), signal));
-    while (operation.state === "running") {
+    while (isRunning(operation)) {
       // A new leader may have lost the entry of the cancellation.
       await this.#pause(retryMs, signal);
       operation = decodeOperation(await this.#call("cancel", encodeOperationRequest({ id: operation.id }), signal));
@@ -97,7 +98,7 @@ export class Operations {
   /** Returns an operation with its progress. Without a leader, it returns what is applied here. */
   async get(id: string, signal?: Signal): Promise<Operation> {
     const known = findOperation(this.#context.storage.machine.own, id);
-    if (known !== undefined && known.state !== "running" && id !== "") return known;
+    if (known !== undefined && !isRunning(known) && id !== "") return known;
     const request = encodeOperationRequest({ id });
     if (known === undefined) return decodeOperation(await this.#call("get", request, signal));
     const response = this.#isLeaderForeign ? undefined : await this.#attempt("get", request, signal);

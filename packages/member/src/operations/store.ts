@@ -6,7 +6,15 @@
  * change:<slot>      the same, without an ID
  * ```
  */
-import { decodeOperation, encodeOperation, type Operation, ProtoError } from "@quorate/api";
+import {
+  asRunning,
+  decodeOperation,
+  encodeOperation,
+  isRunning,
+  type KnownOperation,
+  type Operation,
+  ProtoError,
+} from "@quorate/api";
 import { fromHex, toHex } from "@quorate/base";
 import type { OwnRow, OwnState } from "@quorate/state";
 
@@ -49,15 +57,17 @@ export function findOperation(own: OwnState, id: string): Operation | undefined 
   return id === "" ? storedOperations(own).at(-1) : operationRing(own).find((operation) => operation?.id === id);
 }
 
-export const runningOperation = (own: OwnState): Operation | undefined =>
-  operationRing(own).find((operation) => operation?.state === "running");
+export function runningOperation(own: OwnState): KnownOperation | undefined {
+  const running = operationRing(own).find((operation) => operation !== undefined && isRunning(operation));
+  return running && asRunning(running);
+}
 
 /** Returns the operations and the other changes, oldest first. */
 export const allOperations = (own: OwnState): Operation[] =>
   oldestFirst([...operationRing(own), ...readRing(own, "change")]);
 
 /** Returns the row that replaces the stored form of an operation, or else the oldest one of its kind. */
-export function operationRow(own: OwnState, operation: Operation): OwnRow {
+export function operationRow(own: OwnState, operation: KnownOperation): OwnRow {
   const kind = operation.id === "" ? "change" : "operation";
   const ring = kind === "change" ? readRing(own, kind) : operationRing(own);
   const indexes = ring.map((one) => one?.index ?? 0);

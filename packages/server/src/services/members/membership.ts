@@ -1,4 +1,4 @@
-import { encodeOperation, MembershipMethods } from "@quorate/api";
+import { encodeOperation, isRunning, MembershipMethods } from "@quorate/api";
 import { emptyBytes, equalBytes, type StreamCall } from "@quorate/base";
 import { clientName } from "../../calls/admit.ts";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
@@ -22,7 +22,7 @@ async function sendChanges(
   while (!signal.aborted) {
     const operation = await member.operations.get(id, signal);
     const message = encodeOperation(operation);
-    const hasEnded = operation.state !== "running";
+    const hasEnded = !isRunning(operation);
     id = operation.id;
     if (signal.aborted) return;
     if (hasEnded || (isWritable && !equalBytes(message, sent))) {
