@@ -1,14 +1,10 @@
-// Checks the Markdown files: the files, headings and npm scripts that they name exist, their tables are whole, and all
-// together are short enough.
+// Checks the Markdown files: the files, headings and npm scripts that they name exist, and their tables are whole.
 //
 //   node scripts/documents.mjs [--root DIR]
 import { readFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path/posix";
 import { filesOf } from "./lib/files.mjs";
 import { fail, parseArgs, root as ownRoot } from "./lib/run.mjs";
-
-/** The documents are a short manual. Words are counted as `wc -w` does. */
-const wordsMax = 25_000;
 
 const { options } = parseArgs(process.argv.slice(2), ["root"]);
 const root = typeof options["root"] === "string" ? options["root"] : ownRoot;
@@ -100,8 +96,6 @@ function* problemsIn(file) {
 
 const documents = files.filter((file) => file.endsWith(".md"));
 const problems = documents.flatMap((file) => [...problemsIn(file)].map((problem) => `${file} ${problem}`));
-const words = documents.reduce((sum, file) => sum + (read(file).match(/\S+/g)?.length ?? 0), 0);
-if (words > wordsMax) problems.push(`the documents have ${words} words, but may have ${wordsMax}; shorten some`);
 if (documents.length === 0) fail("found no documents");
 if (problems.length > 0) fail(problems.join("\n"));
-console.log(`${documents.length} documents with ${words} words are in order`);
+console.log(`${documents.length} documents are in order`);

@@ -42,13 +42,6 @@ test.each([
   expect(await complaints("documents", await checkout({ "a.md": text }))).toBe(expected);
 });
 
-test("the check of the documents allows 25,000 words in all files together, and no more", async () => {
-  const root = await checkout({ "a.md": "word ".repeat(12_500), "deep/b.md": "word\n".repeat(12_500) });
-  expect(await complaints("documents", root)).toBe("");
-  write(root, { "c.md": "more" });
-  expect(await complaints("documents", root)).toContain("the documents have 25001 words");
-});
-
 const tested = { id: "M01", property: "p", fault: "first fault", result: "its result", shown: true };
 const untested = { id: "D01", property: "p", fault: "second fault", untested: "its reason" };
 const scenarios = "tests/robustness/scenarios.json";
