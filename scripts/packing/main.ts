@@ -1,6 +1,7 @@
 /** The steps of packing after the build. Arguments: the root of the repository, and `client` for that package. */
-import { copyFileSync } from "node:fs";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { clientReadme } from "./client-readme.ts";
 import { writeDeclarations } from "./declarations.ts";
 import { removeGlobalLink } from "./global-link.ts";
 
@@ -9,7 +10,7 @@ function completeClient(root: string): void {
   const entries = ["index", "protocol", "testing/index"].map((name) => join(client, `src/${name}.ts`));
   writeDeclarations(entries, join(root, "packages"), join(client, "dist/types"));
   for (const name of ["LICENSE", "NOTICE"]) copyFileSync(join(root, name), join(client, name));
-  copyFileSync(join(root, "docs/client.md"), join(client, "README.md"));
+  writeFileSync(join(client, "README.md"), clientReadme(readFileSync(join(root, "docs/client.md"), "utf8")));
 }
 
 function completeServer(root: string): void {

@@ -40,6 +40,12 @@ test("the packed packages install no other package, and run no script when they 
   ).toContain("yaml");
 });
 
+test("the README of the installed client links only to its own headings", () => {
+  const readme = readFileSync(join(project, "node_modules/@quorate/client/README.md"), "utf8");
+  expect(readme).toContain("`docs/testing.md` in the package `quorate`");
+  expect(readme.match(/\]\((?!#)[^)]*\)/g)).toBeNull();
+});
+
 test("the three installed commands write to a cluster, save its backup and read the backup", async () => {
   const ctl = (...args: string[]) => run(project, bin("quoratectl"), `--endpoints=${endpoint}`, ...args);
   expect(await ctl("put", "k", "v")).toBe("OK\n");
