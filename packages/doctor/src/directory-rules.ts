@@ -101,7 +101,8 @@ function damageOf(one: Directory): Finding {
     const ahead = [`the database has entry ${database.index}, but the log ends at ${log.last.index}`];
     return critical("log-truncated", path, { title: `the log in ${path} has lost its end`, evidence: ahead, steps });
   }
-  const [part, { problem }] = isUnreadable(database) ? ["database", database] : ["log", log as Unreadable];
+  const part = isUnreadable(database) ? "database" : "log";
+  const problem = parts[0]?.problem === "missing" ? "missing" : "damaged";
   return critical(`${part}-${problem}`, path, { title: `the ${part} in ${path} is ${problem}`, evidence, steps });
 }
 
@@ -137,7 +138,7 @@ function stateFindings(one: Whole, all: readonly Whole[]): Finding[] {
       { text: "Start the members, and ask the running cluster for the steps.", command: "quoratectl doctor" },
     ];
     findings.push(
-      critical(`alarm-${name.toLowerCase()}`, path, {
+      critical(name === "NOSPACE" ? "alarm-nospace" : "alarm-corrupt", path, {
         title: `${path} has the ${name} alarm, so writes will fail`,
         evidence: [`its database takes ${sizeText(database.bytes)}`],
         steps,

@@ -1,7 +1,5 @@
 /** What doctor reports. Scripts get the same objects as JSON. */
-
-/** `critical`: writes fail or data is in danger now. `warning`: it will be, or the next failure will hurt more. */
-export type Severity = "critical" | "warning";
+import type { CodeOf, Severity } from "./codes.ts";
 
 export interface Step {
   readonly text: string;
@@ -38,13 +36,13 @@ export interface Report {
 
 type Details = Pick<Finding, "title" | "evidence" | "steps">;
 
-export const critical = (code: string, subject: string, details: Details): Finding => ({
+export const critical = (code: CodeOf<"critical">, subject: string, details: Details): Finding => ({
   code,
   severity: "critical",
   subject,
   ...details,
 });
-export const warning = (code: string, subject: string, details: Details): Finding => ({
+export const warning = (code: CodeOf<"warning">, subject: string, details: Details): Finding => ({
   code,
   severity: "warning",
   subject,

@@ -1,3 +1,4 @@
+export { findingCodes } from "./codes.ts";
 export type { CommandStart } from "./case.ts";
 export { Diagnosis } from "./diagnosis.ts";
 export { type Directory, directoryReport, type Hashes, isWhole } from "./directory-rules.ts";

@@ -1,5 +1,6 @@
 export * from "./flags/index.ts";
 export type { Joining, JoinParts } from "./joining.ts";
+export { ownMetrics } from "./metrics/own-metrics.ts";
 export { runServer } from "./run-server.ts";
 export { QuorateServer } from "./server.ts";
 export { runJob } from "./auth/bcrypt.ts";

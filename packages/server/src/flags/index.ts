@@ -1,6 +1,8 @@
 export * from "./config.ts";
 export { isSelfSigned, listensWithTls, unenforcedNotices } from "./enforceable.ts";
 export { findMember } from "./earlier-location.ts";
+export { variableOf } from "./table.ts";
+export { ownFlags } from "./table-own.ts";
 export { featureGates, stageGates } from "./table-service.ts";
 export { formatDurationMs, goQuote, parseDurationMs, ValueError } from "./go-values.ts";
 export { type CompleteFlags, type FlagEnvironment, type GivenFlags, loadServerConfig } from "./load.ts";

@@ -1,4 +1,6 @@
 /** Metrics in Prometheus' text format 0.0.4, formatted like Go's library. Values are read at each scrape. */
+import { invariant } from "@quorate/base";
+import { type OwnMetricName, ownMetrics } from "./own-metrics.ts";
 
 export type Labels = Readonly<Record<string, string>>;
 
@@ -61,6 +63,13 @@ export class MetricsWriter {
 
   gauge(name: string, help: string, value: number): void {
     this.metric(name, "gauge", help, [[{}, value]]);
+  }
+
+  /** Adds one of Quorate's own counters or gauges, with the type and the help text of its row in `ownMetrics`. */
+  own(name: OwnMetricName, values: number | readonly Sample[]): void {
+    const { type, help } = ownMetrics[name];
+    invariant(type !== "histogram", "a histogram needs buckets", () => ({ name }));
+    this.metric(name, type, help, typeof values === "number" ? [[{}, values]] : values);
   }
 
   histogram(name: string, help: string, samples: readonly Sample<Histogram>[]): void {

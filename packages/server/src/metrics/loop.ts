@@ -1,5 +1,6 @@
 import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
 import { Histogram, type MetricsWriter } from "./exposition.ts";
+import { ownMetrics } from "./own-metrics.ts";
 
 const millisecond = 1 / 1000;
 /** Upper bounds in seconds. The leader sends a heartbeat every 0.1 s, and no turn should take 0.02 s. */
@@ -24,19 +25,12 @@ export class LoopMonitor {
   }
 
   write(w: MetricsWriter): void {
-    w.histogram("quorate_loop_turn_duration_seconds", "Duration of each turn of the event loop in seconds.", [
-      [{}, this.#turns],
-    ]);
-    w.gauge(
-      "quorate_loop_turn_longest_seconds",
-      "Longest turn of the event loop since the start, in seconds.",
-      this.#longest,
-    );
+    const turns = "quorate_loop_turn_duration_seconds";
+    w.histogram(turns, ownMetrics[turns].help, [[{}, this.#turns]]);
+    w.own("quorate_loop_turn_longest_seconds", this.#longest);
     const delays = this.#delayMicros;
-    w.metric(
+    w.own(
       "quorate_event_loop_delay_seconds",
-      "gauge",
-      "Delay of timers since the start in seconds. At least one fires in each heartbeat interval.",
       [0.5, 0.99, 0.999, 1].map((share) => [{ quantile: String(share) }, delays.percentile(100 * share) / 1e6]),
     );
   }

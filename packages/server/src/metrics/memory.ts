@@ -10,7 +10,7 @@ export function memoryMetrics(
   limits: MemorySizes,
   used: Partial<MemorySizes>,
 ): void {
-  w.gauge("quorate_memory_limit_bytes", "The value of --memory-limit, or its default.", totalBytes);
-  w.metric("quorate_memory_account_limit_bytes", "gauge", "The memory that an account may use.", samples(limits));
-  w.metric("quorate_memory_account_used_bytes", "gauge", "The memory that an account uses.", samples(used));
+  w.own("quorate_memory_limit_bytes", totalBytes);
+  w.own("quorate_memory_account_limit_bytes", samples(limits));
+  w.own("quorate_memory_account_used_bytes", samples(used));
 }

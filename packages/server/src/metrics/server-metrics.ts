@@ -77,12 +77,7 @@ export class ServerMetrics {
     this.loop.write(w);
     certificates.write(w);
     const unenforced = unenforcedNotices(config).map(({ message }): Sample => [{ message }, 1]);
-    w.metric(
-      "quorate_tls_flag_not_enforced",
-      "gauge",
-      "Flags that restrict connections but have no effect.",
-      unenforced,
-    );
+    w.own("quorate_tls_flag_not_enforced", unenforced);
     return w.text();
   }
 

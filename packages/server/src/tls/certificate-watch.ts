@@ -70,8 +70,7 @@ export class CertificateWatch {
       const { side, file, certificate, endMs } = watched;
       return [{ side, file, subject: subjectOf(watched), serial: certificate.serialNumber }, endMs / 1000];
     });
-    const help = "Expiry of each certificate in use, in seconds since 1970.";
-    w.metric("quorate_tls_certificate_expiry_timestamp_seconds", "gauge", help, samples);
+    w.own("quorate_tls_certificate_expiry_timestamp_seconds", samples);
   }
 
   stop(): void {

@@ -1,0 +1,55 @@
+/** The codes of all findings. They are stable, for scripts. `npm run reference` writes them into docs/doctor.md. */
+
+/** `critical`: writes fail or data is in danger now. `warning`: it will be, or the next failure will hurt more. */
+export type Severity = "critical" | "warning";
+
+/** The meaning of each code, by its severity. */
+export const findingCodes = {
+  critical: {
+    "alarm-corrupt": "The CORRUPT alarm is active, so writes fail.",
+    "alarm-nospace": "The NOSPACE alarm is active, so writes fail.",
+    "certificate-expired": "A certificate of a member or of this client has expired.",
+    "data-differs": "Members or directories hold different keys at the same revision.",
+    "database-damaged": "The database in a directory cannot be read.",
+    "database-missing": "A directory has no database.",
+    "different-clusters": "The endpoints or directories belong to clusters with different IDs.",
+    "directory-empty": "A directory has neither a log nor a database.",
+    "log-damaged": "The log in a directory cannot be read.",
+    "log-missing": "A directory has a database, but no log.",
+    "log-truncated": "The log in a directory ends before the last entry that the database contains.",
+    "members-disagree": "The members have different lists of members.",
+    "no-answer": "None of the given endpoints answers.",
+    "no-quorum": "The cluster has no quorum, so it cannot write.",
+    "no-tolerance":
+      "The next failure of a voter stops the cluster. A cluster with a single voter does not get this finding.",
+    "split-cluster": "The endpoints or directories have the same cluster ID, but different histories.",
+  },
+  warning: {
+    "access-denied": "Members do not tell this user their status, so most checks are missing.",
+    "certificate-expiring": "A certificate of a member or of this client expires within 30 days.",
+    "client-url-unreachable": "A member works, but does not answer at the client URL that it advertises.",
+    "different-versions": "The members run different versions.",
+    "directory-in-use": "A member is running in the directory, so doctor cannot read it.",
+    "endpoint-unreachable": "A given endpoint does not answer, and no member advertises it.",
+    "even-voters": "The number of voters is even. The cluster survives no more failures than with one voter fewer.",
+    "free-space": "At least half of a database file is free space, which a defragmentation gives back.",
+    "learner-unstarted": "A learner was added, but has never started. It can block the next addition.",
+    "lopsided-zones": "The voters are spread unevenly, so one zone has more of them than it should.",
+    "member-dead": "A member answers neither the other members nor doctor.",
+    "member-fenced": "A member is fenced because its disk is in doubt, so its vote does not count.",
+    "member-flapping": "A member stops and starts again and again.",
+    "member-isolated": "A member answers doctor, but has no contact with the other members.",
+    "member-lagging": "A member lacks entries that the others have committed.",
+    "member-removed": "A directory belongs to a member that was removed from its cluster.",
+    "member-twice": "Several directories belong to the same member.",
+    "member-unstarted": "A voter was added, but has never started. It already counts for the quorum.",
+    "no-access": "This user may not read the directory.",
+    "no-compaction": "The history is large and was never compacted, so the database grows until it is full.",
+    "peer-url-unreachable": "A member does not listen at the peer URL that the cluster has stored for it.",
+    "quota-nearly-full": "A database has reached 80 % of its quota.",
+    "slow-disk": "A member syncs its log slowly, which delays writes and can cost the leadership.",
+    "tls-not-enforced": "A member has TLS flags that enforce nothing, so everyone can connect.",
+  },
+} as const;
+
+export type CodeOf<Level extends Severity> = keyof (typeof findingCodes)[Level];

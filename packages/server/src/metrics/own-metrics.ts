@@ -1,0 +1,57 @@
+/** The metrics that etcd lacks. `npm run reference` writes this table into docs/metrics.md. */
+
+export interface OwnMetric {
+  readonly type: "counter" | "gauge" | "histogram";
+  readonly help: string;
+  readonly labels?: readonly string[];
+}
+
+const table = {
+  quorate_cluster_has_quorum: { type: "gauge", help: "Whether the cluster has a quorum. 1 if it has, 0 otherwise." },
+  quorate_cluster_can_lose_members: {
+    type: "gauge",
+    help: "The number of members that may still fail in the worst case while a quorum remains.",
+  },
+  quorate_cluster_can_lose_zones: {
+    type: "gauge",
+    help: "The number of whole zones that may still fail in the worst case while a quorum remains.",
+  },
+  quorate_member_fenced: {
+    type: "gauge",
+    help: "Whether this member neither votes nor acknowledges, because its disk is in doubt. 1 if so, 0 otherwise.",
+  },
+  quorate_member_fenced_total: { type: "counter", help: "The number of times that this process was fenced." },
+  quorate_memory_limit_bytes: { type: "gauge", help: "The value of --memory-limit, or its default." },
+  quorate_memory_account_limit_bytes: {
+    type: "gauge",
+    help: "The memory that an account may use.",
+    labels: ["account"],
+  },
+  quorate_memory_account_used_bytes: { type: "gauge", help: "The memory that an account uses.", labels: ["account"] },
+  quorate_loop_turn_duration_seconds: {
+    type: "histogram",
+    help: "Duration of each turn of the event loop in seconds.",
+  },
+  quorate_loop_turn_longest_seconds: {
+    type: "gauge",
+    help: "Longest turn of the event loop since the start, in seconds.",
+  },
+  quorate_event_loop_delay_seconds: {
+    type: "gauge",
+    help: "Delay of timers since the start in seconds. At least one fires in each heartbeat interval.",
+    labels: ["quantile"],
+  },
+  quorate_tls_certificate_expiry_timestamp_seconds: {
+    type: "gauge",
+    help: "Expiry of each certificate in use, in seconds since 1970.",
+    labels: ["file", "serial", "side", "subject"],
+  },
+  quorate_tls_flag_not_enforced: {
+    type: "gauge",
+    help: "Flags that restrict connections but have no effect.",
+    labels: ["message"],
+  },
+} as const;
+
+export type OwnMetricName = keyof typeof table;
+export const ownMetrics: Readonly<Record<OwnMetricName, OwnMetric>> = table;
