@@ -22,6 +22,7 @@ const steps = [
   { name: "dead-code", command: tool("knip"), args: ["--no-config-hints"] },
   { name: "format", command: tool("biome"), args: ["check", "."] },
   { name: "robustness", command: process.execPath, args: [script("robustness.mjs"), "--check"] },
+  { name: "reference", command: process.execPath, args: [script("reference.mjs"), "--check"] },
   { name: "documents", command: process.execPath, args: [script("documents.mjs")] },
   { name: "generated", command: process.execPath, args: [script("gen-proto.mjs"), "--check"] },
 ];
