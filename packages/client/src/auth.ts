@@ -31,7 +31,8 @@ import {
   type Permission,
   type ResponseHeader,
 } from "@quorate/api";
-import type { Caller, RequestOptions } from "./caller.ts";
+import type { Caller } from "./caller.ts";
+import type { RequestOptions } from "./calling/options.ts";
 
 /** The response to each change of users or roles. */
 export interface AuthChange {

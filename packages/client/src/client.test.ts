@@ -14,12 +14,11 @@ import {
   Status,
 } from "@quorate/api";
 import { expect, test } from "vitest";
-import { requireLeader } from "./caller.ts";
 import { Client, prefixEnd } from "./client.ts";
 import { parseEndpoint } from "./endpoint.ts";
 import { explanationIn } from "./errors.ts";
 import { failed, fakeConnect } from "./testing/index.ts";
-import type { Outcome, Transport } from "./transport.ts";
+import { type Outcome, type Transport, requireLeader } from "./transport.ts";
 
 interface Call {
   readonly endpoint: string;

@@ -85,7 +85,8 @@ import {
 } from "@quorate/api";
 import { copyBytes, type LeaseId, type MemberId } from "@quorate/base";
 import { Auth } from "./auth.ts";
-import { Caller, type CallerOptions, type RequestOptions } from "./caller.ts";
+import { Caller } from "./caller.ts";
+import type { CallerOptions, RequestOptions } from "./calling/options.ts";
 import { readClusterStatus } from "./cluster-status.ts";
 import { type KeepAliveOptions, keepAlive, renew } from "./keep-alive.ts";
 import { Membership } from "./membership/membership.ts";

@@ -6,9 +6,10 @@ import {
   MembershipMethods,
   Status,
 } from "@quorate/api";
-import type { Caller, CallerRequest } from "./caller.ts";
+import type { Caller } from "./caller.ts";
+import type { CallerRequest } from "./calling/options.ts";
 import type { Endpoint } from "./endpoint.ts";
-import { ClientError, isTemporary, toError } from "./errors.ts";
+import { ClientError, isTemporary, noEndpointsError, toError } from "./errors.ts";
 import { statusFromEtcd, withLagFromEtcd } from "./etcd-status.ts";
 import { throwIfAborted } from "./signals.ts";
 import { StatusCalls } from "./status-calls.ts";
@@ -59,7 +60,7 @@ export async function readClusterStatus(caller: Caller, request: CallerRequest =
     const result = await askAll(caller, calls).finally(() => calls.close());
     if (!Array.isArray(result)) return result;
     throwIfAborted(request.signal);
-    const [first = new ClientError(Status.unavailable, "no endpoints", "")] = result;
+    const [first = noEndpointsError()] = result;
     const lasting = result.filter((error) => !isTemporary(error));
     if (lasting.length === result.length || timeoutMs === Number.POSITIVE_INFINITY) throw first;
     if (caller.nowMs() + retryMs >= deadlineMs) throw lasting.length > 0 ? lasting[0] : noAnswer(result);

@@ -42,6 +42,10 @@ export function closedError(): ClientError {
   return new ClosedError(Status.canceled, "the client is closed", "");
 }
 
+export function noEndpointsError(): ClientError {
+  return new ClientError(Status.unavailable, "no endpoints", "");
+}
+
 /** Has the same text as a deadline that a server reports. */
 export function deadlineError(endpoint = "", why: Explained = {}): ClientError {
   return new ClientError(Status.deadlineExceeded, "context deadline exceeded", endpoint, why.explanation, why);

@@ -102,15 +102,10 @@ export {
   type WriteOutcome,
 } from "@quorate/base";
 export { Auth, type AuthChange } from "./auth.ts";
-export {
-  Caller,
-  type CallerOptions,
-  type CallerRequest,
-  type CallerStream,
-  type CallerStreamListener,
-  type RequestOptions,
-  requireLeader,
-} from "./caller.ts";
+export { Caller } from "./caller.ts";
+export type { CallerOptions, CallerRequest, RequestOptions } from "./calling/options.ts";
+export type { CallerStream, CallerStreamListener } from "./calling/stream.ts";
+export { requireLeader } from "./transport.ts";
 export { Client, prefixEnd } from "./client.ts";
 export { readClusterStatus } from "./cluster-status.ts";
 export { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";

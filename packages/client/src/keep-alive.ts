@@ -7,7 +7,9 @@ import {
   type LeaseKeepAliveResponse,
 } from "@quorate/api";
 import type { LeaseId } from "@quorate/base";
-import { type Caller, type CallerRequest, requireLeader } from "./caller.ts";
+import type { Caller } from "./caller.ts";
+import type { CallerRequest } from "./calling/options.ts";
+import { requireLeader } from "./transport.ts";
 import { type ClientError, isTemporary } from "./errors.ts";
 
 /** A lease is renewed after this fraction of its time to live. Each attempt has the same time as its timeout. */

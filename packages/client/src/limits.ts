@@ -1,11 +1,9 @@
 /** Ends a call of several steps at its deadline, by its signal, or with its client. */
 import { AbortError } from "@quorate/base";
 import { closedError, deadlineError, withOutcome } from "./errors.ts";
+import type { Why } from "./repeating.ts";
 import { expectManyListeners, firstOf, throwIfAborted } from "./signals.ts";
 import type { Time } from "./time.ts";
-import type { Failure } from "./transport.ts";
-
-type Why = Pick<Failure, "explanation" | "reason" | "details">;
 
 /**
  * Runs `steps` with a signal that fires at the end of the call.

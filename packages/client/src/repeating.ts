@@ -1,5 +1,5 @@
 /** Decides whether a failed call or stream is tried again. */
-import { Status } from "@quorate/api";
+import { type Explained, Status } from "@quorate/api";
 import { codeOfMessage } from "./errors.ts";
 import type { Failure } from "./transport.ts";
 
@@ -13,7 +13,7 @@ function wantsOtherMember(failure: Failure): boolean {
 }
 
 /** A read may always be repeated. A write may be repeated only if no server can have proposed it. */
-export function mayRepeat(failure: Failure, repeat: Repeat): boolean {
+function mayRepeat(failure: Failure, repeat: Repeat): boolean {
   // A voter can be demoted while it has clients.
   if (failure.unsent || codeOfMessage(failure.message) === "notSupportedForLearner") return true;
   return repeat === "read" && (failure.status === Status.unavailable || wantsOtherMember(failure));
@@ -22,6 +22,62 @@ export function mayRepeat(failure: Failure, repeat: Repeat): boolean {
 /** Tells whether a member has refused or dropped a call for lack of a leader, before it could be proposed. */
 export function foundNoLeader({ message }: Failure): boolean {
   return codeOfMessage(message) === "noLeader" || message === "raft proposal dropped";
+}
+
+/** The facts about a call that decide what follows a failed attempt. */
+export interface CallFacts {
+  readonly repeat: Repeat;
+  /** The call is repeated after "no leader", also if it is a write. */
+  readonly waitsForLeader: boolean;
+  /** The call may have waited for other clients, for example for a lock, and its member answers other calls. */
+  readonly waitsForOthers: boolean;
+}
+
+export interface Verdict {
+  /** The call is sent again, fails with this error, or fails with its deadline. */
+  readonly next: "repeat" | "fail" | "time-out";
+  /** The next attempt, and all later calls, start at another member. */
+  readonly leavesMember: boolean;
+}
+
+/** Decides what follows a failed attempt. */
+export function judge(failure: Failure, { repeat, waitsForLeader, waitsForOthers }: CallFacts): Verdict {
+  const isLate = failure.status === Status.deadlineExceeded;
+  const isRepeatable = mayRepeat(failure, repeat) || (waitsForLeader && foundNoLeader(failure));
+  const isSuspect = (isLate && !waitsForOthers) || isRepeatable || failure.status === Status.unavailable;
+  // A member that reports a new leader works. The next endpoint may be the old leader, which does not.
+  const leavesMember = isSuspect && codeOfMessage(failure.message) !== "leaderChanged";
+  if (isLate) return { next: "time-out", leavesMember };
+  return { next: isRepeatable ? "repeat" : "fail", leavesMember };
+}
+
+const pauseMsMin = 25;
+const pauseMsMax = 400;
+
+/** Returns the pause after each address has failed. @param round 0 for the first pause. */
+export function roundPauseMs(round: number): number {
+  return Math.min(pauseMsMin * 2 ** round, pauseMsMax);
+}
+
+/** A call asks why members close its connections when they have done so for this time. */
+const shutOutMs = 300;
+
+/** Tells whether members keep closing new connections, as they do after a start without a quorum. */
+export function isShutOut({ unsent, message }: Failure, elapsedMs: number): boolean {
+  return unsent && /closed|reset|EPIPE/i.test(message) && elapsedMs >= shutOutMs;
+}
+
+/** Explains the deadline of a call. */
+export type Why = Pick<Failure, "explanation" | "reason" | "details">;
+
+/**
+ * Returns what explains the deadline after one more failure: the last error, or the last one that named missing members.
+ *
+ * @param last the endpoint and the text of the failure.
+ */
+export function explainDeadline(before: Why, { explanation, reason, details }: Explained, last: string): Why {
+  if (reason === "NO_QUORUM") return { explanation, reason, details };
+  return before.reason === undefined ? { explanation: `last error, from ${last}` } : before;
 }
 
 /** How long a call is repeated. */

@@ -15,11 +15,11 @@ import {
 } from "@quorate/api";
 import { toClusterId, toLeaseId } from "@quorate/base";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { type CallerOptions, requireLeader } from "./caller.ts";
+import type { CallerOptions } from "./calling/options.ts";
 import { Client } from "./client.ts";
 import { Session } from "./concurrency/session.ts";
 import { failed, fakeConnect } from "./testing/index.ts";
-import type { Connect, Outcome } from "./transport.ts";
+import { type Connect, type Outcome, requireLeader } from "./transport.ts";
 
 beforeEach(
   () =>

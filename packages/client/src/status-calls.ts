@@ -1,5 +1,6 @@
 /** The connections and calls of one attempt to read the status of a cluster. */
-import type { Caller, CallerRequest } from "./caller.ts";
+import type { Caller } from "./caller.ts";
+import type { CallerRequest } from "./calling/options.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { toError } from "./errors.ts";
 import { isStaleToken } from "./login.ts";

@@ -22,7 +22,7 @@ import {
   SortTarget,
 } from "@quorate/api";
 import { AbortError, utf8Encode } from "@quorate/base";
-import type { RequestOptions } from "../caller.ts";
+import type { RequestOptions } from "../calling/options.ts";
 import { type Client, prefixEnd } from "../client.ts";
 import { isTemporary } from "../errors.ts";
 import { firstOf } from "../signals.ts";

@@ -1,7 +1,7 @@
 /** A lease that this program keeps alive. Locks and elections need one. */
 import { KvError } from "@quorate/api";
 import { AbortError, type LeaseId, type Timer, type WriteOutcome } from "@quorate/base";
-import type { RequestOptions } from "../caller.ts";
+import type { RequestOptions } from "../calling/options.ts";
 import type { Client } from "../client.ts";
 import { ClientError, lacksQuorum } from "../errors.ts";
 import type { KeepAliveOptions } from "../keep-alive.ts";

@@ -19,7 +19,8 @@ import {
   type Plan,
   Status,
 } from "@quorate/api";
-import type { Caller, RequestOptions } from "../caller.ts";
+import type { Caller } from "../caller.ts";
+import type { RequestOptions } from "../calling/options.ts";
 import { ClientError } from "../errors.ts";
 import { watchOperation } from "./operation-watch.ts";
 import { planSingleSteps, SingleSteps } from "./single-steps.ts";

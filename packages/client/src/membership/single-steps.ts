@@ -29,7 +29,8 @@ import {
   waitTimeoutMsDefault,
 } from "@quorate/api";
 import { AbortError, hexId, type MemberId, noMember } from "@quorate/base";
-import type { Caller, RequestOptions } from "../caller.ts";
+import type { Caller } from "../caller.ts";
+import type { RequestOptions } from "../calling/options.ts";
 import { readClusterStatus } from "../cluster-status.ts";
 import { ClientError, isTemporary } from "../errors.ts";
 import { addressesOf } from "../etcd-status.ts";

@@ -2,7 +2,9 @@
 import { tracingChannel } from "node:diagnostics_channel";
 import { KvError, Status } from "@quorate/api";
 import { AbortError, type Timer, type WriteOutcome } from "@quorate/base";
-import { type Caller, type CallerRequest, requireLeader } from "../caller.ts";
+import type { Caller } from "../caller.ts";
+import type { CallerRequest } from "../calling/options.ts";
+import { requireLeader } from "../transport.ts";
 import { Client } from "../client.ts";
 import { ClientError, failureOf, isTemporary, withOutcome } from "../errors.ts";
 import { within } from "../limits.ts";

@@ -23,7 +23,7 @@ import { runTxn, type Txn, type TxnResult } from "./txn.ts";
  * @throws InputError for a wrong option.
  */
 export function connect(options: ConnectOptions = {}): Etcd {
-  return new Etcd(options);
+  return new Etcd(new Caller(callerOptionsOf(options)));
 }
 
 /**
@@ -39,8 +39,9 @@ export class Etcd implements AsyncDisposable {
   readonly #calls: Calls;
   readonly #leaderships: Turns = new Turns();
 
-  constructor(options: ConnectOptions = {}) {
-    const calls = new Calls(new Caller(callerOptionsOf(options)));
+  /** Use `connect()`. */
+  constructor(caller: Caller) {
+    const calls = new Calls(caller);
     this.#calls = calls;
     this.client = calls.client;
     this.services = new Services(calls);

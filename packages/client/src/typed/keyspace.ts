@@ -1,7 +1,7 @@
 /** A prefix with a codec: the namespace, the type and the unit of watching at once. */
 import { decodeKeyValue, type PutRequest, type RequestOp } from "@quorate/api";
 import type { LeaseId } from "@quorate/base";
-import type { CallerRequest } from "../caller.ts";
+import type { CallerRequest } from "../calling/options.ts";
 import { withOutcome } from "../errors.ts";
 import type { Calls } from "./calls.ts";
 import type { Codec } from "./codecs.ts";

@@ -3,7 +3,7 @@ import { createPrivateKey } from "node:crypto";
 import { types } from "node:util";
 import { cleanSetting, errorText, parseHexId, settingItems } from "@quorate/base";
 import { parseCertificates, pemText } from "@quorate/platform/pem";
-import type { CallerOptions } from "../caller.ts";
+import type { CallerOptions } from "../calling/options.ts";
 import { EndpointError, parseEndpoint } from "../endpoint.ts";
 import type { User } from "../login.ts";
 import type { TlsOptions } from "../transport.ts";

@@ -16,10 +16,12 @@ import {
   type WatchRequest as WatchMessage,
   type WatchResponse,
 } from "@quorate/api";
-import { type Caller, type CallerStream, requireLeader } from "../caller.ts";
+import type { Caller } from "../caller.ts";
+import type { CallerStream } from "../calling/stream.ts";
 import { ClientError, isTemporary, toError } from "../errors.ts";
 import { isStaleToken } from "../login.ts";
-import type { Fields } from "../transport.ts";
+import { roundPauseMs } from "../repeating.ts";
+import { type Fields, requireLeader } from "../transport.ts";
 import { ProgressOrder } from "./progress-order.ts";
 import { type WatchBatch, Watcher, type WatchOptions, type WatchOwner, type WatchRequest } from "./watcher.ts";
 
@@ -46,8 +48,6 @@ export class CompactedError extends KvError {
 const createsMax = 64;
 /** `watch_id` of responses for all watches of a stream. */
 const allWatches = -1;
-const pauseMsMin = 25;
-const pauseMsMax = 400;
 /** If a stream has served watches for this time, its loss counts as the first one. */
 const stableMs = 1000;
 /** After this time, a progress request probably gets no answer. */
@@ -369,6 +369,6 @@ export class WatchStream implements WatchOwner {
       this.#create();
     };
     const round = Math.floor(this.#losses / endpoints) - 1;
-    this.#caller.backOff(Math.min(pauseMsMin * 2 ** round, pauseMsMax)).then(resume, resume);
+    this.#caller.backOff(roundPauseMs(round)).then(resume, resume);
   }
 }

@@ -1,0 +1,100 @@
+/** Chooses the member for the next attempt. Starts with the first endpoint, and changes to the next one after a failure. */
+import { type Connection, Connections } from "../connections.ts";
+import { UnaryTransport } from "../custom-connect.ts";
+import { parseEndpoint } from "../endpoint.ts";
+import { MemberList } from "../member-list.ts";
+import { SilenceMonitor } from "../silence-monitor.ts";
+import type { Time } from "../time.ts";
+import type { CallOptions, Fields, Outcome, StreamTransport } from "../transport.ts";
+import { Dialer } from "./dialer.ts";
+import type { CallerOptions } from "./options.ts";
+
+/** What the failover needs of its client. */
+export interface FailoverOwner {
+  readonly time: Time;
+  readonly closing: AbortSignal;
+  metadataWith(more: Fields): Fields;
+}
+
+/** The outcome of one attempt, and the connection that it came from. */
+export interface Attempt {
+  readonly connection: Connection;
+  readonly outcome: Outcome;
+}
+
+export class Failover {
+  readonly dialer: Dialer;
+  readonly connections: Connections;
+  readonly silence: SilenceMonitor;
+  readonly #options: CallerOptions;
+  /** Undefined if the client does not follow the members. */
+  #members: MemberList | undefined;
+
+  constructor(options: CallerOptions, owner: FailoverOwner) {
+    const { time, closing } = owner;
+    const given = options.endpoints.map((text) => parseEndpoint(text, options.tls !== undefined));
+    this.#options = options;
+    this.dialer = new Dialer(options, { time, closing, given, learnt: () => this.#members?.addresses ?? [] });
+    this.connections = new Connections(given, (connection) => this.#connect(connection));
+    if (options.followMembers !== false) {
+      this.#members = new MemberList(this.connections, () => owner.metadataWith([]), time, options.onMembers);
+    }
+    this.silence = new SilenceMonitor(this.connections, {
+      closing,
+      time,
+      hasOthers: () => this.connections.all.length > 1 || this.#members?.hasSeveral === true,
+      search: () => void this.findMembers().catch(() => undefined),
+    });
+  }
+
+  #connect(connection: Connection): StreamTransport {
+    const transport = this.dialer.dial(connection.endpoint, {}, () => {
+      this.connections.leave(connection);
+      this.#members?.onLost();
+    });
+    // Its `Connect` may know only the endpoints from the options.
+    if (transport instanceof UnaryTransport && this.#options.followMembers === undefined) {
+      this.#members?.close();
+      this.#members = undefined;
+    }
+    return transport;
+  }
+
+  /** @param mayMove if the member is silent, another one gets the call too. */
+  attempt(to: Connection, path: string, message: Uint8Array, options: CallOptions, mayMove = false): Promise<Attempt> {
+    return new Promise((resolve) =>
+      this.silence.unary(to, path, message, options, mayMove, (outcome, connection) =>
+        resolve({ connection, outcome }),
+      ),
+    );
+  }
+
+  /** Called after a successful call, and after each message of a stream. */
+  onAnswer(connection: Connection): void {
+    this.#members?.onAnswer(connection);
+  }
+
+  /** Tells whether a member has answered recently. Always false if the client does not follow the members. */
+  isAnswering(connection: Connection): boolean {
+    return this.#members?.isAnswering(connection) === true;
+  }
+
+  /** Lets the next call start at another address, and looks for new members. */
+  leave(failed: Connection, isUnreachable = false): void {
+    if (isUnreachable && !failed.isGiven) failed.isDown = true;
+    this.connections.leave(failed);
+    this.findMembers().catch(() => undefined);
+  }
+
+  /** Reads the member list, and adds the addresses of members that answer. */
+  async findMembers(): Promise<void> {
+    await this.#members?.search();
+  }
+
+  /** Waits for the running calls, and closes all connections. */
+  close(): Promise<void> {
+    this.#members?.close();
+    this.silence.close();
+    return this.connections.close();
+  }
+}
