@@ -12,6 +12,7 @@ const layers = [
   ["member", "platform"],
   ["calls", "locks", "grpc", "peer", "client"],
   ["server", "proxy", "doctor"],
+  ["console", "hosted"],
   ["cli", "sim", "crash", "history"],
 ];
 const lower = [];
@@ -25,6 +26,7 @@ below.grpc = ["base"]; // Knows nothing about etcd.
 below.client = ["base", "api", "grpc", "platform"]; // Users install it without the server.
 below.proxy = ["base", "api", "platform", "calls", "grpc", "client"]; // Knows no member, only etcd's API.
 below.doctor = ["base", "api", "member", "platform", "client"]; // Sees a cluster from outside.
+below.console = ["base", "api", "client", "doctor"]; // Knows no member, only etcd's API.
 below.history = ["base"]; // Checks recordings of any etcd.
 below.sim.push("history");
 below.crash.push("sim"); // For the model of the store.
@@ -34,8 +36,16 @@ const core = "^packages/(base|api|raft|mvcc|state|wal|backend|watch|member)/";
 /** Files for tests and benchmarks only. */
 const testCode = "\\.(test|bench)\\.ts$|/(testing|conformance|test|testdata|fixtures)/";
 /** Files that other packages may import: index.ts, helpers for tests, and the other entries in a package.json. */
-const entryPoints =
-  "^packages/([^/]+/(src/index\\.ts|(src/)?(testing|conformance)/.*)|server/src/flags/version\\.ts|cli/src/library/[^/]+/index\\.ts|doctor/src/finding\\.ts|api/src/protocol\\.ts|platform/src/tls/pem\\.ts|client/src/typed/input\\.ts)$";
+const entryPoints = `^packages/(${[
+  "[^/]+/src/index\\.ts",
+  "[^/]+/(src/)?(testing|conformance)/.*",
+  "api/src/protocol\\.ts",
+  "client/src/typed/input\\.ts",
+  "doctor/src/finding\\.ts",
+  "hosted/src/(embed|test-cluster)/index\\.ts",
+  "platform/src/(code-cache|tls/pem)\\.ts",
+  "server/src/(flags/version|join/index)\\.ts",
+].join("|")})$`;
 
 /** @type {import("dependency-cruiser").IConfiguration} */
 module.exports = {

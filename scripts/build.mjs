@@ -32,15 +32,16 @@ export async function buildAll({ quiet, forPacking = false }) {
       protocol: "packages/client/src/protocol.ts",
       testing: "packages/client/src/testing/index.ts",
     };
-    const library = "packages/cli/src/library";
-    const libraries = { testing: `${library}/test-cluster/index.ts`, embed: `${library}/embed/index.ts` };
+    const hosted = "packages/hosted/src";
+    const libraries = { testing: `${hosted}/test-cluster/index.ts`, embed: `${hosted}/embed/index.ts` };
     const dist = join(root, "packages/cli/dist");
+    const hostedDist = join(root, "packages/hosted/dist");
     const [built, ctl] = await Promise.all([
       bundleCommands({ ...entries, quoratectl: sourceOf("cached-ctl") }, dist, [], keepOldMs),
       bundleForCache(sourceOf("quoratectl"), join(dist, "quoratectl.cjs")),
-      bundleThread({ source: `${library}/thread-main.ts`, cached: `${library}/cached-thread.ts` }, dist),
-      bundleLibraries(libraries, dist, "esm"),
-      bundleLibraries(libraries, dist, "cjs"),
+      bundleThread({ source: `${hosted}/thread-main.ts`, cached: `${hosted}/cached-thread.ts` }, hostedDist),
+      bundleLibraries(libraries, hostedDist, "esm"),
+      bundleLibraries(libraries, hostedDist, "cjs"),
       // For Jest, which cannot load an ES module.
       bundleLibraries(client, join(root, "packages/client/dist"), "cjs", [shortNames]),
       bundleCommands(client, join(root, "packages/client/dist"), [shortNames], keepOldMs),

@@ -16,7 +16,7 @@ const script = (name) => join(root, "scripts", name);
 const steps = [
   { name: "types", command: tool("tsc"), args: ["-p", "tsconfig.source.json"] },
   { name: "types-core", command: tool("tsc"), args: ["-p", "tsconfig.core.json"] },
-  { name: "types-page", command: tool("tsc"), args: ["-p", "packages/cli/page"] },
+  { name: "types-page", command: tool("tsc"), args: ["-p", "packages/console/page"] },
   { name: "lint", command: tool("oxlint"), args: ["--deny-warnings"] },
   { name: "layers", command: process.execPath, args: [script("layers.mjs")] },
   { name: "dead-code", command: tool("knip"), args: ["--no-config-hints"] },

@@ -42,7 +42,7 @@ const consolePage = (inputs) => ({
     build.onResolve({ filter: /\/console-page\.js$/ }, () => ({ path: "console-page", namespace: "console-page" }));
     build.onLoad({ filter: /./, namespace: "console-page" }, async () => {
       const options = { platform: "browser", target: "es2022", minify: true, sourcemap: false, metafile: true };
-      const entryPoints = ["packages/cli/page/main.tsx"];
+      const entryPoints = ["packages/console/page/main.tsx"];
       const { outputFiles, metafile } = await esbuild({ ...common, ...options, entryPoints, outdir: "page" });
       inputs.push(...Object.keys(metafile.inputs));
       const textOf = (type) => JSON.stringify(outputFiles.find(({ path }) => path.endsWith(type))?.text);

@@ -14,8 +14,8 @@ function completeClient(root: string): void {
 }
 
 function completeServer(root: string): void {
-  const entries = ["test-cluster", "embed"].map((name) => join(root, `packages/cli/src/library/${name}/index.ts`));
-  writeDeclarations(entries, join(root, "packages"), join(root, "packages/cli/dist/types"));
+  const entries = ["test-cluster", "embed"].map((name) => join(root, `packages/hosted/src/${name}/index.ts`));
+  writeDeclarations(entries, join(root, "packages"), join(root, "packages/hosted/dist/types"));
   removeGlobalLink(root, process.env);
 }
 

@@ -3,7 +3,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type * as Library from "@quorate/client";
-import type * as Testing from "../../packages/cli/src/library/test-cluster/index.ts";
+import type * as Testing from "@quorate/hosted/test-cluster";
 import { repositoryRoot, Scope, ServerCluster, waitFor } from "../support/index.ts";
 import { newDataDir, quotaFlag } from "./bench-data.ts";
 import { runLoad } from "./load.ts";
@@ -152,7 +152,7 @@ async function etcdStartMs(members: number): Promise<number> {
 }
 
 async function* clusterCosts(scope: Scope, { rounds }: LibraryOptions): AsyncGenerator<LibraryResult> {
-  const { testCluster } = await built<typeof Testing>("packages/cli/dist/testing.mjs");
+  const { testCluster } = await built<typeof Testing>("packages/hosted/dist/testing.mjs");
   for (const members of [1, 3]) {
     const startMs = async (): Promise<number> => {
       const startedMs = performance.now();

@@ -1,13 +1,9 @@
 import { connect, type ConnectOptions, type Etcd } from "@quorate/client";
 import { onTestFinished } from "vitest";
-import {
-  type TestCluster,
-  testCluster,
-  type TestClusterOptions,
-} from "../../packages/cli/src/library/test-cluster/index.ts";
+import { type TestCluster, testCluster, type TestClusterOptions } from "@quorate/hosted/test-cluster";
 import { Scope, serverCommand } from "../support/index.ts";
 
-export { type MemberSettings, startMember } from "../../packages/cli/src/library/embed/index.ts";
+export { type MemberSettings, startMember } from "@quorate/hosted/embed";
 export { type TestCluster, testCluster };
 
 /** The installed ones of Quorate and all supported versions of etcd. */

@@ -100,7 +100,7 @@ test.each(["esm", "cjs"] as const)(
 );
 
 test("the first test cluster writes a code cache, and later ones use it", async () => {
-  const folder = join(project, "node_modules/quorate/packages/cli/dist/.cache");
+  const folder = join(project, "node_modules/quorate/packages/hosted/dist/.cache");
   rmSync(folder, { recursive: true, force: true });
   const program = write(
     "cached.mjs",

@@ -18,6 +18,7 @@ export * from "./gen/schemas.gen.ts";
 export * from "./missing-quorum.ts";
 export * from "./planning/edits.ts";
 export * from "./planning/layout.ts";
+export * from "./planning/outcome.ts";
 export * from "./planning/plan.ts";
 export * from "./planning/states.ts";
 export * from "./planning/steps.ts";

@@ -12,6 +12,7 @@ import {
   isUtf8,
   parseHexId,
   SeededRandom,
+  symbolsOf,
   toHex,
   utf8Decode,
   utf8Encode,
@@ -134,4 +135,34 @@ test("the text of a failed connection to a name with several addresses has the c
   const causes = ["connect ECONNREFUSED ::1:2380", "connect ETIMEDOUT 127.0.0.1:2380"];
   const error = new AggregateError(causes.map((cause) => new Error(cause)));
   expect(errorText(error)).toBe("connect ECONNREFUSED ::1:2380; connect ETIMEDOUT 127.0.0.1:2380");
+});
+
+test("each symbol is valid UTF-8, and other bytes are numbers", () => {
+  const lenient = new TextDecoder("utf-8", { ignoreBOM: true });
+  // Bytes at the limits: of ASCII, of continuations, of the lengths, of surrogates and of the last code point.
+  const byte = fc.constantFrom(
+    0x7f,
+    0x80,
+    0x8f,
+    0x90,
+    0x9f,
+    0xa0,
+    0xbf,
+    0xc1,
+    0xc2,
+    0xe0,
+    0xed,
+    0xef,
+    0xf0,
+    0xf4,
+    0xf5,
+  );
+  fc.assert(
+    fc.property(fc.uint8Array({ maxLength: 4 }), fc.array(byte, { maxLength: 6 }), (any, edges) => {
+      const bytes = Uint8Array.from([...edges, ...any]);
+      const symbols = [...symbolsOf(bytes)];
+      const valid = symbols.filter((symbol) => typeof symbol === "string" && symbol !== "\ufffd");
+      expect(valid.join("")).toBe(lenient.decode(bytes).replaceAll("\ufffd", ""));
+    }),
+  );
 });

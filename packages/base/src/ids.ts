@@ -45,3 +45,8 @@ export function parseHexId(text: string): bigint | undefined {
 
 /** Compares IDs as unsigned numbers. */
 export const compareIds = (a: bigint, b: bigint): number => (a < b ? -1 : a > b ? 1 : 0);
+
+/** Formats a lease ID like `%016x`. Lease IDs are signed. */
+export function leaseHex(id: bigint): string {
+  return id < 0n ? `-${(-id).toString(16).padStart(15, "0")}` : id.toString(16).padStart(16, "0");
+}

@@ -10,8 +10,8 @@ async function main(args: readonly string[]): Promise<number> {
     return 0;
   }
   if (first === "dev") return (await import("../dev/main.ts")).runDev(args.slice(1));
-  if (first === "console") return (await import("../console/main.ts")).runConsole(args.slice(1));
-  if (first === "join") return (await import("../join/main.ts")).runJoin(args.slice(1));
+  if (first === "console") return (await import("../console.ts")).runConsole(args.slice(1));
+  if (first === "join") return (await import("../join.ts")).runJoin(args.slice(1));
   if (first === "gateway") return (await import("../proxy/gateway.ts")).runGateway(args.slice(1));
   if (first === "grpc-proxy") return (await import("../proxy/grpc-proxy.ts")).runGrpcProxy(args.slice(1));
   return (await import("@quorate/server")).runServer(args, process.env);

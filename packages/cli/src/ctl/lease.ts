@@ -1,8 +1,8 @@
 /** The commands lease grant, revoke, timetolive, list and keep-alive. */
-import { type LeaseId, toLeaseId } from "@quorate/base";
+import { leaseHex, type LeaseId, toLeaseId } from "@quorate/base";
 import type { KeepAliveOptions } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";
-import { goQuote, leaseHex } from "../print/go-text.ts";
+import { goQuote } from "../print/go-text.ts";
 import type { CtlCommand } from "./command.ts";
 import { type Context, toCommandError } from "./context.ts";
 import { parseDecimal, parseHexLease } from "../numbers.ts";

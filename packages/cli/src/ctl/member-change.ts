@@ -1,10 +1,10 @@
 /** The commands member plan, apply, replace, cancel and history. */
-import { checkTolerance, type MemberEdit, type Operation, type Plan } from "@quorate/api";
+import { checkTolerance, type MemberEdit, type Operation, outcomeText, type Plan } from "@quorate/api";
 import { AbortError } from "@quorate/base";
 import { type ChangeRequest, type Client, type Edit, isUnsupported } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";
 import type { Option } from "../pflag.ts";
-import { historyText, operationJson, outcomeText, planJson, planText } from "../print/operations.ts";
+import { historyText, operationJson, planJson, planText } from "../print/operations.ts";
 import type { CtlCommand } from "./command.ts";
 import { type Context, toCommandError } from "./context.ts";
 import { editOptions, editsOf, replacementOf } from "./member-edits.ts";

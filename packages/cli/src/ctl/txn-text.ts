@@ -1,10 +1,10 @@
 /** Parses the input of `txn`: one comparison or operation per line. */
 import { type Compare, CompareResult, CompareTarget, type RequestOp } from "@quorate/api";
-import { toLeaseId } from "@quorate/base";
+import { goQuoteBytes, toLeaseId } from "@quorate/base";
 import { CommandError, Exit, type Io } from "../io.ts";
 import { type Option, Options, parseOptions, UsageError } from "../pflag.ts";
 import { bytesToText } from "../byte-text.ts";
-import { goQuoteBytes, goUnquotePrefix } from "../print/go-text.ts";
+import { goUnquotePrefix } from "../print/go-text.ts";
 import { warnOfRange } from "./kv.ts";
 import { parseDecimal } from "../numbers.ts";
 import { delOptions, delRequest, getOptions, getRequest, putOptions, putRequest } from "./kv-requests.ts";

@@ -1,10 +1,10 @@
 /** The command watch: one range, or many in interactive mode. */
 import { ctlAdvice, keyArguments, KvError, newResponseHeader } from "@quorate/api";
-import { emptyBytes } from "@quorate/base";
+import { emptyBytes, goQuoteBytes } from "@quorate/base";
 import { type Client, ClientError, CompactedError, type WatchBatch, type WatchRequest } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";
 import type { Options } from "../pflag.ts";
-import { goQuote, goQuoteBytes } from "../print/go-text.ts";
+import { goQuote } from "../print/go-text.ts";
 import type { Printer } from "../print/printer.ts";
 import type { CtlCommand } from "./command.ts";
 import { callText, type Context, toCommandError } from "./context.ts";

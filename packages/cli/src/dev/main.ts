@@ -119,7 +119,7 @@ class DevCluster {
     this.#listenToKeys();
     this.#screen.say(`${isNew ? "Starting a new cluster" : "Continuing the cluster"} in ${this.#folder}\n\n`);
     for (const member of this.#plan.members) this.#members.start(member);
-    const page = await (await import("../console/main.ts")).startOwnConsole(endpointsOf(this.#plan), allowsChanges);
+    const page = await (await import("../console.ts")).startOwnConsole(endpointsOf(this.#plan), allowsChanges);
     this.#screen.say(`The console is at ${page?.url}\n\n`);
     const polling = this.#poll(stopping);
     await stopping;

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import { constants } from "node:os";
-import { ClusterHost } from "../library/test-cluster/cluster-host.ts";
+import { ClusterHost } from "@quorate/hosted";
 import { systemWords } from "../system-words.ts";
 
 /** The exit codes of a shell. */

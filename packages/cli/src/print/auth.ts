@@ -15,10 +15,10 @@ import {
   PermissionType,
   type ResponseHeader,
 } from "@quorate/api";
-import { equalBytes } from "@quorate/base";
+import { equalBytes, goQuoteBytes } from "@quorate/base";
 import { type AuthChange, prefixEnd } from "@quorate/client";
 import { bytesToText } from "../byte-text.ts";
-import { goQuote, goQuoteBytes } from "./go-text.ts";
+import { goQuote } from "./go-text.ts";
 import { JsonObject, jsonString } from "./json.ts";
 import { headerJson } from "./messages.ts";
 

@@ -13,10 +13,10 @@ import {
   type ResponseHeader,
   type TxnResponse,
 } from "@quorate/api";
-import { hexId, type LeaseId } from "@quorate/base";
+import { goQuoteBytes, hexId, leaseHex, type LeaseId } from "@quorate/base";
 import { alarmName } from "./alarms.ts";
 import type { AuthOutput } from "./auth.ts";
-import { goQuote, goQuoteBytes, leaseHex } from "./go-text.ts";
+import { goQuote } from "./go-text.ts";
 import type { MembersResponse, WatchAnswer } from "./messages.ts";
 import type { EndpointHash, EndpointStatus, Health, Printer, Sink } from "./printer.ts";
 import { unsupported } from "./unsupported.ts";

@@ -1,42 +1,6 @@
 /** Formats text like Go's formatting verbs. */
-import { concatBytes } from "@quorate/base";
-import { symbolsOf, textToBytes } from "../byte-text.ts";
-
-const named: ReadonlyMap<number, string> = new Map([
-  [7, "\\a"],
-  [8, "\\b"],
-  [9, "\\t"],
-  [10, "\\n"],
-  [11, "\\v"],
-  [12, "\\f"],
-  [13, "\\r"],
-  [34, '\\"'],
-  [92, "\\\\"],
-]);
-
-const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, "0");
-
-function quoteSymbol(symbol: string): string {
-  const point = symbol.codePointAt(0) as number;
-  const short = named.get(point);
-  if (short !== undefined) return short;
-  if (point < 0x20 || point === 0x7f) return `\\x${hex(point, 2)}`;
-  if (point < 0x7f || /[\p{L}\p{M}\p{N}\p{P}\p{S}]/u.test(symbol)) return symbol;
-  return point < 0x10000 ? `\\u${hex(point, 4)}` : `\\U${hex(point, 8)}`;
-}
-
-/** ASCII symbols as `%q` shows them, by their codes. */
-const quotedAscii: readonly string[] = Array.from({ length: 128 }, (_, code) => quoteSymbol(String.fromCharCode(code)));
-
-/** Quotes bytes like `%q`. Invalid UTF-8 becomes `\xNN`. */
-export function goQuoteBytes(bytes: Uint8Array): string {
-  let quoted = "";
-  for (const symbol of symbolsOf(bytes)) {
-    if (typeof symbol === "number") quoted += `\\x${symbol.toString(16)}`;
-    else quoted += quotedAscii[symbol.charCodeAt(0)] ?? quoteSymbol(symbol);
-  }
-  return `"${quoted}"`;
-}
+import { concatBytes, goQuoteBytes } from "@quorate/base";
+import { textToBytes } from "../byte-text.ts";
 
 /** Quotes text like `%q`. */
 export function goQuote(text: string): string {
@@ -91,11 +55,6 @@ export function goUnquotePrefix(text: string): { readonly value: Uint8Array; rea
 function codePoint(hexDigits: string): string | undefined {
   const point = Number.parseInt(hexDigits, 16);
   return point > 0x10ffff || (point >= 0xd800 && point < 0xe000) ? undefined : String.fromCodePoint(point);
-}
-
-/** Formats a lease ID like `%016x`. Lease IDs are signed. */
-export function leaseHex(id: bigint): string {
-  return id < 0n ? `-${(-id).toString(16).padStart(15, "0")}` : id.toString(16).padStart(16, "0");
 }
 
 const units = ["B", "kB", "MB", "GB", "TB", "PB", "EB"];

@@ -90,21 +90,6 @@ export function planText(plan: Plan, isBoxed: boolean): string {
   return `${table(header, [["", "now", ...stateCells(before), ""], ...rows], isBoxed)}\n${[verdict, ...missing].join("\n")}\n`;
 }
 
-/** Returns one sentence about the end of an operation. */
-export function outcomeText({ id, state, reason, plan }: Operation): string {
-  const subject = id === "" ? "The change" : `Operation ${id}`;
-  if (state === "running") return `${subject} is running. \`quoratectl member history\` shows how it ends.`;
-  const end =
-    state === "succeeded"
-      ? "succeeded"
-      : state === "cancelled" && !reason.includes(";")
-        ? "was cancelled"
-        : `${state}: ${reason}`;
-  return escapeControls(
-    `${subject} ${end}. The voters are ${plan?.after?.voters.join(", ")}. The cluster can lose ${canLoseText(plan?.after)}.`,
-  );
-}
-
 export function historyText(operations: readonly Operation[], isBoxed: boolean): string {
   if (operations.length === 0) return "The cluster has recorded no change of members.\n";
   const counts = (step: PlanStep | undefined): string => `${step?.canLose?.members ?? 0}/${step?.canLose?.zones ?? 0}`;

@@ -13,11 +13,10 @@ import {
   type RangeResponse,
   type TxnResponse,
 } from "@quorate/api";
-import { hexId, type LeaseId } from "@quorate/base";
+import { hexId, leaseHex, type LeaseId } from "@quorate/base";
 import { textToBytes } from "../byte-text.ts";
 import { alarmText } from "./alarms.ts";
 import type { AuthOutput } from "./auth.ts";
-import { leaseHex } from "./go-text.ts";
 import type { MembersResponse, WatchAnswer } from "./messages.ts";
 import type { EndpointHash, EndpointStatus, Health, MemberChange, Printer, Sink } from "./printer.ts";
 import { hashTable, memberTable, statusTable, type Table } from "./rows.ts";

@@ -1,6 +1,6 @@
 /** The command `wal dump`: prints a write-ahead log, one record per line. */
 import { decodeInternalRaftRequest, type InternalRaftRequest, ProtoError, type RequestOp } from "@quorate/api";
-import { CorruptError, hexId } from "@quorate/base";
+import { CorruptError, goQuoteBytes, hexId } from "@quorate/base";
 import {
   ConfChangeType,
   type ConfState,
@@ -13,7 +13,6 @@ import {
 } from "@quorate/raft";
 import { decodeSnapshotRecord, readRecords, RecordType, WalCorruptError, WalError, type WalRecord } from "@quorate/wal";
 import { CommandError, Exit } from "../io.ts";
-import { goQuoteBytes } from "../print/go-text.ts";
 import { soleArgument, type UtlCommand, type UtlContext } from "./context.ts";
 
 const shownBytes = 64;

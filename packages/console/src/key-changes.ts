@@ -9,9 +9,8 @@ import {
   newRequestOp,
   shellWord,
 } from "@quorate/api";
-import { hexId, toLeaseId } from "@quorate/base";
+import { goQuoteBytes, hexId, leaseHex, toLeaseId } from "@quorate/base";
 import { counted } from "@quorate/doctor";
-import { goQuoteBytes, leaseHex } from "../print/go-text.ts";
 import type { Actions } from "./actions.ts";
 import { rangeOf } from "./keys.ts";
 import { readLease, readLock } from "./leases.ts";

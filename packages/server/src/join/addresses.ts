@@ -3,7 +3,7 @@ import { createSocket } from "node:dgram";
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
 import type { Endpoint } from "@quorate/client";
-import type { CompleteFlags, GivenFlags, MemberUrl } from "@quorate/server";
+import type { CompleteFlags, GivenFlags, MemberUrl } from "../flags/index.ts";
 
 /** Returns the address from which this machine reaches an endpoint. Nothing is sent. Undefined if there is no route. */
 export async function localAddressTo({ host, port, unix }: Endpoint): Promise<string | undefined> {

@@ -2,9 +2,8 @@
 import { cleanSetting, settingItems } from "@quorate/base";
 import { type Endpoint, EndpointError, parseEndpoint, type User } from "@quorate/client";
 import { runServer } from "@quorate/server";
-import { warnOfStrayCharacters } from "../pflag.ts";
-import { completeFlags, localAddressTo } from "./addresses.ts";
-import { ClusterJoiner, type JoinWish } from "./joiner.ts";
+import { ClusterJoiner, completeFlags, type JoinWish, localAddressTo } from "@quorate/server/join";
+import { warnOfStrayCharacters } from "./pflag.ts";
 
 const usage = `Usage: quorate join CLIENT_URL[,CLIENT_URL...] --name NAME [--replace OLD] [--learner] [--user NAME:PASSWORD] [flags]
 

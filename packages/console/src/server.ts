@@ -6,8 +6,8 @@ import type { AddressInfo } from "node:net";
 import { KvError } from "@quorate/api";
 import { errorText } from "@quorate/base";
 import { ClientError, isOutcomeUnknown } from "@quorate/client";
-import { script, style } from "../../dist/console-page.js";
-import type { Backend } from "./api.ts";
+import { script, style } from "../dist/console-page.js";
+import { type Backend, openBackend, type Target } from "./api.ts";
 import { Refusal } from "./rows.ts";
 
 /** The largest value in base64, and some more. */
@@ -71,8 +71,8 @@ export class ConsoleServer {
     });
   });
 
-  constructor(backend: Backend, allowsChanges: boolean) {
-    this.#backend = backend;
+  constructor(target: Target, allowsChanges: boolean) {
+    this.#backend = openBackend(target, allowsChanges);
     this.#allowsChanges = allowsChanges;
   }
 

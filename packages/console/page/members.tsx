@@ -3,7 +3,7 @@ import { shellWord } from "@quorate/api";
 import { sizeText } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
-import type { ClusterState, OperationRow } from "../src/console/messages.ts";
+import type { ClusterState, OperationRow } from "../src/messages.ts";
 import { Propose } from "./confirm.tsx";
 import { Figure } from "./figure.tsx";
 import { Card, Command, Loaded, Steps, Table } from "./parts.tsx";

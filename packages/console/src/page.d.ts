@@ -1,4 +1,4 @@
-/** The bundle of `packages/cli/page`, which the build puts in place of this import. */
+/** The bundle of `packages/console/page`, which the build puts in place of this import. */
 declare module "*/console-page.js" {
   export const script: string;
   export const style: string;

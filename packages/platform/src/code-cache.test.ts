@@ -8,8 +8,9 @@ import { expect, onTestFinished, test } from "vitest";
 function install() {
   const dir = mkdtempSync(join(tmpdir(), "quorate-cache-"));
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  const entryPoints = [join(import.meta.dirname, "bin/cached-ctl.ts")];
-  buildSync({ entryPoints, bundle: true, format: "esm", outfile: join(dir, "main.mjs") });
+  const contents = 'import { runCached } from "./code-cache.ts"; runCached(`${import.meta.dirname}/quoratectl.cjs`);';
+  const stdin = { contents, resolveDir: import.meta.dirname };
+  buildSync({ stdin, bundle: true, format: "esm", outfile: join(dir, "main.mjs") });
   const write = (word) => writeFileSync(join(dir, "quoratectl.cjs"), `require("node:fs").writeSync(1, "${word}");`);
   const run = () => execFileSync(process.execPath, [join(dir, "main.mjs")], { encoding: "utf8", timeout: 20_000 });
   const cache = () => join(dir, ".cache", readdirSync(join(dir, ".cache")).join());

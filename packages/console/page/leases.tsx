@@ -1,7 +1,7 @@
 /** Who holds which lock, and the leases with their keys. */
 import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
-import { type LeasePage, leasesPerPage } from "../src/console/messages.ts";
+import { type LeasePage, leasesPerPage } from "../src/messages.ts";
 import { shown } from "./bytes.ts";
 import { Propose } from "./confirm.tsx";
 import { Card, Loaded, Table } from "./parts.tsx";

@@ -10,6 +10,7 @@ import {
   type MemberEdit,
   type MemberHealth,
   type Operation,
+  outcomeText,
   survivesLess,
 } from "@quorate/api";
 import { errorText, hexId, type MemberId, RepeatFilter } from "@quorate/base";
@@ -24,8 +25,8 @@ import {
 } from "@quorate/client";
 import { BootError, type Joiner, type RemoteMember, unreachable } from "@quorate/member";
 import { pemText, readBytes } from "@quorate/platform";
-import type { JoinParts, ServerConfig } from "@quorate/server";
-import { outcomeText } from "../print/operations.ts";
+import type { ServerConfig } from "../flags/index.ts";
+import type { JoinParts } from "../joining.ts";
 
 export interface JoinWish {
   readonly endpoints: readonly string[];

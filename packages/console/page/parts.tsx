@@ -2,7 +2,7 @@
 import { counted } from "@quorate/doctor/finding";
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
-import type { CanLose, StepRow } from "../src/console/messages.ts";
+import type { CanLose, StepRow } from "../src/messages.ts";
 import { OfflineError, type Polled } from "./server.ts";
 
 export const canLoseText = ({ members, zones }: CanLose, hasZones = true): string =>

@@ -1,6 +1,6 @@
 /** Asks the server of the console. */
 import { useEffect, useState } from "preact/hooks";
-import type { Api } from "../src/console/messages.ts";
+import type { Api } from "../src/messages.ts";
 
 type RequestOf<Name extends keyof Api> = Parameters<Api[Name]>[0];
 type AnswerOf<Name extends keyof Api> = Awaited<ReturnType<Api[Name]>>;

@@ -7,8 +7,7 @@ import { EndpointError, InputError, parseEndpoint, type TlsOptions } from "@quor
 import type { StopReason as MemberStop } from "@quorate/member";
 import { ZapLogger } from "@quorate/platform";
 import { type Joining, QuorateServer, type ServerConfig, startPasswordThread } from "@quorate/server";
-import { completeFlags, listenAsAdvertised, localAddressTo } from "../../join/addresses.ts";
-import { ClusterJoiner, tlsOf } from "../../join/joiner.ts";
+import { ClusterJoiner, completeFlags, listenAsAdvertised, localAddressTo, tlsOf } from "@quorate/server/join";
 import { configure } from "../configure.ts";
 import type { MemberPlan, StopReason } from "./settings.ts";
 

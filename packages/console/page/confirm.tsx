@@ -1,7 +1,7 @@
 /** Every change passes this dialog: it shows the effects and the equal command first. */
 import { createContext, type Context, type JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { Change } from "../src/console/messages.ts";
+import type { Change } from "../src/messages.ts";
 import { Command, Loaded, Steps } from "./parts.tsx";
 import { ask, usePolled } from "./server.ts";
 

@@ -1,13 +1,13 @@
 /** `quorate console` serves a page that shows a cluster of Quorate or etcd. */
 import { errorText } from "@quorate/base";
-import { systemConnect } from "../connect.ts";
-import type { Context } from "../ctl/context.ts";
-import { globalOptions, prepare } from "../ctl/main.ts";
-import { CommandError, Exit, type Io } from "../io.ts";
-import { guestIo, nodeIo } from "../node-io.ts";
-import { type Option, Options, parseOptions, UsageError } from "../pflag.ts";
-import { openBackend } from "./api.ts";
-import { ConsoleServer } from "./server.ts";
+import { ConsoleServer, type Target } from "@quorate/console";
+import { systemConnect } from "./connect.ts";
+import type { Context } from "./ctl/context.ts";
+import { commandStartOf, diagnosisOf } from "./ctl/diagnosis.ts";
+import { globalOptions, prepare } from "./ctl/main.ts";
+import { CommandError, Exit, type Io } from "./io.ts";
+import { guestIo, nodeIo } from "./node-io.ts";
+import { type Option, Options, parseOptions, UsageError } from "./pflag.ts";
 
 const options: readonly Option[] = [
   ...globalOptions,
@@ -38,11 +38,16 @@ export interface RunningConsole {
 async function serve(c: Context): Promise<RunningConsole> {
   const [allowsChanges, port] = [c.options.bool("allow-changes"), c.options.number("port")];
   try {
-    const server = new ConsoleServer(await openBackend(c, allowsChanges), allowsChanges);
+    const target: Target = {
+      options: await c.callerOptions(),
+      diagnosis: await diagnosisOf(c),
+      commandStart: commandStartOf(c),
+    };
+    const server = c.own(new ConsoleServer(target, allowsChanges));
     const url = await server.listen(port).catch((error: unknown) => {
       throw new CommandError(Exit.error, `--port ${port}: ${errorText(error)}`);
     });
-    return { url, close: () => server.close().then(() => c.close()) };
+    return { url, close: () => c.close() };
   } catch (error) {
     await c.close();
     throw error;

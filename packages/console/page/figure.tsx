@@ -2,7 +2,7 @@
 import { halvesOf, quorumOf } from "@quorate/api";
 import { groupsOf } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
-import type { MemberRow } from "../src/console/messages.ts";
+import type { MemberRow } from "../src/messages.ts";
 
 const memberRadius = 104;
 const zoneRadius = 168;

@@ -3,7 +3,7 @@ import { sizeText } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
 import { useContext, useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
-import type { Health, Point } from "../src/console/messages.ts";
+import type { Health, Point } from "../src/messages.ts";
 import { Propose } from "./confirm.tsx";
 import { Card, Loaded, Table } from "./parts.tsx";
 import { type Polled, withToken } from "./server.ts";

@@ -1,10 +1,8 @@
-/** Answers the page, with the clients of one invocation. */
+/** Answers the page, with clients of one cluster. */
 import { type ClusterStatusResponse, shellWord } from "@quorate/api";
 import { hexId } from "@quorate/base";
-import { checkedSnapshot, Client } from "@quorate/client";
-import type { Look } from "@quorate/doctor";
-import type { Context } from "../ctl/context.ts";
-import { commandStartOf, diagnosisOf } from "../ctl/diagnosis.ts";
+import { type CallerOptions, checkedSnapshot, Client } from "@quorate/client";
+import type { CommandStart, Diagnosis, Look } from "@quorate/doctor";
 import type { Action, Actions, Tools } from "./actions.ts";
 import { clusterActions } from "./cluster-changes.ts";
 import { keyActions } from "./key-changes.ts";
@@ -14,6 +12,16 @@ import type { Api, Change } from "./messages.ts";
 import { Monitor } from "./monitor.ts";
 import { Operations } from "./operations.ts";
 import { bytesOf, counterOf, memberRow, operationRow, Refusal } from "./rows.ts";
+
+/** The cluster that a console shows. */
+export interface Target {
+  /** The endpoints, and how to connect to them. */
+  readonly options: CallerOptions;
+  /** Of the same endpoints. Its prober stays open when the console closes. */
+  readonly diagnosis: Diagnosis;
+  /** For the commands that the page shows. */
+  readonly commandStart: CommandStart;
+}
 
 export interface Backend {
   readonly api: Api;
@@ -25,17 +33,16 @@ export interface Backend {
 const actions: Actions = { ...keyActions, ...clusterActions };
 const statusTimeoutMs = 3000;
 
-export async function openBackend(c: Context, allowsChanges: boolean): Promise<Backend> {
-  const options = await c.callerOptions();
-  const monitor = new Monitor(await diagnosisOf(c));
-  const client = c.own(new Client({ ...options, followMembers: true, oneCluster: true }));
-  const [feeds, operations, start] = [new Feeds(client), new Operations(client), commandStartOf(c)];
-  const ctlAt: Tools["ctlAt"] = (endpoint, ...words) => [start([endpoint]), ...words.map(shellWord)].join(" ");
+export function openBackend({ options, diagnosis, commandStart }: Target, allowsChanges: boolean): Backend {
+  const monitor = new Monitor(diagnosis);
+  const client = new Client({ ...options, followMembers: true, oneCluster: true });
+  const [feeds, operations] = [new Feeds(client), new Operations(client)];
+  const ctlAt: Tools["ctlAt"] = (endpoint, ...words) => [commandStart([endpoint]), ...words.map(shellWord)].join(" ");
   const tools: Tools = {
     client,
     operations,
     ctlAt,
-    ctl: (...words) => ctlAt(c.endpoints.join(), ...words),
+    ctl: (...words) => ctlAt(options.endpoints.join(), ...words),
     at: async (endpoint, use) => {
       const one = new Client({ ...options, endpoints: [endpoint] });
       try {
@@ -98,5 +105,9 @@ export async function openBackend(c: Context, allowsChanges: boolean): Promise<B
       return null;
     },
   };
-  return { api, backup: (signal) => checkedSnapshot(client.snapshot({ signal })), close: () => operations.close() };
+  return {
+    api,
+    backup: (signal) => checkedSnapshot(client.snapshot({ signal })),
+    close: () => operations.close().finally(() => client.close()),
+  };
 }

@@ -1,7 +1,7 @@
 /** One key: its value as text, JSON or hex, and its older revisions. */
 import type { JSX } from "preact";
 import { useContext, useMemo, useState } from "preact/hooks";
-import type { KeyVersion } from "../src/console/messages.ts";
+import type { KeyVersion } from "../src/messages.ts";
 import { encodeText, fromBase64, hexOf, parseHex, shown, textOf, toBase64 } from "./bytes.ts";
 import { Propose } from "./confirm.tsx";
 import { Card, Loaded } from "./parts.tsx";

@@ -3,7 +3,7 @@ import { halvesOf, hasQuorum, quorumOf, toleranceOf } from "@quorate/api";
 import type { Finding } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
-import type { ClusterState, Health, MemberRow } from "../src/console/messages.ts";
+import type { ClusterState, Health, MemberRow } from "../src/messages.ts";
 import { Propose } from "./confirm.tsx";
 import { Figure, isWorking, signOf } from "./figure.tsx";
 import { canLoseText, Card, Command, Loaded, Table } from "./parts.tsx";

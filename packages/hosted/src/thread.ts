@@ -1,7 +1,7 @@
 /** The program's side of a thread that runs members. */
 import { Worker } from "node:worker_threads";
 import { InputError } from "@quorate/client";
-import thread from "../../dist/thread-source.cjs";
+import thread from "../dist/thread-source.cjs";
 import type { ThreadData, ThreadMessage, ThreadRequest } from "./messages.ts";
 
 type MethodOf<Host> = {

@@ -1,0 +1,2 @@
+export type { Target } from "./api.ts";
+export { ConsoleServer } from "./server.ts";
