@@ -18,8 +18,6 @@ export interface PeerBinaryAnswer {
 
 /** The path at which a member tells how it sees the cluster. etcd does not have it. */
 export const statusPath = "/quorate/status";
-/** The path at which members of Quorate exchange their identities. */
-export const identityPath = "/quorate/identity";
 
 /** What the transport needs from its member. */
 export interface PeerHost {

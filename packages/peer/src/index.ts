@@ -6,7 +6,6 @@ export { callIdentity } from "./queries/identity-call.ts";
 export { defaultLimits, type PeerLimits } from "./limits.ts";
 export { LeaseQueries } from "./queries/lease-queries.ts";
 export type { Listening } from "./serving/listener.ts";
-export type { LocalNetwork, Neighbour } from "./neighbours.ts";
 export type { PeerMember } from "./queries/members-json.ts";
 export type { ProbeResult } from "./dialing/prober.ts";
 export {

@@ -1,9 +1,8 @@
 import type { ServerResponse } from "node:http";
 import { hexId } from "@quorate/base";
-import { decodeMessage, encodeMessage, type Message, MessageType } from "@quorate/raft";
+import { type Message, MessageType } from "@quorate/raft";
 import type { PeerContext, StreamKind } from "./context.ts";
 import { Inbox } from "./inbox.ts";
-import type { NeighbourLink } from "./neighbours.ts";
 import { Pipeline } from "./dialing/pipeline.ts";
 import { type SnapshotDatabase, SnapshotSender } from "./snapshots/snapshot-sender.ts";
 import { StreamReader } from "./streams/stream-reader.ts";
@@ -13,23 +12,19 @@ import { StreamWriter } from "./streams/stream-writer.ts";
 const logEveryMs = 1_000;
 
 /** All connections between this member and one other member: two streams in each direction, posts and snapshots. */
-export class Peer implements NeighbourLink {
+export class Peer {
   readonly context: PeerContext;
   readonly #writers: Record<StreamKind, StreamWriter>;
   readonly #readers: readonly StreamReader[];
-  readonly #inbox: Inbox;
   readonly #pipeline: Pipeline;
   readonly #snapshots: SnapshotSender;
   #loggedMs = Number.NEGATIVE_INFINITY;
-  #isStopped = false;
 
   constructor(context: PeerContext) {
+    const inbox = new Inbox(context);
     this.context = context;
-    this.#inbox = new Inbox(context);
     this.#writers = { message: new StreamWriter(context, "message"), msgapp: new StreamWriter(context, "msgapp") };
-    this.#readers = (["message", "msgapp"] as const).map(
-      (kind) => new StreamReader(context, kind, this.#inbox, () => this.#meetNeighbour()),
-    );
+    this.#readers = [new StreamReader(context, "message", inbox), new StreamReader(context, "msgapp", inbox)];
     this.#pipeline = new Pipeline(context);
     this.#snapshots = new SnapshotSender(context);
   }
@@ -44,7 +39,7 @@ export class Peer implements NeighbourLink {
     let taken: boolean;
     if (message.type === MessageType.app && msgapp.attached()) taken = msgapp.enqueue(message);
     else if (general.attached()) taken = general.enqueue(message);
-    else taken = this.#sendToNeighbour(message) || this.#pipeline.enqueue(message);
+    else taken = this.#pipeline.enqueue(message);
     if (!taken) this.#dropped(message);
   }
 
@@ -62,49 +57,12 @@ export class Peer implements NeighbourLink {
     this.#writers.msgapp.heartbeat();
   }
 
-  activate(): void {
-    this.context.activity.activate();
-  }
-
-  receive(message: Message, badge: string | undefined): number {
-    const bytes = encodeMessage(message);
-    this.context.traffic.receivedBytes += bytes.length;
-    this.context.clock.nextTurn(() => {
-      if (!this.#isStopped) this.#inbox.deliver(decodeMessage(bytes), badge);
-    });
-    return bytes.length;
-  }
-
   stop(): void {
-    this.#isStopped = true;
     for (const reader of this.#readers) reader.stop();
     this.#writers.message.stop();
     this.#writers.msgapp.stop();
     this.#pipeline.stop();
     this.#snapshots.stop();
-  }
-
-  /** Returns the other end of this link, if the peer is a neighbour that would accept the streams of this member. */
-  #neighbourLink(): NeighbourLink | undefined {
-    const { dialer, urls, host, peerId } = this.context;
-    const neighbour = dialer.neighbourAt(urls.pick() ?? "");
-    const isPeer = neighbour?.host.memberId === peerId && neighbour.host.clusterId === host.clusterId;
-    return isPeer ? neighbour.linkOf(host.memberId) : undefined;
-  }
-
-  /** Returns false if the link needs streams. */
-  #meetNeighbour(): boolean {
-    const link = this.#neighbourLink();
-    if (link === undefined) return false;
-    link.activate();
-    this.activate();
-    return true;
-  }
-
-  #sendToNeighbour(message: Message): boolean {
-    const link = this.#neighbourLink();
-    if (link !== undefined) this.context.traffic.sentBytes += link.receive(message, this.context.host.badge);
-    return link !== undefined;
   }
 
   #dropped(message: Message): void {

@@ -20,7 +20,6 @@ import { PeerHandler } from "./serving/handler.ts";
 import type { PeerHost } from "./host.ts";
 import { defaultLimits, type PeerLimits } from "./limits.ts";
 import { type Listening, listen } from "./serving/listener.ts";
-import type { Neighbour } from "./neighbours.ts";
 import { Peer } from "./peer.ts";
 import { Pipeline } from "./dialing/pipeline.ts";
 import { type ProbeResult, Prober } from "./dialing/prober.ts";
@@ -66,8 +65,6 @@ interface RemoteRecord {
  * this member does not know as members yet. They get posts only.
  */
 export class PeerTransport {
-  /** This member, for others in the same thread. */
-  readonly asNeighbour: Neighbour;
   readonly #host: PeerHost;
   readonly #options: PeerTransportOptions;
   readonly #scheduler: Scheduler;
@@ -85,13 +82,12 @@ export class PeerTransport {
   #closed = false;
 
   constructor(host: PeerHost, options: PeerTransportOptions) {
-    this.asNeighbour = { host, linkOf: (id) => this.#peers.get(id)?.peer };
     this.#host = host;
     this.#options = options;
     this.#scheduler = options.scheduler ?? newScheduler(options.clock);
     this.#limits = { ...defaultLimits, ...options.limits };
-    const { dialTimeoutMs, tls, localAddress, network } = options;
-    const dial = { dialTimeoutMs, tls, localAddress, network };
+    const { dialTimeoutMs, tls, localAddress, portFor } = options;
+    const dial = { dialTimeoutMs, tls, localAddress, portFor };
     this.#dialer = new Dialer(dial);
     // Anybody can name thousands of URLs, and a kept connection to each would use up the file descriptors.
     const lookups = new HostLookups(remoteLookupsMax);

@@ -8,7 +8,7 @@ import {
   Storage,
   whyUnreachable,
 } from "@quorate/member";
-import { type DialSettings, listenAsApplicant, type Neighbour, peerMemory, PeerTransport } from "@quorate/peer";
+import { type DialSettings, listenAsApplicant, peerMemory, PeerTransport } from "@quorate/peer";
 import {
   NodeClock,
   NodeDisk,
@@ -237,10 +237,10 @@ export class QuorateServer {
     onStop: (reason: StopReason) => void,
     around: Surroundings = {},
   ): Promise<QuorateServer> {
-    const { joining, network, clock = new NodeClock() } = around;
+    const { joining, portFor, clock = new NodeClock() } = around;
     await checkAddresses(config);
     const tls = around.tls ?? (await openTlsPolicies(config, logger));
-    const dial: DialSettings = { tls: tls.peer, localAddress: localAddress(config), network };
+    const dial: DialSettings = { tls: tls.peer, localAddress: localAddress(config), portFor };
     logLocalAddress(config, logger);
     const slowMs = config.warningApplyDurationMs;
     const { authToken } = config;
@@ -362,11 +362,6 @@ export class QuorateServer {
 
   isConnected(id: MemberId): boolean {
     return this.#status.isConnected(id);
-  }
-
-  /** This member, for others in the same thread. */
-  get asNeighbour(): Neighbour {
-    return this.#transport.asNeighbour;
   }
 
   #whyNotReady(): string | undefined {

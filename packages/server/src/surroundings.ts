@@ -6,7 +6,7 @@ import type { PasswordThread } from "./auth/passwords.ts";
 import type { Joining } from "./joining.ts";
 import type { TlsPolicies } from "./tls/policies.ts";
 
-export interface Surroundings extends Pick<DialSettings, "network"> {
+export interface Surroundings extends Pick<DialSettings, "portFor"> {
   readonly joining?: Joining | undefined;
   readonly clock?: NodeClock;
   readonly disk?: Disk;

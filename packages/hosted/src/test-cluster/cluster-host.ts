@@ -22,7 +22,7 @@ export interface StartedCluster {
   readonly clusterId: bigint;
 }
 
-const pollMs = 1;
+const pollMs = 2;
 const waitMsMax = 30_000;
 /** The members notice within this time that one from outside has stopped. */
 const guestEndMs = 2000;

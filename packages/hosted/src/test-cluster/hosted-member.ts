@@ -54,14 +54,10 @@ export class HostedMember {
     for (const to of this.#cluster.members) {
       const state = (): RelayState => ({
         port: this.#isUp ? to.#server?.ports.peer : undefined,
-        isHeld: this.#isHeldFrom(to),
+        isHeld: this.isPaused || to.isPaused || this.side !== to.side,
       });
       if (to !== this) this.#links.set(to, await Relay.open(state));
     }
-  }
-
-  #isHeldFrom(other: HostedMember): boolean {
-    return this.isPaused || other.isPaused || this.side !== other.side;
   }
 
   get isUp(): boolean {
@@ -137,14 +133,7 @@ export class HostedMember {
       clock: this.#clock,
       disk: this.#disk,
       tls: { client: tls, metrics: tls, peer: undefined },
-      network: {
-        portFor: (port) => [...this.#links].find(([to]) => to.#front?.peers.port === port)?.[1].port ?? port,
-        neighbourAt: (url) => {
-          const to = this.#cluster.members.find((member) => member.peerUrl === url);
-          if (to === undefined || this.#isHeldFrom(to)) return undefined;
-          return this.#isUp && to.#server !== undefined ? to.#server.asNeighbour : "down";
-        },
-      },
+      portFor: (port) => [...this.#links].find(([to]) => to.#front?.peers.port === port)?.[1].port ?? port,
       // With the lowest cost, a hash takes a millisecond.
       startPasswordThread: async () => ({ run: async (job) => runJob(job), close: () => undefined }),
       onWrite: (call) => this.#cluster.onWrite(this, call),

@@ -7,10 +7,8 @@ import {
 } from "node:http";
 import { Agent as SecureAgent, request as secureRequest } from "node:https";
 import { connect, isIP, type Socket, type TcpNetConnectOpts } from "node:net";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { type ConnectionOptions, connect as secureConnect } from "node:tls";
 import { clientTlsOptions, HostLookups, type TlsPolicy } from "@quorate/platform";
-import { type LocalNetwork, type Neighbour, type NeighbourAnswer, neighbourQueries } from "../neighbours.ts";
 import type { ResponseSplitter } from "../streams/response-splitter.ts";
 import { parseTarget, type UrlTarget } from "./urls.ts";
 
@@ -37,8 +35,8 @@ export interface DialSettings {
   readonly tls?: TlsPolicy | undefined;
   /** The local address for connections. By default, the system chooses it. */
   readonly localAddress?: string | undefined;
-  /** Only for a member that shares its thread with others. */
-  readonly network?: LocalNetwork | undefined;
+  /** Returns the port to dial for that of a URL. The test cluster uses it to tell the links between members apart. */
+  readonly portFor?: ((port: number) => number) | undefined;
 }
 
 interface DialerOptions {
@@ -77,7 +75,7 @@ const memberLookups = new HostLookups(4096);
 export class Dialer {
   readonly #tls: TlsPolicy | undefined;
   readonly #localAddress: string | undefined;
-  readonly #network: LocalNetwork | undefined;
+  readonly #portFor: DialSettings["portFor"];
   readonly #dialTimeoutMs: number;
   readonly #lookups: HostLookups;
   readonly #plain: PlainAgent;
@@ -86,7 +84,7 @@ export class Dialer {
   constructor(options: DialSettings & DialerOptions) {
     this.#tls = options.tls;
     this.#localAddress = options.localAddress;
-    this.#network = options.network;
+    this.#portFor = options.portFor;
     this.#dialTimeoutMs = options.dialTimeoutMs;
     this.#lookups = options.lookups ?? memberLookups;
     const agent = {
@@ -175,7 +173,7 @@ export class Dialer {
   }
 
   #route(port: number): Pick<TcpNetConnectOpts, "port" | "localAddress" | "lookup"> {
-    const route = { port: this.#network?.portFor(port) ?? port, lookup: this.#lookups.forSocket };
+    const route = { port: this.#portFor?.(port) ?? port, lookup: this.#lookups.forSocket };
     return this.#localAddress === undefined ? route : { ...route, localAddress: this.#localAddress };
   }
 
@@ -183,20 +181,8 @@ export class Dialer {
     return this.#tls === undefined ? {} : clientTlsOptions(this.#tls);
   }
 
-  /** Returns the member at `url` if it can be called without a socket now. */
-  neighbourAt(url: string): Neighbour | undefined {
-    const neighbour = this.#network?.neighbourAt(url);
-    return neighbour === "down" ? undefined : neighbour;
-  }
-
   /** Makes a request and reads the response. */
   async exchange(url: string, method: string, path: string, options: ExchangeOptions): Promise<HttpAnswer> {
-    const neighbour = this.#network?.neighbourAt(url);
-    if (neighbour === "down") throw new Error(`${method} ${url}${path}: the member does not run`);
-    const query = neighbourQueries.get(path);
-    if (neighbour !== undefined && query !== undefined) {
-      return await answerWithin(options.timeoutMs, query(neighbour.host, Buffer.from(options.body ?? []), path));
-    }
     try {
       return await this.#exchangeOnce(url, method, path, options);
     } catch (cause) {
@@ -237,19 +223,6 @@ export class Dialer {
 
 class StaleConnectionError extends Error {
   override readonly name = "StaleConnectionError";
-}
-
-/** Gives the answer of a neighbour the form and the time limit of a response. */
-async function answerWithin(timeoutMs: number, answer: Promise<NeighbourAnswer>): Promise<HttpAnswer> {
-  let timer: NodeJS.Timeout | undefined;
-  const tooLate = new Promise<never>((_resolve, reject) => {
-    timer = setTimeout(() => reject(new Error("timeout")), timeoutMs);
-  });
-  const { status, body, headers = {} } = await Promise.race([answer, tooLate]).finally(() => clearTimeout(timer));
-  // As with a socket, other work has its turn before the caller can ask again.
-  await nextTurn();
-  const bytes = Buffer.from(body);
-  return { status, headers, bytes, body: bytes.toString() };
 }
 
 /** Reads a short response. Rejects if it is too long or incomplete. */

@@ -2,8 +2,8 @@
 import type { ClientRequest } from "node:http";
 import { errorText } from "@quorate/base";
 import { Dialer, type DialSettings } from "../dialing/dialer.ts";
-import { identityPath } from "../host.ts";
 
+export const identityPath = "/quorate/identity";
 /** The limit for requests and responses. It has room for the longest permitted URLs and names of 30 members. */
 export const identityBytesMax: number = 1024 * 1024;
 
@@ -46,9 +46,9 @@ async function callAt(dialer: Dialer, url: string, body: string, timeoutMs: numb
 export async function callIdentity(
   urls: readonly string[],
   body: string,
-  { timeoutMs, tls, localAddress, network }: DialSettings & { readonly timeoutMs: number },
+  { timeoutMs, tls, localAddress, portFor }: DialSettings & { readonly timeoutMs: number },
 ): Promise<IdentityResult> {
-  const dialer = new Dialer({ dialTimeoutMs: timeoutMs, tls, localAddress, network, closesConnections: true });
+  const dialer = new Dialer({ dialTimeoutMs: timeoutMs, tls, localAddress, portFor, closesConnections: true });
   const calls = urls.map((url) => callAt(dialer, url, body, timeoutMs));
   const failure = Promise.all(calls).then(
     (results): IdentityResult =>

@@ -212,8 +212,8 @@ async function firstOf<T>(
   request: QueryRequest,
   read: (answer: HttpAnswer) => T | Promise<T>,
 ): Promise<T | undefined> {
-  const { timeoutMs, tls, localAddress, network, logger } = options;
-  const dialer = new Dialer({ dialTimeoutMs: timeoutMs, tls, localAddress, network });
+  const { timeoutMs, tls, localAddress, portFor, logger } = options;
+  const dialer = new Dialer({ dialTimeoutMs: timeoutMs, tls, localAddress, portFor });
   try {
     for (const url of urls) {
       try {

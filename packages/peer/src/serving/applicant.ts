@@ -1,5 +1,5 @@
 /** The peer port of a machine that is not a member yet. It only proves that members can reach it. */
-import { identityPath } from "../host.ts";
+import { identityPath } from "../queries/identity-call.ts";
 import { defaultLimits } from "../limits.ts";
 import { listen, type Listening, type ListenOptions } from "./listener.ts";
 

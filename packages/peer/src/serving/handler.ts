@@ -38,8 +38,8 @@ import {
   serverVersion,
   toFieldMismatch,
 } from "../headers.ts";
-import { identityPath, type PeerAnswer, type PeerHost, statusPath } from "../host.ts";
-import { identityBytesMax } from "../queries/identity-call.ts";
+import { type PeerAnswer, type PeerHost, statusPath } from "../host.ts";
+import { identityBytesMax, identityPath } from "../queries/identity-call.ts";
 import { refusalToStep } from "../inbox.ts";
 import type { PeerLimits } from "../limits.ts";
 import type { Peer } from "../peer.ts";

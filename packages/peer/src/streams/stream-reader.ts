@@ -43,7 +43,6 @@ export class StreamReader {
   readonly #peer: PeerContext;
   readonly #kind: StreamKind;
   readonly #inbox: Inbox;
-  readonly #meetNeighbour: () => boolean;
   #request: ClientRequest | undefined;
   #timer: Timer | undefined;
   #dialedMs = Number.NEGATIVE_INFINITY;
@@ -51,12 +50,10 @@ export class StreamReader {
   #refused = 0;
   #stopped = false;
 
-  /** @param meetNeighbour called before each dial. While it returns true, no stream is needed. */
-  constructor(peer: PeerContext, kind: StreamKind, inbox: Inbox, meetNeighbour: () => boolean) {
+  constructor(peer: PeerContext, kind: StreamKind, inbox: Inbox) {
     this.#peer = peer;
     this.#kind = kind;
     this.#inbox = inbox;
-    this.#meetNeighbour = meetNeighbour;
   }
 
   start(): void {
@@ -80,7 +77,7 @@ export class StreamReader {
     const { clock, urls, host, peerId, dialer, activity, limits } = this.#peer;
     this.#dialedMs = clock.nowMs();
     const url = urls.pick();
-    if (url === undefined || this.#meetNeighbour()) {
+    if (url === undefined) {
       this.#dialLater();
       return;
     }

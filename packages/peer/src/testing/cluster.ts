@@ -1,7 +1,6 @@
 import { type MemberId, noMember, toClusterId } from "@quorate/base";
 import type { TlsPolicy } from "@quorate/platform";
 import type { PeerLimits } from "../limits.ts";
-import type { LocalNetwork } from "../neighbours.ts";
 import { PeerTransport } from "../transport.ts";
 import { FakeHost, MemoryLogger, processClock } from "./fake-host.ts";
 
@@ -16,7 +15,6 @@ export interface TestMember {
 export interface TestMemberOptions {
   readonly limits?: Partial<PeerLimits>;
   readonly tls?: TlsPolicy;
-  readonly network?: LocalNetwork;
   readonly listenUrl?: string;
   readonly clusterId?: bigint;
   readonly serverVersion?: string;
@@ -33,7 +31,6 @@ export async function startMember(id: bigint, options: TestMemberOptions = {}): 
     clock: { ...processClock, wallMs: () => processClock.wallMs() + (options.dateAheadMs ?? 0) },
     logger,
     dialTimeoutMs: 2_000,
-    network: options.network,
     ...(options.tls === undefined ? {} : { tls: options.tls }),
     ...(options.limits === undefined ? {} : { limits: options.limits }),
   });
