@@ -4,7 +4,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { bundleCommands, bundleForCache, bundleLibraries, bundleThread, shortNames } from "./lib/bundle.mjs";
+import { bundleCommands, bundleForCache, bundleLibraries, bundleThread } from "./lib/bundle.mjs";
 import { root, since } from "./lib/run.mjs";
 
 export const commands = ["quorate", "quoratectl", "quorateutl"];
@@ -43,8 +43,8 @@ export async function buildAll({ quiet, forPacking = false }) {
       bundleLibraries(libraries, hostedDist, "esm"),
       bundleLibraries(libraries, hostedDist, "cjs"),
       // For Jest, which cannot load an ES module.
-      bundleLibraries(client, join(root, "packages/client/dist"), "cjs", [shortNames]),
-      bundleCommands(client, join(root, "packages/client/dist"), [shortNames], keepOldMs),
+      bundleLibraries(client, join(root, "packages/client/dist"), "cjs"),
+      bundleCommands(client, join(root, "packages/client/dist"), [], keepOldMs),
     ]);
     for (const { name, ...own } of built) {
       const { bytes, changed } = name === "quoratectl" ? ctl : own;

@@ -142,28 +142,6 @@ const nextToBundle = (filter, path) => ({
   setup: (build) => build.onResolve({ filter }, () => ({ path, external: true })),
 });
 
-/** Frequent properties of the protobuf codec and of HTTP/2. No type that the client exports may have one of them. */
-export const innerNames = `
-  bigField boolField bytesField countExtraField expectEnd isTolerant lengthEnd numberField skipUnknown uvarint
-  enhanceYourCalm flowControlError frameSizeError protocolError
-  abortStream closedStreams connectionWindow connectionWindowBytes countRapidReset declaredBytes dropPending endHeaders
-  frameBytesMax hasNewData headerBytesMax localClosed onDataPiece onExpensiveData pendingAt pendingBytes pendingOffset
-  productiveFrames receiveLarge receiveWindow remoteClosed resetStream sendWindowChange settingsSeen streamWindowBytes
-  takeDrain takeHeaders takeMessage takeReset takeUnprocessed unsentBytes wantFlush wantsDrain windowUpdate
-  compressionError continueResponse flushTurn incompleteLength onHeaderList receivedBytes setInitialWindow
-  setPeerTableBytes takeFrameEnd waitingBytes waitsForReady windowOf
-  leastMs startsMax deadlineAtMs wheelNext wheelPrevious wheelSlot`
-  .trim()
-  .split(/\s+/);
-
-/** Shortens these names in the client, because the minifier of a program cannot know that they are private. */
-export const shortNames = {
-  name: "short-names",
-  setup({ initialOptions }) {
-    initialOptions.mangleProps = new RegExp(`^(${innerNames.join("|")})$`);
-  },
-};
-
 const threadSource = nextToBundle(/\/thread-source\.cjs$/, "./thread-source.cjs");
 
 /**
@@ -172,12 +150,11 @@ const threadSource = nextToBundle(/\/thread-source\.cjs$/, "./thread-source.cjs"
  * @param {Readonly<Record<string, string>>} entries source by name
  * @param {string} outdir
  * @param {"esm" | "cjs"} format
- * @param {readonly import("esbuild").Plugin[]} [plugins]
  */
-export async function bundleLibraries(entries, outdir, format, plugins = []) {
+export async function bundleLibraries(entries, outdir, format) {
   const outExtension = { ".js": format === "esm" ? ".mjs" : ".cjs" };
   const options = { ...common, entryPoints: entries, outdir, format, outExtension, sourcemap: false };
-  (await esbuild({ ...options, plugins: [threadSource, ...plugins] })).outputFiles.forEach(replace);
+  (await esbuild({ ...options, plugins: [threadSource] })).outputFiles.forEach(replace);
 }
 
 /** What `runCached` needs. With lines, a stack trace does not print the whole text. */

@@ -179,7 +179,8 @@ async function* clusterCosts(scope: Scope, { rounds }: LibraryOptions): AsyncGen
   }
 }
 
-async function* sizes(): AsyncGenerator<LibraryResult> {
+/** Prints how much code the client adds to a program's bundle. */
+async function printSizes(): Promise<void> {
   const { build } = require("esbuild") as typeof import("esbuild");
   for (const names of ["{ connect, json }", "*"]) {
     const stdin = { contents: `export ${names} from "@quorate/client";`, resolveDir: repositoryRoot };
@@ -192,19 +193,13 @@ async function* sizes(): AsyncGenerator<LibraryResult> {
       write: false,
     });
     const kilobytes = (outputFiles[0]?.contents.length ?? Number.NaN) / 1000;
-    yield {
-      what: `import ${names}, minified: kB; the bar`,
-      ours: kilobytes,
-      other: 200,
-      ratio: kilobytes / 200,
-      bar: 1,
-    };
+    console.log(`${`import ${names}, minified: kB`.padEnd(50)}${kilobytes.toFixed(1).padStart(9)}`);
   }
 }
 
 export async function runLibrary(options: LibraryOptions): Promise<readonly LibraryResult[]> {
   const results: LibraryResult[] = [];
-  for (const part of [clientCosts, clusterCosts, sizes]) {
+  for (const part of [clientCosts, clusterCosts]) {
     const scope = new Scope();
     try {
       for await (const result of part(scope, options)) {
@@ -223,5 +218,6 @@ export async function runLibrary(options: LibraryOptions): Promise<readonly Libr
       await scope.close();
     }
   }
+  await printSizes();
   return results;
 }

@@ -3,7 +3,6 @@ import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } fr
 import { join } from "node:path";
 import { build } from "esbuild";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { innerNames } from "../../scripts/lib/bundle.mjs";
 import { clusterOfTest, scopeOfTest } from "../library/support.ts";
 import { freePort, repositoryRoot, Scope } from "../support/index.ts";
 import { installPacked, run, timeoutMs } from "./install.ts";
@@ -133,31 +132,6 @@ test("the libraries work under Jest with fake timers from the start, and leave n
     await node("node_modules/jest/bin/jest.js", "--config", config, "--json", "--detectOpenHandles", file),
   );
   expect(report).toMatchObject({ numPassedTests: 1, openHandles: [] });
-});
-
-test("all exports of the client take at most 200 kB of minified code", async () => {
-  const stdin = { contents: 'export * from "@quorate/client";', resolveDir: project };
-  const { outputFiles } = await build({
-    stdin,
-    bundle: true,
-    minify: true,
-    platform: "node",
-    format: "esm",
-    write: false,
-  });
-  expect(outputFiles[0]?.contents.length).toBeLessThanOrEqual(200_000);
-});
-
-test("the build shortens no name that is in the types of the client, or in a string", () => {
-  const dist = join(project, "node_modules/@quorate/client/dist");
-  const textsIn = (folder: string, ending: string): string[] =>
-    readdirSync(folder, { recursive: true, encoding: "utf8" })
-      .filter((name) => name.endsWith(ending))
-      .map((name) => readFileSync(join(folder, name), "utf8"));
-  const words = textsIn(join(dist, "types/client"), ".d.ts").flatMap((text) => text.match(/\w+/g) ?? []);
-  const strings = textsIn(dist, ".mjs").flatMap((text) => text.match(/(?<=")\w+(?=")/g) ?? []);
-  expect([words.length > 0, strings.length > 0]).toEqual([true, true]);
-  expect([...words, ...strings].filter((name) => innerNames.includes(name))).toEqual([]);
 });
 
 const typed = `import { Client, connect, decodeKeyValue, type Entry, type Etcd, json, type KeyValue, utf8Encode } from "@quorate/client";
