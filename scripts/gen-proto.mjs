@@ -338,40 +338,6 @@ function isRecursive(type) {
   return inside.has(type);
 }
 
-/** Messages that a busy client or member handles all the time, or that can be large. They get code of their own. */
-const frequent =
-  /^(ResponseHeader|(Range|Put|DeleteRange|Txn|Watch|LeaseKeepAlive)Re|RequestOp|ResponseOp|Compare$|LeaseStatus|LeaseCheckpoint)/;
-
-/** Tells whether a message is left to the codec in `field-table.ts`. */
-function usesTable(type) {
-  const fields = type.fieldsArray.map((f) => fieldInfo(type, f));
-  const isPlain = (f) => !f.map && !f.oneof && !f.raw && !(f.repeated && wireTypeOf(f) === 0);
-  const isRare = ["rpc", "quorate", "health"].includes(fileOf(type)) && !frequent.test(type.name);
-  return isRare && fields.every(isPlain) && !isRecursive(type);
-}
-
-function generateByTable(type, fields) {
-  const n = type.name;
-  const table = `fieldsOf${n}`;
-  const typeOf = ({ message, ...f }) => {
-    if (message === undefined) return `"${/^r\.(\w+)/.exec(readValue(f))[1]}"`;
-    const isNear = fileOf(message) === fileOf(type) && usesTable(message);
-    return isNear ? `() => fieldsOf${message.name}` : `[read${message.name}, write${message.name}]`;
-  };
-  const define = (signature, body) => [`export function ${signature} {`, `  ${body};`, "}", ""];
-  return [
-    `const ${table}: FieldTable = [`,
-    ...fields.map((f) => `  [${f.id}, "${f.name}", ${typeOf(f)}${f.repeated ? ", true" : ""}],`),
-    "];",
-    "",
-    ...define(`new${n}(): ${n}`, `return newByTable(${table})`),
-    ...define(`write${n}(w: Writer, m: Partial<${n}>): void`, `writeByTable(${table}, w, m)`),
-    ...define(`encode${n}(m: Partial<${n}>): Uint8Array`, `return encodeByTable(${table}, m)`),
-    ...define(`read${n}(r: Reader, end: number): ${n}`, `return readByTable(${table}, r, end)`),
-    ...define(`decode${n}(bytes: Uint8Array): ${n}`, `return decodeByTable(${table}, bytes)`),
-  ];
-}
-
 function generateMessage(type) {
   const fields = type.fieldsArray.map((f) => fieldInfo(type, f)).sort((a, b) => a.id - b.id);
   const n = type.name;
@@ -379,7 +345,6 @@ function generateMessage(type) {
   out.push(`/** \`${type.fullName.slice(1)}\` */`, `export interface ${n} {`);
   for (const f of fields) out.push(`  ${f.name}: ${tsType(f)};`);
   out.push("}", "");
-  if (usesTable(type)) return [...out, ...generateByTable(type, fields)];
   out.push(`/** Returns a \`${n}\` with every field at its default. */`);
   out.push(`export function new${n}(): ${n} {`);
   out.push(fields.length === 0 ? "  return {};" : "  return {");
@@ -565,10 +530,6 @@ export function generate() {
     const wire = ["numbersMax", "type Reader", "startReader", "startWriter", "type Writer"].filter((n) =>
       new RegExp(`\\b${n.replace("type ", "")}\\b`).test(text),
     );
-    if (text.includes("FieldTable")) {
-      const names = ["decode", "encode", "new", "read", "write"].map((verb) => `${verb}ByTable`);
-      head.push(`import { ${names.join(", ")}, type FieldTable } from "../field-table.ts";`);
-    }
     if (wire.length > 0) head.push(`import { ${wire.join(", ")} } from "../wire.ts";`);
     for (const other of files) {
       if (other === file) continue;

@@ -1,5 +1,4 @@
 // Generated from proto/health.proto by `npm run gen`. Do not edit.
-import { decodeByTable, encodeByTable, newByTable, readByTable, writeByTable, type FieldTable } from "../field-table.ts";
 import { type Reader, startReader, startWriter, type Writer } from "../wire.ts";
 
 /** `grpc.health.v1.HealthCheckRequest` */
@@ -7,28 +6,53 @@ export interface HealthCheckRequest {
   service: string;
 }
 
-const fieldsOfHealthCheckRequest: FieldTable = [
-  [1, "service", "string"],
-];
-
+/** Returns a `HealthCheckRequest` with every field at its default. */
 export function newHealthCheckRequest(): HealthCheckRequest {
-  return newByTable(fieldsOfHealthCheckRequest);
+  return {
+    service: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeHealthCheckRequest(w: Writer, m: Partial<HealthCheckRequest>): void {
-  writeByTable(fieldsOfHealthCheckRequest, w, m);
+  w.stringField(10, m.service);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeHealthCheckRequest(m: Partial<HealthCheckRequest>): Uint8Array {
-  return encodeByTable(fieldsOfHealthCheckRequest, m);
+  const w = startWriter();
+  writeHealthCheckRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readHealthCheckRequest(r: Reader, end: number): HealthCheckRequest {
-  return readByTable(fieldsOfHealthCheckRequest, r, end);
+  const m = newHealthCheckRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.service = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeHealthCheckRequest(bytes: Uint8Array): HealthCheckRequest {
-  return decodeByTable(fieldsOfHealthCheckRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readHealthCheckRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `grpc.health.v1.HealthCheckResponse` */
@@ -36,28 +60,53 @@ export interface HealthCheckResponse {
   status: number;
 }
 
-const fieldsOfHealthCheckResponse: FieldTable = [
-  [1, "status", "int32"],
-];
-
+/** Returns a `HealthCheckResponse` with every field at its default. */
 export function newHealthCheckResponse(): HealthCheckResponse {
-  return newByTable(fieldsOfHealthCheckResponse);
+  return {
+    status: 0,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeHealthCheckResponse(w: Writer, m: Partial<HealthCheckResponse>): void {
-  writeByTable(fieldsOfHealthCheckResponse, w, m);
+  w.numberField(8, m.status);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeHealthCheckResponse(m: Partial<HealthCheckResponse>): Uint8Array {
-  return encodeByTable(fieldsOfHealthCheckResponse, m);
+  const w = startWriter();
+  writeHealthCheckResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readHealthCheckResponse(r: Reader, end: number): HealthCheckResponse {
-  return readByTable(fieldsOfHealthCheckResponse, r, end);
+  const m = newHealthCheckResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.status = r.int32();
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeHealthCheckResponse(bytes: Uint8Array): HealthCheckResponse {
-  return decodeByTable(fieldsOfHealthCheckResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readHealthCheckResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `grpc.health.v1.HealthCheckResponse.ServingStatus` */
@@ -72,27 +121,44 @@ export const ServingStatus = {
 export interface HealthListRequest {
 }
 
-const fieldsOfHealthListRequest: FieldTable = [
-];
-
+/** Returns a `HealthListRequest` with every field at its default. */
 export function newHealthListRequest(): HealthListRequest {
-  return newByTable(fieldsOfHealthListRequest);
+  return {};
 }
 
-export function writeHealthListRequest(w: Writer, m: Partial<HealthListRequest>): void {
-  writeByTable(fieldsOfHealthListRequest, w, m);
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeHealthListRequest(_w: Writer, _m: Partial<HealthListRequest>): void {
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeHealthListRequest(m: Partial<HealthListRequest>): Uint8Array {
-  return encodeByTable(fieldsOfHealthListRequest, m);
+  const w = startWriter();
+  writeHealthListRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readHealthListRequest(r: Reader, end: number): HealthListRequest {
-  return readByTable(fieldsOfHealthListRequest, r, end);
+  const m = newHealthListRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    r.skip(tag);
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeHealthListRequest(bytes: Uint8Array): HealthListRequest {
-  return decodeByTable(fieldsOfHealthListRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readHealthListRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `grpc.health.v1.HealthListResponse` */

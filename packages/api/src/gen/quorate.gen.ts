@@ -1,34 +1,50 @@
 // Generated from proto/quorate.proto by `npm run gen`. Do not edit.
 import type { MemberId } from "@quorate/base";
-import { decodeByTable, encodeByTable, newByTable, readByTable, writeByTable, type FieldTable } from "../field-table.ts";
-import { type Reader, type Writer } from "../wire.ts";
+import { type Reader, startReader, startWriter, type Writer } from "../wire.ts";
 import { type ResponseHeader, readResponseHeader, writeResponseHeader } from "./rpc.gen.ts";
 
 /** `quoratepb.ClusterStatusRequest` */
 export interface ClusterStatusRequest {
 }
 
-const fieldsOfClusterStatusRequest: FieldTable = [
-];
-
+/** Returns a `ClusterStatusRequest` with every field at its default. */
 export function newClusterStatusRequest(): ClusterStatusRequest {
-  return newByTable(fieldsOfClusterStatusRequest);
+  return {};
 }
 
-export function writeClusterStatusRequest(w: Writer, m: Partial<ClusterStatusRequest>): void {
-  writeByTable(fieldsOfClusterStatusRequest, w, m);
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeClusterStatusRequest(_w: Writer, _m: Partial<ClusterStatusRequest>): void {
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeClusterStatusRequest(m: Partial<ClusterStatusRequest>): Uint8Array {
-  return encodeByTable(fieldsOfClusterStatusRequest, m);
+  const w = startWriter();
+  writeClusterStatusRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readClusterStatusRequest(r: Reader, end: number): ClusterStatusRequest {
-  return readByTable(fieldsOfClusterStatusRequest, r, end);
+  const m = newClusterStatusRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    r.skip(tag);
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeClusterStatusRequest(bytes: Uint8Array): ClusterStatusRequest {
-  return decodeByTable(fieldsOfClusterStatusRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readClusterStatusRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `quoratepb.CanLose` */
@@ -37,29 +53,58 @@ export interface CanLose {
   zones: number;
 }
 
-const fieldsOfCanLose: FieldTable = [
-  [1, "members", "uint32"],
-  [2, "zones", "uint32"],
-];
-
+/** Returns a `CanLose` with every field at its default. */
 export function newCanLose(): CanLose {
-  return newByTable(fieldsOfCanLose);
+  return {
+    members: 0,
+    zones: 0,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeCanLose(w: Writer, m: Partial<CanLose>): void {
-  writeByTable(fieldsOfCanLose, w, m);
+  w.numberField(16, m.zones);
+  w.numberField(8, m.members);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeCanLose(m: Partial<CanLose>): Uint8Array {
-  return encodeByTable(fieldsOfCanLose, m);
+  const w = startWriter();
+  writeCanLose(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readCanLose(r: Reader, end: number): CanLose {
-  return readByTable(fieldsOfCanLose, r, end);
+  const m = newCanLose();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.members = r.uint32();
+        break;
+      case 16:
+        m.zones = r.uint32();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeCanLose(bytes: Uint8Array): CanLose {
-  return decodeByTable(fieldsOfCanLose, bytes);
+  const r = startReader(bytes);
+  try {
+    return readCanLose(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `quoratepb.MemberHealth` */
@@ -80,41 +125,128 @@ export interface MemberHealth {
   half: string;
 }
 
-const fieldsOfMemberHealth: FieldTable = [
-  [1, "id", "bigUint64"],
-  [2, "name", "string"],
-  [3, "role", "string"],
-  [4, "zone", "string"],
-  [5, "state", "string"],
-  [6, "reason", "string"],
-  [7, "lagEntries", "uint64"],
-  [8, "isLagUnknown", "bool"],
-  [9, "lastContactMs", "int64"],
-  [10, "reconnections", "uint32"],
-  [11, "peerUrls", "string", true],
-  [12, "clientUrls", "string", true],
-  [13, "isForeign", "bool"],
-  [14, "half", "string"],
-];
-
+/** Returns a `MemberHealth` with every field at its default. */
 export function newMemberHealth(): MemberHealth {
-  return newByTable(fieldsOfMemberHealth);
+  return {
+    id: 0n as MemberId,
+    name: "",
+    role: "",
+    zone: "",
+    state: "",
+    reason: "",
+    lagEntries: 0,
+    isLagUnknown: false,
+    lastContactMs: 0,
+    reconnections: 0,
+    peerUrls: [],
+    clientUrls: [],
+    isForeign: false,
+    half: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberHealth(w: Writer, m: Partial<MemberHealth>): void {
-  writeByTable(fieldsOfMemberHealth, w, m);
+  w.stringField(114, m.half);
+  w.boolField(104, m.isForeign);
+  if (m.clientUrls !== undefined) {
+    for (let i = m.clientUrls.length - 1; i >= 0; i--) {
+      w.string(m.clientUrls[i] as string);
+      w.uvarint(98);
+    }
+  }
+  if (m.peerUrls !== undefined) {
+    for (let i = m.peerUrls.length - 1; i >= 0; i--) {
+      w.string(m.peerUrls[i] as string);
+      w.uvarint(90);
+    }
+  }
+  w.numberField(80, m.reconnections);
+  w.numberField(72, m.lastContactMs);
+  w.boolField(64, m.isLagUnknown);
+  w.numberField(56, m.lagEntries);
+  w.stringField(50, m.reason);
+  w.stringField(42, m.state);
+  w.stringField(34, m.zone);
+  w.stringField(26, m.role);
+  w.stringField(18, m.name);
+  w.bigField(8, m.id);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeMemberHealth(m: Partial<MemberHealth>): Uint8Array {
-  return encodeByTable(fieldsOfMemberHealth, m);
+  const w = startWriter();
+  writeMemberHealth(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberHealth(r: Reader, end: number): MemberHealth {
-  return readByTable(fieldsOfMemberHealth, r, end);
+  const m = newMemberHealth();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.id = r.bigUint64() as MemberId;
+        break;
+      case 18:
+        m.name = r.string();
+        break;
+      case 26:
+        m.role = r.string();
+        break;
+      case 34:
+        m.zone = r.string();
+        break;
+      case 42:
+        m.state = r.string();
+        break;
+      case 50:
+        m.reason = r.string();
+        break;
+      case 56:
+        m.lagEntries = r.uint64();
+        break;
+      case 64:
+        m.isLagUnknown = r.bool();
+        break;
+      case 72:
+        m.lastContactMs = r.int64();
+        break;
+      case 80:
+        m.reconnections = r.uint32();
+        break;
+      case 90:
+        m.peerUrls.push(r.string());
+        continue;
+      case 98:
+        m.clientUrls.push(r.string());
+        continue;
+      case 104:
+        m.isForeign = r.bool();
+        break;
+      case 114:
+        m.half = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14]);
+    }
+    fields += 1;
+    if (fields > 12) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberHealth(bytes: Uint8Array): MemberHealth {
-  return decodeByTable(fieldsOfMemberHealth, bytes);
+  const r = startReader(bytes);
+  try {
+    return readMemberHealth(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `quoratepb.ClusterStatusResponse` */
@@ -131,37 +263,120 @@ export interface ClusterStatusResponse {
   operation: string;
 }
 
-const fieldsOfClusterStatusResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "leader", "bigUint64"],
-  [3, "hasQuorum", "bool"],
-  [4, "voters", "uint32"],
-  [5, "quorum", "uint32"],
-  [6, "canLose", () => fieldsOfCanLose],
-  [7, "members", () => fieldsOfMemberHealth, true],
-  [8, "commitIndex", "uint64"],
-  [9, "missingGuarantees", "string", true],
-  [10, "operation", "string"],
-];
-
+/** Returns a `ClusterStatusResponse` with every field at its default. */
 export function newClusterStatusResponse(): ClusterStatusResponse {
-  return newByTable(fieldsOfClusterStatusResponse);
+  return {
+    header: undefined,
+    leader: 0n as MemberId,
+    hasQuorum: false,
+    voters: 0,
+    quorum: 0,
+    canLose: undefined,
+    members: [],
+    commitIndex: 0,
+    missingGuarantees: [],
+    operation: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeClusterStatusResponse(w: Writer, m: Partial<ClusterStatusResponse>): void {
-  writeByTable(fieldsOfClusterStatusResponse, w, m);
+  w.stringField(82, m.operation);
+  if (m.missingGuarantees !== undefined) {
+    for (let i = m.missingGuarantees.length - 1; i >= 0; i--) {
+      w.string(m.missingGuarantees[i] as string);
+      w.uvarint(74);
+    }
+  }
+  w.numberField(64, m.commitIndex);
+  if (m.members !== undefined) {
+    for (let i = m.members.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeMemberHealth(w, m.members[i] as MemberHealth);
+      w.uvarint(end - w.mark());
+      w.uvarint(58);
+    }
+  }
+  if (m.canLose !== undefined) {
+    const end = w.mark();
+    writeCanLose(w, m.canLose);
+    w.uvarint(end - w.mark());
+    w.uvarint(50);
+  }
+  w.numberField(40, m.quorum);
+  w.numberField(32, m.voters);
+  w.boolField(24, m.hasQuorum);
+  w.bigField(16, m.leader);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeClusterStatusResponse(m: Partial<ClusterStatusResponse>): Uint8Array {
-  return encodeByTable(fieldsOfClusterStatusResponse, m);
+  const w = startWriter();
+  writeClusterStatusResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readClusterStatusResponse(r: Reader, end: number): ClusterStatusResponse {
-  return readByTable(fieldsOfClusterStatusResponse, r, end);
+  const m = newClusterStatusResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 16:
+        m.leader = r.bigUint64() as MemberId;
+        break;
+      case 24:
+        m.hasQuorum = r.bool();
+        break;
+      case 32:
+        m.voters = r.uint32();
+        break;
+      case 40:
+        m.quorum = r.uint32();
+        break;
+      case 50:
+        m.canLose = readCanLose(r, r.lengthEnd());
+        break;
+      case 58:
+        m.members.push(readMemberHealth(r, r.lengthEnd()));
+        continue;
+      case 64:
+        m.commitIndex = r.uint64();
+        break;
+      case 74:
+        m.missingGuarantees.push(r.string());
+        continue;
+      case 82:
+        m.operation = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
+    }
+    fields += 1;
+    if (fields > 8) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeClusterStatusResponse(bytes: Uint8Array): ClusterStatusResponse {
-  return decodeByTable(fieldsOfClusterStatusResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readClusterStatusResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `quoratepb.MemberEdit` */
@@ -173,32 +388,78 @@ export interface MemberEdit {
   id: MemberId;
 }
 
-const fieldsOfMemberEdit: FieldTable = [
-  [1, "action", "string"],
-  [2, "member", "string"],
-  [3, "peerUrls", "string", true],
-  [4, "zone", "string"],
-  [5, "id", "bigUint64"],
-];
-
+/** Returns a `MemberEdit` with every field at its default. */
 export function newMemberEdit(): MemberEdit {
-  return newByTable(fieldsOfMemberEdit);
+  return {
+    action: "",
+    member: "",
+    peerUrls: [],
+    zone: "",
+    id: 0n as MemberId,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberEdit(w: Writer, m: Partial<MemberEdit>): void {
-  writeByTable(fieldsOfMemberEdit, w, m);
+  w.bigField(40, m.id);
+  w.stringField(34, m.zone);
+  if (m.peerUrls !== undefined) {
+    for (let i = m.peerUrls.length - 1; i >= 0; i--) {
+      w.string(m.peerUrls[i] as string);
+      w.uvarint(26);
+    }
+  }
+  w.stringField(18, m.member);
+  w.stringField(10, m.action);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeMemberEdit(m: Partial<MemberEdit>): Uint8Array {
-  return encodeByTable(fieldsOfMemberEdit, m);
+  const w = startWriter();
+  writeMemberEdit(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberEdit(r: Reader, end: number): MemberEdit {
-  return readByTable(fieldsOfMemberEdit, r, end);
+  const m = newMemberEdit();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.action = r.string();
+        break;
+      case 18:
+        m.member = r.string();
+        break;
+      case 26:
+        m.peerUrls.push(r.string());
+        continue;
+      case 34:
+        m.zone = r.string();
+        break;
+      case 40:
+        m.id = r.bigUint64() as MemberId;
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5]);
+    }
+    fields += 1;
+    if (fields > 4) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberEdit(bytes: Uint8Array): MemberEdit {
-  return decodeByTable(fieldsOfMemberEdit, bytes);
+  const r = startReader(bytes);
+  try {
+    return readMemberEdit(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `quoratepb.PlanStep` */
@@ -212,34 +473,103 @@ export interface PlanStep {
   reversible: boolean;
 }
 
-const fieldsOfPlanStep: FieldTable = [
-  [1, "action", "string"],
-  [2, "description", "string"],
-  [3, "voters", "string", true],
-  [4, "outgoing", "string", true],
-  [5, "canLose", () => fieldsOfCanLose],
-  [6, "mustBeUp", "string", true],
-  [7, "reversible", "bool"],
-];
-
+/** Returns a `PlanStep` with every field at its default. */
 export function newPlanStep(): PlanStep {
-  return newByTable(fieldsOfPlanStep);
+  return {
+    action: "",
+    description: "",
+    voters: [],
+    outgoing: [],
+    canLose: undefined,
+    mustBeUp: [],
+    reversible: false,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writePlanStep(w: Writer, m: Partial<PlanStep>): void {
-  writeByTable(fieldsOfPlanStep, w, m);
+  w.boolField(56, m.reversible);
+  if (m.mustBeUp !== undefined) {
+    for (let i = m.mustBeUp.length - 1; i >= 0; i--) {
+      w.string(m.mustBeUp[i] as string);
+      w.uvarint(50);
+    }
+  }
+  if (m.canLose !== undefined) {
+    const end = w.mark();
+    writeCanLose(w, m.canLose);
+    w.uvarint(end - w.mark());
+    w.uvarint(42);
+  }
+  if (m.outgoing !== undefined) {
+    for (let i = m.outgoing.length - 1; i >= 0; i--) {
+      w.string(m.outgoing[i] as string);
+      w.uvarint(34);
+    }
+  }
+  if (m.voters !== undefined) {
+    for (let i = m.voters.length - 1; i >= 0; i--) {
+      w.string(m.voters[i] as string);
+      w.uvarint(26);
+    }
+  }
+  w.stringField(18, m.description);
+  w.stringField(10, m.action);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodePlanStep(m: Partial<PlanStep>): Uint8Array {
-  return encodeByTable(fieldsOfPlanStep, m);
+  const w = startWriter();
+  writePlanStep(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readPlanStep(r: Reader, end: number): PlanStep {
-  return readByTable(fieldsOfPlanStep, r, end);
+  const m = newPlanStep();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.action = r.string();
+        break;
+      case 18:
+        m.description = r.string();
+        break;
+      case 26:
+        m.voters.push(r.string());
+        continue;
+      case 34:
+        m.outgoing.push(r.string());
+        continue;
+      case 42:
+        m.canLose = readCanLose(r, r.lengthEnd());
+        break;
+      case 50:
+        m.mustBeUp.push(r.string());
+        continue;
+      case 56:
+        m.reversible = r.bool();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7]);
+    }
+    fields += 1;
+    if (fields > 4) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodePlanStep(bytes: Uint8Array): PlanStep {
-  return decodeByTable(fieldsOfPlanStep, bytes);
+  const r = startReader(bytes);
+  try {
+    return readPlanStep(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `quoratepb.Plan` */
@@ -253,34 +583,112 @@ export interface Plan {
   missingGuarantees: string[];
 }
 
-const fieldsOfPlan: FieldTable = [
-  [1, "edits", () => fieldsOfMemberEdit, true],
-  [2, "before", () => fieldsOfPlanStep],
-  [3, "steps", () => fieldsOfPlanStep, true],
-  [4, "after", () => fieldsOfPlanStep],
-  [5, "configuration", "string"],
-  [6, "isSingleSteps", "bool"],
-  [7, "missingGuarantees", "string", true],
-];
-
+/** Returns a `Plan` with every field at its default. */
 export function newPlan(): Plan {
-  return newByTable(fieldsOfPlan);
+  return {
+    edits: [],
+    before: undefined,
+    steps: [],
+    after: undefined,
+    configuration: "",
+    isSingleSteps: false,
+    missingGuarantees: [],
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writePlan(w: Writer, m: Partial<Plan>): void {
-  writeByTable(fieldsOfPlan, w, m);
+  if (m.missingGuarantees !== undefined) {
+    for (let i = m.missingGuarantees.length - 1; i >= 0; i--) {
+      w.string(m.missingGuarantees[i] as string);
+      w.uvarint(58);
+    }
+  }
+  w.boolField(48, m.isSingleSteps);
+  w.stringField(42, m.configuration);
+  if (m.after !== undefined) {
+    const end = w.mark();
+    writePlanStep(w, m.after);
+    w.uvarint(end - w.mark());
+    w.uvarint(34);
+  }
+  if (m.steps !== undefined) {
+    for (let i = m.steps.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writePlanStep(w, m.steps[i] as PlanStep);
+      w.uvarint(end - w.mark());
+      w.uvarint(26);
+    }
+  }
+  if (m.before !== undefined) {
+    const end = w.mark();
+    writePlanStep(w, m.before);
+    w.uvarint(end - w.mark());
+    w.uvarint(18);
+  }
+  if (m.edits !== undefined) {
+    for (let i = m.edits.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeMemberEdit(w, m.edits[i] as MemberEdit);
+      w.uvarint(end - w.mark());
+      w.uvarint(10);
+    }
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodePlan(m: Partial<Plan>): Uint8Array {
-  return encodeByTable(fieldsOfPlan, m);
+  const w = startWriter();
+  writePlan(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readPlan(r: Reader, end: number): Plan {
-  return readByTable(fieldsOfPlan, r, end);
+  const m = newPlan();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.edits.push(readMemberEdit(r, r.lengthEnd()));
+        continue;
+      case 18:
+        m.before = readPlanStep(r, r.lengthEnd());
+        break;
+      case 26:
+        m.steps.push(readPlanStep(r, r.lengthEnd()));
+        continue;
+      case 34:
+        m.after = readPlanStep(r, r.lengthEnd());
+        break;
+      case 42:
+        m.configuration = r.string();
+        break;
+      case 48:
+        m.isSingleSteps = r.bool();
+        break;
+      case 58:
+        m.missingGuarantees.push(r.string());
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7]);
+    }
+    fields += 1;
+    if (fields > 4) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodePlan(bytes: Uint8Array): Plan {
-  return decodeByTable(fieldsOfPlan, bytes);
+  const r = startReader(bytes);
+  try {
+    return readPlan(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `quoratepb.PlanRequest` */
@@ -288,28 +696,60 @@ export interface PlanRequest {
   edits: MemberEdit[];
 }
 
-const fieldsOfPlanRequest: FieldTable = [
-  [1, "edits", () => fieldsOfMemberEdit, true],
-];
-
+/** Returns a `PlanRequest` with every field at its default. */
 export function newPlanRequest(): PlanRequest {
-  return newByTable(fieldsOfPlanRequest);
+  return {
+    edits: [],
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writePlanRequest(w: Writer, m: Partial<PlanRequest>): void {
-  writeByTable(fieldsOfPlanRequest, w, m);
+  if (m.edits !== undefined) {
+    for (let i = m.edits.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeMemberEdit(w, m.edits[i] as MemberEdit);
+      w.uvarint(end - w.mark());
+      w.uvarint(10);
+    }
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodePlanRequest(m: Partial<PlanRequest>): Uint8Array {
-  return encodeByTable(fieldsOfPlanRequest, m);
+  const w = startWriter();
+  writePlanRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readPlanRequest(r: Reader, end: number): PlanRequest {
-  return readByTable(fieldsOfPlanRequest, r, end);
+  const m = newPlanRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.edits.push(readMemberEdit(r, r.lengthEnd()));
+        continue;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodePlanRequest(bytes: Uint8Array): PlanRequest {
-  return decodeByTable(fieldsOfPlanRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readPlanRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `quoratepb.ApplyRequest` */
@@ -322,33 +762,85 @@ export interface ApplyRequest {
   requestedBy: string;
 }
 
-const fieldsOfApplyRequest: FieldTable = [
-  [1, "edits", () => fieldsOfMemberEdit, true],
-  [2, "id", "string"],
-  [3, "configuration", "string"],
-  [4, "allowLowerTolerance", "bool"],
-  [5, "waitTimeoutMs", "uint64"],
-  [6, "requestedBy", "string"],
-];
-
+/** Returns a `ApplyRequest` with every field at its default. */
 export function newApplyRequest(): ApplyRequest {
-  return newByTable(fieldsOfApplyRequest);
+  return {
+    edits: [],
+    id: "",
+    configuration: "",
+    allowLowerTolerance: false,
+    waitTimeoutMs: 0,
+    requestedBy: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeApplyRequest(w: Writer, m: Partial<ApplyRequest>): void {
-  writeByTable(fieldsOfApplyRequest, w, m);
+  w.stringField(50, m.requestedBy);
+  w.numberField(40, m.waitTimeoutMs);
+  w.boolField(32, m.allowLowerTolerance);
+  w.stringField(26, m.configuration);
+  w.stringField(18, m.id);
+  if (m.edits !== undefined) {
+    for (let i = m.edits.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeMemberEdit(w, m.edits[i] as MemberEdit);
+      w.uvarint(end - w.mark());
+      w.uvarint(10);
+    }
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeApplyRequest(m: Partial<ApplyRequest>): Uint8Array {
-  return encodeByTable(fieldsOfApplyRequest, m);
+  const w = startWriter();
+  writeApplyRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readApplyRequest(r: Reader, end: number): ApplyRequest {
-  return readByTable(fieldsOfApplyRequest, r, end);
+  const m = newApplyRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.edits.push(readMemberEdit(r, r.lengthEnd()));
+        continue;
+      case 18:
+        m.id = r.string();
+        break;
+      case 26:
+        m.configuration = r.string();
+        break;
+      case 32:
+        m.allowLowerTolerance = r.bool();
+        break;
+      case 40:
+        m.waitTimeoutMs = r.uint64();
+        break;
+      case 50:
+        m.requestedBy = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6]);
+    }
+    fields += 1;
+    if (fields > 5) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeApplyRequest(bytes: Uint8Array): ApplyRequest {
-  return decodeByTable(fieldsOfApplyRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readApplyRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `quoratepb.OperationRequest` */
@@ -356,28 +848,53 @@ export interface OperationRequest {
   id: string;
 }
 
-const fieldsOfOperationRequest: FieldTable = [
-  [1, "id", "string"],
-];
-
+/** Returns a `OperationRequest` with every field at its default. */
 export function newOperationRequest(): OperationRequest {
-  return newByTable(fieldsOfOperationRequest);
+  return {
+    id: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeOperationRequest(w: Writer, m: Partial<OperationRequest>): void {
-  writeByTable(fieldsOfOperationRequest, w, m);
+  w.stringField(10, m.id);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeOperationRequest(m: Partial<OperationRequest>): Uint8Array {
-  return encodeByTable(fieldsOfOperationRequest, m);
+  const w = startWriter();
+  writeOperationRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readOperationRequest(r: Reader, end: number): OperationRequest {
-  return readByTable(fieldsOfOperationRequest, r, end);
+  const m = newOperationRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.id = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeOperationRequest(bytes: Uint8Array): OperationRequest {
-  return decodeByTable(fieldsOfOperationRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readOperationRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `quoratepb.CatchUp` */
@@ -388,31 +905,68 @@ export interface CatchUp {
   total: number;
 }
 
-const fieldsOfCatchUp: FieldTable = [
-  [1, "member", "string"],
-  [2, "unit", "string"],
-  [3, "done", "uint64"],
-  [4, "total", "uint64"],
-];
-
+/** Returns a `CatchUp` with every field at its default. */
 export function newCatchUp(): CatchUp {
-  return newByTable(fieldsOfCatchUp);
+  return {
+    member: "",
+    unit: "",
+    done: 0,
+    total: 0,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeCatchUp(w: Writer, m: Partial<CatchUp>): void {
-  writeByTable(fieldsOfCatchUp, w, m);
+  w.numberField(32, m.total);
+  w.numberField(24, m.done);
+  w.stringField(18, m.unit);
+  w.stringField(10, m.member);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeCatchUp(m: Partial<CatchUp>): Uint8Array {
-  return encodeByTable(fieldsOfCatchUp, m);
+  const w = startWriter();
+  writeCatchUp(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readCatchUp(r: Reader, end: number): CatchUp {
-  return readByTable(fieldsOfCatchUp, r, end);
+  const m = newCatchUp();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.member = r.string();
+        break;
+      case 18:
+        m.unit = r.string();
+        break;
+      case 24:
+        m.done = r.uint64();
+        break;
+      case 32:
+        m.total = r.uint64();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4]);
+    }
+    fields += 1;
+    if (fields > 4) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeCatchUp(bytes: Uint8Array): CatchUp {
-  return decodeByTable(fieldsOfCatchUp, bytes);
+  const r = startReader(bytes);
+  try {
+    return readCatchUp(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `quoratepb.Operation` */
@@ -433,68 +987,174 @@ export interface Operation {
   catchUps: CatchUp[];
 }
 
-const fieldsOfOperation: FieldTable = [
-  [1, "id", "string"],
-  [2, "state", "string"],
-  [3, "reason", "string"],
-  [4, "plan", () => fieldsOfPlan],
-  [5, "requestedBy", "string"],
-  [6, "startedAtMs", "uint64"],
-  [7, "endedAtMs", "uint64"],
-  [8, "index", "uint64"],
-  [9, "allowLowerTolerance", "bool"],
-  [10, "waitTimeoutMs", "uint64"],
-  [11, "ending", "string"],
-  [12, "stepsDone", "uint32"],
-  [13, "waitingFor", "string"],
-  [14, "catchUps", () => fieldsOfCatchUp, true],
-];
-
+/** Returns a `Operation` with every field at its default. */
 export function newOperation(): Operation {
-  return newByTable(fieldsOfOperation);
+  return {
+    id: "",
+    state: "",
+    reason: "",
+    plan: undefined,
+    requestedBy: "",
+    startedAtMs: 0,
+    endedAtMs: 0,
+    index: 0,
+    allowLowerTolerance: false,
+    waitTimeoutMs: 0,
+    ending: "",
+    stepsDone: 0,
+    waitingFor: "",
+    catchUps: [],
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeOperation(w: Writer, m: Partial<Operation>): void {
-  writeByTable(fieldsOfOperation, w, m);
+  if (m.catchUps !== undefined) {
+    for (let i = m.catchUps.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeCatchUp(w, m.catchUps[i] as CatchUp);
+      w.uvarint(end - w.mark());
+      w.uvarint(114);
+    }
+  }
+  w.stringField(106, m.waitingFor);
+  w.numberField(96, m.stepsDone);
+  w.stringField(90, m.ending);
+  w.numberField(80, m.waitTimeoutMs);
+  w.boolField(72, m.allowLowerTolerance);
+  w.numberField(64, m.index);
+  w.numberField(56, m.endedAtMs);
+  w.numberField(48, m.startedAtMs);
+  w.stringField(42, m.requestedBy);
+  if (m.plan !== undefined) {
+    const end = w.mark();
+    writePlan(w, m.plan);
+    w.uvarint(end - w.mark());
+    w.uvarint(34);
+  }
+  w.stringField(26, m.reason);
+  w.stringField(18, m.state);
+  w.stringField(10, m.id);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeOperation(m: Partial<Operation>): Uint8Array {
-  return encodeByTable(fieldsOfOperation, m);
+  const w = startWriter();
+  writeOperation(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readOperation(r: Reader, end: number): Operation {
-  return readByTable(fieldsOfOperation, r, end);
+  const m = newOperation();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.id = r.string();
+        break;
+      case 18:
+        m.state = r.string();
+        break;
+      case 26:
+        m.reason = r.string();
+        break;
+      case 34:
+        m.plan = readPlan(r, r.lengthEnd());
+        break;
+      case 42:
+        m.requestedBy = r.string();
+        break;
+      case 48:
+        m.startedAtMs = r.uint64();
+        break;
+      case 56:
+        m.endedAtMs = r.uint64();
+        break;
+      case 64:
+        m.index = r.uint64();
+        break;
+      case 72:
+        m.allowLowerTolerance = r.bool();
+        break;
+      case 80:
+        m.waitTimeoutMs = r.uint64();
+        break;
+      case 90:
+        m.ending = r.string();
+        break;
+      case 96:
+        m.stepsDone = r.uint32();
+        break;
+      case 106:
+        m.waitingFor = r.string();
+        break;
+      case 114:
+        m.catchUps.push(readCatchUp(r, r.lengthEnd()));
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14]);
+    }
+    fields += 1;
+    if (fields > 13) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeOperation(bytes: Uint8Array): Operation {
-  return decodeByTable(fieldsOfOperation, bytes);
+  const r = startReader(bytes);
+  try {
+    return readOperation(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `quoratepb.HistoryRequest` */
 export interface HistoryRequest {
 }
 
-const fieldsOfHistoryRequest: FieldTable = [
-];
-
+/** Returns a `HistoryRequest` with every field at its default. */
 export function newHistoryRequest(): HistoryRequest {
-  return newByTable(fieldsOfHistoryRequest);
+  return {};
 }
 
-export function writeHistoryRequest(w: Writer, m: Partial<HistoryRequest>): void {
-  writeByTable(fieldsOfHistoryRequest, w, m);
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeHistoryRequest(_w: Writer, _m: Partial<HistoryRequest>): void {
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeHistoryRequest(m: Partial<HistoryRequest>): Uint8Array {
-  return encodeByTable(fieldsOfHistoryRequest, m);
+  const w = startWriter();
+  writeHistoryRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readHistoryRequest(r: Reader, end: number): HistoryRequest {
-  return readByTable(fieldsOfHistoryRequest, r, end);
+  const m = newHistoryRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    r.skip(tag);
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeHistoryRequest(bytes: Uint8Array): HistoryRequest {
-  return decodeByTable(fieldsOfHistoryRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readHistoryRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `quoratepb.HistoryResponse` */
@@ -502,28 +1162,60 @@ export interface HistoryResponse {
   operations: Operation[];
 }
 
-const fieldsOfHistoryResponse: FieldTable = [
-  [1, "operations", () => fieldsOfOperation, true],
-];
-
+/** Returns a `HistoryResponse` with every field at its default. */
 export function newHistoryResponse(): HistoryResponse {
-  return newByTable(fieldsOfHistoryResponse);
+  return {
+    operations: [],
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeHistoryResponse(w: Writer, m: Partial<HistoryResponse>): void {
-  writeByTable(fieldsOfHistoryResponse, w, m);
+  if (m.operations !== undefined) {
+    for (let i = m.operations.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeOperation(w, m.operations[i] as Operation);
+      w.uvarint(end - w.mark());
+      w.uvarint(10);
+    }
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeHistoryResponse(m: Partial<HistoryResponse>): Uint8Array {
-  return encodeByTable(fieldsOfHistoryResponse, m);
+  const w = startWriter();
+  writeHistoryResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readHistoryResponse(r: Reader, end: number): HistoryResponse {
-  return readByTable(fieldsOfHistoryResponse, r, end);
+  const m = newHistoryResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.operations.push(readOperation(r, r.lengthEnd()));
+        continue;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeHistoryResponse(bytes: Uint8Array): HistoryResponse {
-  return decodeByTable(fieldsOfHistoryResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readHistoryResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `quoratepb.CheckPeerRequest` */
@@ -532,56 +1224,107 @@ export interface CheckPeerRequest {
   token: string;
 }
 
-const fieldsOfCheckPeerRequest: FieldTable = [
-  [1, "peerUrls", "string", true],
-  [2, "token", "string"],
-];
-
+/** Returns a `CheckPeerRequest` with every field at its default. */
 export function newCheckPeerRequest(): CheckPeerRequest {
-  return newByTable(fieldsOfCheckPeerRequest);
+  return {
+    peerUrls: [],
+    token: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeCheckPeerRequest(w: Writer, m: Partial<CheckPeerRequest>): void {
-  writeByTable(fieldsOfCheckPeerRequest, w, m);
+  w.stringField(18, m.token);
+  if (m.peerUrls !== undefined) {
+    for (let i = m.peerUrls.length - 1; i >= 0; i--) {
+      w.string(m.peerUrls[i] as string);
+      w.uvarint(10);
+    }
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeCheckPeerRequest(m: Partial<CheckPeerRequest>): Uint8Array {
-  return encodeByTable(fieldsOfCheckPeerRequest, m);
+  const w = startWriter();
+  writeCheckPeerRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readCheckPeerRequest(r: Reader, end: number): CheckPeerRequest {
-  return readByTable(fieldsOfCheckPeerRequest, r, end);
+  const m = newCheckPeerRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.peerUrls.push(r.string());
+        continue;
+      case 18:
+        m.token = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeCheckPeerRequest(bytes: Uint8Array): CheckPeerRequest {
-  return decodeByTable(fieldsOfCheckPeerRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readCheckPeerRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `quoratepb.CheckPeerResponse` */
 export interface CheckPeerResponse {
 }
 
-const fieldsOfCheckPeerResponse: FieldTable = [
-];
-
+/** Returns a `CheckPeerResponse` with every field at its default. */
 export function newCheckPeerResponse(): CheckPeerResponse {
-  return newByTable(fieldsOfCheckPeerResponse);
+  return {};
 }
 
-export function writeCheckPeerResponse(w: Writer, m: Partial<CheckPeerResponse>): void {
-  writeByTable(fieldsOfCheckPeerResponse, w, m);
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeCheckPeerResponse(_w: Writer, _m: Partial<CheckPeerResponse>): void {
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeCheckPeerResponse(m: Partial<CheckPeerResponse>): Uint8Array {
-  return encodeByTable(fieldsOfCheckPeerResponse, m);
+  const w = startWriter();
+  writeCheckPeerResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readCheckPeerResponse(r: Reader, end: number): CheckPeerResponse {
-  return readByTable(fieldsOfCheckPeerResponse, r, end);
+  const m = newCheckPeerResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    r.skip(tag);
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeCheckPeerResponse(bytes: Uint8Array): CheckPeerResponse {
-  return decodeByTable(fieldsOfCheckPeerResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readCheckPeerResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** Full method names of `quoratepb.Membership`. */

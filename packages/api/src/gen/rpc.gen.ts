@@ -1,7 +1,6 @@
 // Generated from proto/rpc.proto by `npm run gen`. Do not edit.
 import type { ClusterId, MemberId, LeaseId } from "@quorate/base";
 import { emptyBytes } from "@quorate/base";
-import { decodeByTable, encodeByTable, newByTable, readByTable, writeByTable, type FieldTable } from "../field-table.ts";
 import { numbersMax, type Reader, startReader, startWriter, type Writer } from "../wire.ts";
 import { type Event, readEvent, writeEvent } from "./kv.gen.ts";
 import { type UserAddOptions, readUserAddOptions, writeUserAddOptions, type Permission, readPermission, writePermission } from "./auth.gen.ts";
@@ -1203,29 +1202,58 @@ export interface CompactionRequest {
   physical: boolean;
 }
 
-const fieldsOfCompactionRequest: FieldTable = [
-  [1, "revision", "int64"],
-  [2, "physical", "bool"],
-];
-
+/** Returns a `CompactionRequest` with every field at its default. */
 export function newCompactionRequest(): CompactionRequest {
-  return newByTable(fieldsOfCompactionRequest);
+  return {
+    revision: 0,
+    physical: false,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeCompactionRequest(w: Writer, m: Partial<CompactionRequest>): void {
-  writeByTable(fieldsOfCompactionRequest, w, m);
+  w.boolField(16, m.physical);
+  w.numberField(8, m.revision);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeCompactionRequest(m: Partial<CompactionRequest>): Uint8Array {
-  return encodeByTable(fieldsOfCompactionRequest, m);
+  const w = startWriter();
+  writeCompactionRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readCompactionRequest(r: Reader, end: number): CompactionRequest {
-  return readByTable(fieldsOfCompactionRequest, r, end);
+  const m = newCompactionRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.revision = r.int64();
+        break;
+      case 16:
+        m.physical = r.bool();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeCompactionRequest(bytes: Uint8Array): CompactionRequest {
-  return decodeByTable(fieldsOfCompactionRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readCompactionRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.CompactionResponse` */
@@ -1233,55 +1261,102 @@ export interface CompactionResponse {
   header: ResponseHeader | undefined;
 }
 
-const fieldsOfCompactionResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-];
-
+/** Returns a `CompactionResponse` with every field at its default. */
 export function newCompactionResponse(): CompactionResponse {
-  return newByTable(fieldsOfCompactionResponse);
+  return {
+    header: undefined,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeCompactionResponse(w: Writer, m: Partial<CompactionResponse>): void {
-  writeByTable(fieldsOfCompactionResponse, w, m);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeCompactionResponse(m: Partial<CompactionResponse>): Uint8Array {
-  return encodeByTable(fieldsOfCompactionResponse, m);
+  const w = startWriter();
+  writeCompactionResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readCompactionResponse(r: Reader, end: number): CompactionResponse {
-  return readByTable(fieldsOfCompactionResponse, r, end);
+  const m = newCompactionResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeCompactionResponse(bytes: Uint8Array): CompactionResponse {
-  return decodeByTable(fieldsOfCompactionResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readCompactionResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.HashRequest` */
 export interface HashRequest {
 }
 
-const fieldsOfHashRequest: FieldTable = [
-];
-
+/** Returns a `HashRequest` with every field at its default. */
 export function newHashRequest(): HashRequest {
-  return newByTable(fieldsOfHashRequest);
+  return {};
 }
 
-export function writeHashRequest(w: Writer, m: Partial<HashRequest>): void {
-  writeByTable(fieldsOfHashRequest, w, m);
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeHashRequest(_w: Writer, _m: Partial<HashRequest>): void {
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeHashRequest(m: Partial<HashRequest>): Uint8Array {
-  return encodeByTable(fieldsOfHashRequest, m);
+  const w = startWriter();
+  writeHashRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readHashRequest(r: Reader, end: number): HashRequest {
-  return readByTable(fieldsOfHashRequest, r, end);
+  const m = newHashRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    r.skip(tag);
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeHashRequest(bytes: Uint8Array): HashRequest {
-  return decodeByTable(fieldsOfHashRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readHashRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.HashKVRequest` */
@@ -1289,28 +1364,53 @@ export interface HashKVRequest {
   revision: number;
 }
 
-const fieldsOfHashKVRequest: FieldTable = [
-  [1, "revision", "int64"],
-];
-
+/** Returns a `HashKVRequest` with every field at its default. */
 export function newHashKVRequest(): HashKVRequest {
-  return newByTable(fieldsOfHashKVRequest);
+  return {
+    revision: 0,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeHashKVRequest(w: Writer, m: Partial<HashKVRequest>): void {
-  writeByTable(fieldsOfHashKVRequest, w, m);
+  w.numberField(8, m.revision);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeHashKVRequest(m: Partial<HashKVRequest>): Uint8Array {
-  return encodeByTable(fieldsOfHashKVRequest, m);
+  const w = startWriter();
+  writeHashKVRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readHashKVRequest(r: Reader, end: number): HashKVRequest {
-  return readByTable(fieldsOfHashKVRequest, r, end);
+  const m = newHashKVRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.revision = r.int64();
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeHashKVRequest(bytes: Uint8Array): HashKVRequest {
-  return decodeByTable(fieldsOfHashKVRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readHashKVRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.HashKVResponse` */
@@ -1321,31 +1421,73 @@ export interface HashKVResponse {
   hashRevision: number;
 }
 
-const fieldsOfHashKVResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "hash", "uint32"],
-  [3, "compactRevision", "int64"],
-  [4, "hashRevision", "int64"],
-];
-
+/** Returns a `HashKVResponse` with every field at its default. */
 export function newHashKVResponse(): HashKVResponse {
-  return newByTable(fieldsOfHashKVResponse);
+  return {
+    header: undefined,
+    hash: 0,
+    compactRevision: 0,
+    hashRevision: 0,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeHashKVResponse(w: Writer, m: Partial<HashKVResponse>): void {
-  writeByTable(fieldsOfHashKVResponse, w, m);
+  w.numberField(32, m.hashRevision);
+  w.numberField(24, m.compactRevision);
+  w.numberField(16, m.hash);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeHashKVResponse(m: Partial<HashKVResponse>): Uint8Array {
-  return encodeByTable(fieldsOfHashKVResponse, m);
+  const w = startWriter();
+  writeHashKVResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readHashKVResponse(r: Reader, end: number): HashKVResponse {
-  return readByTable(fieldsOfHashKVResponse, r, end);
+  const m = newHashKVResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 16:
+        m.hash = r.uint32();
+        break;
+      case 24:
+        m.compactRevision = r.int64();
+        break;
+      case 32:
+        m.hashRevision = r.int64();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4]);
+    }
+    fields += 1;
+    if (fields > 4) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeHashKVResponse(bytes: Uint8Array): HashKVResponse {
-  return decodeByTable(fieldsOfHashKVResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readHashKVResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.HashResponse` */
@@ -1354,56 +1496,107 @@ export interface HashResponse {
   hash: number;
 }
 
-const fieldsOfHashResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "hash", "uint32"],
-];
-
+/** Returns a `HashResponse` with every field at its default. */
 export function newHashResponse(): HashResponse {
-  return newByTable(fieldsOfHashResponse);
+  return {
+    header: undefined,
+    hash: 0,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeHashResponse(w: Writer, m: Partial<HashResponse>): void {
-  writeByTable(fieldsOfHashResponse, w, m);
+  w.numberField(16, m.hash);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeHashResponse(m: Partial<HashResponse>): Uint8Array {
-  return encodeByTable(fieldsOfHashResponse, m);
+  const w = startWriter();
+  writeHashResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readHashResponse(r: Reader, end: number): HashResponse {
-  return readByTable(fieldsOfHashResponse, r, end);
+  const m = newHashResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 16:
+        m.hash = r.uint32();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeHashResponse(bytes: Uint8Array): HashResponse {
-  return decodeByTable(fieldsOfHashResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readHashResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.SnapshotRequest` */
 export interface SnapshotRequest {
 }
 
-const fieldsOfSnapshotRequest: FieldTable = [
-];
-
+/** Returns a `SnapshotRequest` with every field at its default. */
 export function newSnapshotRequest(): SnapshotRequest {
-  return newByTable(fieldsOfSnapshotRequest);
+  return {};
 }
 
-export function writeSnapshotRequest(w: Writer, m: Partial<SnapshotRequest>): void {
-  writeByTable(fieldsOfSnapshotRequest, w, m);
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeSnapshotRequest(_w: Writer, _m: Partial<SnapshotRequest>): void {
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeSnapshotRequest(m: Partial<SnapshotRequest>): Uint8Array {
-  return encodeByTable(fieldsOfSnapshotRequest, m);
+  const w = startWriter();
+  writeSnapshotRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readSnapshotRequest(r: Reader, end: number): SnapshotRequest {
-  return readByTable(fieldsOfSnapshotRequest, r, end);
+  const m = newSnapshotRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    r.skip(tag);
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeSnapshotRequest(bytes: Uint8Array): SnapshotRequest {
-  return decodeByTable(fieldsOfSnapshotRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readSnapshotRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.SnapshotResponse` */
@@ -1414,31 +1607,73 @@ export interface SnapshotResponse {
   version: string;
 }
 
-const fieldsOfSnapshotResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "remainingBytes", "uint64"],
-  [3, "blob", "bytes"],
-  [4, "version", "string"],
-];
-
+/** Returns a `SnapshotResponse` with every field at its default. */
 export function newSnapshotResponse(): SnapshotResponse {
-  return newByTable(fieldsOfSnapshotResponse);
+  return {
+    header: undefined,
+    remainingBytes: 0,
+    blob: emptyBytes,
+    version: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeSnapshotResponse(w: Writer, m: Partial<SnapshotResponse>): void {
-  writeByTable(fieldsOfSnapshotResponse, w, m);
+  w.stringField(34, m.version);
+  w.bytesField(26, m.blob);
+  w.numberField(16, m.remainingBytes);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeSnapshotResponse(m: Partial<SnapshotResponse>): Uint8Array {
-  return encodeByTable(fieldsOfSnapshotResponse, m);
+  const w = startWriter();
+  writeSnapshotResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readSnapshotResponse(r: Reader, end: number): SnapshotResponse {
-  return readByTable(fieldsOfSnapshotResponse, r, end);
+  const m = newSnapshotResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 16:
+        m.remainingBytes = r.uint64();
+        break;
+      case 26:
+        m.blob = r.bytes();
+        break;
+      case 34:
+        m.version = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4]);
+    }
+    fields += 1;
+    if (fields > 4) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeSnapshotResponse(bytes: Uint8Array): SnapshotResponse {
-  return decodeByTable(fieldsOfSnapshotResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readSnapshotResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.WatchRequest` */
@@ -1645,55 +1880,97 @@ export interface WatchCancelRequest {
   watchId: number;
 }
 
-const fieldsOfWatchCancelRequest: FieldTable = [
-  [1, "watchId", "int64"],
-];
-
+/** Returns a `WatchCancelRequest` with every field at its default. */
 export function newWatchCancelRequest(): WatchCancelRequest {
-  return newByTable(fieldsOfWatchCancelRequest);
+  return {
+    watchId: 0,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeWatchCancelRequest(w: Writer, m: Partial<WatchCancelRequest>): void {
-  writeByTable(fieldsOfWatchCancelRequest, w, m);
+  w.numberField(8, m.watchId);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeWatchCancelRequest(m: Partial<WatchCancelRequest>): Uint8Array {
-  return encodeByTable(fieldsOfWatchCancelRequest, m);
+  const w = startWriter();
+  writeWatchCancelRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readWatchCancelRequest(r: Reader, end: number): WatchCancelRequest {
-  return readByTable(fieldsOfWatchCancelRequest, r, end);
+  const m = newWatchCancelRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.watchId = r.int64();
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeWatchCancelRequest(bytes: Uint8Array): WatchCancelRequest {
-  return decodeByTable(fieldsOfWatchCancelRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readWatchCancelRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.WatchProgressRequest` */
 export interface WatchProgressRequest {
 }
 
-const fieldsOfWatchProgressRequest: FieldTable = [
-];
-
+/** Returns a `WatchProgressRequest` with every field at its default. */
 export function newWatchProgressRequest(): WatchProgressRequest {
-  return newByTable(fieldsOfWatchProgressRequest);
+  return {};
 }
 
-export function writeWatchProgressRequest(w: Writer, m: Partial<WatchProgressRequest>): void {
-  writeByTable(fieldsOfWatchProgressRequest, w, m);
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeWatchProgressRequest(_w: Writer, _m: Partial<WatchProgressRequest>): void {
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeWatchProgressRequest(m: Partial<WatchProgressRequest>): Uint8Array {
-  return encodeByTable(fieldsOfWatchProgressRequest, m);
+  const w = startWriter();
+  writeWatchProgressRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readWatchProgressRequest(r: Reader, end: number): WatchProgressRequest {
-  return readByTable(fieldsOfWatchProgressRequest, r, end);
+  const m = newWatchProgressRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    r.skip(tag);
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeWatchProgressRequest(bytes: Uint8Array): WatchProgressRequest {
-  return decodeByTable(fieldsOfWatchProgressRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readWatchProgressRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.WatchResponse` */
@@ -1810,29 +2087,58 @@ export interface LeaseGrantRequest {
   id: LeaseId;
 }
 
-const fieldsOfLeaseGrantRequest: FieldTable = [
-  [1, "ttl", "int64"],
-  [2, "id", "bigInt64"],
-];
-
+/** Returns a `LeaseGrantRequest` with every field at its default. */
 export function newLeaseGrantRequest(): LeaseGrantRequest {
-  return newByTable(fieldsOfLeaseGrantRequest);
+  return {
+    ttl: 0,
+    id: 0n as LeaseId,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaseGrantRequest(w: Writer, m: Partial<LeaseGrantRequest>): void {
-  writeByTable(fieldsOfLeaseGrantRequest, w, m);
+  w.bigField(16, m.id);
+  w.numberField(8, m.ttl);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeLeaseGrantRequest(m: Partial<LeaseGrantRequest>): Uint8Array {
-  return encodeByTable(fieldsOfLeaseGrantRequest, m);
+  const w = startWriter();
+  writeLeaseGrantRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readLeaseGrantRequest(r: Reader, end: number): LeaseGrantRequest {
-  return readByTable(fieldsOfLeaseGrantRequest, r, end);
+  const m = newLeaseGrantRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.ttl = r.int64();
+        break;
+      case 16:
+        m.id = r.bigInt64() as LeaseId;
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeLeaseGrantRequest(bytes: Uint8Array): LeaseGrantRequest {
-  return decodeByTable(fieldsOfLeaseGrantRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readLeaseGrantRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.LeaseGrantResponse` */
@@ -1843,31 +2149,73 @@ export interface LeaseGrantResponse {
   error: string;
 }
 
-const fieldsOfLeaseGrantResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "id", "bigInt64"],
-  [3, "ttl", "int64"],
-  [4, "error", "string"],
-];
-
+/** Returns a `LeaseGrantResponse` with every field at its default. */
 export function newLeaseGrantResponse(): LeaseGrantResponse {
-  return newByTable(fieldsOfLeaseGrantResponse);
+  return {
+    header: undefined,
+    id: 0n as LeaseId,
+    ttl: 0,
+    error: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaseGrantResponse(w: Writer, m: Partial<LeaseGrantResponse>): void {
-  writeByTable(fieldsOfLeaseGrantResponse, w, m);
+  w.stringField(34, m.error);
+  w.numberField(24, m.ttl);
+  w.bigField(16, m.id);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeLeaseGrantResponse(m: Partial<LeaseGrantResponse>): Uint8Array {
-  return encodeByTable(fieldsOfLeaseGrantResponse, m);
+  const w = startWriter();
+  writeLeaseGrantResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readLeaseGrantResponse(r: Reader, end: number): LeaseGrantResponse {
-  return readByTable(fieldsOfLeaseGrantResponse, r, end);
+  const m = newLeaseGrantResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 16:
+        m.id = r.bigInt64() as LeaseId;
+        break;
+      case 24:
+        m.ttl = r.int64();
+        break;
+      case 34:
+        m.error = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4]);
+    }
+    fields += 1;
+    if (fields > 4) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeLeaseGrantResponse(bytes: Uint8Array): LeaseGrantResponse {
-  return decodeByTable(fieldsOfLeaseGrantResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readLeaseGrantResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.LeaseRevokeRequest` */
@@ -1875,28 +2223,53 @@ export interface LeaseRevokeRequest {
   id: LeaseId;
 }
 
-const fieldsOfLeaseRevokeRequest: FieldTable = [
-  [1, "id", "bigInt64"],
-];
-
+/** Returns a `LeaseRevokeRequest` with every field at its default. */
 export function newLeaseRevokeRequest(): LeaseRevokeRequest {
-  return newByTable(fieldsOfLeaseRevokeRequest);
+  return {
+    id: 0n as LeaseId,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaseRevokeRequest(w: Writer, m: Partial<LeaseRevokeRequest>): void {
-  writeByTable(fieldsOfLeaseRevokeRequest, w, m);
+  w.bigField(8, m.id);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeLeaseRevokeRequest(m: Partial<LeaseRevokeRequest>): Uint8Array {
-  return encodeByTable(fieldsOfLeaseRevokeRequest, m);
+  const w = startWriter();
+  writeLeaseRevokeRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readLeaseRevokeRequest(r: Reader, end: number): LeaseRevokeRequest {
-  return readByTable(fieldsOfLeaseRevokeRequest, r, end);
+  const m = newLeaseRevokeRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.id = r.bigInt64() as LeaseId;
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeLeaseRevokeRequest(bytes: Uint8Array): LeaseRevokeRequest {
-  return decodeByTable(fieldsOfLeaseRevokeRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readLeaseRevokeRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.LeaseRevokeResponse` */
@@ -1904,28 +2277,58 @@ export interface LeaseRevokeResponse {
   header: ResponseHeader | undefined;
 }
 
-const fieldsOfLeaseRevokeResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-];
-
+/** Returns a `LeaseRevokeResponse` with every field at its default. */
 export function newLeaseRevokeResponse(): LeaseRevokeResponse {
-  return newByTable(fieldsOfLeaseRevokeResponse);
+  return {
+    header: undefined,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaseRevokeResponse(w: Writer, m: Partial<LeaseRevokeResponse>): void {
-  writeByTable(fieldsOfLeaseRevokeResponse, w, m);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeLeaseRevokeResponse(m: Partial<LeaseRevokeResponse>): Uint8Array {
-  return encodeByTable(fieldsOfLeaseRevokeResponse, m);
+  const w = startWriter();
+  writeLeaseRevokeResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readLeaseRevokeResponse(r: Reader, end: number): LeaseRevokeResponse {
-  return readByTable(fieldsOfLeaseRevokeResponse, r, end);
+  const m = newLeaseRevokeResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeLeaseRevokeResponse(bytes: Uint8Array): LeaseRevokeResponse {
-  return decodeByTable(fieldsOfLeaseRevokeResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readLeaseRevokeResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.LeaseCheckpoint` */
@@ -2239,29 +2642,58 @@ export interface LeaseTimeToLiveRequest {
   keys: boolean;
 }
 
-const fieldsOfLeaseTimeToLiveRequest: FieldTable = [
-  [1, "id", "bigInt64"],
-  [2, "keys", "bool"],
-];
-
+/** Returns a `LeaseTimeToLiveRequest` with every field at its default. */
 export function newLeaseTimeToLiveRequest(): LeaseTimeToLiveRequest {
-  return newByTable(fieldsOfLeaseTimeToLiveRequest);
+  return {
+    id: 0n as LeaseId,
+    keys: false,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaseTimeToLiveRequest(w: Writer, m: Partial<LeaseTimeToLiveRequest>): void {
-  writeByTable(fieldsOfLeaseTimeToLiveRequest, w, m);
+  w.boolField(16, m.keys);
+  w.bigField(8, m.id);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeLeaseTimeToLiveRequest(m: Partial<LeaseTimeToLiveRequest>): Uint8Array {
-  return encodeByTable(fieldsOfLeaseTimeToLiveRequest, m);
+  const w = startWriter();
+  writeLeaseTimeToLiveRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readLeaseTimeToLiveRequest(r: Reader, end: number): LeaseTimeToLiveRequest {
-  return readByTable(fieldsOfLeaseTimeToLiveRequest, r, end);
+  const m = newLeaseTimeToLiveRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.id = r.bigInt64() as LeaseId;
+        break;
+      case 16:
+        m.keys = r.bool();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeLeaseTimeToLiveRequest(bytes: Uint8Array): LeaseTimeToLiveRequest {
-  return decodeByTable(fieldsOfLeaseTimeToLiveRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readLeaseTimeToLiveRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.LeaseTimeToLiveResponse` */
@@ -2273,59 +2705,127 @@ export interface LeaseTimeToLiveResponse {
   keys: Uint8Array[];
 }
 
-const fieldsOfLeaseTimeToLiveResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "id", "bigInt64"],
-  [3, "ttl", "int64"],
-  [4, "grantedTtl", "int64"],
-  [5, "keys", "bytes", true],
-];
-
+/** Returns a `LeaseTimeToLiveResponse` with every field at its default. */
 export function newLeaseTimeToLiveResponse(): LeaseTimeToLiveResponse {
-  return newByTable(fieldsOfLeaseTimeToLiveResponse);
+  return {
+    header: undefined,
+    id: 0n as LeaseId,
+    ttl: 0,
+    grantedTtl: 0,
+    keys: [],
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaseTimeToLiveResponse(w: Writer, m: Partial<LeaseTimeToLiveResponse>): void {
-  writeByTable(fieldsOfLeaseTimeToLiveResponse, w, m);
+  if (m.keys !== undefined) {
+    for (let i = m.keys.length - 1; i >= 0; i--) {
+      w.bytes(m.keys[i] as Uint8Array);
+      w.uvarint(42);
+    }
+  }
+  w.numberField(32, m.grantedTtl);
+  w.numberField(24, m.ttl);
+  w.bigField(16, m.id);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeLeaseTimeToLiveResponse(m: Partial<LeaseTimeToLiveResponse>): Uint8Array {
-  return encodeByTable(fieldsOfLeaseTimeToLiveResponse, m);
+  const w = startWriter();
+  writeLeaseTimeToLiveResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readLeaseTimeToLiveResponse(r: Reader, end: number): LeaseTimeToLiveResponse {
-  return readByTable(fieldsOfLeaseTimeToLiveResponse, r, end);
+  const m = newLeaseTimeToLiveResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 16:
+        m.id = r.bigInt64() as LeaseId;
+        break;
+      case 24:
+        m.ttl = r.int64();
+        break;
+      case 32:
+        m.grantedTtl = r.int64();
+        break;
+      case 42:
+        m.keys.push(r.bytes());
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5]);
+    }
+    fields += 1;
+    if (fields > 4) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeLeaseTimeToLiveResponse(bytes: Uint8Array): LeaseTimeToLiveResponse {
-  return decodeByTable(fieldsOfLeaseTimeToLiveResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readLeaseTimeToLiveResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.LeaseLeasesRequest` */
 export interface LeaseLeasesRequest {
 }
 
-const fieldsOfLeaseLeasesRequest: FieldTable = [
-];
-
+/** Returns a `LeaseLeasesRequest` with every field at its default. */
 export function newLeaseLeasesRequest(): LeaseLeasesRequest {
-  return newByTable(fieldsOfLeaseLeasesRequest);
+  return {};
 }
 
-export function writeLeaseLeasesRequest(w: Writer, m: Partial<LeaseLeasesRequest>): void {
-  writeByTable(fieldsOfLeaseLeasesRequest, w, m);
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeLeaseLeasesRequest(_w: Writer, _m: Partial<LeaseLeasesRequest>): void {
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeLeaseLeasesRequest(m: Partial<LeaseLeasesRequest>): Uint8Array {
-  return encodeByTable(fieldsOfLeaseLeasesRequest, m);
+  const w = startWriter();
+  writeLeaseLeasesRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readLeaseLeasesRequest(r: Reader, end: number): LeaseLeasesRequest {
-  return readByTable(fieldsOfLeaseLeasesRequest, r, end);
+  const m = newLeaseLeasesRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    r.skip(tag);
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeLeaseLeasesRequest(bytes: Uint8Array): LeaseLeasesRequest {
-  return decodeByTable(fieldsOfLeaseLeasesRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readLeaseLeasesRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.LeaseStatus` */
@@ -2388,29 +2888,70 @@ export interface LeaseLeasesResponse {
   leases: LeaseStatus[];
 }
 
-const fieldsOfLeaseLeasesResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "leases", [readLeaseStatus, writeLeaseStatus], true],
-];
-
+/** Returns a `LeaseLeasesResponse` with every field at its default. */
 export function newLeaseLeasesResponse(): LeaseLeasesResponse {
-  return newByTable(fieldsOfLeaseLeasesResponse);
+  return {
+    header: undefined,
+    leases: [],
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeLeaseLeasesResponse(w: Writer, m: Partial<LeaseLeasesResponse>): void {
-  writeByTable(fieldsOfLeaseLeasesResponse, w, m);
+  if (m.leases !== undefined) {
+    for (let i = m.leases.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeLeaseStatus(w, m.leases[i] as LeaseStatus);
+      w.uvarint(end - w.mark());
+      w.uvarint(18);
+    }
+  }
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeLeaseLeasesResponse(m: Partial<LeaseLeasesResponse>): Uint8Array {
-  return encodeByTable(fieldsOfLeaseLeasesResponse, m);
+  const w = startWriter();
+  writeLeaseLeasesResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readLeaseLeasesResponse(r: Reader, end: number): LeaseLeasesResponse {
-  return readByTable(fieldsOfLeaseLeasesResponse, r, end);
+  const m = newLeaseLeasesResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 18:
+        m.leases.push(readLeaseStatus(r, r.lengthEnd()));
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeLeaseLeasesResponse(bytes: Uint8Array): LeaseLeasesResponse {
-  return decodeByTable(fieldsOfLeaseLeasesResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readLeaseLeasesResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.Member` */
@@ -2422,32 +2963,83 @@ export interface Member {
   isLearner: boolean;
 }
 
-const fieldsOfMember: FieldTable = [
-  [1, "id", "bigUint64"],
-  [2, "name", "string"],
-  [3, "peerUrls", "string", true],
-  [4, "clientUrls", "string", true],
-  [5, "isLearner", "bool"],
-];
-
+/** Returns a `Member` with every field at its default. */
 export function newMember(): Member {
-  return newByTable(fieldsOfMember);
+  return {
+    id: 0n as MemberId,
+    name: "",
+    peerUrls: [],
+    clientUrls: [],
+    isLearner: false,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMember(w: Writer, m: Partial<Member>): void {
-  writeByTable(fieldsOfMember, w, m);
+  w.boolField(40, m.isLearner);
+  if (m.clientUrls !== undefined) {
+    for (let i = m.clientUrls.length - 1; i >= 0; i--) {
+      w.string(m.clientUrls[i] as string);
+      w.uvarint(34);
+    }
+  }
+  if (m.peerUrls !== undefined) {
+    for (let i = m.peerUrls.length - 1; i >= 0; i--) {
+      w.string(m.peerUrls[i] as string);
+      w.uvarint(26);
+    }
+  }
+  w.stringField(18, m.name);
+  w.bigField(8, m.id);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeMember(m: Partial<Member>): Uint8Array {
-  return encodeByTable(fieldsOfMember, m);
+  const w = startWriter();
+  writeMember(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMember(r: Reader, end: number): Member {
-  return readByTable(fieldsOfMember, r, end);
+  const m = newMember();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.id = r.bigUint64() as MemberId;
+        break;
+      case 18:
+        m.name = r.string();
+        break;
+      case 26:
+        m.peerUrls.push(r.string());
+        continue;
+      case 34:
+        m.clientUrls.push(r.string());
+        continue;
+      case 40:
+        m.isLearner = r.bool();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5]);
+    }
+    fields += 1;
+    if (fields > 3) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMember(bytes: Uint8Array): Member {
-  return decodeByTable(fieldsOfMember, bytes);
+  const r = startReader(bytes);
+  try {
+    return readMember(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.MemberAddRequest` */
@@ -2456,29 +3048,63 @@ export interface MemberAddRequest {
   isLearner: boolean;
 }
 
-const fieldsOfMemberAddRequest: FieldTable = [
-  [1, "peerUrls", "string", true],
-  [2, "isLearner", "bool"],
-];
-
+/** Returns a `MemberAddRequest` with every field at its default. */
 export function newMemberAddRequest(): MemberAddRequest {
-  return newByTable(fieldsOfMemberAddRequest);
+  return {
+    peerUrls: [],
+    isLearner: false,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberAddRequest(w: Writer, m: Partial<MemberAddRequest>): void {
-  writeByTable(fieldsOfMemberAddRequest, w, m);
+  w.boolField(16, m.isLearner);
+  if (m.peerUrls !== undefined) {
+    for (let i = m.peerUrls.length - 1; i >= 0; i--) {
+      w.string(m.peerUrls[i] as string);
+      w.uvarint(10);
+    }
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeMemberAddRequest(m: Partial<MemberAddRequest>): Uint8Array {
-  return encodeByTable(fieldsOfMemberAddRequest, m);
+  const w = startWriter();
+  writeMemberAddRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberAddRequest(r: Reader, end: number): MemberAddRequest {
-  return readByTable(fieldsOfMemberAddRequest, r, end);
+  const m = newMemberAddRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.peerUrls.push(r.string());
+        continue;
+      case 16:
+        m.isLearner = r.bool();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberAddRequest(bytes: Uint8Array): MemberAddRequest {
-  return decodeByTable(fieldsOfMemberAddRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readMemberAddRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.MemberAddResponse` */
@@ -2488,30 +3114,80 @@ export interface MemberAddResponse {
   members: Member[];
 }
 
-const fieldsOfMemberAddResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "member", () => fieldsOfMember],
-  [3, "members", () => fieldsOfMember, true],
-];
-
+/** Returns a `MemberAddResponse` with every field at its default. */
 export function newMemberAddResponse(): MemberAddResponse {
-  return newByTable(fieldsOfMemberAddResponse);
+  return {
+    header: undefined,
+    member: undefined,
+    members: [],
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberAddResponse(w: Writer, m: Partial<MemberAddResponse>): void {
-  writeByTable(fieldsOfMemberAddResponse, w, m);
+  if (m.members !== undefined) {
+    for (let i = m.members.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeMember(w, m.members[i] as Member);
+      w.uvarint(end - w.mark());
+      w.uvarint(26);
+    }
+  }
+  if (m.member !== undefined) {
+    const end = w.mark();
+    writeMember(w, m.member);
+    w.uvarint(end - w.mark());
+    w.uvarint(18);
+  }
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeMemberAddResponse(m: Partial<MemberAddResponse>): Uint8Array {
-  return encodeByTable(fieldsOfMemberAddResponse, m);
+  const w = startWriter();
+  writeMemberAddResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberAddResponse(r: Reader, end: number): MemberAddResponse {
-  return readByTable(fieldsOfMemberAddResponse, r, end);
+  const m = newMemberAddResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 18:
+        m.member = readMember(r, r.lengthEnd());
+        break;
+      case 26:
+        m.members.push(readMember(r, r.lengthEnd()));
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2, 3]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberAddResponse(bytes: Uint8Array): MemberAddResponse {
-  return decodeByTable(fieldsOfMemberAddResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readMemberAddResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.MemberRemoveRequest` */
@@ -2519,28 +3195,53 @@ export interface MemberRemoveRequest {
   id: MemberId;
 }
 
-const fieldsOfMemberRemoveRequest: FieldTable = [
-  [1, "id", "bigUint64"],
-];
-
+/** Returns a `MemberRemoveRequest` with every field at its default. */
 export function newMemberRemoveRequest(): MemberRemoveRequest {
-  return newByTable(fieldsOfMemberRemoveRequest);
+  return {
+    id: 0n as MemberId,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberRemoveRequest(w: Writer, m: Partial<MemberRemoveRequest>): void {
-  writeByTable(fieldsOfMemberRemoveRequest, w, m);
+  w.bigField(8, m.id);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeMemberRemoveRequest(m: Partial<MemberRemoveRequest>): Uint8Array {
-  return encodeByTable(fieldsOfMemberRemoveRequest, m);
+  const w = startWriter();
+  writeMemberRemoveRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberRemoveRequest(r: Reader, end: number): MemberRemoveRequest {
-  return readByTable(fieldsOfMemberRemoveRequest, r, end);
+  const m = newMemberRemoveRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.id = r.bigUint64() as MemberId;
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberRemoveRequest(bytes: Uint8Array): MemberRemoveRequest {
-  return decodeByTable(fieldsOfMemberRemoveRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readMemberRemoveRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.MemberRemoveResponse` */
@@ -2549,29 +3250,70 @@ export interface MemberRemoveResponse {
   members: Member[];
 }
 
-const fieldsOfMemberRemoveResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "members", () => fieldsOfMember, true],
-];
-
+/** Returns a `MemberRemoveResponse` with every field at its default. */
 export function newMemberRemoveResponse(): MemberRemoveResponse {
-  return newByTable(fieldsOfMemberRemoveResponse);
+  return {
+    header: undefined,
+    members: [],
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberRemoveResponse(w: Writer, m: Partial<MemberRemoveResponse>): void {
-  writeByTable(fieldsOfMemberRemoveResponse, w, m);
+  if (m.members !== undefined) {
+    for (let i = m.members.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeMember(w, m.members[i] as Member);
+      w.uvarint(end - w.mark());
+      w.uvarint(18);
+    }
+  }
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeMemberRemoveResponse(m: Partial<MemberRemoveResponse>): Uint8Array {
-  return encodeByTable(fieldsOfMemberRemoveResponse, m);
+  const w = startWriter();
+  writeMemberRemoveResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberRemoveResponse(r: Reader, end: number): MemberRemoveResponse {
-  return readByTable(fieldsOfMemberRemoveResponse, r, end);
+  const m = newMemberRemoveResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 18:
+        m.members.push(readMember(r, r.lengthEnd()));
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberRemoveResponse(bytes: Uint8Array): MemberRemoveResponse {
-  return decodeByTable(fieldsOfMemberRemoveResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readMemberRemoveResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.MemberUpdateRequest` */
@@ -2580,29 +3322,63 @@ export interface MemberUpdateRequest {
   peerUrls: string[];
 }
 
-const fieldsOfMemberUpdateRequest: FieldTable = [
-  [1, "id", "bigUint64"],
-  [2, "peerUrls", "string", true],
-];
-
+/** Returns a `MemberUpdateRequest` with every field at its default. */
 export function newMemberUpdateRequest(): MemberUpdateRequest {
-  return newByTable(fieldsOfMemberUpdateRequest);
+  return {
+    id: 0n as MemberId,
+    peerUrls: [],
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberUpdateRequest(w: Writer, m: Partial<MemberUpdateRequest>): void {
-  writeByTable(fieldsOfMemberUpdateRequest, w, m);
+  if (m.peerUrls !== undefined) {
+    for (let i = m.peerUrls.length - 1; i >= 0; i--) {
+      w.string(m.peerUrls[i] as string);
+      w.uvarint(18);
+    }
+  }
+  w.bigField(8, m.id);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeMemberUpdateRequest(m: Partial<MemberUpdateRequest>): Uint8Array {
-  return encodeByTable(fieldsOfMemberUpdateRequest, m);
+  const w = startWriter();
+  writeMemberUpdateRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberUpdateRequest(r: Reader, end: number): MemberUpdateRequest {
-  return readByTable(fieldsOfMemberUpdateRequest, r, end);
+  const m = newMemberUpdateRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.id = r.bigUint64() as MemberId;
+        break;
+      case 18:
+        m.peerUrls.push(r.string());
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberUpdateRequest(bytes: Uint8Array): MemberUpdateRequest {
-  return decodeByTable(fieldsOfMemberUpdateRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readMemberUpdateRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.MemberUpdateResponse` */
@@ -2611,29 +3387,70 @@ export interface MemberUpdateResponse {
   members: Member[];
 }
 
-const fieldsOfMemberUpdateResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "members", () => fieldsOfMember, true],
-];
-
+/** Returns a `MemberUpdateResponse` with every field at its default. */
 export function newMemberUpdateResponse(): MemberUpdateResponse {
-  return newByTable(fieldsOfMemberUpdateResponse);
+  return {
+    header: undefined,
+    members: [],
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberUpdateResponse(w: Writer, m: Partial<MemberUpdateResponse>): void {
-  writeByTable(fieldsOfMemberUpdateResponse, w, m);
+  if (m.members !== undefined) {
+    for (let i = m.members.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeMember(w, m.members[i] as Member);
+      w.uvarint(end - w.mark());
+      w.uvarint(18);
+    }
+  }
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeMemberUpdateResponse(m: Partial<MemberUpdateResponse>): Uint8Array {
-  return encodeByTable(fieldsOfMemberUpdateResponse, m);
+  const w = startWriter();
+  writeMemberUpdateResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberUpdateResponse(r: Reader, end: number): MemberUpdateResponse {
-  return readByTable(fieldsOfMemberUpdateResponse, r, end);
+  const m = newMemberUpdateResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 18:
+        m.members.push(readMember(r, r.lengthEnd()));
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberUpdateResponse(bytes: Uint8Array): MemberUpdateResponse {
-  return decodeByTable(fieldsOfMemberUpdateResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readMemberUpdateResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.MemberListRequest` */
@@ -2641,28 +3458,53 @@ export interface MemberListRequest {
   linearizable: boolean;
 }
 
-const fieldsOfMemberListRequest: FieldTable = [
-  [1, "linearizable", "bool"],
-];
-
+/** Returns a `MemberListRequest` with every field at its default. */
 export function newMemberListRequest(): MemberListRequest {
-  return newByTable(fieldsOfMemberListRequest);
+  return {
+    linearizable: false,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberListRequest(w: Writer, m: Partial<MemberListRequest>): void {
-  writeByTable(fieldsOfMemberListRequest, w, m);
+  w.boolField(8, m.linearizable);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeMemberListRequest(m: Partial<MemberListRequest>): Uint8Array {
-  return encodeByTable(fieldsOfMemberListRequest, m);
+  const w = startWriter();
+  writeMemberListRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberListRequest(r: Reader, end: number): MemberListRequest {
-  return readByTable(fieldsOfMemberListRequest, r, end);
+  const m = newMemberListRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.linearizable = r.bool();
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberListRequest(bytes: Uint8Array): MemberListRequest {
-  return decodeByTable(fieldsOfMemberListRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readMemberListRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.MemberListResponse` */
@@ -2671,29 +3513,70 @@ export interface MemberListResponse {
   members: Member[];
 }
 
-const fieldsOfMemberListResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "members", () => fieldsOfMember, true],
-];
-
+/** Returns a `MemberListResponse` with every field at its default. */
 export function newMemberListResponse(): MemberListResponse {
-  return newByTable(fieldsOfMemberListResponse);
+  return {
+    header: undefined,
+    members: [],
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberListResponse(w: Writer, m: Partial<MemberListResponse>): void {
-  writeByTable(fieldsOfMemberListResponse, w, m);
+  if (m.members !== undefined) {
+    for (let i = m.members.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeMember(w, m.members[i] as Member);
+      w.uvarint(end - w.mark());
+      w.uvarint(18);
+    }
+  }
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeMemberListResponse(m: Partial<MemberListResponse>): Uint8Array {
-  return encodeByTable(fieldsOfMemberListResponse, m);
+  const w = startWriter();
+  writeMemberListResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberListResponse(r: Reader, end: number): MemberListResponse {
-  return readByTable(fieldsOfMemberListResponse, r, end);
+  const m = newMemberListResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 18:
+        m.members.push(readMember(r, r.lengthEnd()));
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberListResponse(bytes: Uint8Array): MemberListResponse {
-  return decodeByTable(fieldsOfMemberListResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readMemberListResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.MemberPromoteRequest` */
@@ -2701,28 +3584,53 @@ export interface MemberPromoteRequest {
   id: MemberId;
 }
 
-const fieldsOfMemberPromoteRequest: FieldTable = [
-  [1, "id", "bigUint64"],
-];
-
+/** Returns a `MemberPromoteRequest` with every field at its default. */
 export function newMemberPromoteRequest(): MemberPromoteRequest {
-  return newByTable(fieldsOfMemberPromoteRequest);
+  return {
+    id: 0n as MemberId,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberPromoteRequest(w: Writer, m: Partial<MemberPromoteRequest>): void {
-  writeByTable(fieldsOfMemberPromoteRequest, w, m);
+  w.bigField(8, m.id);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeMemberPromoteRequest(m: Partial<MemberPromoteRequest>): Uint8Array {
-  return encodeByTable(fieldsOfMemberPromoteRequest, m);
+  const w = startWriter();
+  writeMemberPromoteRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberPromoteRequest(r: Reader, end: number): MemberPromoteRequest {
-  return readByTable(fieldsOfMemberPromoteRequest, r, end);
+  const m = newMemberPromoteRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.id = r.bigUint64() as MemberId;
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberPromoteRequest(bytes: Uint8Array): MemberPromoteRequest {
-  return decodeByTable(fieldsOfMemberPromoteRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readMemberPromoteRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.MemberPromoteResponse` */
@@ -2731,56 +3639,114 @@ export interface MemberPromoteResponse {
   members: Member[];
 }
 
-const fieldsOfMemberPromoteResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "members", () => fieldsOfMember, true],
-];
-
+/** Returns a `MemberPromoteResponse` with every field at its default. */
 export function newMemberPromoteResponse(): MemberPromoteResponse {
-  return newByTable(fieldsOfMemberPromoteResponse);
+  return {
+    header: undefined,
+    members: [],
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberPromoteResponse(w: Writer, m: Partial<MemberPromoteResponse>): void {
-  writeByTable(fieldsOfMemberPromoteResponse, w, m);
+  if (m.members !== undefined) {
+    for (let i = m.members.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeMember(w, m.members[i] as Member);
+      w.uvarint(end - w.mark());
+      w.uvarint(18);
+    }
+  }
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeMemberPromoteResponse(m: Partial<MemberPromoteResponse>): Uint8Array {
-  return encodeByTable(fieldsOfMemberPromoteResponse, m);
+  const w = startWriter();
+  writeMemberPromoteResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMemberPromoteResponse(r: Reader, end: number): MemberPromoteResponse {
-  return readByTable(fieldsOfMemberPromoteResponse, r, end);
+  const m = newMemberPromoteResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 18:
+        m.members.push(readMember(r, r.lengthEnd()));
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMemberPromoteResponse(bytes: Uint8Array): MemberPromoteResponse {
-  return decodeByTable(fieldsOfMemberPromoteResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readMemberPromoteResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.DefragmentRequest` */
 export interface DefragmentRequest {
 }
 
-const fieldsOfDefragmentRequest: FieldTable = [
-];
-
+/** Returns a `DefragmentRequest` with every field at its default. */
 export function newDefragmentRequest(): DefragmentRequest {
-  return newByTable(fieldsOfDefragmentRequest);
+  return {};
 }
 
-export function writeDefragmentRequest(w: Writer, m: Partial<DefragmentRequest>): void {
-  writeByTable(fieldsOfDefragmentRequest, w, m);
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeDefragmentRequest(_w: Writer, _m: Partial<DefragmentRequest>): void {
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeDefragmentRequest(m: Partial<DefragmentRequest>): Uint8Array {
-  return encodeByTable(fieldsOfDefragmentRequest, m);
+  const w = startWriter();
+  writeDefragmentRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readDefragmentRequest(r: Reader, end: number): DefragmentRequest {
-  return readByTable(fieldsOfDefragmentRequest, r, end);
+  const m = newDefragmentRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    r.skip(tag);
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeDefragmentRequest(bytes: Uint8Array): DefragmentRequest {
-  return decodeByTable(fieldsOfDefragmentRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readDefragmentRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.DefragmentResponse` */
@@ -2788,28 +3754,58 @@ export interface DefragmentResponse {
   header: ResponseHeader | undefined;
 }
 
-const fieldsOfDefragmentResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-];
-
+/** Returns a `DefragmentResponse` with every field at its default. */
 export function newDefragmentResponse(): DefragmentResponse {
-  return newByTable(fieldsOfDefragmentResponse);
+  return {
+    header: undefined,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeDefragmentResponse(w: Writer, m: Partial<DefragmentResponse>): void {
-  writeByTable(fieldsOfDefragmentResponse, w, m);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeDefragmentResponse(m: Partial<DefragmentResponse>): Uint8Array {
-  return encodeByTable(fieldsOfDefragmentResponse, m);
+  const w = startWriter();
+  writeDefragmentResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readDefragmentResponse(r: Reader, end: number): DefragmentResponse {
-  return readByTable(fieldsOfDefragmentResponse, r, end);
+  const m = newDefragmentResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeDefragmentResponse(bytes: Uint8Array): DefragmentResponse {
-  return decodeByTable(fieldsOfDefragmentResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readDefragmentResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.MoveLeaderRequest` */
@@ -2817,28 +3813,53 @@ export interface MoveLeaderRequest {
   targetId: MemberId;
 }
 
-const fieldsOfMoveLeaderRequest: FieldTable = [
-  [1, "targetId", "bigUint64"],
-];
-
+/** Returns a `MoveLeaderRequest` with every field at its default. */
 export function newMoveLeaderRequest(): MoveLeaderRequest {
-  return newByTable(fieldsOfMoveLeaderRequest);
+  return {
+    targetId: 0n as MemberId,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMoveLeaderRequest(w: Writer, m: Partial<MoveLeaderRequest>): void {
-  writeByTable(fieldsOfMoveLeaderRequest, w, m);
+  w.bigField(8, m.targetId);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeMoveLeaderRequest(m: Partial<MoveLeaderRequest>): Uint8Array {
-  return encodeByTable(fieldsOfMoveLeaderRequest, m);
+  const w = startWriter();
+  writeMoveLeaderRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMoveLeaderRequest(r: Reader, end: number): MoveLeaderRequest {
-  return readByTable(fieldsOfMoveLeaderRequest, r, end);
+  const m = newMoveLeaderRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.targetId = r.bigUint64() as MemberId;
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMoveLeaderRequest(bytes: Uint8Array): MoveLeaderRequest {
-  return decodeByTable(fieldsOfMoveLeaderRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readMoveLeaderRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.MoveLeaderResponse` */
@@ -2846,28 +3867,58 @@ export interface MoveLeaderResponse {
   header: ResponseHeader | undefined;
 }
 
-const fieldsOfMoveLeaderResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-];
-
+/** Returns a `MoveLeaderResponse` with every field at its default. */
 export function newMoveLeaderResponse(): MoveLeaderResponse {
-  return newByTable(fieldsOfMoveLeaderResponse);
+  return {
+    header: undefined,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMoveLeaderResponse(w: Writer, m: Partial<MoveLeaderResponse>): void {
-  writeByTable(fieldsOfMoveLeaderResponse, w, m);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeMoveLeaderResponse(m: Partial<MoveLeaderResponse>): Uint8Array {
-  return encodeByTable(fieldsOfMoveLeaderResponse, m);
+  const w = startWriter();
+  writeMoveLeaderResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readMoveLeaderResponse(r: Reader, end: number): MoveLeaderResponse {
-  return readByTable(fieldsOfMoveLeaderResponse, r, end);
+  const m = newMoveLeaderResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeMoveLeaderResponse(bytes: Uint8Array): MoveLeaderResponse {
-  return decodeByTable(fieldsOfMoveLeaderResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readMoveLeaderResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AlarmType` */
@@ -2884,30 +3935,63 @@ export interface AlarmRequest {
   alarm: number;
 }
 
-const fieldsOfAlarmRequest: FieldTable = [
-  [1, "action", "int32"],
-  [2, "memberId", "bigUint64"],
-  [3, "alarm", "int32"],
-];
-
+/** Returns a `AlarmRequest` with every field at its default. */
 export function newAlarmRequest(): AlarmRequest {
-  return newByTable(fieldsOfAlarmRequest);
+  return {
+    action: 0,
+    memberId: 0n as MemberId,
+    alarm: 0,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAlarmRequest(w: Writer, m: Partial<AlarmRequest>): void {
-  writeByTable(fieldsOfAlarmRequest, w, m);
+  w.numberField(24, m.alarm);
+  w.bigField(16, m.memberId);
+  w.numberField(8, m.action);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAlarmRequest(m: Partial<AlarmRequest>): Uint8Array {
-  return encodeByTable(fieldsOfAlarmRequest, m);
+  const w = startWriter();
+  writeAlarmRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAlarmRequest(r: Reader, end: number): AlarmRequest {
-  return readByTable(fieldsOfAlarmRequest, r, end);
+  const m = newAlarmRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.action = r.int32();
+        break;
+      case 16:
+        m.memberId = r.bigUint64() as MemberId;
+        break;
+      case 24:
+        m.alarm = r.int32();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3]);
+    }
+    fields += 1;
+    if (fields > 3) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAlarmRequest(bytes: Uint8Array): AlarmRequest {
-  return decodeByTable(fieldsOfAlarmRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAlarmRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AlarmRequest.AlarmAction` */
@@ -2923,29 +4007,58 @@ export interface AlarmMember {
   alarm: number;
 }
 
-const fieldsOfAlarmMember: FieldTable = [
-  [1, "memberId", "bigUint64"],
-  [2, "alarm", "int32"],
-];
-
+/** Returns a `AlarmMember` with every field at its default. */
 export function newAlarmMember(): AlarmMember {
-  return newByTable(fieldsOfAlarmMember);
+  return {
+    memberId: 0n as MemberId,
+    alarm: 0,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAlarmMember(w: Writer, m: Partial<AlarmMember>): void {
-  writeByTable(fieldsOfAlarmMember, w, m);
+  w.numberField(16, m.alarm);
+  w.bigField(8, m.memberId);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAlarmMember(m: Partial<AlarmMember>): Uint8Array {
-  return encodeByTable(fieldsOfAlarmMember, m);
+  const w = startWriter();
+  writeAlarmMember(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAlarmMember(r: Reader, end: number): AlarmMember {
-  return readByTable(fieldsOfAlarmMember, r, end);
+  const m = newAlarmMember();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.memberId = r.bigUint64() as MemberId;
+        break;
+      case 16:
+        m.alarm = r.int32();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAlarmMember(bytes: Uint8Array): AlarmMember {
-  return decodeByTable(fieldsOfAlarmMember, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAlarmMember(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AlarmResponse` */
@@ -2954,29 +4067,70 @@ export interface AlarmResponse {
   alarms: AlarmMember[];
 }
 
-const fieldsOfAlarmResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "alarms", () => fieldsOfAlarmMember, true],
-];
-
+/** Returns a `AlarmResponse` with every field at its default. */
 export function newAlarmResponse(): AlarmResponse {
-  return newByTable(fieldsOfAlarmResponse);
+  return {
+    header: undefined,
+    alarms: [],
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAlarmResponse(w: Writer, m: Partial<AlarmResponse>): void {
-  writeByTable(fieldsOfAlarmResponse, w, m);
+  if (m.alarms !== undefined) {
+    for (let i = m.alarms.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeAlarmMember(w, m.alarms[i] as AlarmMember);
+      w.uvarint(end - w.mark());
+      w.uvarint(18);
+    }
+  }
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAlarmResponse(m: Partial<AlarmResponse>): Uint8Array {
-  return encodeByTable(fieldsOfAlarmResponse, m);
+  const w = startWriter();
+  writeAlarmResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAlarmResponse(r: Reader, end: number): AlarmResponse {
-  return readByTable(fieldsOfAlarmResponse, r, end);
+  const m = newAlarmResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 18:
+        m.alarms.push(readAlarmMember(r, r.lengthEnd()));
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAlarmResponse(bytes: Uint8Array): AlarmResponse {
-  return decodeByTable(fieldsOfAlarmResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAlarmResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.DowngradeRequest` */
@@ -2985,29 +4139,58 @@ export interface DowngradeRequest {
   version: string;
 }
 
-const fieldsOfDowngradeRequest: FieldTable = [
-  [1, "action", "int32"],
-  [2, "version", "string"],
-];
-
+/** Returns a `DowngradeRequest` with every field at its default. */
 export function newDowngradeRequest(): DowngradeRequest {
-  return newByTable(fieldsOfDowngradeRequest);
+  return {
+    action: 0,
+    version: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeDowngradeRequest(w: Writer, m: Partial<DowngradeRequest>): void {
-  writeByTable(fieldsOfDowngradeRequest, w, m);
+  w.stringField(18, m.version);
+  w.numberField(8, m.action);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeDowngradeRequest(m: Partial<DowngradeRequest>): Uint8Array {
-  return encodeByTable(fieldsOfDowngradeRequest, m);
+  const w = startWriter();
+  writeDowngradeRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readDowngradeRequest(r: Reader, end: number): DowngradeRequest {
-  return readByTable(fieldsOfDowngradeRequest, r, end);
+  const m = newDowngradeRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.action = r.int32();
+        break;
+      case 18:
+        m.version = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeDowngradeRequest(bytes: Uint8Array): DowngradeRequest {
-  return decodeByTable(fieldsOfDowngradeRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readDowngradeRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.DowngradeRequest.DowngradeAction` */
@@ -3023,29 +4206,63 @@ export interface DowngradeResponse {
   version: string;
 }
 
-const fieldsOfDowngradeResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "version", "string"],
-];
-
+/** Returns a `DowngradeResponse` with every field at its default. */
 export function newDowngradeResponse(): DowngradeResponse {
-  return newByTable(fieldsOfDowngradeResponse);
+  return {
+    header: undefined,
+    version: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeDowngradeResponse(w: Writer, m: Partial<DowngradeResponse>): void {
-  writeByTable(fieldsOfDowngradeResponse, w, m);
+  w.stringField(18, m.version);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeDowngradeResponse(m: Partial<DowngradeResponse>): Uint8Array {
-  return encodeByTable(fieldsOfDowngradeResponse, m);
+  const w = startWriter();
+  writeDowngradeResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readDowngradeResponse(r: Reader, end: number): DowngradeResponse {
-  return readByTable(fieldsOfDowngradeResponse, r, end);
+  const m = newDowngradeResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 18:
+        m.version = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeDowngradeResponse(bytes: Uint8Array): DowngradeResponse {
-  return decodeByTable(fieldsOfDowngradeResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readDowngradeResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.DowngradeVersionTestRequest` */
@@ -3053,55 +4270,97 @@ export interface DowngradeVersionTestRequest {
   ver: string;
 }
 
-const fieldsOfDowngradeVersionTestRequest: FieldTable = [
-  [1, "ver", "string"],
-];
-
+/** Returns a `DowngradeVersionTestRequest` with every field at its default. */
 export function newDowngradeVersionTestRequest(): DowngradeVersionTestRequest {
-  return newByTable(fieldsOfDowngradeVersionTestRequest);
+  return {
+    ver: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeDowngradeVersionTestRequest(w: Writer, m: Partial<DowngradeVersionTestRequest>): void {
-  writeByTable(fieldsOfDowngradeVersionTestRequest, w, m);
+  w.stringField(10, m.ver);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeDowngradeVersionTestRequest(m: Partial<DowngradeVersionTestRequest>): Uint8Array {
-  return encodeByTable(fieldsOfDowngradeVersionTestRequest, m);
+  const w = startWriter();
+  writeDowngradeVersionTestRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readDowngradeVersionTestRequest(r: Reader, end: number): DowngradeVersionTestRequest {
-  return readByTable(fieldsOfDowngradeVersionTestRequest, r, end);
+  const m = newDowngradeVersionTestRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.ver = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeDowngradeVersionTestRequest(bytes: Uint8Array): DowngradeVersionTestRequest {
-  return decodeByTable(fieldsOfDowngradeVersionTestRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readDowngradeVersionTestRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.StatusRequest` */
 export interface StatusRequest {
 }
 
-const fieldsOfStatusRequest: FieldTable = [
-];
-
+/** Returns a `StatusRequest` with every field at its default. */
 export function newStatusRequest(): StatusRequest {
-  return newByTable(fieldsOfStatusRequest);
+  return {};
 }
 
-export function writeStatusRequest(w: Writer, m: Partial<StatusRequest>): void {
-  writeByTable(fieldsOfStatusRequest, w, m);
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeStatusRequest(_w: Writer, _m: Partial<StatusRequest>): void {
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeStatusRequest(m: Partial<StatusRequest>): Uint8Array {
-  return encodeByTable(fieldsOfStatusRequest, m);
+  const w = startWriter();
+  writeStatusRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readStatusRequest(r: Reader, end: number): StatusRequest {
-  return readByTable(fieldsOfStatusRequest, r, end);
+  const m = newStatusRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    r.skip(tag);
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeStatusRequest(bytes: Uint8Array): StatusRequest {
-  return decodeByTable(fieldsOfStatusRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readStatusRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.StatusResponse` */
@@ -3121,40 +4380,128 @@ export interface StatusResponse {
   downgradeInfo: DowngradeInfo | undefined;
 }
 
-const fieldsOfStatusResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "version", "string"],
-  [3, "dbSize", "int64"],
-  [4, "leader", "bigUint64"],
-  [5, "raftIndex", "uint64"],
-  [6, "raftTerm", "uint64"],
-  [7, "raftAppliedIndex", "uint64"],
-  [8, "errors", "string", true],
-  [9, "dbSizeInUse", "int64"],
-  [10, "isLearner", "bool"],
-  [11, "storageVersion", "string"],
-  [12, "dbSizeQuota", "bigInt64"],
-  [13, "downgradeInfo", () => fieldsOfDowngradeInfo],
-];
-
+/** Returns a `StatusResponse` with every field at its default. */
 export function newStatusResponse(): StatusResponse {
-  return newByTable(fieldsOfStatusResponse);
+  return {
+    header: undefined,
+    version: "",
+    dbSize: 0,
+    leader: 0n as MemberId,
+    raftIndex: 0,
+    raftTerm: 0,
+    raftAppliedIndex: 0,
+    errors: [],
+    dbSizeInUse: 0,
+    isLearner: false,
+    storageVersion: "",
+    dbSizeQuota: 0n,
+    downgradeInfo: undefined,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeStatusResponse(w: Writer, m: Partial<StatusResponse>): void {
-  writeByTable(fieldsOfStatusResponse, w, m);
+  if (m.downgradeInfo !== undefined) {
+    const end = w.mark();
+    writeDowngradeInfo(w, m.downgradeInfo);
+    w.uvarint(end - w.mark());
+    w.uvarint(106);
+  }
+  w.bigField(96, m.dbSizeQuota);
+  w.stringField(90, m.storageVersion);
+  w.boolField(80, m.isLearner);
+  w.numberField(72, m.dbSizeInUse);
+  if (m.errors !== undefined) {
+    for (let i = m.errors.length - 1; i >= 0; i--) {
+      w.string(m.errors[i] as string);
+      w.uvarint(66);
+    }
+  }
+  w.numberField(56, m.raftAppliedIndex);
+  w.numberField(48, m.raftTerm);
+  w.numberField(40, m.raftIndex);
+  w.bigField(32, m.leader);
+  w.numberField(24, m.dbSize);
+  w.stringField(18, m.version);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeStatusResponse(m: Partial<StatusResponse>): Uint8Array {
-  return encodeByTable(fieldsOfStatusResponse, m);
+  const w = startWriter();
+  writeStatusResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readStatusResponse(r: Reader, end: number): StatusResponse {
-  return readByTable(fieldsOfStatusResponse, r, end);
+  const m = newStatusResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 18:
+        m.version = r.string();
+        break;
+      case 24:
+        m.dbSize = r.int64();
+        break;
+      case 32:
+        m.leader = r.bigUint64() as MemberId;
+        break;
+      case 40:
+        m.raftIndex = r.uint64();
+        break;
+      case 48:
+        m.raftTerm = r.uint64();
+        break;
+      case 56:
+        m.raftAppliedIndex = r.uint64();
+        break;
+      case 66:
+        m.errors.push(r.string());
+        continue;
+      case 72:
+        m.dbSizeInUse = r.int64();
+        break;
+      case 80:
+        m.isLearner = r.bool();
+        break;
+      case 90:
+        m.storageVersion = r.string();
+        break;
+      case 96:
+        m.dbSizeQuota = r.bigInt64();
+        break;
+      case 106:
+        m.downgradeInfo = readDowngradeInfo(r, r.lengthEnd());
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]);
+    }
+    fields += 1;
+    if (fields > 12) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeStatusResponse(bytes: Uint8Array): StatusResponse {
-  return decodeByTable(fieldsOfStatusResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readStatusResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.DowngradeInfo` */
@@ -3163,110 +4510,190 @@ export interface DowngradeInfo {
   targetVersion: string;
 }
 
-const fieldsOfDowngradeInfo: FieldTable = [
-  [1, "enabled", "bool"],
-  [2, "targetVersion", "string"],
-];
-
+/** Returns a `DowngradeInfo` with every field at its default. */
 export function newDowngradeInfo(): DowngradeInfo {
-  return newByTable(fieldsOfDowngradeInfo);
+  return {
+    enabled: false,
+    targetVersion: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeDowngradeInfo(w: Writer, m: Partial<DowngradeInfo>): void {
-  writeByTable(fieldsOfDowngradeInfo, w, m);
+  w.stringField(18, m.targetVersion);
+  w.boolField(8, m.enabled);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeDowngradeInfo(m: Partial<DowngradeInfo>): Uint8Array {
-  return encodeByTable(fieldsOfDowngradeInfo, m);
+  const w = startWriter();
+  writeDowngradeInfo(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readDowngradeInfo(r: Reader, end: number): DowngradeInfo {
-  return readByTable(fieldsOfDowngradeInfo, r, end);
+  const m = newDowngradeInfo();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.enabled = r.bool();
+        break;
+      case 18:
+        m.targetVersion = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeDowngradeInfo(bytes: Uint8Array): DowngradeInfo {
-  return decodeByTable(fieldsOfDowngradeInfo, bytes);
+  const r = startReader(bytes);
+  try {
+    return readDowngradeInfo(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthEnableRequest` */
 export interface AuthEnableRequest {
 }
 
-const fieldsOfAuthEnableRequest: FieldTable = [
-];
-
+/** Returns a `AuthEnableRequest` with every field at its default. */
 export function newAuthEnableRequest(): AuthEnableRequest {
-  return newByTable(fieldsOfAuthEnableRequest);
+  return {};
 }
 
-export function writeAuthEnableRequest(w: Writer, m: Partial<AuthEnableRequest>): void {
-  writeByTable(fieldsOfAuthEnableRequest, w, m);
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeAuthEnableRequest(_w: Writer, _m: Partial<AuthEnableRequest>): void {
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthEnableRequest(m: Partial<AuthEnableRequest>): Uint8Array {
-  return encodeByTable(fieldsOfAuthEnableRequest, m);
+  const w = startWriter();
+  writeAuthEnableRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthEnableRequest(r: Reader, end: number): AuthEnableRequest {
-  return readByTable(fieldsOfAuthEnableRequest, r, end);
+  const m = newAuthEnableRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    r.skip(tag);
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthEnableRequest(bytes: Uint8Array): AuthEnableRequest {
-  return decodeByTable(fieldsOfAuthEnableRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthEnableRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthDisableRequest` */
 export interface AuthDisableRequest {
 }
 
-const fieldsOfAuthDisableRequest: FieldTable = [
-];
-
+/** Returns a `AuthDisableRequest` with every field at its default. */
 export function newAuthDisableRequest(): AuthDisableRequest {
-  return newByTable(fieldsOfAuthDisableRequest);
+  return {};
 }
 
-export function writeAuthDisableRequest(w: Writer, m: Partial<AuthDisableRequest>): void {
-  writeByTable(fieldsOfAuthDisableRequest, w, m);
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeAuthDisableRequest(_w: Writer, _m: Partial<AuthDisableRequest>): void {
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthDisableRequest(m: Partial<AuthDisableRequest>): Uint8Array {
-  return encodeByTable(fieldsOfAuthDisableRequest, m);
+  const w = startWriter();
+  writeAuthDisableRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthDisableRequest(r: Reader, end: number): AuthDisableRequest {
-  return readByTable(fieldsOfAuthDisableRequest, r, end);
+  const m = newAuthDisableRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    r.skip(tag);
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthDisableRequest(bytes: Uint8Array): AuthDisableRequest {
-  return decodeByTable(fieldsOfAuthDisableRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthDisableRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthStatusRequest` */
 export interface AuthStatusRequest {
 }
 
-const fieldsOfAuthStatusRequest: FieldTable = [
-];
-
+/** Returns a `AuthStatusRequest` with every field at its default. */
 export function newAuthStatusRequest(): AuthStatusRequest {
-  return newByTable(fieldsOfAuthStatusRequest);
+  return {};
 }
 
-export function writeAuthStatusRequest(w: Writer, m: Partial<AuthStatusRequest>): void {
-  writeByTable(fieldsOfAuthStatusRequest, w, m);
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeAuthStatusRequest(_w: Writer, _m: Partial<AuthStatusRequest>): void {
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthStatusRequest(m: Partial<AuthStatusRequest>): Uint8Array {
-  return encodeByTable(fieldsOfAuthStatusRequest, m);
+  const w = startWriter();
+  writeAuthStatusRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthStatusRequest(r: Reader, end: number): AuthStatusRequest {
-  return readByTable(fieldsOfAuthStatusRequest, r, end);
+  const m = newAuthStatusRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    r.skip(tag);
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthStatusRequest(bytes: Uint8Array): AuthStatusRequest {
-  return decodeByTable(fieldsOfAuthStatusRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthStatusRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthenticateRequest` */
@@ -3275,29 +4702,58 @@ export interface AuthenticateRequest {
   password: string;
 }
 
-const fieldsOfAuthenticateRequest: FieldTable = [
-  [1, "name", "string"],
-  [2, "password", "string"],
-];
-
+/** Returns a `AuthenticateRequest` with every field at its default. */
 export function newAuthenticateRequest(): AuthenticateRequest {
-  return newByTable(fieldsOfAuthenticateRequest);
+  return {
+    name: "",
+    password: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthenticateRequest(w: Writer, m: Partial<AuthenticateRequest>): void {
-  writeByTable(fieldsOfAuthenticateRequest, w, m);
+  w.stringField(18, m.password);
+  w.stringField(10, m.name);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthenticateRequest(m: Partial<AuthenticateRequest>): Uint8Array {
-  return encodeByTable(fieldsOfAuthenticateRequest, m);
+  const w = startWriter();
+  writeAuthenticateRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthenticateRequest(r: Reader, end: number): AuthenticateRequest {
-  return readByTable(fieldsOfAuthenticateRequest, r, end);
+  const m = newAuthenticateRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.name = r.string();
+        break;
+      case 18:
+        m.password = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthenticateRequest(bytes: Uint8Array): AuthenticateRequest {
-  return decodeByTable(fieldsOfAuthenticateRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthenticateRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthUserAddRequest` */
@@ -3308,31 +4764,73 @@ export interface AuthUserAddRequest {
   hashedPassword: string;
 }
 
-const fieldsOfAuthUserAddRequest: FieldTable = [
-  [1, "name", "string"],
-  [2, "password", "string"],
-  [3, "options", [readUserAddOptions, writeUserAddOptions]],
-  [4, "hashedPassword", "string"],
-];
-
+/** Returns a `AuthUserAddRequest` with every field at its default. */
 export function newAuthUserAddRequest(): AuthUserAddRequest {
-  return newByTable(fieldsOfAuthUserAddRequest);
+  return {
+    name: "",
+    password: "",
+    options: undefined,
+    hashedPassword: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserAddRequest(w: Writer, m: Partial<AuthUserAddRequest>): void {
-  writeByTable(fieldsOfAuthUserAddRequest, w, m);
+  w.stringField(34, m.hashedPassword);
+  if (m.options !== undefined) {
+    const end = w.mark();
+    writeUserAddOptions(w, m.options);
+    w.uvarint(end - w.mark());
+    w.uvarint(26);
+  }
+  w.stringField(18, m.password);
+  w.stringField(10, m.name);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserAddRequest(m: Partial<AuthUserAddRequest>): Uint8Array {
-  return encodeByTable(fieldsOfAuthUserAddRequest, m);
+  const w = startWriter();
+  writeAuthUserAddRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserAddRequest(r: Reader, end: number): AuthUserAddRequest {
-  return readByTable(fieldsOfAuthUserAddRequest, r, end);
+  const m = newAuthUserAddRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.name = r.string();
+        break;
+      case 18:
+        m.password = r.string();
+        break;
+      case 26:
+        m.options = readUserAddOptions(r, r.lengthEnd());
+        break;
+      case 34:
+        m.hashedPassword = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4]);
+    }
+    fields += 1;
+    if (fields > 4) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserAddRequest(bytes: Uint8Array): AuthUserAddRequest {
-  return decodeByTable(fieldsOfAuthUserAddRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthUserAddRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthUserGetRequest` */
@@ -3340,28 +4838,53 @@ export interface AuthUserGetRequest {
   name: string;
 }
 
-const fieldsOfAuthUserGetRequest: FieldTable = [
-  [1, "name", "string"],
-];
-
+/** Returns a `AuthUserGetRequest` with every field at its default. */
 export function newAuthUserGetRequest(): AuthUserGetRequest {
-  return newByTable(fieldsOfAuthUserGetRequest);
+  return {
+    name: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserGetRequest(w: Writer, m: Partial<AuthUserGetRequest>): void {
-  writeByTable(fieldsOfAuthUserGetRequest, w, m);
+  w.stringField(10, m.name);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserGetRequest(m: Partial<AuthUserGetRequest>): Uint8Array {
-  return encodeByTable(fieldsOfAuthUserGetRequest, m);
+  const w = startWriter();
+  writeAuthUserGetRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserGetRequest(r: Reader, end: number): AuthUserGetRequest {
-  return readByTable(fieldsOfAuthUserGetRequest, r, end);
+  const m = newAuthUserGetRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.name = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserGetRequest(bytes: Uint8Array): AuthUserGetRequest {
-  return decodeByTable(fieldsOfAuthUserGetRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthUserGetRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthUserDeleteRequest` */
@@ -3369,28 +4892,53 @@ export interface AuthUserDeleteRequest {
   name: string;
 }
 
-const fieldsOfAuthUserDeleteRequest: FieldTable = [
-  [1, "name", "string"],
-];
-
+/** Returns a `AuthUserDeleteRequest` with every field at its default. */
 export function newAuthUserDeleteRequest(): AuthUserDeleteRequest {
-  return newByTable(fieldsOfAuthUserDeleteRequest);
+  return {
+    name: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserDeleteRequest(w: Writer, m: Partial<AuthUserDeleteRequest>): void {
-  writeByTable(fieldsOfAuthUserDeleteRequest, w, m);
+  w.stringField(10, m.name);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserDeleteRequest(m: Partial<AuthUserDeleteRequest>): Uint8Array {
-  return encodeByTable(fieldsOfAuthUserDeleteRequest, m);
+  const w = startWriter();
+  writeAuthUserDeleteRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserDeleteRequest(r: Reader, end: number): AuthUserDeleteRequest {
-  return readByTable(fieldsOfAuthUserDeleteRequest, r, end);
+  const m = newAuthUserDeleteRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.name = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserDeleteRequest(bytes: Uint8Array): AuthUserDeleteRequest {
-  return decodeByTable(fieldsOfAuthUserDeleteRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthUserDeleteRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthUserChangePasswordRequest` */
@@ -3400,30 +4948,63 @@ export interface AuthUserChangePasswordRequest {
   hashedPassword: string;
 }
 
-const fieldsOfAuthUserChangePasswordRequest: FieldTable = [
-  [1, "name", "string"],
-  [2, "password", "string"],
-  [3, "hashedPassword", "string"],
-];
-
+/** Returns a `AuthUserChangePasswordRequest` with every field at its default. */
 export function newAuthUserChangePasswordRequest(): AuthUserChangePasswordRequest {
-  return newByTable(fieldsOfAuthUserChangePasswordRequest);
+  return {
+    name: "",
+    password: "",
+    hashedPassword: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserChangePasswordRequest(w: Writer, m: Partial<AuthUserChangePasswordRequest>): void {
-  writeByTable(fieldsOfAuthUserChangePasswordRequest, w, m);
+  w.stringField(26, m.hashedPassword);
+  w.stringField(18, m.password);
+  w.stringField(10, m.name);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserChangePasswordRequest(m: Partial<AuthUserChangePasswordRequest>): Uint8Array {
-  return encodeByTable(fieldsOfAuthUserChangePasswordRequest, m);
+  const w = startWriter();
+  writeAuthUserChangePasswordRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserChangePasswordRequest(r: Reader, end: number): AuthUserChangePasswordRequest {
-  return readByTable(fieldsOfAuthUserChangePasswordRequest, r, end);
+  const m = newAuthUserChangePasswordRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.name = r.string();
+        break;
+      case 18:
+        m.password = r.string();
+        break;
+      case 26:
+        m.hashedPassword = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3]);
+    }
+    fields += 1;
+    if (fields > 3) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserChangePasswordRequest(bytes: Uint8Array): AuthUserChangePasswordRequest {
-  return decodeByTable(fieldsOfAuthUserChangePasswordRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthUserChangePasswordRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthUserGrantRoleRequest` */
@@ -3432,29 +5013,58 @@ export interface AuthUserGrantRoleRequest {
   role: string;
 }
 
-const fieldsOfAuthUserGrantRoleRequest: FieldTable = [
-  [1, "user", "string"],
-  [2, "role", "string"],
-];
-
+/** Returns a `AuthUserGrantRoleRequest` with every field at its default. */
 export function newAuthUserGrantRoleRequest(): AuthUserGrantRoleRequest {
-  return newByTable(fieldsOfAuthUserGrantRoleRequest);
+  return {
+    user: "",
+    role: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserGrantRoleRequest(w: Writer, m: Partial<AuthUserGrantRoleRequest>): void {
-  writeByTable(fieldsOfAuthUserGrantRoleRequest, w, m);
+  w.stringField(18, m.role);
+  w.stringField(10, m.user);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserGrantRoleRequest(m: Partial<AuthUserGrantRoleRequest>): Uint8Array {
-  return encodeByTable(fieldsOfAuthUserGrantRoleRequest, m);
+  const w = startWriter();
+  writeAuthUserGrantRoleRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserGrantRoleRequest(r: Reader, end: number): AuthUserGrantRoleRequest {
-  return readByTable(fieldsOfAuthUserGrantRoleRequest, r, end);
+  const m = newAuthUserGrantRoleRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.user = r.string();
+        break;
+      case 18:
+        m.role = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserGrantRoleRequest(bytes: Uint8Array): AuthUserGrantRoleRequest {
-  return decodeByTable(fieldsOfAuthUserGrantRoleRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthUserGrantRoleRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthUserRevokeRoleRequest` */
@@ -3463,29 +5073,58 @@ export interface AuthUserRevokeRoleRequest {
   role: string;
 }
 
-const fieldsOfAuthUserRevokeRoleRequest: FieldTable = [
-  [1, "name", "string"],
-  [2, "role", "string"],
-];
-
+/** Returns a `AuthUserRevokeRoleRequest` with every field at its default. */
 export function newAuthUserRevokeRoleRequest(): AuthUserRevokeRoleRequest {
-  return newByTable(fieldsOfAuthUserRevokeRoleRequest);
+  return {
+    name: "",
+    role: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserRevokeRoleRequest(w: Writer, m: Partial<AuthUserRevokeRoleRequest>): void {
-  writeByTable(fieldsOfAuthUserRevokeRoleRequest, w, m);
+  w.stringField(18, m.role);
+  w.stringField(10, m.name);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserRevokeRoleRequest(m: Partial<AuthUserRevokeRoleRequest>): Uint8Array {
-  return encodeByTable(fieldsOfAuthUserRevokeRoleRequest, m);
+  const w = startWriter();
+  writeAuthUserRevokeRoleRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserRevokeRoleRequest(r: Reader, end: number): AuthUserRevokeRoleRequest {
-  return readByTable(fieldsOfAuthUserRevokeRoleRequest, r, end);
+  const m = newAuthUserRevokeRoleRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.name = r.string();
+        break;
+      case 18:
+        m.role = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserRevokeRoleRequest(bytes: Uint8Array): AuthUserRevokeRoleRequest {
-  return decodeByTable(fieldsOfAuthUserRevokeRoleRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthUserRevokeRoleRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthRoleAddRequest` */
@@ -3493,28 +5132,53 @@ export interface AuthRoleAddRequest {
   name: string;
 }
 
-const fieldsOfAuthRoleAddRequest: FieldTable = [
-  [1, "name", "string"],
-];
-
+/** Returns a `AuthRoleAddRequest` with every field at its default. */
 export function newAuthRoleAddRequest(): AuthRoleAddRequest {
-  return newByTable(fieldsOfAuthRoleAddRequest);
+  return {
+    name: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleAddRequest(w: Writer, m: Partial<AuthRoleAddRequest>): void {
-  writeByTable(fieldsOfAuthRoleAddRequest, w, m);
+  w.stringField(10, m.name);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleAddRequest(m: Partial<AuthRoleAddRequest>): Uint8Array {
-  return encodeByTable(fieldsOfAuthRoleAddRequest, m);
+  const w = startWriter();
+  writeAuthRoleAddRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleAddRequest(r: Reader, end: number): AuthRoleAddRequest {
-  return readByTable(fieldsOfAuthRoleAddRequest, r, end);
+  const m = newAuthRoleAddRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.name = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleAddRequest(bytes: Uint8Array): AuthRoleAddRequest {
-  return decodeByTable(fieldsOfAuthRoleAddRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthRoleAddRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthRoleGetRequest` */
@@ -3522,82 +5186,141 @@ export interface AuthRoleGetRequest {
   role: string;
 }
 
-const fieldsOfAuthRoleGetRequest: FieldTable = [
-  [1, "role", "string"],
-];
-
+/** Returns a `AuthRoleGetRequest` with every field at its default. */
 export function newAuthRoleGetRequest(): AuthRoleGetRequest {
-  return newByTable(fieldsOfAuthRoleGetRequest);
+  return {
+    role: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleGetRequest(w: Writer, m: Partial<AuthRoleGetRequest>): void {
-  writeByTable(fieldsOfAuthRoleGetRequest, w, m);
+  w.stringField(10, m.role);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleGetRequest(m: Partial<AuthRoleGetRequest>): Uint8Array {
-  return encodeByTable(fieldsOfAuthRoleGetRequest, m);
+  const w = startWriter();
+  writeAuthRoleGetRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleGetRequest(r: Reader, end: number): AuthRoleGetRequest {
-  return readByTable(fieldsOfAuthRoleGetRequest, r, end);
+  const m = newAuthRoleGetRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.role = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleGetRequest(bytes: Uint8Array): AuthRoleGetRequest {
-  return decodeByTable(fieldsOfAuthRoleGetRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthRoleGetRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthUserListRequest` */
 export interface AuthUserListRequest {
 }
 
-const fieldsOfAuthUserListRequest: FieldTable = [
-];
-
+/** Returns a `AuthUserListRequest` with every field at its default. */
 export function newAuthUserListRequest(): AuthUserListRequest {
-  return newByTable(fieldsOfAuthUserListRequest);
+  return {};
 }
 
-export function writeAuthUserListRequest(w: Writer, m: Partial<AuthUserListRequest>): void {
-  writeByTable(fieldsOfAuthUserListRequest, w, m);
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeAuthUserListRequest(_w: Writer, _m: Partial<AuthUserListRequest>): void {
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserListRequest(m: Partial<AuthUserListRequest>): Uint8Array {
-  return encodeByTable(fieldsOfAuthUserListRequest, m);
+  const w = startWriter();
+  writeAuthUserListRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserListRequest(r: Reader, end: number): AuthUserListRequest {
-  return readByTable(fieldsOfAuthUserListRequest, r, end);
+  const m = newAuthUserListRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    r.skip(tag);
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserListRequest(bytes: Uint8Array): AuthUserListRequest {
-  return decodeByTable(fieldsOfAuthUserListRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthUserListRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthRoleListRequest` */
 export interface AuthRoleListRequest {
 }
 
-const fieldsOfAuthRoleListRequest: FieldTable = [
-];
-
+/** Returns a `AuthRoleListRequest` with every field at its default. */
 export function newAuthRoleListRequest(): AuthRoleListRequest {
-  return newByTable(fieldsOfAuthRoleListRequest);
+  return {};
 }
 
-export function writeAuthRoleListRequest(w: Writer, m: Partial<AuthRoleListRequest>): void {
-  writeByTable(fieldsOfAuthRoleListRequest, w, m);
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeAuthRoleListRequest(_w: Writer, _m: Partial<AuthRoleListRequest>): void {
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleListRequest(m: Partial<AuthRoleListRequest>): Uint8Array {
-  return encodeByTable(fieldsOfAuthRoleListRequest, m);
+  const w = startWriter();
+  writeAuthRoleListRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleListRequest(r: Reader, end: number): AuthRoleListRequest {
-  return readByTable(fieldsOfAuthRoleListRequest, r, end);
+  const m = newAuthRoleListRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    r.skip(tag);
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleListRequest(bytes: Uint8Array): AuthRoleListRequest {
-  return decodeByTable(fieldsOfAuthRoleListRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthRoleListRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthRoleDeleteRequest` */
@@ -3605,28 +5328,53 @@ export interface AuthRoleDeleteRequest {
   role: string;
 }
 
-const fieldsOfAuthRoleDeleteRequest: FieldTable = [
-  [1, "role", "string"],
-];
-
+/** Returns a `AuthRoleDeleteRequest` with every field at its default. */
 export function newAuthRoleDeleteRequest(): AuthRoleDeleteRequest {
-  return newByTable(fieldsOfAuthRoleDeleteRequest);
+  return {
+    role: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleDeleteRequest(w: Writer, m: Partial<AuthRoleDeleteRequest>): void {
-  writeByTable(fieldsOfAuthRoleDeleteRequest, w, m);
+  w.stringField(10, m.role);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleDeleteRequest(m: Partial<AuthRoleDeleteRequest>): Uint8Array {
-  return encodeByTable(fieldsOfAuthRoleDeleteRequest, m);
+  const w = startWriter();
+  writeAuthRoleDeleteRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleDeleteRequest(r: Reader, end: number): AuthRoleDeleteRequest {
-  return readByTable(fieldsOfAuthRoleDeleteRequest, r, end);
+  const m = newAuthRoleDeleteRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.role = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleDeleteRequest(bytes: Uint8Array): AuthRoleDeleteRequest {
-  return decodeByTable(fieldsOfAuthRoleDeleteRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthRoleDeleteRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthRoleGrantPermissionRequest` */
@@ -3635,29 +5383,63 @@ export interface AuthRoleGrantPermissionRequest {
   perm: Permission | undefined;
 }
 
-const fieldsOfAuthRoleGrantPermissionRequest: FieldTable = [
-  [1, "name", "string"],
-  [2, "perm", [readPermission, writePermission]],
-];
-
+/** Returns a `AuthRoleGrantPermissionRequest` with every field at its default. */
 export function newAuthRoleGrantPermissionRequest(): AuthRoleGrantPermissionRequest {
-  return newByTable(fieldsOfAuthRoleGrantPermissionRequest);
+  return {
+    name: "",
+    perm: undefined,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleGrantPermissionRequest(w: Writer, m: Partial<AuthRoleGrantPermissionRequest>): void {
-  writeByTable(fieldsOfAuthRoleGrantPermissionRequest, w, m);
+  if (m.perm !== undefined) {
+    const end = w.mark();
+    writePermission(w, m.perm);
+    w.uvarint(end - w.mark());
+    w.uvarint(18);
+  }
+  w.stringField(10, m.name);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleGrantPermissionRequest(m: Partial<AuthRoleGrantPermissionRequest>): Uint8Array {
-  return encodeByTable(fieldsOfAuthRoleGrantPermissionRequest, m);
+  const w = startWriter();
+  writeAuthRoleGrantPermissionRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleGrantPermissionRequest(r: Reader, end: number): AuthRoleGrantPermissionRequest {
-  return readByTable(fieldsOfAuthRoleGrantPermissionRequest, r, end);
+  const m = newAuthRoleGrantPermissionRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.name = r.string();
+        break;
+      case 18:
+        m.perm = readPermission(r, r.lengthEnd());
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleGrantPermissionRequest(bytes: Uint8Array): AuthRoleGrantPermissionRequest {
-  return decodeByTable(fieldsOfAuthRoleGrantPermissionRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthRoleGrantPermissionRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthRoleRevokePermissionRequest` */
@@ -3667,30 +5449,63 @@ export interface AuthRoleRevokePermissionRequest {
   rangeEnd: Uint8Array;
 }
 
-const fieldsOfAuthRoleRevokePermissionRequest: FieldTable = [
-  [1, "role", "string"],
-  [2, "key", "bytes"],
-  [3, "rangeEnd", "bytes"],
-];
-
+/** Returns a `AuthRoleRevokePermissionRequest` with every field at its default. */
 export function newAuthRoleRevokePermissionRequest(): AuthRoleRevokePermissionRequest {
-  return newByTable(fieldsOfAuthRoleRevokePermissionRequest);
+  return {
+    role: "",
+    key: emptyBytes,
+    rangeEnd: emptyBytes,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleRevokePermissionRequest(w: Writer, m: Partial<AuthRoleRevokePermissionRequest>): void {
-  writeByTable(fieldsOfAuthRoleRevokePermissionRequest, w, m);
+  w.bytesField(26, m.rangeEnd);
+  w.bytesField(18, m.key);
+  w.stringField(10, m.role);
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleRevokePermissionRequest(m: Partial<AuthRoleRevokePermissionRequest>): Uint8Array {
-  return encodeByTable(fieldsOfAuthRoleRevokePermissionRequest, m);
+  const w = startWriter();
+  writeAuthRoleRevokePermissionRequest(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleRevokePermissionRequest(r: Reader, end: number): AuthRoleRevokePermissionRequest {
-  return readByTable(fieldsOfAuthRoleRevokePermissionRequest, r, end);
+  const m = newAuthRoleRevokePermissionRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.role = r.string();
+        break;
+      case 18:
+        m.key = r.bytes();
+        break;
+      case 26:
+        m.rangeEnd = r.bytes();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3]);
+    }
+    fields += 1;
+    if (fields > 3) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleRevokePermissionRequest(bytes: Uint8Array): AuthRoleRevokePermissionRequest {
-  return decodeByTable(fieldsOfAuthRoleRevokePermissionRequest, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthRoleRevokePermissionRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthEnableResponse` */
@@ -3698,28 +5513,58 @@ export interface AuthEnableResponse {
   header: ResponseHeader | undefined;
 }
 
-const fieldsOfAuthEnableResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-];
-
+/** Returns a `AuthEnableResponse` with every field at its default. */
 export function newAuthEnableResponse(): AuthEnableResponse {
-  return newByTable(fieldsOfAuthEnableResponse);
+  return {
+    header: undefined,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthEnableResponse(w: Writer, m: Partial<AuthEnableResponse>): void {
-  writeByTable(fieldsOfAuthEnableResponse, w, m);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthEnableResponse(m: Partial<AuthEnableResponse>): Uint8Array {
-  return encodeByTable(fieldsOfAuthEnableResponse, m);
+  const w = startWriter();
+  writeAuthEnableResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthEnableResponse(r: Reader, end: number): AuthEnableResponse {
-  return readByTable(fieldsOfAuthEnableResponse, r, end);
+  const m = newAuthEnableResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthEnableResponse(bytes: Uint8Array): AuthEnableResponse {
-  return decodeByTable(fieldsOfAuthEnableResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthEnableResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthDisableResponse` */
@@ -3727,28 +5572,58 @@ export interface AuthDisableResponse {
   header: ResponseHeader | undefined;
 }
 
-const fieldsOfAuthDisableResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-];
-
+/** Returns a `AuthDisableResponse` with every field at its default. */
 export function newAuthDisableResponse(): AuthDisableResponse {
-  return newByTable(fieldsOfAuthDisableResponse);
+  return {
+    header: undefined,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthDisableResponse(w: Writer, m: Partial<AuthDisableResponse>): void {
-  writeByTable(fieldsOfAuthDisableResponse, w, m);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthDisableResponse(m: Partial<AuthDisableResponse>): Uint8Array {
-  return encodeByTable(fieldsOfAuthDisableResponse, m);
+  const w = startWriter();
+  writeAuthDisableResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthDisableResponse(r: Reader, end: number): AuthDisableResponse {
-  return readByTable(fieldsOfAuthDisableResponse, r, end);
+  const m = newAuthDisableResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthDisableResponse(bytes: Uint8Array): AuthDisableResponse {
-  return decodeByTable(fieldsOfAuthDisableResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthDisableResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthStatusResponse` */
@@ -3758,30 +5633,68 @@ export interface AuthStatusResponse {
   authRevision: number;
 }
 
-const fieldsOfAuthStatusResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "enabled", "bool"],
-  [3, "authRevision", "uint64"],
-];
-
+/** Returns a `AuthStatusResponse` with every field at its default. */
 export function newAuthStatusResponse(): AuthStatusResponse {
-  return newByTable(fieldsOfAuthStatusResponse);
+  return {
+    header: undefined,
+    enabled: false,
+    authRevision: 0,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthStatusResponse(w: Writer, m: Partial<AuthStatusResponse>): void {
-  writeByTable(fieldsOfAuthStatusResponse, w, m);
+  w.numberField(24, m.authRevision);
+  w.boolField(16, m.enabled);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthStatusResponse(m: Partial<AuthStatusResponse>): Uint8Array {
-  return encodeByTable(fieldsOfAuthStatusResponse, m);
+  const w = startWriter();
+  writeAuthStatusResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthStatusResponse(r: Reader, end: number): AuthStatusResponse {
-  return readByTable(fieldsOfAuthStatusResponse, r, end);
+  const m = newAuthStatusResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 16:
+        m.enabled = r.bool();
+        break;
+      case 24:
+        m.authRevision = r.uint64();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3]);
+    }
+    fields += 1;
+    if (fields > 3) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthStatusResponse(bytes: Uint8Array): AuthStatusResponse {
-  return decodeByTable(fieldsOfAuthStatusResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthStatusResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthenticateResponse` */
@@ -3790,29 +5703,63 @@ export interface AuthenticateResponse {
   token: string;
 }
 
-const fieldsOfAuthenticateResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "token", "string"],
-];
-
+/** Returns a `AuthenticateResponse` with every field at its default. */
 export function newAuthenticateResponse(): AuthenticateResponse {
-  return newByTable(fieldsOfAuthenticateResponse);
+  return {
+    header: undefined,
+    token: "",
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthenticateResponse(w: Writer, m: Partial<AuthenticateResponse>): void {
-  writeByTable(fieldsOfAuthenticateResponse, w, m);
+  w.stringField(18, m.token);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthenticateResponse(m: Partial<AuthenticateResponse>): Uint8Array {
-  return encodeByTable(fieldsOfAuthenticateResponse, m);
+  const w = startWriter();
+  writeAuthenticateResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthenticateResponse(r: Reader, end: number): AuthenticateResponse {
-  return readByTable(fieldsOfAuthenticateResponse, r, end);
+  const m = newAuthenticateResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 18:
+        m.token = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthenticateResponse(bytes: Uint8Array): AuthenticateResponse {
-  return decodeByTable(fieldsOfAuthenticateResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthenticateResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthUserAddResponse` */
@@ -3820,28 +5767,58 @@ export interface AuthUserAddResponse {
   header: ResponseHeader | undefined;
 }
 
-const fieldsOfAuthUserAddResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-];
-
+/** Returns a `AuthUserAddResponse` with every field at its default. */
 export function newAuthUserAddResponse(): AuthUserAddResponse {
-  return newByTable(fieldsOfAuthUserAddResponse);
+  return {
+    header: undefined,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserAddResponse(w: Writer, m: Partial<AuthUserAddResponse>): void {
-  writeByTable(fieldsOfAuthUserAddResponse, w, m);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserAddResponse(m: Partial<AuthUserAddResponse>): Uint8Array {
-  return encodeByTable(fieldsOfAuthUserAddResponse, m);
+  const w = startWriter();
+  writeAuthUserAddResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserAddResponse(r: Reader, end: number): AuthUserAddResponse {
-  return readByTable(fieldsOfAuthUserAddResponse, r, end);
+  const m = newAuthUserAddResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserAddResponse(bytes: Uint8Array): AuthUserAddResponse {
-  return decodeByTable(fieldsOfAuthUserAddResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthUserAddResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthUserGetResponse` */
@@ -3850,29 +5827,68 @@ export interface AuthUserGetResponse {
   roles: string[];
 }
 
-const fieldsOfAuthUserGetResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "roles", "string", true],
-];
-
+/** Returns a `AuthUserGetResponse` with every field at its default. */
 export function newAuthUserGetResponse(): AuthUserGetResponse {
-  return newByTable(fieldsOfAuthUserGetResponse);
+  return {
+    header: undefined,
+    roles: [],
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserGetResponse(w: Writer, m: Partial<AuthUserGetResponse>): void {
-  writeByTable(fieldsOfAuthUserGetResponse, w, m);
+  if (m.roles !== undefined) {
+    for (let i = m.roles.length - 1; i >= 0; i--) {
+      w.string(m.roles[i] as string);
+      w.uvarint(18);
+    }
+  }
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserGetResponse(m: Partial<AuthUserGetResponse>): Uint8Array {
-  return encodeByTable(fieldsOfAuthUserGetResponse, m);
+  const w = startWriter();
+  writeAuthUserGetResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserGetResponse(r: Reader, end: number): AuthUserGetResponse {
-  return readByTable(fieldsOfAuthUserGetResponse, r, end);
+  const m = newAuthUserGetResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 18:
+        m.roles.push(r.string());
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserGetResponse(bytes: Uint8Array): AuthUserGetResponse {
-  return decodeByTable(fieldsOfAuthUserGetResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthUserGetResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthUserDeleteResponse` */
@@ -3880,28 +5896,58 @@ export interface AuthUserDeleteResponse {
   header: ResponseHeader | undefined;
 }
 
-const fieldsOfAuthUserDeleteResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-];
-
+/** Returns a `AuthUserDeleteResponse` with every field at its default. */
 export function newAuthUserDeleteResponse(): AuthUserDeleteResponse {
-  return newByTable(fieldsOfAuthUserDeleteResponse);
+  return {
+    header: undefined,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserDeleteResponse(w: Writer, m: Partial<AuthUserDeleteResponse>): void {
-  writeByTable(fieldsOfAuthUserDeleteResponse, w, m);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserDeleteResponse(m: Partial<AuthUserDeleteResponse>): Uint8Array {
-  return encodeByTable(fieldsOfAuthUserDeleteResponse, m);
+  const w = startWriter();
+  writeAuthUserDeleteResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserDeleteResponse(r: Reader, end: number): AuthUserDeleteResponse {
-  return readByTable(fieldsOfAuthUserDeleteResponse, r, end);
+  const m = newAuthUserDeleteResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserDeleteResponse(bytes: Uint8Array): AuthUserDeleteResponse {
-  return decodeByTable(fieldsOfAuthUserDeleteResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthUserDeleteResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthUserChangePasswordResponse` */
@@ -3909,28 +5955,58 @@ export interface AuthUserChangePasswordResponse {
   header: ResponseHeader | undefined;
 }
 
-const fieldsOfAuthUserChangePasswordResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-];
-
+/** Returns a `AuthUserChangePasswordResponse` with every field at its default. */
 export function newAuthUserChangePasswordResponse(): AuthUserChangePasswordResponse {
-  return newByTable(fieldsOfAuthUserChangePasswordResponse);
+  return {
+    header: undefined,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserChangePasswordResponse(w: Writer, m: Partial<AuthUserChangePasswordResponse>): void {
-  writeByTable(fieldsOfAuthUserChangePasswordResponse, w, m);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserChangePasswordResponse(m: Partial<AuthUserChangePasswordResponse>): Uint8Array {
-  return encodeByTable(fieldsOfAuthUserChangePasswordResponse, m);
+  const w = startWriter();
+  writeAuthUserChangePasswordResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserChangePasswordResponse(r: Reader, end: number): AuthUserChangePasswordResponse {
-  return readByTable(fieldsOfAuthUserChangePasswordResponse, r, end);
+  const m = newAuthUserChangePasswordResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserChangePasswordResponse(bytes: Uint8Array): AuthUserChangePasswordResponse {
-  return decodeByTable(fieldsOfAuthUserChangePasswordResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthUserChangePasswordResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthUserGrantRoleResponse` */
@@ -3938,28 +6014,58 @@ export interface AuthUserGrantRoleResponse {
   header: ResponseHeader | undefined;
 }
 
-const fieldsOfAuthUserGrantRoleResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-];
-
+/** Returns a `AuthUserGrantRoleResponse` with every field at its default. */
 export function newAuthUserGrantRoleResponse(): AuthUserGrantRoleResponse {
-  return newByTable(fieldsOfAuthUserGrantRoleResponse);
+  return {
+    header: undefined,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserGrantRoleResponse(w: Writer, m: Partial<AuthUserGrantRoleResponse>): void {
-  writeByTable(fieldsOfAuthUserGrantRoleResponse, w, m);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserGrantRoleResponse(m: Partial<AuthUserGrantRoleResponse>): Uint8Array {
-  return encodeByTable(fieldsOfAuthUserGrantRoleResponse, m);
+  const w = startWriter();
+  writeAuthUserGrantRoleResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserGrantRoleResponse(r: Reader, end: number): AuthUserGrantRoleResponse {
-  return readByTable(fieldsOfAuthUserGrantRoleResponse, r, end);
+  const m = newAuthUserGrantRoleResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserGrantRoleResponse(bytes: Uint8Array): AuthUserGrantRoleResponse {
-  return decodeByTable(fieldsOfAuthUserGrantRoleResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthUserGrantRoleResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthUserRevokeRoleResponse` */
@@ -3967,28 +6073,58 @@ export interface AuthUserRevokeRoleResponse {
   header: ResponseHeader | undefined;
 }
 
-const fieldsOfAuthUserRevokeRoleResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-];
-
+/** Returns a `AuthUserRevokeRoleResponse` with every field at its default. */
 export function newAuthUserRevokeRoleResponse(): AuthUserRevokeRoleResponse {
-  return newByTable(fieldsOfAuthUserRevokeRoleResponse);
+  return {
+    header: undefined,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserRevokeRoleResponse(w: Writer, m: Partial<AuthUserRevokeRoleResponse>): void {
-  writeByTable(fieldsOfAuthUserRevokeRoleResponse, w, m);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserRevokeRoleResponse(m: Partial<AuthUserRevokeRoleResponse>): Uint8Array {
-  return encodeByTable(fieldsOfAuthUserRevokeRoleResponse, m);
+  const w = startWriter();
+  writeAuthUserRevokeRoleResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserRevokeRoleResponse(r: Reader, end: number): AuthUserRevokeRoleResponse {
-  return readByTable(fieldsOfAuthUserRevokeRoleResponse, r, end);
+  const m = newAuthUserRevokeRoleResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserRevokeRoleResponse(bytes: Uint8Array): AuthUserRevokeRoleResponse {
-  return decodeByTable(fieldsOfAuthUserRevokeRoleResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthUserRevokeRoleResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthRoleAddResponse` */
@@ -3996,28 +6132,58 @@ export interface AuthRoleAddResponse {
   header: ResponseHeader | undefined;
 }
 
-const fieldsOfAuthRoleAddResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-];
-
+/** Returns a `AuthRoleAddResponse` with every field at its default. */
 export function newAuthRoleAddResponse(): AuthRoleAddResponse {
-  return newByTable(fieldsOfAuthRoleAddResponse);
+  return {
+    header: undefined,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleAddResponse(w: Writer, m: Partial<AuthRoleAddResponse>): void {
-  writeByTable(fieldsOfAuthRoleAddResponse, w, m);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleAddResponse(m: Partial<AuthRoleAddResponse>): Uint8Array {
-  return encodeByTable(fieldsOfAuthRoleAddResponse, m);
+  const w = startWriter();
+  writeAuthRoleAddResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleAddResponse(r: Reader, end: number): AuthRoleAddResponse {
-  return readByTable(fieldsOfAuthRoleAddResponse, r, end);
+  const m = newAuthRoleAddResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleAddResponse(bytes: Uint8Array): AuthRoleAddResponse {
-  return decodeByTable(fieldsOfAuthRoleAddResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthRoleAddResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthRoleGetResponse` */
@@ -4026,29 +6192,70 @@ export interface AuthRoleGetResponse {
   perm: Permission[];
 }
 
-const fieldsOfAuthRoleGetResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "perm", [readPermission, writePermission], true],
-];
-
+/** Returns a `AuthRoleGetResponse` with every field at its default. */
 export function newAuthRoleGetResponse(): AuthRoleGetResponse {
-  return newByTable(fieldsOfAuthRoleGetResponse);
+  return {
+    header: undefined,
+    perm: [],
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleGetResponse(w: Writer, m: Partial<AuthRoleGetResponse>): void {
-  writeByTable(fieldsOfAuthRoleGetResponse, w, m);
+  if (m.perm !== undefined) {
+    for (let i = m.perm.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writePermission(w, m.perm[i] as Permission);
+      w.uvarint(end - w.mark());
+      w.uvarint(18);
+    }
+  }
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleGetResponse(m: Partial<AuthRoleGetResponse>): Uint8Array {
-  return encodeByTable(fieldsOfAuthRoleGetResponse, m);
+  const w = startWriter();
+  writeAuthRoleGetResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleGetResponse(r: Reader, end: number): AuthRoleGetResponse {
-  return readByTable(fieldsOfAuthRoleGetResponse, r, end);
+  const m = newAuthRoleGetResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 18:
+        m.perm.push(readPermission(r, r.lengthEnd()));
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleGetResponse(bytes: Uint8Array): AuthRoleGetResponse {
-  return decodeByTable(fieldsOfAuthRoleGetResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthRoleGetResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthRoleListResponse` */
@@ -4057,29 +6264,68 @@ export interface AuthRoleListResponse {
   roles: string[];
 }
 
-const fieldsOfAuthRoleListResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "roles", "string", true],
-];
-
+/** Returns a `AuthRoleListResponse` with every field at its default. */
 export function newAuthRoleListResponse(): AuthRoleListResponse {
-  return newByTable(fieldsOfAuthRoleListResponse);
+  return {
+    header: undefined,
+    roles: [],
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleListResponse(w: Writer, m: Partial<AuthRoleListResponse>): void {
-  writeByTable(fieldsOfAuthRoleListResponse, w, m);
+  if (m.roles !== undefined) {
+    for (let i = m.roles.length - 1; i >= 0; i--) {
+      w.string(m.roles[i] as string);
+      w.uvarint(18);
+    }
+  }
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleListResponse(m: Partial<AuthRoleListResponse>): Uint8Array {
-  return encodeByTable(fieldsOfAuthRoleListResponse, m);
+  const w = startWriter();
+  writeAuthRoleListResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleListResponse(r: Reader, end: number): AuthRoleListResponse {
-  return readByTable(fieldsOfAuthRoleListResponse, r, end);
+  const m = newAuthRoleListResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 18:
+        m.roles.push(r.string());
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleListResponse(bytes: Uint8Array): AuthRoleListResponse {
-  return decodeByTable(fieldsOfAuthRoleListResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthRoleListResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthUserListResponse` */
@@ -4088,29 +6334,68 @@ export interface AuthUserListResponse {
   users: string[];
 }
 
-const fieldsOfAuthUserListResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-  [2, "users", "string", true],
-];
-
+/** Returns a `AuthUserListResponse` with every field at its default. */
 export function newAuthUserListResponse(): AuthUserListResponse {
-  return newByTable(fieldsOfAuthUserListResponse);
+  return {
+    header: undefined,
+    users: [],
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthUserListResponse(w: Writer, m: Partial<AuthUserListResponse>): void {
-  writeByTable(fieldsOfAuthUserListResponse, w, m);
+  if (m.users !== undefined) {
+    for (let i = m.users.length - 1; i >= 0; i--) {
+      w.string(m.users[i] as string);
+      w.uvarint(18);
+    }
+  }
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthUserListResponse(m: Partial<AuthUserListResponse>): Uint8Array {
-  return encodeByTable(fieldsOfAuthUserListResponse, m);
+  const w = startWriter();
+  writeAuthUserListResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthUserListResponse(r: Reader, end: number): AuthUserListResponse {
-  return readByTable(fieldsOfAuthUserListResponse, r, end);
+  const m = newAuthUserListResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 18:
+        m.users.push(r.string());
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthUserListResponse(bytes: Uint8Array): AuthUserListResponse {
-  return decodeByTable(fieldsOfAuthUserListResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthUserListResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthRoleDeleteResponse` */
@@ -4118,28 +6403,58 @@ export interface AuthRoleDeleteResponse {
   header: ResponseHeader | undefined;
 }
 
-const fieldsOfAuthRoleDeleteResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-];
-
+/** Returns a `AuthRoleDeleteResponse` with every field at its default. */
 export function newAuthRoleDeleteResponse(): AuthRoleDeleteResponse {
-  return newByTable(fieldsOfAuthRoleDeleteResponse);
+  return {
+    header: undefined,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleDeleteResponse(w: Writer, m: Partial<AuthRoleDeleteResponse>): void {
-  writeByTable(fieldsOfAuthRoleDeleteResponse, w, m);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleDeleteResponse(m: Partial<AuthRoleDeleteResponse>): Uint8Array {
-  return encodeByTable(fieldsOfAuthRoleDeleteResponse, m);
+  const w = startWriter();
+  writeAuthRoleDeleteResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleDeleteResponse(r: Reader, end: number): AuthRoleDeleteResponse {
-  return readByTable(fieldsOfAuthRoleDeleteResponse, r, end);
+  const m = newAuthRoleDeleteResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleDeleteResponse(bytes: Uint8Array): AuthRoleDeleteResponse {
-  return decodeByTable(fieldsOfAuthRoleDeleteResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthRoleDeleteResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthRoleGrantPermissionResponse` */
@@ -4147,28 +6462,58 @@ export interface AuthRoleGrantPermissionResponse {
   header: ResponseHeader | undefined;
 }
 
-const fieldsOfAuthRoleGrantPermissionResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-];
-
+/** Returns a `AuthRoleGrantPermissionResponse` with every field at its default. */
 export function newAuthRoleGrantPermissionResponse(): AuthRoleGrantPermissionResponse {
-  return newByTable(fieldsOfAuthRoleGrantPermissionResponse);
+  return {
+    header: undefined,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleGrantPermissionResponse(w: Writer, m: Partial<AuthRoleGrantPermissionResponse>): void {
-  writeByTable(fieldsOfAuthRoleGrantPermissionResponse, w, m);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleGrantPermissionResponse(m: Partial<AuthRoleGrantPermissionResponse>): Uint8Array {
-  return encodeByTable(fieldsOfAuthRoleGrantPermissionResponse, m);
+  const w = startWriter();
+  writeAuthRoleGrantPermissionResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleGrantPermissionResponse(r: Reader, end: number): AuthRoleGrantPermissionResponse {
-  return readByTable(fieldsOfAuthRoleGrantPermissionResponse, r, end);
+  const m = newAuthRoleGrantPermissionResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleGrantPermissionResponse(bytes: Uint8Array): AuthRoleGrantPermissionResponse {
-  return decodeByTable(fieldsOfAuthRoleGrantPermissionResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthRoleGrantPermissionResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.AuthRoleRevokePermissionResponse` */
@@ -4176,28 +6521,58 @@ export interface AuthRoleRevokePermissionResponse {
   header: ResponseHeader | undefined;
 }
 
-const fieldsOfAuthRoleRevokePermissionResponse: FieldTable = [
-  [1, "header", [readResponseHeader, writeResponseHeader]],
-];
-
+/** Returns a `AuthRoleRevokePermissionResponse` with every field at its default. */
 export function newAuthRoleRevokePermissionResponse(): AuthRoleRevokePermissionResponse {
-  return newByTable(fieldsOfAuthRoleRevokePermissionResponse);
+  return {
+    header: undefined,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeAuthRoleRevokePermissionResponse(w: Writer, m: Partial<AuthRoleRevokePermissionResponse>): void {
-  writeByTable(fieldsOfAuthRoleRevokePermissionResponse, w, m);
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeAuthRoleRevokePermissionResponse(m: Partial<AuthRoleRevokePermissionResponse>): Uint8Array {
-  return encodeByTable(fieldsOfAuthRoleRevokePermissionResponse, m);
+  const w = startWriter();
+  writeAuthRoleRevokePermissionResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readAuthRoleRevokePermissionResponse(r: Reader, end: number): AuthRoleRevokePermissionResponse {
-  return readByTable(fieldsOfAuthRoleRevokePermissionResponse, r, end);
+  const m = newAuthRoleRevokePermissionResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeAuthRoleRevokePermissionResponse(bytes: Uint8Array): AuthRoleRevokePermissionResponse {
-  return decodeByTable(fieldsOfAuthRoleRevokePermissionResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readAuthRoleRevokePermissionResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
 
 /** `etcdserverpb.RangeStreamResponse` */
@@ -4205,26 +6580,56 @@ export interface RangeStreamResponse {
   rangeResponse: RangeResponse | undefined;
 }
 
-const fieldsOfRangeStreamResponse: FieldTable = [
-  [1, "rangeResponse", [readRangeResponse, writeRangeResponse]],
-];
-
+/** Returns a `RangeStreamResponse` with every field at its default. */
 export function newRangeStreamResponse(): RangeStreamResponse {
-  return newByTable(fieldsOfRangeStreamResponse);
+  return {
+    rangeResponse: undefined,
+  };
 }
 
+/** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeRangeStreamResponse(w: Writer, m: Partial<RangeStreamResponse>): void {
-  writeByTable(fieldsOfRangeStreamResponse, w, m);
+  if (m.rangeResponse !== undefined) {
+    const end = w.mark();
+    writeRangeResponse(w, m.rangeResponse);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
 }
 
+/** Returns the encoded message in a new buffer. */
 export function encodeRangeStreamResponse(m: Partial<RangeStreamResponse>): Uint8Array {
-  return encodeByTable(fieldsOfRangeStreamResponse, m);
+  const w = startWriter();
+  writeRangeStreamResponse(w, m);
+  return w.finish();
 }
 
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
 export function readRangeStreamResponse(r: Reader, end: number): RangeStreamResponse {
-  return readByTable(fieldsOfRangeStreamResponse, r, end);
+  const m = newRangeStreamResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.rangeResponse = readRangeResponse(r, r.lengthEnd());
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
 }
 
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
 export function decodeRangeStreamResponse(bytes: Uint8Array): RangeStreamResponse {
-  return decodeByTable(fieldsOfRangeStreamResponse, bytes);
+  const r = startReader(bytes);
+  try {
+    return readRangeStreamResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
 }
