@@ -1,4 +1,4 @@
-# In a clone of the repository: docker build -f deploy/Dockerfile -t quorate:0.1.0 .
+# In a clone of the repository: docker build -f deploy/Dockerfile -t quorate:0.2.0 .
 FROM node:22-slim AS build
 WORKDIR /source
 COPY . .
