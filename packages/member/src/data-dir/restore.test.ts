@@ -1,0 +1,191 @@
+/** A restore on a disk in memory. The package `crash` cuts the power at each of its operations. */
+import { createHash } from "node:crypto";
+import { decodeMetadata } from "@quorate/api";
+import { DiskError, type DiskFile, emptyBytes, type LogFields, utf8Encode } from "@quorate/base";
+import { MemoryDisk, type MemoryDiskOptions, VirtualClock } from "@quorate/base/testing";
+import { decodeV2Store } from "@quorate/state";
+import { logStart, Snapshotter, validSnapshots, Wal } from "@quorate/wal";
+import { beforeAll, expect, test, vi } from "vitest";
+import { Node, TestCluster } from "../testing/cluster.ts";
+import { changedDatabase, databaseOf } from "../testing/databases.ts";
+import { valueAt } from "../testing/lagging.ts";
+import { newCluster } from "./bootstrap.ts";
+import { inspectBackup, restoreBackup, RestoreError, type RestoreOptions, verifyBackup } from "./restore.ts";
+
+const mebibyte = 1024 * 1024;
+const sha256 = () => createHash("sha256");
+const withChecksum = (bytes: Uint8Array) => Buffer.concat([bytes, sha256().update(bytes).digest()]);
+const cluster = newCluster(new Map(["a", "b"].map((name) => [name, [`http://${name}:2380`]])), "restored");
+const ids = cluster.members.map(({ id }) => id);
+const idOf = (name: string) => cluster.members.find((member) => member.name === name)?.id ?? expect.fail(name);
+
+let source: TestCluster;
+/** Ends at revision 3. */
+let database: Uint8Array;
+beforeAll(async () => {
+  source = await TestCluster.start(1);
+  for (const value of ["1", "2"]) await source.settle(source.put(source.node("m1").running, "k", value));
+  database = await databaseOf(source);
+});
+
+/** Returns a machine that has `backup` as /backup.db. */
+function machineWith(backup: Uint8Array = withChecksum(database), diskOptions: MemoryDiskOptions = {}) {
+  const disk = new MemoryDisk(diskOptions);
+  const backupFile = disk.open("/backup.db", "createNew");
+  backupFile.writeAt(backup, 0);
+  const clock = new VirtualClock();
+  const logged: [string, LogFields | undefined][] = [];
+  const logger = { log: (_level: string, message: string, fields?: LogFields) => void logged.push([message, fields]) };
+  const ports = { disk, clock, logger, sha256, onRead: vi.fn<(done: number, all: number) => void>() };
+  const defaults = { backupPath: "/backup.db", dataDir: "/data", walDir: undefined, cluster, memberId: idOf("a") };
+  const restore = (options: Partial<RestoreOptions> = {}) =>
+    clock.finish(
+      restoreBackup({ ...defaults, skipChecksum: false, bumpRevision: 0, dropsSpaceAlarms: false, ...options }, ports),
+    );
+  return { ...ports, ports, backupFile, logged, restore };
+}
+
+test.each([
+  [0, 3, -1],
+  [100, 103, 103],
+])(
+  "members that were restored with a bump of %d form the new cluster after a power cut, at revision %d",
+  async (bumpRevision, revision, compacted) => {
+    const restored = new TestCluster();
+    for (const name of ["a", "b"]) {
+      const { disk, restore, logged } = machineWith();
+      await restore({ memberId: idOf(name), bumpRevision });
+      disk.crash();
+      restored.nodes.set(name, new Node(name, disk));
+      const bump = { "latest-revision": 3, "bump-amount": 100, "new-latest-revision": 103 };
+      expect(logged.filter(([message]) => message.includes("revision")).map(([, fields]) => fields)).toEqual(
+        bumpRevision === 0 ? [] : [bump, { revision }],
+      );
+    }
+    const [a, b] = [await restored.boot("a"), await restored.boot("b")];
+    for (const { id, clusterId, options, machine } of [a, b]) {
+      expect([id, clusterId]).toEqual([idOf(options.name), cluster.clusterId]);
+      expect(machine.membership.list()).toEqual(cluster.members);
+      expect([machine.appliedState.index, machine.store.revision]).toEqual([2, revision]);
+      expect(machine.store.compactRevision).toBe(compacted);
+    }
+    expect(valueAt(b, "k")).toBe("2");
+    await restored.clock.until(() => restored.leader() !== undefined);
+    await restored.settle(restored.put(restored.leader() ?? a, "k", "3"));
+    await restored.clock.until(() => valueAt(a, "k") === "3" && valueAt(b, "k") === "3");
+  },
+);
+
+test("a restore writes the log and the Raft snapshot from which etcd reads the members", async () => {
+  const { disk, logger, restore } = machineWith();
+  await restore({ walDir: "/log", walSegmentBytes: 64_000 });
+  expect(disk.list("/data/member")).toEqual(["snap"]);
+  expect(disk.info(`/log/${disk.list("/log").find((name) => name.endsWith(".wal"))}`)?.size).toBe(64_000);
+  const snapshot = new Snapshotter(disk, "/data/member/snap", logger).load(validSnapshots(disk, "/log"));
+  const confState = { voters: ids, learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+  expect(snapshot?.metadata).toEqual({ index: 2, term: 1, confState });
+  expect(decodeV2Store(snapshot?.data ?? emptyBytes)).toMatchObject({
+    members: cluster.members.map((member) => ({ ...member, name: "" })),
+    removed: [],
+  });
+  const { wal, metadata, hardState, entries } = await Wal.open(disk, "/log", logStart);
+  await wal.close();
+  expect(decodeMetadata(metadata)).toEqual({ nodeId: idOf("a"), clusterId: cluster.clusterId });
+  expect([hardState.commit, entries.length]).toEqual([2, 2]);
+});
+
+test("a restore uses an empty directory, and removes what a killed restore has left there", async () => {
+  const { disk, restore } = machineWith();
+  disk.makeDirectory("/empty");
+  disk.makeDirectory("/killed/member.restoring/snap");
+  disk.open("/killed/member.restoring/snap/db", "create").close();
+  for (const dataDir of ["/empty", "/killed"]) {
+    await restore({ dataDir });
+    expect([disk.list(dataDir), disk.list(`${dataDir}/member`)]).toEqual([["member"], ["snap", "wal"]]);
+  }
+});
+
+test.each([
+  [{ dataDir: "/used" }, 'data-dir "/used" not empty or could not be read'],
+  [{ dataDir: "/backup.db" }, 'data-dir "/backup.db" not empty or could not be read'],
+  [{ walDir: "/used" }, 'wal-dir "/used" exists'],
+])("a restore to %j is refused, and removes nothing", async (options, message) => {
+  const { disk, restore } = machineWith();
+  for (const name of ["member", "member.restoring"]) disk.makeDirectory(`/used/${name}`);
+  await expect(restore(options)).rejects.toEqual(new RestoreError(message));
+  expect([disk.list("/"), disk.list("/used")]).toEqual([
+    ["backup.db", "used"],
+    ["member", "member.restoring"],
+  ]);
+});
+
+test.each([
+  [undefined, []],
+  ["/log", ["data"]],
+])("a restore with the log in %s that fails at its last step removes only what it created", async (walDir, before) => {
+  const { disk, restore } = machineWith(undefined, {
+    before({ operation, path }) {
+      if (operation === "rename" && path === "/data/member.restoring") throw new DiskError(operation, path, "EIO");
+    },
+  });
+  for (const name of before) disk.makeDirectory(name);
+  await expect(restore({ walDir })).rejects.toThrow("EIO");
+  expect(disk.list("/")).toEqual(["backup.db", ...before]);
+  for (const name of before) expect(disk.list(name)).toEqual([]);
+});
+
+test("a backup of several chunks is verified to its last byte, and the progress counts the database", async () => {
+  const backup = withChecksum(Buffer.alloc(2 * mebibyte + 512, "abc"));
+  const { ports, onRead, backupFile } = machineWith(backup);
+  verifyBackup("/backup.db", ports);
+  const all = backup.length - 32;
+  expect(onRead.mock.calls).toEqual([mebibyte, 2 * mebibyte, all].map((done) => [done, all]));
+  backupFile.writeAt(Uint8Array.of(0), all - 1);
+  expect(() => verifyBackup("/backup.db", ports)).toThrow(/^expected sha256 \[/);
+  onRead.mockImplementation(() => backupFile.truncate(all - 1));
+  expect(() => verifyBackup("/backup.db", ports)).toThrow("/backup.db became shorter while it was read");
+  expect(() => verifyBackup("/backup.db", ports)).toThrow("snapshot missing hash");
+});
+
+test.each([70, 100])(
+  "a restore of %d MiB syncs after each 32 MiB, one sync at a time, and stops if the second one fails",
+  async (sizeMiB) => {
+    const { disk, clock, restore, backupFile } = machineWith(emptyBytes);
+    backupFile.truncate(sizeMiB * mebibyte);
+    const syncedMiB: number[] = [];
+    let writtenBytes = 0;
+    let running = 0;
+    const copy = {
+      writeAt: (bytes: Uint8Array, at: number) => void (writtenBytes = at + bytes.length),
+      async sync() {
+        expect(running++).toBe(0);
+        syncedMiB.push(writtenBytes / mebibyte);
+        await clock.sleep(10);
+        running -= 1;
+        if (syncedMiB.length === 2) throw new DiskError("sync", "db", "EIO");
+      },
+      close: () => expect(running).toBe(0),
+    };
+    const open = disk.open.bind(disk);
+    disk.open = (path, how) => (how === "createNew" ? (copy as unknown as DiskFile) : open(path, how));
+    await expect(restore({ skipChecksum: true })).rejects.toThrow("EIO");
+    expect(syncedMiB).toEqual([32, 64]);
+  },
+);
+
+test("an inspection counts the leases of a backup, and neither it nor a restore changes the backup or leaves a file open", async () => {
+  const withLease = await changedDatabase(source, database, (batch) => {
+    batch.put(batch.createBucket(utf8Encode("lease")), new Uint8Array(8), emptyBytes);
+  });
+  const { disk, clock, ports, restore } = machineWith(withChecksum(withLease));
+  const open = vi.spyOn(disk, "open");
+  const content = await clock.finish(inspectBackup("/backup.db", ports));
+  expect(content).toEqual({ revision: 3, leases: 1, alarms: [], usesAuthentication: false });
+  await restore();
+  expect(new Set(open.mock.calls.filter(([path]) => path === "/backup.db").map(([, how]) => how))).toEqual(
+    new Set(["read"]),
+  );
+  for (const { type, value } of open.mock.results) {
+    if (type === "return") expect(() => value.readAt(new Uint8Array(1), 0), value.path).toThrow(DiskError);
+  }
+});
