@@ -7,6 +7,7 @@
  *   npm run mutants -- --draw 100 --seed 2 --exclude first.json  none of the mutants of this draw
  *
  *   --area locks,proxy  only these areas
+ *   --tests PATH,PATH   only the test files whose paths start like this. It saves time while you write tests
  *   --out FILE          the file for all mutants and their results (default: in node_modules/.cache/mutants)
  *
  * StrykerJS lists the mutants: conditions, boundaries, operators, booleans and removed blocks. Removed calls are added
@@ -45,6 +46,7 @@ const options = {
   survivors: text,
   exclude: { ...text, multiple: true },
   area: text,
+  tests: text,
   out: text,
 } as const;
 const [root = ".", ...args] = process.argv.slice(2);
@@ -88,6 +90,7 @@ mkdirSync(dirname(out), { recursive: true });
 const trial = new Trial(
   root,
   chosen.map(({ mutant }) => mutant),
+  values.tests?.split(",") ?? ["packages/"],
 );
 const results: Result[] = [];
 for (const { area, mutant } of chosen) {

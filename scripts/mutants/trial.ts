@@ -26,15 +26,18 @@ export class Trial {
   readonly brokenTests: Map<string, string> = new Map();
   private readonly root: string;
   private readonly mutants: readonly PlacedMutant[];
+  private readonly testPaths: readonly string[];
   private readonly folder = mkdtempSync(join(tmpdir(), "quorate-mutants-"));
   private readonly probesPath = join(this.folder, "probes");
   private readonly unchangedRuns = new Map<TestSpecification, FileRun>();
   private opened: Promise<{ vitest: Vitest; tests: TestSpecification[] }> | undefined;
   private planted: PlacedMutant | undefined;
 
-  constructor(root: string, mutants: readonly PlacedMutant[]) {
+  /** @param testPaths starts of the paths of the test files that may run, from `root`. */
+  constructor(root: string, mutants: readonly PlacedMutant[], testPaths: readonly string[]) {
     this.root = root;
     this.mutants = mutants;
+    this.testPaths = testPaths;
     process.once("exit", () => {
       this.killWorker();
       rmSync(this.folder, { recursive: true, force: true });
@@ -76,7 +79,7 @@ export class Trial {
     );
     for (const { config } of vitest.projects) config.setupFiles.unshift(join(this.root, "scripts/mutants/probes.ts"));
     await vitest.standalone();
-    const tests = await vitest.getRelevantTestSpecifications([join(this.root, "packages/")]);
+    const tests = await vitest.getRelevantTestSpecifications(this.testPaths.map((path) => join(this.root, path)));
     return { vitest, tests: tests.sort((a, b) => (a.moduleId < b.moduleId ? -1 : 1)) };
   }
 
