@@ -1,9 +1,11 @@
 /** Follows `--memory-limit` to the memory of real processes. */
 import { existsSync } from "node:fs";
+import { newRangeRequest, newRequestOp } from "@quorate/api";
 import { largestLimits } from "@quorate/base";
+import { Client } from "@quorate/client";
 import { afterEach, expect, test } from "vitest";
 import { memoryOf } from "../bench/memory.ts";
-import { Scope, ServerCluster, type ServerMember } from "../support/index.ts";
+import { Scope, ServerCluster, type ServerMember, startFront } from "../support/index.ts";
 import { clientOf } from "./support/operations.ts";
 
 let scope = new Scope();
@@ -47,7 +49,37 @@ test.skipIf(!existsSync("/proc/self/status"))(
     const [limits, used] = [await accounts(member, "limit"), await accounts(member, "used")];
     expect(limits.size).toBe(Object.keys(largestLimits).length);
     expect([...used.keys()].sort()).toEqual([...limits.keys()].sort());
-    expect(limits.get("log")).toBe(64 * 1024 * 1024);
+    expect(limits.get("log")).toBe(Math.floor(0.2 * 256 * 1024 * 1024));
     expect(used.get("log")).toBeGreaterThan(16 * 1024 * 1024);
   },
 );
+
+test("--memory-limit sets the largest response of a member to a transaction, and the size of a proxy's cache", async () => {
+  const cluster = await ServerCluster.start(scope, {
+    program: "quorate",
+    members: 1,
+    flags: ["--memory-limit=192MiB"],
+  });
+  const member = cluster.members[0] as ServerMember;
+  const client = clientOf(scope, [member]);
+  const key = Buffer.from("key");
+  await client.put({ key, value: new Uint8Array(600_000) });
+  const read = { ...newRequestOp(), requestRange: { ...newRangeRequest(), key } };
+  const readTimes = (length: number) => client.txn({ success: Array.from({ length }, () => read) });
+  // 64 MiB are left after the memory for Node. One response may exceed its account of 2 MB.
+  expect((await readTimes(10)).responses).toHaveLength(10);
+  await expect(readTimes(112)).rejects.toThrow("trying to send message larger than max");
+  expect((await accounts(member, "limit")).get("watch_events")).toBe(Math.floor(0.03 * 64 * 1024 * 1024));
+
+  const cacheHitsWith = async (limit: string): Promise<string | undefined> => {
+    const flags = ["--memory-limit", limit];
+    const { address } = await startFront(scope, { program: "grpc-proxy", endpoints: cluster.endpoints, flags });
+    const reader = new Client({ endpoints: [address], followMembers: false });
+    scope.defer(() => reader.close());
+    for (let i = 0; i < 2; i++) await reader.range({ key, serializable: true });
+    const metrics = await (await fetch(`http://${address}/proxy/metrics`)).text();
+    return /^etcd_grpc_proxy_cache_hits_total (\d+)$/m.exec(metrics)?.[1];
+  };
+  // The caches keep answers of up to 256 KiB and 1 MiB.
+  expect(await Promise.all(["192MiB", "384MiB"].map(cacheHitsWith))).toEqual(["0", "1"]);
+});

@@ -1,5 +1,11 @@
 import { expect, test } from "vitest";
-import { largestLimits, memoryBytesMin, memoryLimits } from "./memory-limits.ts";
+import {
+  largestLimits,
+  memoryBytesMin,
+  memoryLimits,
+  proxyMemoryLimits,
+  txnResponseBytesMax,
+} from "./memory-limits.ts";
 
 const mib = 1024 * 1024;
 
@@ -23,4 +29,25 @@ test("more memory never lowers a limit, and no limit grows above 13 GiB", () => 
 test("the largest request can arrive from a client and from a member, however small the memory is", () => {
   const { incompleteRequests, peerPosts } = memoryLimits(memoryBytesMin, 50 * mib);
   expect(Math.min(incompleteRequests, peerPosts)).toBeGreaterThan(54 * mib);
+});
+
+test.each([
+  [192, 16],
+  [256, 32],
+  [384, 64],
+  [65_536, 64],
+])("a proxy with %i MiB gives each of its caches %i MiB, and leaves 128 MiB for Node", (totalMib, cacheMib) => {
+  const limits = proxyMemoryLimits(totalMib * mib);
+  expect(limits).toMatchObject({ rangeCache: cacheMib * mib, leasedKeys: cacheMib * mib });
+  expect(Object.values(limits).reduce((a, b) => a + b)).toBeLessThanOrEqual((totalMib - 128) * mib);
+});
+
+test.each([
+  [192, 1.5, 64],
+  [192, 50, 100],
+  [384, 1.5, 256],
+  [1152, 1.5, 1024],
+  [65_536, 1.5, 1024],
+])("with %i MiB and requests of %f MiB, the response of a transaction may need %i MiB", (total, request, response) => {
+  expect(txnResponseBytesMax(total * mib, request * mib)).toBe(response * mib);
 });

@@ -8,8 +8,11 @@ const reservedBytes = 128 * mib;
 /** The lowest total. */
 export const memoryBytesMin: number = 192 * mib;
 
-/** The percentage of the remaining memory that each account gets, and the size in MiB from which more does not help. */
-const shares = {
+/** The percentage of the remaining memory that an account gets, and the size in MiB from which more does not help. */
+type Share = readonly [percent: number, mostMib: number];
+
+/** The accounts of each process that serves clients. */
+const servingShares = {
   /** Requests that have not arrived completely. */
   incompleteRequests: [7, 512],
   /** Requests whose handlers run. */
@@ -19,13 +22,21 @@ const shares = {
   /** Responses that clients have not read. Large ones wait when a third of it is used. */
   responses: [6, 768],
   watches: [8, 1024],
+} as const;
+
+/** The further accounts of a member. */
+const memberShares = {
+  /** Events that are collected for watchers, and not delivered yet. */
+  watchEvents: [3, 384],
+  /** Responses of transactions and deletions that wait to be read or encoded. See also `txnResponseBytesMax`. */
+  txnResponses: [3, 256],
   /** Proposals of this member that have no outcome. */
   proposals: [9, 256],
   /** Proposals of other members that wait while the leader hands over. */
   forwardedProposals: [3, 64],
   /** Raft's entries, for members that lag behind or receive a snapshot. */
-  log: [25, 1024],
-  pageCache: [6, 256],
+  log: [20, 1024],
+  pageCache: [5, 256],
   /** Changes during a defragmentation. */
   journal: [2, 256],
   /** Large messages on the streams of members that wait for their check. Each member can send all its proposals. */
@@ -38,31 +49,70 @@ const shares = {
   peerResponses: [2, 256],
 } as const;
 
-export type AccountName = keyof typeof shares;
-/** A number of bytes for each account. */
+/** The further accounts of a proxy. */
+const proxyShares = {
+  /** Answers for serializable reads. */
+  rangeCache: [25, 64],
+  /** The pairs that a proxy with leasing owns. */
+  leasedKeys: [25, 64],
+} as const;
+
+export type AccountName = keyof typeof servingShares | keyof typeof memberShares;
+/** A number of bytes for each account of a member. */
 export type MemorySizes = Readonly<Record<AccountName, number>>;
+/** The same for a proxy. */
+export type ProxyMemorySizes = Readonly<Record<keyof typeof servingShares | keyof typeof proxyShares, number>>;
+/** The accounts that members and proxies have in common. */
+export type ServingMemorySizes = Readonly<Record<keyof typeof servingShares, number>>;
 
 /** Members post up to 4 MiB of proposals in one message, and one request more. */
 const postedBytes = 4 * mib;
 
+function remainingBytes(totalBytes: number): number {
+  invariant(totalBytes >= memoryBytesMin, "the memory is too small", () => ({ totalBytes }));
+  return totalBytes - reservedBytes;
+}
+
+function divide<Name extends string>(
+  shares: Readonly<Record<Name, Share>>,
+  totalBytes: number,
+  requestBytesMax: number,
+): Record<Name, number> {
+  const least: Readonly<Record<string, number>> = {
+    incompleteRequests: 2 * requestBytesMax,
+    peerPosts: postedBytes + 2 * requestBytesMax,
+  } satisfies Partial<MemorySizes>;
+  const limits = Object.entries<Share>(shares).map(([name, [percent, mostMib]]) => {
+    const share = Math.floor((remainingBytes(totalBytes) * percent) / 100);
+    return [name, Math.min(Math.max(share, least[name] ?? 0), mostMib * mib)];
+  });
+  return Object.fromEntries(limits) as Record<Name, number>;
+}
+
 /**
- * Divides the memory of a process among the accounts.
+ * Divides the memory of a member among its accounts.
  *
  * @param totalBytes at least `memoryBytesMin`.
  * @param requestBytesMax the size of the largest request. The accounts that evict always have room for one.
  */
 export function memoryLimits(totalBytes: number, requestBytesMax = 0): MemorySizes {
-  invariant(totalBytes >= memoryBytesMin, "the memory is too small", () => ({ totalBytes }));
-  const least: Partial<MemorySizes> = {
-    incompleteRequests: 2 * requestBytesMax,
-    peerPosts: postedBytes + 2 * requestBytesMax,
-  };
-  const limits = Object.entries(shares).map(([name, [percent, mostMib]]) => {
-    const share = Math.floor(((totalBytes - reservedBytes) * percent) / 100);
-    return [name, Math.min(Math.max(share, least[name as AccountName] ?? 0), mostMib * mib)];
-  });
-  return Object.fromEntries(limits) as MemorySizes;
+  return divide({ ...servingShares, ...memberShares }, totalBytes, requestBytesMax);
 }
 
-/** The limits with any amount of memory. They are the defaults of all parts. */
+/** Divides the memory of a proxy among its accounts. The parameters are those of `memoryLimits`. */
+export function proxyMemoryLimits(totalBytes: number, requestBytesMax = 0): ProxyMemorySizes {
+  return divide({ ...servingShares, ...proxyShares }, totalBytes, requestBytesMax);
+}
+
+/**
+ * Returns the memory above which the response of a transaction is an error.
+ *
+ * One response may exceed the account `txnResponses`, as one range may exceed `responses`. Further large transactions
+ * wait meanwhile. So only a response that is larger than all accounts together is refused. The largest pair always fits.
+ */
+export function txnResponseBytesMax(totalBytes: number, requestBytesMax = 0): number {
+  return Math.min(Math.max(remainingBytes(totalBytes), 2 * requestBytesMax), 1024 * mib);
+}
+
+/** The limits of a member with any amount of memory. They are the defaults of all parts. */
 export const largestLimits: MemorySizes = memoryLimits(Number.POSITIVE_INFINITY);

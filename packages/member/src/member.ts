@@ -6,6 +6,7 @@ import {
   type LeaseId,
   type LogIndex,
   type MemberId,
+  MemoryAccount,
   type MemorySizes,
   type Scheduler,
   type Term,
@@ -63,6 +64,8 @@ export class Member {
   readonly leases: LeaseRequests;
   /** Sends changes of keys to watchers. */
   readonly watches: WatchHub;
+  /** The memory of large responses to transactions. The service that sends them counts it. */
+  readonly txnResponses: MemoryAccount;
   /** 5 s plus twice the election timeout. */
   readonly requestTimeoutMs: number;
   readonly #storage: Storage;
@@ -92,7 +95,8 @@ export class Member {
     this.clusterId = storage.clusterId;
     this.#storage = storage;
     this.#onStop = onStop;
-    this.watches = new WatchHub(storage.changes, ports.clock, (error) => this.#fatal(error), options.memory.watches);
+    this.txnResponses = new MemoryAccount(options.memory.txnResponses);
+    this.watches = new WatchHub(storage.changes, ports.clock, (error) => this.#fatal(error), options.memory);
     const parts = new MemberParts(options, ports, storage, link, {
       onRetired: () => this.#retire(),
       onLeaving: async () => await this.onLeaving?.(),
@@ -232,6 +236,8 @@ export class Member {
     const { context, loop, requests } = this.#parts;
     return {
       watches: this.watches.memory.bytes,
+      watchEvents: this.watches.eventBytes,
+      txnResponses: this.txnResponses.bytes,
       proposals: requests.proposals.bytes,
       forwardedProposals: loop.forwarded.memory.bytes,
       log: context.node.logBytes,

@@ -22,6 +22,8 @@ export interface MemberOptions {
   readonly snapshotCatchUpEntries: number;
   /** The limits of the memory. Half of the one for the log is enough for members that lag behind. */
   readonly memory: MemorySizes;
+  /** See `MachineOptions`. */
+  readonly txnResponseBytesMax?: number;
   readonly snapshotFilesMax: number;
   readonly walFilesMax: number;
   /** Size of a log segment. Default: 64,000,000 bytes, as in etcd. */

@@ -1,5 +1,5 @@
 import { encodeStatusDetails, isOwnClient, KvError, refusalDetails, Status } from "@quorate/api";
-import type { Answers, Call, CallServer, Clock, FailDetails, Scheduler } from "@quorate/base";
+import type { Answers, Call, CallServer, Clock, FailDetails, ProxyMemorySizes, Scheduler } from "@quorate/base";
 import { type FailContext, Routes } from "@quorate/calls";
 import { type Caller, type Client, ClientError, failureOf, type Fields } from "@quorate/client";
 import { deadlineNoticeMs } from "@quorate/grpc";
@@ -16,6 +16,8 @@ export interface ProxyContext extends FailContext {
   readonly metrics: ProxyMetrics;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
+  /** The limits of the accounts. */
+  readonly memory: ProxyMemorySizes;
   /** Limits the memory for responses. */
   answers(): Answers;
 }

@@ -3,8 +3,8 @@ import {
   type Clock,
   listenHost,
   type Logger,
-  type MemorySizes,
   newScheduler,
+  type ProxyMemorySizes,
   RepeatFilter,
   utf8Decode,
   utf8Encode,
@@ -53,7 +53,7 @@ export interface GrpcProxySettings {
   /** Interval at which the proxy looks for new members. */
   readonly syncIntervalMs: number;
   readonly requestBytesMax: number;
-  readonly memory: MemorySizes;
+  readonly memory: ProxyMemorySizes;
   /** Maximum size of a response of the cluster. */
   readonly responseBytesMax: number;
   readonly concurrentStreamsMax: number;
@@ -126,6 +126,7 @@ class GrpcProxy {
     this.#context = {
       ...ports,
       scheduler,
+      memory: settings.memory,
       caller,
       client: new Client(caller),
       namespace: new Namespace(utf8Encode(settings.namespace)),
@@ -159,7 +160,7 @@ class GrpcProxy {
     const leader = new LeaderMonitor(context);
     const { ordersSerializable } = this.#settings;
     new KvProxy(context, { ordersSerializable, leasing: this.#leasing }).register(routes);
-    registerWatch(routes, context, leader, this.#settings.memory.watches);
+    registerWatch(routes, context, leader);
     registerKeepAlive(routes, context, leader);
     registerLocks(routes, context);
     const { advertiseAddress: address } = this.#settings;

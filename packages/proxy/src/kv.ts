@@ -54,7 +54,7 @@ export class KvProxy {
     this.#context = context;
     this.#leasing = leasing;
     this.#newest = ordersSerializable ? 0 : undefined;
-    this.#cache = new RangeCache(context.metrics, () => context.clock.nowMs());
+    this.#cache = new RangeCache(context.metrics, () => context.clock.nowMs(), context.memory.rangeCache);
   }
 
   register(routes: ProxyRoutes): void {

@@ -7,7 +7,7 @@ import { RangeCache } from "./range-cache.ts";
 
 /** A cache with the answers for these keys. */
 function cacheOf(keys: readonly string[]): { readonly cache: RangeCache; readonly cached: () => string[] } {
-  const cache = new RangeCache(new ProxyMetrics(), () => 0);
+  const cache = new RangeCache(new ProxyMetrics(), () => 0, 2 ** 26);
   const requests = keys.map((key) => ({ ...newRangeRequest(), key: Buffer.from(key) }));
   for (const request of requests) cache.add(RangeCache.idOf(request, ""), request, Buffer.from("answer"), cache.writes);
   return {

@@ -8,8 +8,9 @@ const entriesMax = 2048;
 const rangesMax = 256;
 /** After a larger transaction, the cache is empty. Otherwise the comparisons would delay all clients. */
 const writesMax = 128;
-const bytesMax = 64 * 1024 * 1024;
-/** Answers to longer requests are not kept. `bytesMax` does not count the requests. */
+/** The cache has room for at least this number of answers. Larger ones are not kept. */
+const answersMin = 64;
+/** Answers to longer requests are not kept. */
 const idLengthMax = 4096;
 /** Another proxy may have changed a key. So an answer is used for this time at most. */
 const ageMsMax = 10_000;
@@ -21,6 +22,9 @@ interface Entry extends KeyRange {
   isUsed: boolean;
 }
 
+/** The memory of an entry without its answer. The request is in the ID, in the entry and in the index. */
+const requestBytes = (id: string): number => 3 * id.length;
+
 /**
  * The latest answers to range requests. They answer serializable requests, which may be outdated. Writes through this
  * proxy remove the answers that they change.
@@ -28,6 +32,7 @@ interface Entry extends KeyRange {
 export class RangeCache {
   readonly #metrics: ProxyMetrics;
   readonly #nowMs: () => number;
+  readonly #bytesMax: number;
   /** In the order in which `#evict` looks at them. */
   readonly #entries: Map<string, Entry> = new Map();
   /** The requests for ranges. */
@@ -38,7 +43,8 @@ export class RangeCache {
   #writes = 0;
   #compactRevision = 0;
 
-  constructor(metrics: ProxyMetrics, nowMs: () => number) {
+  constructor(metrics: ProxyMetrics, nowMs: () => number, bytesMax: number) {
+    this.#bytesMax = bytesMax;
     this.#metrics = metrics;
     this.#nowMs = nowMs;
   }
@@ -75,7 +81,7 @@ export class RangeCache {
     const parts = answer instanceof Uint8Array ? [answer] : answer;
     let bytes = 0;
     for (const part of parts) bytes += part.length;
-    if (writes !== this.#writes || bytes > bytesMax / 64 || id.length > idLengthMax) return;
+    if (writes !== this.#writes || bytes > this.#bytesMax / answersMin || id.length > idLengthMax) return;
     // A copy, because the message may be a small part of a large chunk of memory.
     const copy = concatBytes(parts);
     const atMs = this.#nowMs();
@@ -83,13 +89,14 @@ export class RangeCache {
     this.#bytes += copy.length - (known?.answer.length ?? 0);
     if (known === undefined) {
       const entry = { key: key.slice(), rangeEnd: rangeEnd.slice(), answer: copy, atMs, isUsed: false };
+      this.#bytes += requestBytes(id);
       this.#entries.set(id, entry);
       this.#index(id, entry);
     } else {
       known.answer = copy;
       known.atMs = atMs;
     }
-    while (this.#entries.size > entriesMax || this.#bytes > bytesMax) this.#evict();
+    while (this.#entries.size > entriesMax || this.#bytes > this.#bytesMax) this.#evict();
     this.#metrics.cacheKeys = this.#entries.size;
   }
 
@@ -122,7 +129,7 @@ export class RangeCache {
     const entry = this.#entries.get(id);
     if (entry === undefined) return;
     this.#entries.delete(id);
-    this.#bytes -= entry.answer.length;
+    this.#bytes -= requestBytes(id) + entry.answer.length;
     if (!this.#ranges.delete(id)) {
       const name = textOfBytes(entry.key);
       const ids = this.#single.get(name);

@@ -1,4 +1,4 @@
-import { type Disk, memoryLimits, utf8Decode } from "@quorate/base";
+import { type Disk, memoryLimits, txnResponseBytesMax, utf8Decode } from "@quorate/base";
 import { BootError, type MemberOptions, toBootError } from "@quorate/member";
 import { heapBytesMax } from "@quorate/platform";
 import { hashPassword } from "./auth/bcrypt.ts";
@@ -71,6 +71,7 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     compactionBatchLimit: config.compactionBatchLimit,
     compactionSleepMs: config.compactionSleepIntervalMs,
     memory: memoryLimits(config.memoryLimitBytes, config.maxRequestBytes),
+    txnResponseBytesMax: txnResponseBytesMax(config.memoryLimitBytes, config.maxRequestBytes),
     quotaBytes: config.quotaBackendBytes,
     leasesMax: Math.floor(Math.min(heapBytesMax(), config.memoryLimitBytes) / heapBytesPerLease),
     requestBytesMax: config.maxRequestBytes,

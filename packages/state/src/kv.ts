@@ -8,7 +8,7 @@ import type {
   ResponseOp,
   TxnRequest,
 } from "@quorate/api";
-import { type LeaseId, PartMeter, type Steps } from "@quorate/base";
+import { type LeaseId, PartMeter, type Steps, txnResponseBytesMax } from "@quorate/base";
 import { type Change, keyWork, leaseOf, type MvccStore, SortedRuns, valueOf, type WriteTxn } from "@quorate/mvcc";
 import type { Leases } from "./leases.ts";
 import { LeaseUpdater } from "./lease-updater.ts";
@@ -32,8 +32,16 @@ export class KvMachine implements KvHost {
 
   /** Requests with more keys or operations take several steps. */
   readonly keysAtOnce: number;
+  /** Maximum memory of all pairs in the response of a transaction. */
+  readonly responseBytesMax: number;
 
-  constructor(store: MvccStore, leases: Leases, keysAtOnce: number) {
+  constructor(
+    store: MvccStore,
+    leases: Leases,
+    keysAtOnce: number,
+    responseBytesMax: number = txnResponseBytesMax(Number.POSITIVE_INFINITY),
+  ) {
+    this.responseBytesMax = responseBytesMax;
     this.keysAtOnce = keysAtOnce;
     this.store = store;
     this.leases = leases;
@@ -108,7 +116,7 @@ export class KvMachine implements KvHost {
   *#deleteRange(request: DeleteRangeRequest, needsResponse: boolean): Steps<Outcome> {
     const run = new TxnRun(this, needsResponse);
     const response = yield* run.deleteRange(request);
-    return run.end((revision) => ({ kind: "deleteRange", revision, response }));
+    return run.end((revision, bytes) => ({ kind: "deleteRange", revision, response, bytes }));
   }
 
   /** Revokes a lease: deletes its keys at one revision, and then the lease. With very many keys, this takes several turns. */
@@ -179,7 +187,7 @@ export class KvMachine implements KvHost {
     if (refusal !== undefined) return this.#refused(refusal);
     const run = new TxnRun(this, needsResponse);
     const response = yield* run.execute(path);
-    return run.end((revision) => ({ kind: "txn", revision, response }));
+    return run.end((revision, bytes) => ({ kind: "txn", revision, response, bytes }));
   }
 
   /**
@@ -213,7 +221,7 @@ export class KvMachine implements KvHost {
       const { succeeded, ops } = yield* new PathChooser(this.store, this.counts, meter).choose(request);
       this.counts.add("range", ops.length);
       this.counts.endTxn();
-      const reader = new RangeReader(this.store, meter, true);
+      const reader = new RangeReader(this.store, meter, true, this.responseBytesMax);
       const responses: ResponseOp[] = [];
       for (const { requestRange } of ops) {
         if (requestRange === undefined) continue;
@@ -222,7 +230,7 @@ export class KvMachine implements KvHost {
         responses.push(responseOp({ responseRange: response }));
         if (meter.add()) yield;
       }
-      return { kind: "txn", revision, response: { succeeded, responses } };
+      return { kind: "txn", revision, response: { succeeded, responses }, bytes: reader.bytes };
     } finally {
       release();
     }

@@ -58,6 +58,11 @@ export interface MachineOptions {
   readonly persistCheckpoints?: boolean;
   /** A deletion of more keys takes several turns of the loop. Default: 1,000. */
   readonly keysAtOnce?: number;
+  /**
+   * The response of a transaction that needs more memory is an error. Its writes do not depend on this, so members can
+   * have different values. Default: the value for any amount of memory.
+   */
+  readonly txnResponseBytesMax?: number | undefined;
   /** 0 or less means no quota. */
   readonly quotaBytes: number;
   /** Returns the size of the database in bytes. */
@@ -92,7 +97,7 @@ export class StateMachine {
     this.auth = new Auth(tables, this.leases, this.membership, options.auth ?? offlineAuth);
     this.appliedState = new AppliedState(tables.meta);
     this.own = new OwnState((hex) => this.membership.isRemoved(toMemberId(parseHexId(hex) ?? 0n)));
-    this.kv = new KvMachine(store, this.leases, options.keysAtOnce ?? keysAtOnceDefault);
+    this.kv = new KvMachine(store, this.leases, options.keysAtOnce ?? keysAtOnceDefault, options.txnResponseBytesMax);
     this.#options = options;
   }
 
@@ -256,7 +261,9 @@ export class StateMachine {
 
   /** A request above the quota is applied, but its response is an error. Later requests are refused by the alarm. */
   #withQuota(cost: number, outcome: Outcome): Outcome {
-    if (outcome.kind === "refused" || !this.overQuota(cost)) return outcome;
+    // A response that is too large for this member does not undo the writes.
+    const isApplied = outcome.kind !== "refused" || outcome.code === "responseTooLarge";
+    if (!isApplied || !this.overQuota(cost)) return outcome;
     this.#options.onQuotaExceeded?.();
     return this.#refused("noSpace");
   }

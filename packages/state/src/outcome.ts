@@ -13,12 +13,18 @@ import type {
 /**
  * The outcome of an applied request. `revision` is for the header of the response, which is not set here. A refused
  * request has changed nothing, unless the code is `noSpace` and the request exceeded the quota: then it was applied.
+ * So was a request with the code `responseTooLarge`. `bytes` is the memory of the pairs in a response.
  */
 export type Outcome =
   | { readonly kind: "put"; readonly revision: number; readonly response: Partial<PutResponse> }
-  | { readonly kind: "deleteRange"; readonly revision: number; readonly response: Partial<DeleteRangeResponse> }
+  | {
+      readonly kind: "deleteRange";
+      readonly revision: number;
+      readonly response: Partial<DeleteRangeResponse>;
+      readonly bytes: number;
+    }
   | { readonly kind: "range"; readonly revision: number; readonly response: Partial<RangeResponse> }
-  | { readonly kind: "txn"; readonly revision: number; readonly response: Partial<TxnResponse> }
+  | { readonly kind: "txn"; readonly revision: number; readonly response: Partial<TxnResponse>; readonly bytes: number }
   | { readonly kind: "compaction"; readonly revision: number; readonly response: Partial<CompactionResponse> }
   | { readonly kind: "leaseGrant"; readonly revision: number; readonly response: Partial<LeaseGrantResponse> }
   | { readonly kind: "leaseRevoke"; readonly revision: number; readonly response: Partial<LeaseRevokeResponse> }

@@ -13,8 +13,6 @@ const keysPerPart = 256;
 const bytesPerPart = 256 * 1024;
 /** Reading this number of bytes counts as one more unit of work. */
 export const bytesPerWork = 1024;
-/** Maximum memory of all pairs in the response of a transaction. */
-const txnResponseBytesMax = 1024 * 1024 * 1024;
 /** Memory of a pair in addition to its bytes. */
 const pairCost = 110;
 
@@ -48,12 +46,19 @@ export class RangeReader {
   readonly #meter: PartMeter;
   /** Whether the store may accept compactions between two parts. */
   readonly #pin: boolean;
+  readonly #bytesMax: number;
   #bytes = 0;
 
-  constructor(store: MvccStore, meter: PartMeter, pin: boolean) {
+  constructor(store: MvccStore, meter: PartMeter, pin: boolean, bytesMax: number) {
     this.#store = store;
     this.#meter = meter;
     this.#pin = pin;
+    this.#bytesMax = bytesMax;
+  }
+
+  /** The memory of all pairs in the response. */
+  get bytes(): number {
+    return this.#bytes;
   }
 
   /** Reads a single key. @param newest the revision to read, unless the request has one. */
@@ -102,7 +107,7 @@ export class RangeReader {
   /** Adds rows to a response. @returns false if the response of the transaction would be too large. Then it adds none. */
   add(kvs: Uint8Array[], rows: readonly Uint8Array[]): boolean {
     for (const row of rows) this.#bytes += row.length + pairCost;
-    if (this.#bytes > txnResponseBytesMax) return false;
+    if (this.#bytes > this.#bytesMax) return false;
     for (const row of rows) kvs.push(row);
     return true;
   }

@@ -82,7 +82,7 @@ test("a deletion that returns large values pauses after about a megabyte", () =>
 });
 
 test("ten million tiny pairs are too many for the response of a transaction, because each needs memory", () => {
-  const reader = new RangeReader(storeWith(0, 0).store, new PartMeter(1), false);
+  const reader = new RangeReader(storeWith(0, 0).store, new PartMeter(1), false, 2 ** 30);
   const rows = new Array<Uint8Array>(1_000_000).fill(new Uint8Array(1));
   const fits = Array.from({ length: 10 }, () => reader.add([], rows));
   expect(fits).toEqual([...new Array<boolean>(9).fill(true), false]);

@@ -28,6 +28,7 @@ export interface KvHost {
   readonly leases: Leases;
   readonly counts: OperationCounts;
   readonly keysAtOnce: number;
+  readonly responseBytesMax: number;
   /** Puts a key. Returns the replaced row if it was requested. */
   putIn(txn: WriteTxn, request: PutRequest): Uint8Array | undefined;
   /** Returns the row that a change has replaced. */
@@ -61,7 +62,7 @@ export class TxnRun {
     this.#needsResponse = needsResponse;
     this.#txn = host.store.begin();
     this.#meter = new PartMeter(host.keysAtOnce);
-    this.#ranges = new RangeReader(host.store, this.#meter, false);
+    this.#ranges = new RangeReader(host.store, this.#meter, false, host.responseBytesMax);
     this.#leases = new LeaseUpdater(host.leases);
   }
 
@@ -91,10 +92,11 @@ export class TxnRun {
   #executeKey({ requestPut, requestRange }: RequestOp): ResponseOp | undefined {
     if (requestPut !== undefined) {
       if (requestPut.prevKv || requestPut.ignoreValue || requestPut.ignoreLease) this.#host.counts.add("range");
-      const prevKv = this.#host.putIn(this.#txn, requestPut);
+      const previous: Uint8Array[] = [];
+      this.#keep(previous, this.#host.putIn(this.#txn, requestPut));
       // The value may come from the store.
       this.#meter.count((this.#txn.changes.at(-1) as Change).row.length >> 10);
-      return responseOp({ responsePut: { header: header(this.#txn.revision), prevKv } });
+      return responseOp({ responsePut: { header: header(this.#txn.revision), prevKv: previous[0] } });
     }
     if (requestRange === undefined || requestRange.rangeEnd.length > 0) return undefined;
     this.#host.counts.add("range");
@@ -148,8 +150,13 @@ export class TxnRun {
       if (change !== changes[0] && this.#meter.add(0)) yield* this.#pause();
       const row = this.#host.previous(change);
       if (row !== undefined) this.#meter.count(Math.floor(row.length / bytesPerWork));
-      if (row !== undefined && !this.#ranges.add(prevKvs, [row])) this.#refusal ??= "responseTooLarge";
+      this.#keep(prevKvs, row);
     }
+  }
+
+  /** Adds a replaced row to the response, unless the response becomes too large. */
+  #keep(rows: Uint8Array[], row: Uint8Array | undefined): void {
+    if (row !== undefined && !this.#ranges.add(rows, [row])) this.#refusal ??= "responseTooLarge";
   }
 
   *#pause(): Steps<void> {
@@ -157,10 +164,12 @@ export class TxnRun {
     yield;
   }
 
-  /** Ends the transaction. @param outcome returns the outcome for a revision, unless the response is an error. */
-  end(outcome: (revision: number) => Outcome): Outcome {
+  /** Ends the transaction. @param outcome returns the outcome for a revision and the memory of the response, unless it is an error. */
+  end(outcome: (revision: number, bytes: number) => Outcome): Outcome {
     const revision = this.#txn.readRevision;
     this.#host.end(this.#txn, this.#leases.known);
-    return this.#refusal === undefined ? outcome(revision) : { kind: "refused", revision, code: this.#refusal };
+    return this.#refusal === undefined
+      ? outcome(revision, this.#ranges.bytes)
+      : { kind: "refused", revision, code: this.#refusal };
   }
 }

@@ -67,6 +67,7 @@ export class CatchUpLane {
   readonly #feed: ChangeFeed;
   readonly #leave: (watcher: Watcher) => void;
   readonly #isPinned: boolean;
+  readonly #gatheredBytesMax: number;
   #sweep: Sweep | undefined = undefined;
   #next: Watcher[] = [];
   /** The first revision that one of them needs. */
@@ -74,12 +75,18 @@ export class CatchUpLane {
 
   /**
    * @param leave called with each watcher that has left a sweep. It must place the watcher again.
+   * @param gatheredBytesMax see `GroupOptions`.
    * @param isPinned whether compactions wait for the watchers of this lane.
    */
-  constructor(feed: ChangeFeed, leave: (watcher: Watcher) => void, isPinned = false) {
+  constructor(feed: ChangeFeed, leave: (watcher: Watcher) => void, gatheredBytesMax: number, isPinned = false) {
+    this.#gatheredBytesMax = gatheredBytesMax;
     this.#feed = feed;
     this.#leave = leave;
     this.#isPinned = isPinned;
+  }
+
+  get gatheredBytes(): number {
+    return this.#sweep?.group.gatheredBytes ?? 0;
   }
 
   get isIdle(): boolean {
@@ -100,7 +107,7 @@ export class CatchUpLane {
     if (this.#sweep === undefined) {
       if (this.#next.length === 0) return;
       const postpone = (watcher: Watcher): void => this.add(watcher);
-      const options = { isLive: false, isPinned: this.#isPinned, postpone };
+      const options = { isLive: false, isPinned: this.#isPinned, gatheredBytesMax: this.#gatheredBytesMax, postpone };
       this.#sweep = new Sweep(new WatchGroup(this.#feed, this.#nextFrom, options), this.#next, this.#leave);
       this.#next = [];
       this.#nextFrom = Number.POSITIVE_INFINITY;

@@ -5,10 +5,10 @@ import { createWatcher, TestClient, WatchWorld } from "./testing/watch-world.ts"
 describe("a very large deletion", () => {
   const name = (i: number): string => `k${1000 + i}`;
 
-  /** 20 watchers of different keys, whose events of one deletion need 300 MB together. */
+  /** 20 watchers of different keys, whose events of one deletion need 20 MB together, with 4 MB for each group. */
   function largeDeletion() {
-    const world = new WatchWorld();
-    for (let i = 0; i < 1000; i++) world.apply({ put: name(i), value: "v".repeat(15_000) });
+    const world = new WatchWorld(1, 6 * 4_400_000);
+    for (let i = 0; i < 1000; i++) world.apply({ put: name(i), value: "v".repeat(800) });
     const client = new TestClient(world.hub);
     const watchers = Array.from({ length: 20 }, (_, i) =>
       createWatcher(world, client, { key: bytes(name(i)), rangeEnd: bytes("l"), withPrevious: true }),
@@ -55,4 +55,30 @@ describe("a very large deletion", () => {
     expect(client.compactedAt.size).toBe(0);
     expect(client.channel.heldCount).toBe(0);
   });
+});
+
+test.each([
+  [600_000, 100_000],
+  [6_000_000, 1_000_000],
+])("with %i bytes for events, each group of watchers collects at most %i at a time, and none is lost", (limit, most) => {
+  const world = new WatchWorld(1, limit);
+  const names = Array.from({ length: 40 }, (_, i) => `k${10 + i}`);
+  const client = new TestClient(world.hub);
+  const watchers = names.map((name) => createWatcher(world, client, { key: bytes(name) }));
+  let peak = 0;
+  const deliver = client.deliver.bind(client);
+  client.deliver = (...args) => {
+    peak = Math.max(peak, world.hub.eventBytes);
+    return deliver(...args);
+  };
+  const value = "v".repeat(most / 20);
+  for (let round = 0; round < 2; round++) {
+    world.apply(...names.map((put) => ({ put, value })));
+    world.settle();
+  }
+  expect(watchers.map(({ id }) => client.events.get(id)?.map(({ key }) => key))).toEqual(names.map((k) => [k, k]));
+  expect(peak).toBeGreaterThan(most / 3);
+  // The live group and the lane of the postponed watchers work at the same time.
+  expect(peak).toBeLessThanOrEqual(2 * most);
+  expect(world.hub.eventBytes).toBe(0);
 });

@@ -8,8 +8,6 @@ import type { Watcher } from "./watcher.ts";
 const changesPerDelivery = 100_000;
 const bytesPerDelivery = 1024 * 1024;
 const eventsPerBatchMax = 1000;
-/** Above this size, some watchers must wait. One revision can delete a million keys, and have thousands of batches. */
-const gatheredBytesMax = 64 * 1024 * 1024;
 /** The approximate memory of a batch without its events. */
 const batchBytes = 100;
 const changesPerStep = 256;
@@ -28,6 +26,8 @@ export interface GroupOptions {
   readonly isLive: boolean;
   /** Whether compactions wait for the group. Then it can read changes that are compacted already, but not removed. */
   readonly isPinned: boolean;
+  /** Above this size, some watchers must wait. One revision can delete a million keys, and have thousands of batches. */
+  readonly gatheredBytesMax: number;
   /** Receives watchers that must read the same revisions again later. They have left the group. */
   readonly postpone: (watcher: Watcher) => void;
 }
@@ -56,6 +56,9 @@ export class WatchGroup {
   isDelivering = false;
   #gatheredChanges = 0;
   #gatheredBytes = 0;
+  readonly #gatheredBytesMax: number;
+  /** The size from which the next selection is made. It rises while one batch alone exceeds the maximum. */
+  #selectAboveBytes: number;
   #selection: BatchSelection | undefined = undefined;
   readonly #postpone: (watcher: Watcher) => void;
   /** The change that some of its watchers still have to get. Its search in `keys` continues. */
@@ -73,7 +76,9 @@ export class WatchGroup {
   readonly #lastRows: Map<string, Uint8Array | undefined> = new Map();
   readonly #row: RowReader = new RowReader();
 
-  constructor(feed: ChangeFeed, position: number, { isLive, isPinned, postpone }: GroupOptions) {
+  constructor(feed: ChangeFeed, position: number, { isLive, isPinned, gatheredBytesMax, postpone }: GroupOptions) {
+    this.#gatheredBytesMax = gatheredBytesMax;
+    this.#selectAboveBytes = gatheredBytesMax;
     this.#postpone = postpone;
     this.#isPinned = isPinned;
     this.#feed = feed;
@@ -85,6 +90,11 @@ export class WatchGroup {
   /** The number of batches that are not delivered yet. */
   get pendingBatches(): number {
     return this.#waiting.length - this.#delivered;
+  }
+
+  /** The approximate memory of the batches that are not delivered yet. */
+  get gatheredBytes(): number {
+    return this.#gatheredBytes;
   }
 
   /** Whether all watchers have received all changes. */
@@ -204,8 +214,8 @@ export class WatchGroup {
       const watcher = this.keys.next();
       if (watcher === undefined) {
         this.#event = undefined;
-        if (this.#gatheredBytes <= gatheredBytesMax) return true;
-        this.#selection = new BatchSelection();
+        if (this.#gatheredBytes <= this.#selectAboveBytes) return true;
+        this.#selection = new BatchSelection(this.#gatheredBytesMax / 2);
         return false;
       }
       if (revision < watcher.nextRevision || (isDeletion ? watcher.skipDeletions : watcher.skipPuts)) continue;
@@ -226,8 +236,9 @@ export class WatchGroup {
   #finishRevisions(): void {
     this.position = this.#newest + 1;
     this.#gatheredChanges = 0;
-    this.#gatheredBytes = 0;
+    this.#selectAboveBytes = this.#gatheredBytesMax;
     this.isDelivering = this.#waiting.length > 0;
+    if (!this.isDelivering) this.#gatheredBytes = 0;
   }
 
   /** Delivers some batches, or processes some changes. Does nothing if the group is up to date. */
@@ -252,6 +263,7 @@ export class WatchGroup {
     if (this.#delivered < this.#waiting.length) return;
     this.#waiting = [];
     this.#delivered = 0;
+    this.#gatheredBytes = 0;
     this.isDelivering = false;
   }
 
@@ -262,6 +274,7 @@ export class WatchGroup {
       if (watcher === undefined) {
         this.#waiting = selection.watchers;
         this.#gatheredBytes = selection.bytes;
+        this.#selectAboveBytes = Math.max(this.#gatheredBytesMax, selection.bytes + this.#gatheredBytesMax / 2);
         this.#selection = undefined;
         return;
       }
@@ -323,20 +336,26 @@ export class WatchGroup {
 
   get #wantsDelivery(): boolean {
     if (this.#isLive) return this.#waiting.length > 0;
-    return this.#gatheredChanges >= changesPerDelivery || this.#gatheredBytes >= bytesPerDelivery;
+    const bytesMax = Math.min(bytesPerDelivery, this.#gatheredBytesMax / 2);
+    return this.#gatheredChanges >= changesPerDelivery || this.#gatheredBytes >= bytesMax;
   }
 }
 
-/** Selects watchers whose batches together need at most half of the permitted memory, or one larger batch. */
+/** Selects watchers whose batches together need at most `bytesMax`, or one larger batch. */
 class BatchSelection {
   readonly watchers: Watcher[] = [];
   readonly #batches: Set<EventBatch> = new Set();
+  readonly #bytesMax: number;
   bytes = 0;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
 
   takes(watcher: Watcher, batch: EventBatch): boolean {
     if (!this.#batches.has(batch)) {
       const bytes = batch.byteLength + batch.count * batchBytes;
-      if (this.#batches.size > 0 && this.bytes + bytes > gatheredBytesMax / 2) return false;
+      if (this.#batches.size > 0 && this.bytes + bytes > this.#bytesMax) return false;
       this.#batches.add(batch);
       this.bytes += bytes;
     }

@@ -128,7 +128,7 @@ describe("watchers", () => {
 
   test("watchers are refused when their keys reach the limit for memory, until others end", () => {
     const { feed, clock } = new WatchWorld();
-    const hub = new WatchHub(feed, clock, () => undefined, 1_000_000);
+    const hub = new WatchHub(feed, clock, () => undefined, { watches: 1_000_000, watchEvents: 1_000_000 });
     const [greedy, other] = [new TestClient(hub), new TestClient(hub)];
     const key = new Uint8Array(16_000);
     let count = 0;
@@ -479,7 +479,8 @@ describe("random transactions, compactions, snapshots, slow clients and cancella
     "watchers get each event once, in order and in whole revisions, after random operations with seed %i",
     (seed) => {
       const random = new SeededRandom(seed);
-      const world = new WatchWorld(seed);
+      // With so little memory for events, most transactions postpone some watchers.
+      const world = new WatchWorld(seed, seed % 2 === 0 ? 6000 : undefined);
       const clients = Array.from({ length: 4 }, () => new TestClient(world.hub));
       const watched: { client: TestClient; watcher: Watcher; spec: WatchSpec; from: number }[] = [];
       const key = (): string => `k${random.below(30)}`;

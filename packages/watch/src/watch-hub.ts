@@ -1,4 +1,12 @@
-import { budgets, type Clock, invariant, largestLimits, MemoryAccount, TurnBudget } from "@quorate/base";
+import {
+  budgets,
+  type Clock,
+  invariant,
+  largestLimits,
+  MemoryAccount,
+  type MemorySizes,
+  TurnBudget,
+} from "@quorate/base";
 import type { Change, ChangeFeed, ChangeListener } from "@quorate/mvcc";
 import { CatchUpLane } from "./catch-up-lane.ts";
 import { type ChannelHub, WatchChannel, type WatchSink } from "./watch-channel.ts";
@@ -11,6 +19,8 @@ const watchersPerStep = 64;
  * much longer than it needs.
  */
 const laneRevisions: readonly number[] = [1000, 30_000, 1_000_000, Number.POSITIVE_INFINITY];
+/** The lanes, the lane of the postponed watchers and the live group have equal parts of the memory for events. */
+const groupsMax = laneRevisions.length + 2;
 
 /** Does the same for many watchers, some in each step. */
 class WatcherTask {
@@ -51,6 +61,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
   readonly #onFailure: (error: unknown) => void;
   /** The estimated memory of all watchers. */
   readonly memory: MemoryAccount;
+  readonly #groupBytesMax: number;
   readonly #channels: Set<WatchChannel> = new Set();
   #live: WatchGroup;
   readonly #lanes: readonly CatchUpLane[];
@@ -76,16 +87,17 @@ export class WatchHub implements ChangeListener, ChannelHub {
     feed: ChangeFeed,
     clock: Clock,
     onFailure: (error: unknown) => void,
-    watcherBytesMax: number = largestLimits.watches,
+    limits: Pick<MemorySizes, "watches" | "watchEvents"> = largestLimits,
   ) {
-    this.memory = new MemoryAccount(watcherBytesMax);
+    this.memory = new MemoryAccount(limits.watches);
+    this.#groupBytesMax = limits.watchEvents / groupsMax;
     this.#feed = feed;
     this.#clock = clock;
     this.#onFailure = onFailure;
     this.#live = this.#newLive();
     const place = (watcher: Watcher): void => this.place(watcher);
-    this.#postponedLane = new CatchUpLane(feed, place, true);
-    this.#lanes = [...laneRevisions.map(() => new CatchUpLane(feed, place)), this.#postponedLane];
+    this.#postponedLane = new CatchUpLane(feed, place, this.#groupBytesMax, true);
+    this.#lanes = [...laneRevisions.map(() => new CatchUpLane(feed, place, this.#groupBytesMax)), this.#postponedLane];
     feed.subscribe(this);
   }
 
@@ -93,6 +105,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
     return new WatchGroup(this.#feed, this.#feed.store.revision + 1, {
       isLive: true,
       isPinned: true,
+      gatheredBytesMax: this.#groupBytesMax,
       postpone: (watcher) => this.#postpone(watcher),
     });
   }
@@ -118,6 +131,11 @@ export class WatchHub implements ChangeListener, ChannelHub {
   /** The number of watchers in the live group with events that are not sent yet. */
   get pendingCount(): number {
     return this.#live.pendingBatches;
+  }
+
+  /** The approximate memory of the events that are collected, and not delivered yet. */
+  get eventBytes(): number {
+    return this.#lanes.reduce((sum, lane) => sum + lane.gatheredBytes, this.#live.gatheredBytes);
   }
 
   /** Opens a channel for the watchers of one client. The caller must close it. */

@@ -2,7 +2,7 @@
 import { GrpcServer } from "@quorate/grpc";
 import { setTimeout as pause } from "node:timers/promises";
 import { decodeKeyValue, newPutRequest, newRangeRequest, newRequestOp, newTxnRequest } from "@quorate/api";
-import { emptyBytes, SeededRandom } from "@quorate/base";
+import { emptyBytes, proxyMemoryLimits, SeededRandom } from "@quorate/base";
 import { Caller, Client } from "@quorate/client";
 import { NodeClock } from "@quorate/platform";
 import { Leasing, Namespace, type ProxyContext, ProxyMetrics } from "@quorate/proxy/testing";
@@ -45,6 +45,7 @@ class Proxy {
       metrics: new ProxyMetrics(),
       logger: { log: () => undefined } as never,
       clock: new NodeClock(),
+      memory: proxyMemoryLimits(Number.POSITIVE_INFINITY),
       answers: () => new GrpcServer().answers,
     };
     this.leasing = new Leasing(context, "leasing/", 0);

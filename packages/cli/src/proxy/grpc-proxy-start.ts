@@ -1,4 +1,4 @@
-import { errorText, memoryLimits, type MemorySizes } from "@quorate/base";
+import { errorText, proxyMemoryLimits, type ProxyMemorySizes } from "@quorate/base";
 import type { TlsOptions } from "@quorate/client";
 import {
   keyPairProblem,
@@ -82,9 +82,9 @@ function tlsVersions(options: Options): Pick<TlsVersions, "minVersion" | "maxVer
   return { minVersion, maxVersion };
 }
 
-function memoryOf(options: Options): MemorySizes {
+function memoryOf(options: Options): ProxyMemorySizes {
   const total = parseMemoryLimit(options.string("memory-limit"));
-  return typeof total === "string" ? fail(total) : memoryLimits(total, options.number("max-send-bytes"));
+  return typeof total === "string" ? fail(total) : proxyMemoryLimits(total, options.number("max-send-bytes"));
 }
 
 /** @throws CommandError for a number that would stop all calls or all connections. */

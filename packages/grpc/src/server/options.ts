@@ -1,5 +1,5 @@
 /** Options of the gRPC server, with their defaults. */
-import { type Clock, largestLimits, type MemorySizes, newScheduler, type Scheduler } from "@quorate/base";
+import { type Clock, largestLimits, newScheduler, type Scheduler, type ServingMemorySizes } from "@quorate/base";
 import type { Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
 import { defaultFloodLimits, type FloodLimits } from "../h2/flood-guard.ts";
@@ -41,7 +41,7 @@ export interface GrpcServerOptions {
   /** The scheduler of the process, with the same clock. By default, the server has its own. */
   readonly scheduler?: Scheduler;
   /** The defaults of the limits for all connections together. */
-  readonly memory?: MemorySizes;
+  readonly memory?: ServingMemorySizes;
   readonly observer?: GrpcServerObserver;
   /** Maximum number of open calls on one connection. */
   readonly maxConcurrentStreams?: number;

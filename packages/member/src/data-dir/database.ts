@@ -115,6 +115,7 @@ export const machineOptionsOf = (options: MemberOptions, backend: Backend, clock
   leaseTtlSecondsMin: leaseTtlSecondsMin(options),
   persistCheckpoints: options.leaseCheckpointPersist === true,
   quotaBytes: options.quotaBytes,
+  txnResponseBytesMax: options.txnResponseBytesMax,
   ...(options.keysAtOnce === undefined ? {} : { keysAtOnce: options.keysAtOnce }),
   databaseSize: () => backend.size(),
 });

@@ -6,7 +6,7 @@ const [a, pair] = ["a", "pair of a"].map(utf8Encode) as [Uint8Array, Uint8Array]
 
 function open(): { keys: LeasedKeys; clock: { nowMs: number } } {
   const clock = { nowMs: 0 };
-  return { keys: new LeasedKeys(() => clock.nowMs, 2000), clock };
+  return { keys: new LeasedKeys(() => clock.nowMs, 2000, 2 ** 26), clock };
 }
 
 test("a key that is written while its leasing key is requested is not kept", () => {

@@ -1,9 +1,12 @@
-import { textOfBytes } from "@quorate/base";
+import { EvictingAccount, textOfBytes } from "@quorate/base";
 import { type KeyRange, RangeSet } from "../key-range.ts";
 
+/** A write of a range is compared with all of these. */
 const keysMax = 10_000;
-const bytesMax = 64 * 1024 * 1024;
-const pausesMax = 10_000;
+/** The part of the memory for the keys that are paused. */
+const pausesShare = 1 / 16;
+/** The approximate memory of a pause without its key. */
+const pauseBytes = 100;
 
 /** A key that nobody else can change, because this proxy owns its leasing key. */
 export interface LeasedKey {
@@ -23,20 +26,27 @@ export interface LeasedKey {
   isUsed: boolean;
 }
 
+/** The memory of a key counts when its pair has arrived. */
+const bytesOf = ({ key, pair }: LeasedKey): number => (pair === undefined ? 0 : 2 * key.length + pair.length);
+
 /** The keys whose values this proxy may return without asking the cluster. */
 export class LeasedKeys {
   readonly #nowMs: () => number;
   readonly #pauseMs: number;
   /** In the order in which `update` looks at them for CLOCK eviction. */
   readonly #keys: Map<string, LeasedKey> = new Map();
-  /** The time until which a key is not taken. The oldest one is first. */
+  /** The time until which a key is not taken. */
   readonly #pauses: Map<string, number> = new Map();
+  readonly #pauseMemory: EvictingAccount<string>;
+  readonly #bytesMax: number;
   #bytes = 0;
 
   /** @param pauseMs after others have written a key, the proxy does not take it again for this time. */
-  constructor(nowMs: () => number, pauseMs: number) {
+  constructor(nowMs: () => number, pauseMs: number, bytesMax: number) {
     this.#nowMs = nowMs;
     this.#pauseMs = pauseMs;
+    this.#bytesMax = bytesMax * (1 - pausesShare);
+    this.#pauseMemory = new EvictingAccount(bytesMax * pausesShare, "oldest", (name) => this.#pauses.delete(name));
   }
 
   /** Returns the current pair of a key. Undefined if only the cluster knows it. */
@@ -79,13 +89,14 @@ export class LeasedKeys {
    */
   update(known: LeasedKey, pair: Uint8Array, revision: number): LeasedKey[] {
     if (!this.owns(known) || revision < known.revision) return [];
-    this.#bytes += pair.length - (known.pair?.length ?? 0);
+    this.#bytes -= bytesOf(known);
     // A copy, because the pair may be a small part of a large chunk of memory.
     known.pair = pair.slice();
+    this.#bytes += bytesOf(known);
     known.revision = revision;
     const excess: LeasedKey[] = [];
     for (const oldest of this.#keys.values()) {
-      if (this.#keys.size <= keysMax && this.#bytes <= bytesMax) break;
+      if (this.#keys.size <= keysMax && this.#bytes <= this.#bytesMax) break;
       if (oldest.isUsed) {
         oldest.isUsed = false;
         this.#keys.delete(oldest.name);
@@ -102,10 +113,11 @@ export class LeasedKeys {
   forget(known: LeasedKey): void {
     if (!this.owns(known)) return;
     this.#keys.delete(known.name);
-    this.#bytes -= known.pair?.length ?? 0;
-    this.#pauses.delete(known.name);
+    this.#bytes -= bytesOf(known);
     this.#pauses.set(known.name, this.#nowMs() + this.#pauseMs);
-    if (this.#pauses.size > pausesMax) this.#pauses.delete(this.#pauses.keys().next().value as string);
+    // It becomes the newest pause.
+    this.#pauseMemory.release(known.name);
+    this.#pauseMemory.set(known.name, known.name.length + pauseBytes);
   }
 
   find(key: Uint8Array): LeasedKey | undefined {

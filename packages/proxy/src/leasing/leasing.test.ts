@@ -1,11 +1,10 @@
 import { newTxnRequest } from "@quorate/api";
-import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
-import type { ProxyContext } from "../context.ts";
+import { contextFor } from "../testing/context.ts";
 import { Leasing } from "./leasing.ts";
 
 test("a proxy with leasing refuses a transaction that deletes very many ranges, and does not send it", async () => {
-  const leasing = new Leasing({ clock: new VirtualClock() } as Partial<ProxyContext> as ProxyContext, "leasing/");
+  const leasing = new Leasing(contextFor({}), "leasing/");
   const range = { key: Buffer.from("a"), rangeEnd: Buffer.from("b") };
   const send = (): Promise<never> => Promise.reject(new Error("the transaction was sent"));
   const write = (count: number): Promise<unknown> =>

@@ -84,7 +84,7 @@ export class Leasing {
   constructor(context: ProxyContext, prefix: string, pauseMs = 2000) {
     this.#context = context;
     this.#requests = new LeasingRequests(prefix);
-    this.#keys = new LeasedKeys(() => context.clock.nowMs(), pauseMs);
+    this.#keys = new LeasedKeys(() => context.clock.nowMs(), pauseMs, context.memory.leasedKeys);
   }
 
   // The lease of this proxy

@@ -1,4 +1,4 @@
-import { type Clock, newScheduler } from "@quorate/base";
+import { type Clock, newScheduler, proxyMemoryLimits } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { Caller, Client } from "@quorate/client";
 import { GrpcServer } from "@quorate/grpc";
@@ -23,6 +23,7 @@ export function contextFor(
     clock,
     scheduler: newScheduler(clock),
     refusals: proxyRefusals(clock),
+    memory: proxyMemoryLimits(Number.POSITIVE_INFINITY),
     answers: () => memory,
   };
 }

@@ -7,15 +7,10 @@ import { Users } from "./users.ts";
 import { WatchStream } from "./watch-stream.ts";
 
 /** `etcdserverpb.Watch`. Watchers of the same keys share one watch at the cluster. */
-export function registerWatch(
-  routes: ProxyRoutes,
-  context: ProxyContext,
-  leader: LeaderMonitor,
-  bytesMax: number,
-): void {
+export function registerWatch(routes: ProxyRoutes, context: ProxyContext, leader: LeaderMonitor): void {
   const revision = new CurrentRevision(context);
   const users = new Users(context);
-  const memory = new MemoryAccount(bytesMax);
+  const memory = new MemoryAccount(context.memory.watches);
   routes.stream(WatchMethods.watch, (stream) => {
     const { broadcasts, release } = users.open(stream);
     const watches = new WatchStream(stream, { ...context, broadcasts, revision, memory });

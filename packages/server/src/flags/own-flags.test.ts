@@ -8,7 +8,11 @@ const cluster = "default=http://localhost:2380,b=http://b:2380";
 describe("flags for safe membership", () => {
   test.each([
     ["zone", "eu west/1", { zone: "eu west/1" }],
-    ["memory-limit", "384MiB", { memory: { log: 64 * 1024 * 1024 }, leasesMax: 191_739 }],
+    [
+      "memory-limit",
+      "384MiB",
+      { memory: { log: 53_687_091 }, txnResponseBytesMax: 256 * 1024 * 1024, leasesMax: 191_739 },
+    ],
     ["rejoin", "true", { rejoin: true }],
     ["restored", "true", { restored: true }],
     ["trust-copy", "true", { trustCopy: true }],

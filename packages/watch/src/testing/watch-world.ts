@@ -1,4 +1,12 @@
-import { type Clock, SeededRandom, silentLogger, textOfBytes, type Timer, utf8Encode } from "@quorate/base";
+import {
+  type Clock,
+  largestLimits,
+  SeededRandom,
+  silentLogger,
+  textOfBytes,
+  type Timer,
+  utf8Encode,
+} from "@quorate/base";
 import { ChangeFeed, decodeKeyValue, MvccStore, noLease } from "@quorate/mvcc";
 import { MemoryMeta, MemoryRows } from "@quorate/mvcc/conformance";
 import {
@@ -109,10 +117,14 @@ export class WatchWorld {
   readonly history: ReceivedEvent[] = [];
   readonly #transactions: (readonly Op[])[] = [];
 
-  constructor(seed = 1) {
+  /** @param watchEvents the memory for events. */
+  constructor(seed = 1, watchEvents: number = largestLimits.watchEvents) {
     this.clock = new TurnClock(new SeededRandom(seed));
     this.feed = new ChangeFeed(newStore());
-    this.hub = new WatchHub(this.feed, this.clock, (error) => this.failures.push(error));
+    this.hub = new WatchHub(this.feed, this.clock, (error) => this.failures.push(error), {
+      ...largestLimits,
+      watchEvents,
+    });
   }
 
   get store(): MvccStore {

@@ -188,14 +188,26 @@ test("a transaction with thousands of operations is decoded in later turns than 
 });
 
 test("a transaction whose response is too large is refused with an explanation, after its writes were applied", async () => {
-  const served = await ServedMember.start();
+  const served = await ServedMember.start(["--memory-limit=192MiB"]);
   for (let i = 0; i < 10; i++) await served.call(KVMethods.put, put(`key${i}`, 1_000_000));
   const writeOp = { ...newRequestOp(), requestPut: { ...newPutRequest(), key: utf8Encode("written") } };
-  const ranges = Array.from({ length: 120 }, () => rangeOp);
+  const ranges = Array.from({ length: 7 }, () => rangeOp);
   const call = served.begin(KVMethods.txn, encodeTxnRequest({ success: [writeOp, ...ranges] }));
   await expect(served.answerTo(call)).rejects.toThrow("grpc: trying to send message larger than max");
   expect(Buffer.from(call.details ?? []).toString()).toContain(
     "If the request also has writes, they were applied. Use smaller ranges or a limit.",
   );
   expect(served.member.machine.store.state(utf8Encode("written"))).toBeDefined();
+});
+
+test.each([
+  ["a transaction", KVMethods.txn, encodeTxnRequest({ success: [rangeOp] })],
+  ["a deletion", KVMethods.deleteRange, encodeDeleteRangeRequest({ ...rangeOp.requestRange, prevKv: true })],
+])("the large response of %s counts in the member's account until it is encoded", async (_, path, request) => {
+  const served = await ServedMember.start();
+  await served.call(KVMethods.put, put("key", 300_000));
+  const add = vi.spyOn(served.member.txnResponses, "add");
+  await served.call(path, request);
+  expect(Math.max(...add.mock.calls.flat())).toBeCloseTo(300_000, -3);
+  expect(served.member.memoryUsed().txnResponses).toBe(0);
 });

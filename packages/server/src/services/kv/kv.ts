@@ -109,6 +109,7 @@ export class KvService {
     this.#slices = { headers: context.headers, scheduler: context.scheduler, answers };
     this.#large = new LargeCalls(
       context.scheduler.transactions,
+      context.member.txnResponses,
       (call, error) => failCall(context, call, error),
       (isFull) => context.member.holdEntries(isFull),
     );
@@ -210,12 +211,13 @@ export class KvService {
   }
 
   /** Encodes and sends a large response. */
-  #respondInSteps(call: UnaryCall, steps: Steps<readonly Uint8Array[]>, isCommitted: boolean): void {
+  #respondInSteps(call: UnaryCall, steps: Steps<readonly Uint8Array[]>, bytes: number, isCommitted: boolean): void {
     this.#large.start(
       isCommitted ? "outcome" : "response",
       call,
       () => steps,
       (parts) => call.respond(parts),
+      bytes,
     );
   }
 
@@ -328,13 +330,14 @@ export class KvService {
         return;
       case "deleteRange": {
         const response = { ...outcome.response, header };
-        if (isLarge(response.prevKvs)) this.#respondInSteps(call, deleteRangeParts(response), isCommitted);
+        if (isLarge(response.prevKvs))
+          this.#respondInSteps(call, deleteRangeParts(response), outcome.bytes, isCommitted);
         else call.respond(encodeDeleteRangeResponse(response));
         return;
       }
       case "txn": {
         const response = { ...outcome.response, header };
-        if (areLarge(response.responses)) this.#respondInSteps(call, txnParts(response), isCommitted);
+        if (areLarge(response.responses)) this.#respondInSteps(call, txnParts(response), outcome.bytes, isCommitted);
         else call.respond(encodeTxnResponse(response));
         return;
       }

@@ -1,8 +1,10 @@
-import { newScheduler, type Steps } from "@quorate/base";
+import { MemoryAccount, newScheduler, type Steps } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import type { ServerCall } from "@quorate/grpc";
 import { expect, test } from "vitest";
 import { LargeCalls } from "./large-calls.ts";
+
+const mib = 1024 * 1024;
 
 const fail = (_call: unknown, error: unknown): void => {
   throw error;
@@ -10,7 +12,7 @@ const fail = (_call: unknown, error: unknown): void => {
 
 test("the work for a cancelled call ends, and the call does not count as abandoned any more", async () => {
   const clock = new VirtualClock();
-  const queue = new LargeCalls(newScheduler(clock).transactions, fail, () => undefined);
+  const queue = new LargeCalls(newScheduler(clock).transactions, new MemoryAccount(20 * mib), fail, () => undefined);
   const call = { cancelled: false, onCancel: () => void events.push("listens") };
   const events: string[] = [];
   function* work(): Steps<void> {
@@ -33,9 +35,9 @@ test("the work for a cancelled call ends, and the call does not count as abandon
   expect(events.slice(3)).toEqual(["listens"]);
 });
 
-test("of a thousand large requests, 64 keep the result of their first part while they wait, and one response is in memory", async () => {
+test("of a thousand large requests, only those with room in the account keep their first part, and one response is in memory", async () => {
   const clock = new VirtualClock();
-  const queue = new LargeCalls(newScheduler(clock).transactions, fail, () => undefined);
+  const queue = new LargeCalls(newScheduler(clock).transactions, new MemoryAccount(20 * mib), fail, () => undefined);
   const call = { cancelled: false } as unknown as ServerCall;
   const running = new Set<number>();
   let responses = 0;
@@ -70,27 +72,34 @@ test("of a thousand large requests, 64 keep the result of their first part while
   await clock.advance(10);
   expect(done).toEqual(Array.from({ length: count }, (_, i) => i));
   // The last one has just begun.
-  expect(most).toEqual({ running: 65, responses: 1 });
+  expect(most).toEqual({ running: 11, responses: 1 });
 });
 
-test("while the large outcomes of four committed entries wait, no further ones are made, but reads do not count", async () => {
+test("no further outcomes are made while outcomes wait and their account is exceeded, but reads alone hold back none", async () => {
   const clock = new VirtualClock();
   const events: string[] = [];
-  const queue = new LargeCalls(newScheduler(clock).transactions, fail, (isFull) =>
+  const memory = new MemoryAccount(400);
+  const queue = new LargeCalls(newScheduler(clock).transactions, memory, fail, (isFull) =>
     events.push(isFull ? "full" : "free"),
   );
   const call = { cancelled: false } as unknown as ServerCall;
   function* encode(): Steps<void> {
     yield;
   }
-  const respond = (isOutcome: boolean): void =>
-    queue.start(isOutcome ? "outcome" : "response", call, encode, () => events.push(isOutcome ? "write" : "read"));
-  for (let i = 0; i < 6; i++) respond(false);
-  for (let i = 0; i < 3; i++) respond(true);
-  expect(events).toEqual([]);
-  respond(true);
+  const respond = (kind: "outcome" | "response", bytes: number): void =>
+    queue.start(kind, call, encode, () => events.push(kind), bytes);
+  respond("outcome", 100);
+  respond("outcome", 300);
+  expect([events, memory.bytes]).toEqual([[], 400]);
+  respond("outcome", 1);
   expect(events).toEqual(["full"]);
   await clock.advance(10);
+  expect([events.splice(0), memory.bytes]).toEqual([["full", "outcome", "free", "outcome", "outcome"], 0]);
+
+  respond("response", 1000);
+  expect(events).toEqual([]);
+  respond("outcome", 1);
+  await clock.advance(10);
   // Reads come later, so that they cannot prolong the pause.
-  expect(events).toEqual(["full", "write", "free", ...Array(3).fill("write"), ...Array(6).fill("read")]);
+  expect([events, memory.bytes]).toEqual([["full", "outcome", "free", "response"], 0]);
 });

@@ -1,9 +1,7 @@
-import { type Call, type Lane, type Steps, unfinished } from "@quorate/base";
+import { type Call, type Lane, type MemoryAccount, type Steps, unfinished } from "@quorate/base";
 
-/** Number of waiting requests that keep the result of their first part, which can be megabytes. The others begin again. */
-const begunMax = 64;
-/** While this number of large outcomes waits, no further ones should be made. Each can have a gigabyte. */
-const outcomesMax = 4;
+/** The estimated memory of a request after its first part. */
+const firstPartBytes = 2 * 1024 * 1024;
 
 /** Further entries wait for the responses to committed ones. Other responses have their data in memory already. */
 const ranks = { outcome: 0, response: 1, request: 2 } as const;
@@ -11,37 +9,69 @@ const ranks = { outcome: 0, response: 1, request: 2 } as const;
 /**
  * Does the work of large calls in parts. Each call starts at once, so small ones do not wait. The rest is done one call
  * after the other, so that only one large response is built at a time.
+ *
+ * The calls that wait share an account. Without room in it, a request drops its first part and begins again later, and
+ * an outcome holds back further entries.
  */
 export class LargeCalls {
   readonly #lane: Lane;
   readonly #fail: (call: Call, error: unknown) => void;
   readonly #onFull: (isFull: boolean) => void;
-  readonly #waiting = { outcome: 0, response: 0, request: 0 };
+  readonly #memory: MemoryAccount;
+  #outcomes = 0;
+  #isFull = false;
 
   /**
    * @param fail receives an error of the work or of its `done`.
-   * @param onFull called when too many large outcomes wait, and again when they do not any more.
+   * @param onFull called when outcomes wait while the account is exceeded, and again when this has ended.
    */
-  constructor(lane: Lane, fail: (call: Call, error: unknown) => void, onFull: (isFull: boolean) => void) {
+  constructor(
+    lane: Lane,
+    memory: MemoryAccount,
+    fail: (call: Call, error: unknown) => void,
+    onFull: (isFull: boolean) => void,
+  ) {
     this.#lane = lane;
+    this.#memory = memory;
     this.#fail = fail;
     this.#onFull = onFull;
   }
 
-  /** @param begin starts the work. For a request, it is called again if many others wait. */
-  start<T>(kind: keyof typeof ranks, call: Call, begin: () => Steps<T>, done: (result: T) => void): void {
+  /**
+   * @param begin starts the work. For a request, it is called again if the account has no room.
+   * @param bytes the memory that the work needs while it waits.
+   */
+  start<T>(
+    kind: keyof typeof ranks,
+    call: Call,
+    begin: () => Steps<T>,
+    done: (result: T) => void,
+    bytes: number = firstPartBytes,
+  ): void {
     let steps = begin();
     if (this.#step(call, steps, done)) return;
-    if (kind === "request" && this.#waiting.request >= begunMax) {
+    const beginsAgain = kind === "request" && !this.#memory.hasRoom(bytes);
+    if (beginsAgain) {
       steps.return(undefined as T);
       steps = begin();
     }
-    if (++this.#waiting[kind] === outcomesMax && kind === "outcome") this.#onFull(true);
+    const heldBytes = beginsAgain ? 0 : bytes;
+    const outcomes = kind === "outcome" ? 1 : 0;
+    this.#count(heldBytes, outcomes);
     this.#lane.finish(() => {
       if (!this.#step(call, steps, done)) return unfinished;
-      if (this.#waiting[kind]-- === outcomesMax && kind === "outcome") this.#onFull(false);
+      this.#count(-heldBytes, -outcomes);
       return undefined;
     }, ranks[kind]);
+  }
+
+  #count(bytes: number, outcomes: number): void {
+    this.#memory.add(bytes);
+    this.#outcomes += outcomes;
+    const isFull = this.#outcomes > 0 && this.#memory.bytes > this.#memory.bytesMax;
+    if (isFull === this.#isFull) return;
+    this.#isFull = isFull;
+    this.#onFull(isFull);
   }
 
   /** Does the next part. @returns whether the work is complete. */
