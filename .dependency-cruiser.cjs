@@ -39,7 +39,7 @@ const testCode = "\\.(test|bench)\\.ts$|/(testing|conformance|test|testdata|fixt
 const entryPoints = `^packages/(${[
   "[^/]+/src/index\\.ts",
   "[^/]+/(src/)?(testing|conformance)/.*",
-  "api/src/protocol\\.ts",
+  "(api|client)/src/protocol\\.ts",
   "client/src/typed/input\\.ts",
   "doctor/src/finding\\.ts",
   "hosted/src/(embed|test-cluster)/index\\.ts",
@@ -126,7 +126,8 @@ module.exports = {
       comment: "the imported file does not exist",
       severity: "error",
       from: {},
-      to: { couldNotResolve: true, pathNot: "/dist/" },
+      // These are built files. The root package exports the last two.
+      to: { couldNotResolve: true, pathNot: ["/dist/", "^quorate/(testing|embed)$"] },
     },
   ],
   options: {

@@ -16,6 +16,7 @@ import {
 import { hexId, toLeaseId } from "@quorate/base";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { KvClient, text } from "../e2e/support/kv-client.ts";
+import { clientAs } from "../e2e/support/users.ts";
 import { runProgram, Scope, ServerCluster, type ServerMember } from "../support/index.ts";
 
 const scope = new Scope();
@@ -29,6 +30,8 @@ const nothing = new Uint8Array(0);
 interface Recorded {
   readonly member: string;
   readonly removedMember: string;
+  /** Since 7aa57b88. Such a directory also has users, zones and a past operation. */
+  readonly learner?: string;
   readonly lease: string;
   readonly hashAt23: number;
 }
@@ -66,7 +69,45 @@ async function expectHistory(client: KvClient, recorded: Recorded, lease: bigint
   const request = encodeHashKVRequest({ revision: 23 });
   expect((await client.call(MaintenanceMethods.hashKV, request, decodeHashKVResponse)).hash).toBe(recorded.hashAt23);
   const { members } = await client.call(ClusterMethods.memberList, nothing, decodeMemberListResponse);
-  expect(members.map(({ id, name }) => [hexId(id), name])).toEqual([[recorded.member, "m1"]]);
+  expect(members.map(({ id, name }) => `${name} ${hexId(id)}`).sort()).toEqual([
+    `m1 ${recorded.member}`,
+    ...(recorded.learner === undefined ? [] : [`m3 ${recorded.learner}`]),
+  ]);
+}
+
+const root = { name: "root", password: "secret" };
+
+async function expectUsers({ clientUrl }: ServerMember): Promise<void> {
+  const as = (user?: typeof root) => clientAs(scope, [clientUrl], user);
+  const reader = as({ name: "reader", password: "other" });
+  const history = { key: Buffer.from("history") };
+  expect((await as(root).auth.userList()).users).toEqual(["reader", "root"]);
+  expect((await reader.range(history)).count).toBe(1);
+  await expect(reader.put(history)).rejects.toMatchObject({ code: "permissionDenied" });
+  await expect(reader.range({ key: Buffer.from("last") })).rejects.toMatchObject({ code: "permissionDenied" });
+  await expect(as({ ...root, password: "other" }).range(history)).rejects.toMatchObject({ code: "authFailed" });
+  await expect(as().range(history)).rejects.toMatchObject({ code: "userEmpty" });
+}
+
+/** The learner does not run, so its zone can only come from the directory. */
+async function expectZonesAndOperation({ clientUrl }: ServerMember, { learner }: Recorded): Promise<void> {
+  const client = clientAs(scope, [clientUrl], root);
+  const { members } = await client.clusterStatus();
+  expect(members.map(({ name, role, zone }) => `${name} ${role} ${zone}`).sort()).toEqual([
+    "m1 voter a",
+    "m3 learner b",
+  ]);
+  const operations = (await client.membership.history()).filter(({ id }) => id !== "");
+  expect(operations).toMatchObject([
+    {
+      state: "succeeded",
+      requestedBy: "quorate join of m3 (127.0.0.1)",
+      plan: {
+        edits: [{ action: "add-learner", member: "m3", id: BigInt(`0x${learner}`), zone: "b" }],
+        after: { voters: ["m1"] },
+      },
+    },
+  ]);
 }
 
 async function leasesOf(client: KvClient): Promise<bigint[]> {
@@ -83,7 +124,7 @@ async function started(member: ServerMember): Promise<KvClient> {
 }
 
 test("there is a data directory of each release", () => {
-  expect(releases).toEqual(expect.arrayContaining(["b358a180", "f625f28"]));
+  expect(releases).toEqual(expect.arrayContaining(["7aa57b88", "b358a180", "f625f28"]));
 });
 
 test.each(releases)("a data directory of %s serves all its data, takes writes, and starts again", async (release) => {
@@ -95,7 +136,16 @@ test.each(releases)("a data directory of %s serves all its data, takes writes, a
   const unpacked = await runProgram("tar", ["-xzf", join(dataDir, `${release}.tar.gz`), "-C", member.dataDir]);
   expect(unpacked).toMatchObject({ code: 0 });
 
+  const hasUsers = recorded.learner !== undefined;
+  // Without this trust, the member would wait for its learner, because its files were copied.
+  if (hasUsers) Object.assign(member.env, { QUORATE_ZONE: "a", QUORATE_TRUST_COPY: "true" });
   let client = await started(member);
+  delete member.env["QUORATE_TRUST_COPY"];
+  if (hasUsers) {
+    await expectUsers(member);
+    await expectZonesAndOperation(member, recorded);
+    await clientAs(scope, [member.clientUrl], root).auth.disable();
+  }
   await expectHistory(client, recorded, lease);
   expect(await leasesOf(client)).toEqual([lease]);
   const request = encodeLeaseTimeToLiveRequest({ id: lease, keys: true });
@@ -123,5 +173,10 @@ test.each(releases)("a data directory of %s serves all its data, takes writes, a
     ...finalRows(lease).filter(([key]) => key !== "leased"),
     ["new", "before the stop", 26, 26, 1, 0n],
   ]);
+  if (hasUsers) {
+    await clientAs(scope, [member.clientUrl]).auth.enable();
+    await expectUsers(member);
+    await expectZonesAndOperation(member, recorded);
+  }
   await member.stop();
 });

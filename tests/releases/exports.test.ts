@@ -1,4 +1,5 @@
 /** Users of the packed client have no other package of this repository. */
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
 import { expect, test } from "vitest";
@@ -12,15 +13,52 @@ const isPrivate = (node: ts.Node): boolean =>
   ((node.name !== undefined && ts.isPrivateIdentifier(node.name)) ||
     (ts.getCombinedModifierFlags(node) & ts.ModifierFlags.Private) !== 0);
 
-test("the client exports every type of this repository that its public signatures name", () => {
-  const entry = join(repositoryRoot, "packages/client/src/index.ts");
-  const options = { module: ts.ModuleKind.NodeNext, allowImportingTsExtensions: true, noLib: true, types: [] };
-  const program = ts.createProgram([entry], options);
+/** Reads the sources of libraries. `exportsOf` returns the values and types that one of them exports. */
+function compile(files: readonly string[], more: ts.CompilerOptions = {}) {
+  const pathOf = (file: string): string => join(repositoryRoot, "packages", file);
+  const options = { module: ts.ModuleKind.NodeNext, allowImportingTsExtensions: true, noLib: true, types: [], ...more };
+  const program = ts.createProgram(files.map(pathOf), options);
   const checker = program.getTypeChecker();
+  const exportsOf = (file: string): ts.Symbol[] =>
+    checker.getExportsOfModule(
+      checker.getSymbolAtLocation(program.getSourceFile(pathOf(file)) as ts.SourceFile) as ts.Symbol,
+    );
+  return { checker, exportsOf };
+}
+
+const ofClient = {
+  "@quorate/client": "client/src/index.ts",
+  "@quorate/client/testing": "client/src/testing/index.ts",
+  "@quorate/client/protocol": "client/src/protocol.ts",
+};
+const ofServer = {
+  "quorate/testing": "hosted/src/test-cluster/index.ts",
+  "quorate/embed": "hosted/src/embed/index.ts",
+};
+const client = compile(Object.values(ofClient));
+// These two files list their exports by name. Their imports would lead through the whole server.
+const server = compile(Object.values(ofServer), { noResolve: true });
+
+/** Each paragraph of the file has the name of a library, and then its exports. Never remove one. */
+const paragraphs = readFileSync(join(import.meta.dirname, "exports-7aa57b88.txt"), "utf8")
+  .split("\n\n")
+  .map((paragraph) => paragraph.trim().split(/\s+/));
+
+test.each([
+  ...Object.entries(ofClient).map(([library, file]) => [library, client.exportsOf(file)] as const),
+  ...Object.entries(ofServer).map(([library, file]) => [library, server.exportsOf(file)] as const),
+])("%s exports every value and type that it exported in 7aa57b88", (library, symbols) => {
+  const [, ...earlier] = paragraphs.find(([name]) => name === library) ?? [];
+  const present = new Set(symbols.map(({ name }) => name));
+  expect(earlier).not.toEqual([]);
+  expect(earlier.filter((name) => !present.has(name))).toEqual([]);
+});
+
+test("the client exports every type of this repository that its public signatures name", () => {
+  const { checker, exportsOf } = client;
   const resolve = (symbol: ts.Symbol): ts.Symbol =>
     (symbol.flags & ts.SymbolFlags.Alias) === 0 ? symbol : checker.getAliasedSymbol(symbol);
-  const module = checker.getSymbolAtLocation(program.getSourceFile(entry) as ts.SourceFile) as ts.Symbol;
-  const exported = new Set(checker.getExportsOfModule(module).map(resolve));
+  const exported = new Set(exportsOf(ofClient["@quorate/client"]).map(resolve));
   const named = new Set<ts.Symbol>();
   const visit = (node: ts.Node): void => {
     if (ts.isBlock(node) || isPrivate(node) || ts.isSourceFile(node)) return;

@@ -1,5 +1,5 @@
-/** Follows docs/operations/upgrade.md with the release b358a180, which knows neither zones nor identities. */
-import { afterAll, describe, expect, test } from "vitest";
+/** Follows docs/operations/upgrade.md with two releases: 7aa57b88, and b358a180 without zones and identities. */
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { addUsers, clientAs } from "../e2e/support/users.ts";
 import { Writers } from "../e2e/support/writers.ts";
 import { assignZones, expectAgreement, quickElections, swapProgram } from "../interop/etcd/mixed-states.ts";
@@ -11,6 +11,7 @@ const scope = new Scope();
 afterAll(() => scope.close());
 
 const release = "b358a180";
+const lastRelease = "7aa57b88";
 
 /** Replaces the program of each member under writes, and checks the cluster after each one. */
 async function roll(
@@ -18,6 +19,7 @@ async function roll(
   order: readonly ServerMember[],
   program: ServerProgram,
   end: "stop" | "kill",
+  allKnowZones = false,
 ): Promise<void> {
   for (const member of order) {
     const prefix = `load/${String(performance.now())}/`;
@@ -30,14 +32,18 @@ async function roll(
     } finally {
       await writers.stop();
     }
-    await expectAgreement(cluster);
+    await expectAgreement(cluster, allKnowZones);
     for (const asked of cluster.members) expect(writers.missingFrom(await allKeys(asked, prefix))).toEqual([]);
   }
 }
 
 describe.skipIf(!haveCtl || !hasRelease(release))(`a cluster of ${release}`, () => {
+  let old = "";
+  beforeAll(async () => {
+    old = await buildRelease(scope, release);
+  });
+
   test(`a rolling upgrade from ${release}, back and up again loses no write and fences no member`, async () => {
-    const old = await buildRelease(scope, release);
     const cluster = await ServerCluster.start(scope, {
       program: old,
       flags: [...quickElections, ...shortLog("quorate")],
@@ -65,7 +71,7 @@ describe.skipIf(!haveCtl || !hasRelease(release))(`a cluster of ${release}`, () 
   }, 180_000);
 
   test(`users are refused while a member runs ${release}, which would stop at their entries`, async () => {
-    const members = ["quorate", "quorate", await buildRelease(scope, release)];
+    const members = ["quorate", "quorate", old];
     const cluster = await ServerCluster.start(scope, { program: "quorate", members, flags: quickElections });
     const [m1, , m3] = cluster.members as [ServerMember, ServerMember, ServerMember];
     const client = clientAs(scope, [m1.clientUrl]);
@@ -75,4 +81,35 @@ describe.skipIf(!haveCtl || !hasRelease(release))(`a cluster of ${release}`, () 
     await swapProgram(m3, "quorate", "stop");
     await waitFor("the users", () => addUsers(client).then(() => true));
   }, 120_000);
+});
+
+describe.skipIf(!haveCtl || !hasRelease(lastRelease))(`a cluster of ${lastRelease}`, () => {
+  test(`a rolling upgrade from ${lastRelease} and a step back keep writes, zones and the operations of both releases`, async () => {
+    const old = await buildRelease(scope, lastRelease);
+    const cluster = await ServerCluster.create(scope, { program: old, flags: quickElections });
+    const [m1, m2, m3] = cluster.members as [ServerMember, ServerMember, ServerMember];
+    assignZones(cluster, "zone");
+    for (const member of cluster.members) member.start();
+    for (const member of cluster.members) await member.ready();
+    const change = async (leader: ServerMember, action: "demote" | "promote"): Promise<void> => {
+      await transferLeadership(cluster, leader);
+      const request = { id: action, edits: [{ action, member: m2.name }], allowLowerTolerance: true };
+      for await (const { state } of clientAs(scope, [leader.clientUrl]).membership.change(request)) {
+        expect(["running", "succeeded"]).toContain(state);
+      }
+    };
+
+    await roll(cluster, [m1], "quorate", "stop", true);
+    // Each release leads one operation, and the other one applies its entries.
+    await change(m3, "demote");
+    await change(m1, "promote");
+    await roll(cluster, [m2, m3], "quorate", "kill", true);
+    await roll(cluster, [m1], old, "stop", true);
+
+    const [first, ...others] = await Promise.all(
+      cluster.members.map(({ clientUrl }) => clientAs(scope, [clientUrl]).membership.history()),
+    );
+    expect(first?.map(({ id, state }) => `${id} ${state}`).sort()).toEqual(["demote succeeded", "promote succeeded"]);
+    expect(others).toEqual([first, first]);
+  }, 180_000);
 });

@@ -47,9 +47,14 @@ async function statesAt(asked: ServerMember): Promise<string[]> {
     .sort();
 }
 
-/** Waits until all members have caught up and have equal hashes, and exactly those of this version have their zones. */
-export async function expectAgreement({ members }: ServerCluster): Promise<void> {
-  const zoneOf = ({ program, env }: ServerMember): string => (program === "quorate" ? `${env["QUORATE_ZONE"]}` : "");
+/**
+ * Waits until all members have caught up and have equal hashes, and exactly those of this version have their zones.
+ *
+ * @param allKnowZones the other programs are releases that have zones too.
+ */
+export async function expectAgreement({ members }: ServerCluster, allKnowZones = false): Promise<void> {
+  const zoneOf = ({ program, env }: ServerMember): string =>
+    allKnowZones || program === "quorate" ? `${env["QUORATE_ZONE"]}` : "";
   const expected = members.map((member) => `${member.name} runs ${zoneOf(member)}`);
   for (const asked of members.filter(({ program }) => program === "quorate")) {
     await waitFor(`${asked.name} to report ${expected.join(", ")}`, async () => {
