@@ -108,6 +108,9 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
   return {
     api,
     backup: (signal) => checkedSnapshot(client.snapshot({ signal })),
-    close: () => operations.close().finally(() => client.close()),
+    close: async () => {
+      await operations.close();
+      await client.close();
+    },
   };
 }
