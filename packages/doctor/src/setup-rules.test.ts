@@ -1,0 +1,162 @@
+import { expect, test } from "vitest";
+import { flagOf } from "./case.ts";
+import { selfSigned } from "./testing/certificate.ts";
+import { certificateUntil, dayMs, examined, nowMs, quorate } from "./testing/cluster-facts.ts";
+import { expectFindings } from "./testing/findings.ts";
+
+async function check(_, facts, findings) {
+  expectFindings((await examined(facts)).report.findings, findings);
+}
+
+const versions = (...evidence) => [{ name: "warning different-versions", evidence, steps: ["Finish the upgrade…"] }];
+
+test.each([
+  ["minor versions of etcd differ", { m1: { version: "3.5.1" } }, versions("m2, m3: etcd 3.6.1", "m1: etcd 3.5.1")],
+  ["patches of etcd differ", { m3: { version: "3.6.2" } }, versions("m1, m2: etcd 3.6.1", "m3: etcd 3.6.2")],
+  ["Quorate may tell another patch than etcd", { m3: { ...quorate, version: "3.6.99" } }, []],
+  [
+    "Quorate tells another minor version than etcd",
+    { m3: { ...quorate, version: "3.5.1" } },
+    versions("m1, m2: etcd 3.6.1", "m3: Quorate as etcd 3.5.1"),
+  ],
+])("versions: %s", check);
+
+const inDays = (days, moreMs = 0) => nowMs + days * dayMs + moreMs;
+const replace = "Replace the files of the certificate and its key…";
+const expiring = (time) => ({
+  name: "warning certificate-expiring m2",
+  title: `a certificate of m2 ends within ${time}`,
+});
+const [ending, lasting] = [selfSigned(inDays(5)), selfSigned(inDays(300))];
+
+test.each([
+  ["30 days are enough", { m2: { certificateEndMs: inDays(30) } }, []],
+  [
+    "one second less than 30 days is a warning",
+    { m2: { certificateEndMs: inDays(30, -1000) } },
+    [
+      {
+        ...expiring("30 days"),
+        evidence: ["http://m2:2379: valid until 2030-01-30T23:59:59.000Z"],
+        steps: [`on m2: ${replace}`],
+      },
+    ],
+  ],
+  ["the last second is a warning", { m2: { certificateEndMs: nowMs + 1000 } }, [expiring("1 day")]],
+  [
+    "the end itself is critical",
+    { m2: { certificateEndMs: nowMs } },
+    [{ name: "critical certificate-expired m2", steps: [`on m2: ${replace}`] }],
+  ],
+  [
+    "the first end among a member's ports and files gives the time",
+    {
+      m2: {
+        certificateEndMs: inDays(90),
+        peerCertificateEndMs: inDays(20),
+        metrics: {
+          'quorate_tls_certificate_expiry_timestamp_seconds{file="/ca.pem",subject="CN=ca"}': inDays(3) / 1000,
+        },
+      },
+    },
+    [
+      {
+        ...expiring("3 days"),
+        evidence: ["http://m2:2380: valid until 2030-01-21…", "/ca.pem (CN=ca): valid until 2030-01-04…"],
+      },
+    ],
+  ],
+  [
+    "an expired certificate explains a silent endpoint",
+    { given: ["https://m9:2379"], strangers: { "https://m9:2379": { certificate: certificateUntil(inDays(-1)) } } },
+    ["critical no-answer", { name: "critical certificate-expired https://m9:2379", steps: [replace] }],
+  ],
+  [
+    "the client's own certificate ends",
+    { tls: ending },
+    [
+      {
+        name: "warning certificate-expiring this client",
+        evidence: ["--cert: valid until 2030-01-06…"],
+        steps: [replace],
+      },
+    ],
+  ],
+  ["the client's renewed certificate counts", { tls: { ...ending, renewed: () => lasting } }, []],
+  ["a client without a certificate is in order", { tls: { ca: ending.cert } }, []],
+])("certificates: %s", check);
+
+const secure = "--listen-client-urls=https://m1:2379";
+const securePeer = "--listen-peer-urls=https://m1:2380";
+const clientFlags = [
+  "--client-cert-auth",
+  "--trusted-ca-file=f",
+  "--client-crl-file=f",
+  "--client-cert-allowed-hostname=h",
+];
+const peerFlags = [
+  "--peer-client-cert-auth",
+  "--peer-trusted-ca-file=f",
+  "--peer-crl-file=f",
+  "--peer-cert-allowed-cn=n",
+  "--peer-cert-allowed-hostname=h",
+];
+const all = (flags, why) => flags.map((flag) => `${flag.split("=")[0]}: ${why}`);
+
+test.each([
+  ["the advertised client URL has no TLS", clientFlags, all(clientFlags, "http://m1:2379 has no TLS")],
+  ["the advertised peer URL has no TLS", peerFlags, all(peerFlags, "http://m1:2380 has no TLS")],
+  ["both sides listen with TLS", [secure, securePeer, ...clientFlags, ...peerFlags], []],
+  ["the flags are off or empty", ["--client-cert-auth=false", "--trusted-ca-file="], []],
+  [
+    "clients get an automatic certificate",
+    [secure, "--auto-tls", ...clientFlags],
+    all(clientFlags, "--auto-tls accepts everyone"),
+  ],
+  [
+    "peers get an automatic certificate",
+    [securePeer, "--peer-auto-tls", ...peerFlags],
+    all(peerFlags, "--peer-auto-tls accepts everyone"),
+  ],
+  ["a file replaces the automatic certificate", [secure, "--auto-tls", "--cert-file=f", ...clientFlags], []],
+  ["the automatic certificate is for the other side", [secure, "--peer-auto-tls", ...clientFlags], []],
+  [
+    "the member asks for no certificate",
+    [secure, "--client-crl-file=f"],
+    ["--client-crl-file: the member asks for no certificate"],
+  ],
+  ["an authority alone asks for a certificate", [secure, "--client-crl-file=f", "--trusted-ca-file=f"], []],
+  [
+    "a second port has no TLS",
+    [`${secure},http://10.0.0.1:1,http://localhost.example:1`, ...clientFlags],
+    all(clientFlags.slice(0, 2), "http://10.0.0.1:1, http://localhost.example:1 needs no certificate"),
+  ],
+  [
+    "only local ports have no TLS",
+    [`${secure},http://127.0.0.1:1,http://localhost:1,http://[::1]:1`, ...clientFlags],
+    [],
+  ],
+])("TLS flags of etcd, when %s", async (_, args, evidence) => {
+  const finding = { name: "warning tls-not-enforced m1", evidence, steps: ["on m1: Use only https:// URLs…"] };
+  await check("", { m1: { args } }, evidence.length === 0 ? [] : [finding]);
+});
+
+test("Quorate's own message on TLS flags replaces the guess from its command line", async () => {
+  const m1 = { args: clientFlags, metrics: { 'quorate_tls_flag_not_enforced{message="it is open"}': 1 } };
+  await check("", { m1 }, [{ name: "warning tls-not-enforced m1", evidence: ["it is open"] }]);
+});
+
+test.each([
+  [["--name=a"], "a"],
+  [["etcd", "-name", "a"], "a"],
+  [["--name=a", "--name", "b"], "b"],
+  [["--name=a=b\nc", "d"], "a=b\nc"],
+  [["--name="], ""],
+  [["--name"], "true"],
+  [["--name", "--other"], "true"],
+  [["--other", "name", "a"], undefined],
+  [["--names=a", "--host-name=a", "---name=a"], undefined],
+  [[], undefined],
+])("the command line %j gives the flag name the value %j", (args, value) => {
+  expect(flagOf({ args }, "name")).toBe(value);
+});

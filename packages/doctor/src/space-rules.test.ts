@@ -1,0 +1,247 @@
+import { expect, test } from "vitest";
+import { countOf, Metrics, quantileOf } from "./metrics.ts";
+import { denying, down, examined } from "./testing/cluster-facts.ts";
+import { expectFindings } from "./testing/findings.ts";
+
+async function check(_, facts, findings) {
+  expectFindings((await examined(facts)).report.findings, findings);
+}
+
+const mib = 2 ** 20;
+const sized = (dbSize, dbSizeInUse = dbSize) => ({ dbSize, dbSizeInUse });
+const quota = { dbSizeQuota: BigInt(100 * mib) };
+const alarm = (type, id = 0xa2) => `memberID:${id} alarm:${type} `;
+const defrag = (...names) => names.map((name) => `$ ctl(${name}) defrag --command-timeout=10m`);
+const compact = (revision, from = "m1", at = "m1,m2,m3") => [
+  `$ ctl(${from}) snapshot save backup-${revision}.db`,
+  `$ ctl(${at}) compaction --physical --command-timeout=10m ${revision}`,
+];
+const shrink = [...compact(50), ...defrag("m2", "m3", "m1")];
+const raise = "if the database is still nearly full: Delete keys…";
+const disarm = "$ ctl(m1,m2,m3) alarm disarm";
+const nearlyFull = "warning quota-nearly-full";
+const full = { ...quota, ...sized(80 * mib) };
+
+test.each([
+  ["one byte below 80 % is in order", { m2: { ...quota, ...sized(80 * mib - 1) } }, []],
+  [
+    "at 80 % of one member, a backup comes first, and the leader is defragmented last",
+    { m2: { ...quota, ...sized(80 * mib, 70 * mib) }, m3: sized(1024) },
+    [
+      {
+        name: nearlyFull,
+        evidence: [
+          "m1: 1.0 MiB, 1.0 MiB in use",
+          "m2: 80.0 MiB of 100.0 MiB, 70.0 MiB in use",
+          "m3: 1.0 KiB, 1.0 KiB in use",
+        ],
+        steps: [...shrink, raise],
+      },
+    ],
+  ],
+  [
+    "the metric gives the quota of an older etcd",
+    { size: 1, m1: { ...sized(2 ** 30), metrics: { etcd_server_quota_backend_bytes: 2 ** 30 } } },
+    [{ name: nearlyFull, evidence: ["m1: 1.0 GiB of 1.0 GiB, 1.0 GiB in use"] }],
+  ],
+  ["a large database without a known quota is in order", { all: sized(2 ** 40) }, []],
+  [
+    "a history that is already dropped needs no compaction",
+    { all: { ...full, leader: 0xa2n, metrics: { etcd_debugging_mvcc_compact_revision: 50 } } },
+    [{ name: nearlyFull, steps: [...defrag("m1", "m3", "m2"), raise] }],
+  ],
+  [
+    "the backup comes from a member that reads, and a dead member gets no step",
+    { all: full, m1: { canRead: false }, m3: down },
+    [
+      "critical no-tolerance",
+      "warning member-dead m3",
+      {
+        name: nearlyFull,
+        evidence: ["m1…", "m2…"],
+        steps: [...compact(50, "m2", "m1,m2"), ...defrag("m2", "m1"), raise],
+      },
+    ],
+  ],
+  [
+    "the alarm is cleared last, and its steps include those for free space",
+    { all: { ...quota, ...sized(100 * mib, mib), errors: [alarm("NOSPACE")] } },
+    [{ name: "critical alarm-nospace", steps: [...shrink, raise, disarm] }],
+  ],
+  [
+    "the alarm of a database that has room again needs no compaction",
+    { m3: { errors: ["etcdserver: no leader", alarm("NOSPACE")] } },
+    [{ name: "critical alarm-nospace", steps: [raise, disarm] }],
+  ],
+  [
+    "a CORRUPT alarm must not be cleared together with NOSPACE",
+    { all: { errors: [alarm("NOSPACE"), alarm("CORRUPT")] } },
+    [
+      { name: "critical alarm-corrupt", evidence: ["the alarm names m2"] },
+      { name: "critical alarm-nospace", steps: [raise, `if the CORRUPT alarm is dealt with: ${disarm}`] },
+    ],
+  ],
+  [
+    "each CORRUPT alarm is named once, however the members space it",
+    {
+      m1: { errors: [alarm("CORRUPT")] },
+      m2: { errors: ["memberID:162  alarm:CORRUPT", "memberID: 7 alarm: CORRUPT"] },
+    },
+    [
+      {
+        name: "critical alarm-corrupt",
+        evidence: ["the alarm names m2", "the alarm names no present member"],
+        steps: ["if doctor reports it too: Follow…", `if all members answer, and their data is equal: ${disarm}`],
+      },
+    ],
+  ],
+  ["another error is no alarm", { all: { errors: ["etcdserver: no leader"] } }, []],
+])("quota and alarms: %s", check);
+
+test.each([
+  [
+    "half of a file and 8 MiB are worth a defragmentation of these members",
+    { m1: sized(16 * mib, 8 * mib), m3: sized(9 * mib, mib) },
+    [
+      {
+        name: "warning free-space",
+        evidence: ["m1: 8.0 MiB of 16.0 MiB in use", "m3: 1.0 MiB of 9.0 MiB in use"],
+        steps: defrag("m3", "m1"),
+      },
+    ],
+  ],
+  ["one byte less than 8 MiB is in order", { m1: sized(9 * mib, mib + 1) }, []],
+  ["one byte less than half is in order", { m1: sized(100 * mib, 50 * mib + 1) }, []],
+  ["a member that does not tell the size in use is in order", { m1: sized(100 * mib, 0) }, []],
+])("free space: %s", check);
+
+const history = (revision, keys, more = {}, compacted = 0) => ({
+  all: {
+    revision,
+    metrics: { etcd_debugging_mvcc_compact_revision: compacted, etcd_debugging_mvcc_keys_total: keys },
+    ...more,
+  },
+});
+const retention = (value) => ({ args: [`--auto-compaction-retention=${value}`] });
+const noCompaction = "warning no-compaction";
+const autoCompaction = "Start all members with --auto-compaction-retention=24h…";
+
+test.each([
+  [
+    "100,000 revisions need a compaction",
+    history(100_000, 1),
+    [
+      {
+        name: noCompaction,
+        evidence: ["100,000 revisions of 1 key take 1.0 MiB"],
+        steps: [...compact(100_000), ...defrag("m2", "m3", "m1"), autoCompaction],
+      },
+    ],
+  ],
+  ["99,999 revisions are in order", history(99_999, 1), []],
+  ["a quarter of the quota needs a compaction", history(30, 10, { ...quota, ...sized(25 * mib) }), [noCompaction]],
+  ["one byte less than a quarter is in order", history(30, 10, { ...quota, ...sized(30 * mib, 25 * mib - 1) }), []],
+  ["fewer than three revisions for each key are no history", history(119_999, 40_000), []],
+  ["one past compaction is enough", history(100_000, 1, {}, 1), []],
+  ["a planned compaction is enough", history(100_000, 1, retention("1h")), []],
+  ["a retention of 0 plans none", history(100_000, 1, retention("0")), [noCompaction]],
+  ["an empty retention plans none", history(100_000, 1, retention("")), [noCompaction]],
+  [
+    "nothing is claimed without the count of keys",
+    history(100_000, 1, { metrics: { etcd_debugging_mvcc_compact_revision: 0 } }),
+    [],
+  ],
+  [
+    "nothing is claimed without the compacted revision",
+    history(100_000, 1, { metrics: { etcd_debugging_mvcc_keys_total: 1 } }),
+    [],
+  ],
+  [
+    "members without metrics or without a status are passed over",
+    { ...history(100_000, 1), m1: { view: { metrics: undefined } }, m2: denying },
+    ["critical no-tolerance", "warning member-isolated m2", noCompaction, "warning access-denied"],
+  ],
+  [
+    "the steps for the quota are not repeated",
+    history(100_000, 1, full),
+    [nearlyFull, { name: noCompaction, steps: [autoCompaction] }],
+  ],
+])("history: %s", check);
+
+/** The syncs of m2 that took up to 16 ms, up to 32 ms, up to 64 ms, up to 512 ms, and longer. */
+function syncs(...counts) {
+  const samples = ["0.016", "0.032", "0.064", "0.512", "+Inf"].map((bound, at) => [
+    `etcd_disk_wal_fsync_duration_seconds_bucket{le="${bound}"}`,
+    counts.slice(0, at + 1).reduce((sum, count) => sum + count),
+  ]);
+  return { m2: { metrics: Object.fromEntries(samples) } };
+}
+const slow = (evidence) => [
+  { name: "warning slow-disk m2", evidence: [evidence], steps: ["on m2: Give its log a disk…"] },
+];
+
+test.each([
+  ["most of ten syncs took more than 32 ms", syncs(4, 0, 6), slow("50 % of 10 syncs of its log took more than 32 ms")],
+  ["nine slow syncs are too few", syncs(0, 0, 9), []],
+  ["half of the syncs were fast", syncs(5, 0, 5), []],
+  ["all syncs took up to 32 ms", syncs(0, 50), []],
+  [
+    "three of 200 syncs took more than 512 ms",
+    syncs(197, 0, 0, 0, 3),
+    slow("1 % of 200 syncs of its log took more than 512 ms"),
+  ],
+  ["two of 200 very slow syncs are in order", syncs(198, 0, 0, 0, 2), []],
+  ["199 syncs are too few for the slowest ones", syncs(190, 0, 0, 0, 9), []],
+  ["the slowest syncs took up to 512 ms", syncs(190, 0, 0, 10), []],
+  ["ten slow syncs since the last look count alone", [syncs(1000), syncs(1000, 0, 10)], slow("50 % of 10 syncs…")],
+  ["only the last look is subtracted", [syncs(0), syncs(1000), syncs(1000, 0, 10)], slow("50 % of 10 syncs…")],
+  ["ten fast syncs since the last look end the finding", [syncs(0, 0, 100), syncs(10, 0, 100)], []],
+  [
+    "nine fast syncs since the last look do not end it",
+    [syncs(0, 0, 100), syncs(9, 0, 100)],
+    slow("50 % of 109 syncs…"),
+  ],
+])("the disk: %s", check);
+
+const metrics = new Metrics(String.raw`# HELP calls 5
+calls_total 99
+all_calls 99
+calls{code="ok",path="/a b"} 1.5e3
+calls{code="ok",path="say \"x\",y=\\"} 2
+calls{code="bad",path=""} 4
+bound +Inf
+idle 0
+`);
+
+test("samples of a metric have their labels, without escapes", () => {
+  expect(metrics.samples("calls")).toEqual([
+    { labels: { code: "ok", path: "/a b" }, value: 1500 },
+    { labels: { code: "ok", path: 'say "x",y=\\' }, value: 2 },
+    { labels: { code: "bad", path: "" }, value: 4 },
+  ]);
+});
+
+test.each([
+  ["calls", undefined, 1506],
+  ["calls", { code: "ok" }, 1502],
+  ["calls", { code: "ok", path: "/a b" }, 1500],
+  ["calls", { code: "bad", path: "/a b" }, undefined],
+  ["call", undefined, undefined],
+  ["bound", undefined, Number.POSITIVE_INFINITY],
+  ["idle", undefined, 0],
+])("the metric %s with the labels %j has the sum %s", (name, labels, sum) => {
+  expect(metrics.value(name, labels)).toBe(sum);
+});
+
+test.each([
+  [[5, 9, 10], 0.5, { above: 0, atMost: 1 }],
+  [[5, 9, 10], 0.51, { above: 1, atMost: 2 }],
+  [[5, 9, 10], 1, { above: 2, atMost: Number.POSITIVE_INFINITY }],
+  [[0, 3, 3], 0, { above: 1, atMost: 2 }],
+  [[0, 0, 0], 0.5, undefined],
+  [[], 0.5, undefined],
+])("a histogram with the counts %j has its quantile %s in the bucket %o", (counts, quantile, bucket) => {
+  const text = counts.map((count, at) => `time_bucket{le="${[1, 2, "+Inf"][at]}"} ${count}`).join("\n");
+  const buckets = new Metrics(text).buckets("time");
+  expect([countOf(buckets), quantileOf(buckets, quantile)]).toEqual([counts.at(-1) ?? 0, bucket]);
+});
