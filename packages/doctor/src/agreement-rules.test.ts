@@ -72,6 +72,11 @@ test.each([
     { m3: { leader: 0xa3n } },
     [{ name: "critical split-cluster", evidence: ["http://m1:2379, http://m2:2379: …", "http://m3:2379: …"] }],
   ],
+  [
+    "a member that reads but hides its status is no second cluster",
+    { m3: { ...denying, canRead: true, metrics: { etcd_server_has_leader: 1 } } },
+    ["warning access-denied"],
+  ],
   ["a former leader that cannot read is no second cluster", { m3: { leader: 0xa3n, canRead: false } }, []],
   [
     "a member that reads just after it had no leader is no second cluster",

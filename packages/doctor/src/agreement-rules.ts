@@ -23,7 +23,7 @@ function twinsIn(own: readonly View[]): View[][] | undefined {
   const twice = groupsOf(own, ({ id }) => id).find((views) => processesIn(views).length > 1);
   if (twice !== undefined) return processesIn(twice).map((start) => twice.filter((view) => startOf(view) === start));
   const byLeader = groupsOf(
-    own.filter(({ canRead, status }) => canRead && status?.leader !== noMember),
+    own.filter(({ canRead, status }) => canRead && status !== undefined && status.leader !== noMember),
     ({ status }) => status?.leader,
   );
   return byLeader.length > 1 ? byLeader : undefined;
