@@ -47,7 +47,8 @@ export function getText(
       const text = code === "ABORT_ERR" ? `no answer within ${timeoutMs} ms` : errorText(error ?? "");
       resolve({
         body,
-        isAlive: isAlive || /alert/i.test(code),
+        // An alert during the handshake fails the waiting write. Then only the text names it.
+        isAlive: isAlive || /alert/i.test(code === "EPROTO" ? text : code),
         isRefused: code === "ECONNREFUSED",
         certificate,
         error: text,

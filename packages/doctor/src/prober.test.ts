@@ -363,6 +363,7 @@ describe("the HTTP probe", () => {
   test.each([
     ["closes the connection after the handshake", {}, (_, response) => response.destroy()],
     ["requires a certificate in TLS 1.3", { requestCert: true }, echo],
+    ["requires a certificate in TLS 1.2", { requestCert: true, maxVersion: "TLSv1.2" }, echo],
   ])("a TLS server that %s is alive", async (_, options, handler) => {
     const port = await listen(createTlsServer({ ...identity, ...options }, handler));
     expect(await probe(`https://127.0.0.1:${port}`, { insecureSkipVerify: true })).toMatchObject({
