@@ -23,6 +23,5 @@ export * from "./v2-store.ts";
 export * from "./version.ts";
 export * from "./auth/auth.ts";
 export { checkAuthRequest, isAuthChange, nameBytesMax } from "./auth/changes.ts";
-export { encodeFields, type FieldValue } from "./auth/fields.ts";
-export { encodePermission } from "./auth/records.ts";
+export { namesResponse } from "./auth/messages.ts";
 export { indexOfToken } from "./auth/simple-tokens.ts";

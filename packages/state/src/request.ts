@@ -48,6 +48,11 @@ export const RequestKind = {
  */
 const ownField = 20_000;
 
+/** The tags of the fields that this file reads and writes: the number of a field, and its wire type. */
+const requestTag = { id: 1 << 3 } as const;
+const headerTag = { id: 1 << 3, username: (2 << 3) | 2, authRevision: 3 << 3 } as const;
+const v2Tag = { id: 1 << 3, method: (2 << 3) | 2, path: (3 << 3) | 2, value: (4 << 3) | 2 } as const;
+
 /** The decoded data of a log entry. Its byte fields are parts of the entry's memory. */
 export interface RaftRequest {
   /** Upper 16 bits of the request ID. They identify the member that proposed it. */
@@ -101,7 +106,7 @@ export function parseRaftRequest(data: Uint8Array, fieldsMax: number = Number.PO
       if (fields > fieldsMax) throw new ProtoError("request has too many fields");
       const tag = r.tag(data.length);
       const field = tag >>> 3;
-      if (tag === 8) {
+      if (tag === requestTag.id) {
         serial = r.low48();
         origin = r.highPart;
       } else if ((tag & 7) !== 2) {
@@ -144,14 +149,14 @@ function withHeader(
     for (let fields = 1; r.at < header.length; fields++) {
       if (fields > fieldsMax) throw new ProtoError("request has too many fields");
       const tag = r.tag(header.length);
-      if (tag === 8) {
+      if (tag === headerTag.id) {
         const low = r.low48();
         if (parts.serial === 0 && parts.origin === 0) {
           serial = low;
           origin = r.highPart;
         }
-      } else if (tag === 18) username = textOfBytes(r.bytes());
-      else if (tag === 24) authRevision = r.uint64();
+      } else if (tag === headerTag.username) username = textOfBytes(r.bytes());
+      else if (tag === headerTag.authRevision) authRevision = r.uint64();
       else r.skip(tag);
     }
   } finally {
@@ -223,10 +228,10 @@ export function readV2Request(body: Uint8Array): V2Request {
   try {
     while (r.at < body.length) {
       const tag = r.tag(body.length);
-      if (tag === 8) id = r.bigUint64();
-      else if (tag === 18) method = text();
-      else if (tag === 26) path = text();
-      else if (tag === 34) value = r.bytes();
+      if (tag === v2Tag.id) id = r.bigUint64();
+      else if (tag === v2Tag.method) method = text();
+      else if (tag === v2Tag.path) path = text();
+      else if (tag === v2Tag.value) value = r.bytes();
       else r.skip(tag);
     }
   } finally {
@@ -257,14 +262,14 @@ export function encodeRaftRequest(kind: number, body: Uint8Array, from: RequestO
   const end = w.mark();
   if (from.authRevision > 0) {
     w.uvarint(from.authRevision);
-    w.uvarint(24);
+    w.uvarint(headerTag.authRevision);
   }
   if (from.username !== "") {
     w.bytes(bytesOfText(from.username));
-    w.uvarint(18);
+    w.uvarint(headerTag.username);
   }
   w.parts64(from.origin, from.serial);
-  w.uvarint(8);
+  w.uvarint(headerTag.id);
   w.uvarint(end - w.mark());
   w.uvarint((RequestKind.header << 3) | 2);
   if (body.length < largeBodyBytesMin) {

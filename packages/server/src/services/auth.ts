@@ -7,6 +7,8 @@ import {
   encodeInternalAuthenticateRequest,
   encodeResponseHeader,
   KvError,
+  type Permission,
+  PermissionType,
 } from "@quorate/api";
 import { emptyBytes, LogLimit } from "@quorate/base";
 import {
@@ -14,10 +16,8 @@ import {
   type Auth,
   checkAuthRequest,
   type Denial,
-  encodeFields,
-  encodePermission,
-  type FieldValue,
   nameBytesMax,
+  namesResponse,
   parseVersion,
   RequestKind,
   type Requester,
@@ -29,7 +29,7 @@ import { refuse, storedName } from "../auth/users.ts";
 import type { CallContext, ServiceRoutes } from "../calls/context.ts";
 
 const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
-const everything = encodePermission({ type: 2, key: emptyBytes, rangeEnd: Uint8Array.of(0) });
+const everything: Permission = { permType: PermissionType.READWRITE, key: emptyBytes, rangeEnd: Uint8Array.of(0) };
 
 /** The changes whose requests go into the log as they are. */
 const plainChanges = [
@@ -84,39 +84,43 @@ function registerReads(routes: ServiceRoutes, context: CallContext): void {
   const { member, headers, users } = context;
   const serve = <Path extends PathOf<"unary">>(
     path: Path,
-    read: (auth: Auth, who: Requester, request: RequestOf<Path>) => readonly FieldValue[],
+    read: (auth: Auth, who: Requester, request: RequestOf<Path>) => object,
   ): void =>
     routes.async(path, async (request, { call }) => {
       await member.whenLinearizable();
-      const fields = read(users.auth, users.identify(call), request);
-      return [encodeFields(encodeResponseHeader(headers.now()), ...fields)];
+      return read(users.auth, users.identify(call), request);
     });
+  // The generated codecs would change names that are not UTF-8.
+  const listOf = (names: readonly string[]): Uint8Array[] => [
+    namesResponse.encode({ header: encodeResponseHeader(headers.now()), names }),
+  ];
   const adminOr = (isOwn: boolean, auth: Auth, who: Requester): Denial => (isOwn ? undefined : auth.checkAdmin(who));
   serve(AuthMethods.authStatus, (auth, who) => {
     refuse(adminOr(minorOf(context) >= 7, auth, who));
-    return [Number(auth.isEnabled), auth.revision];
+    return { header: headers.now(), enabled: auth.isEnabled, authRevision: auth.revision };
   });
   serve(AuthMethods.userList, (auth, who) => {
     refuse(auth.checkAdmin(who));
-    return [auth.users.all().map(({ name }) => name)];
+    return listOf(auth.users.all().map(({ name }) => name));
   });
   serve(AuthMethods.roleList, (auth, who) => {
     refuse(auth.checkAdmin(who));
-    return [auth.roles.all().map(({ name }) => name)];
+    return listOf(auth.roles.all().map(({ name }) => name));
   });
   serve(AuthMethods.userGet, (auth, who, request) => {
     const name = storedName(request.name);
     refuse(adminOr(name === who.username, auth, who));
     const user = auth.users.get(name);
     if (user === undefined) throw new KvError("userNotFound");
-    return [user.roles];
+    return listOf(user.roles);
   });
   serve(AuthMethods.roleGet, (auth, who, request) => {
     const name = storedName(request.role);
     refuse(adminOr(auth.users.get(who.username)?.roles.includes(name) === true, auth, who));
     const role = auth.roles.get(name);
     if (role === undefined) throw new KvError("roleNotFound");
-    return [name === rootName ? [everything] : role.permissions.map(encodePermission)];
+    const perm = role.permissions.map(({ type, key, rangeEnd }) => ({ permType: type, key, rangeEnd }));
+    return { header: headers.now(), perm: name === rootName ? [everything] : perm };
   });
 }
 

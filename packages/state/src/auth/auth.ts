@@ -1,4 +1,11 @@
-import type { DeleteRangeRequest, KvErrorCode, PutRequest, RequestOp, TxnRequest } from "@quorate/api";
+import {
+  type DeleteRangeRequest,
+  type KvErrorCode,
+  PermissionType,
+  type PutRequest,
+  type RequestOp,
+  type TxnRequest,
+} from "@quorate/api";
 import { emptyBytes, type LeaseId, utf8Encode } from "@quorate/base";
 import type { Leases } from "../leases.ts";
 import type { Membership } from "../membership.ts";
@@ -109,10 +116,14 @@ export class Auth {
     const all = user.roles.flatMap((role) => this.roles.get(role)?.permissions ?? []);
     const keysFor = (own: number): PermittedKeys =>
       new PermittedKeys(
-        all.filter(({ type }) => type === own || type === 2),
+        all.filter(({ type }) => type === own || type === PermissionType.READWRITE),
         this.#isVersion37,
       );
-    rights = { isRoot: user.roles.includes(rootName), read: keysFor(0), write: keysFor(1) };
+    rights = {
+      isRoot: user.roles.includes(rootName),
+      read: keysFor(PermissionType.READ),
+      write: keysFor(PermissionType.WRITE),
+    };
     this.#rights.set(name, rights);
     return rights;
   }

@@ -3,9 +3,18 @@ import { ProtoError } from "@quorate/api";
 import { compareBytes, equalBytes, type LogIndex } from "@quorate/base";
 import { type RaftRequest, RequestKind } from "../request.ts";
 import { type Auth, type AuthOptions, type Denial, rootName } from "./auth.ts";
-import { Fields, fromBase64 } from "./fields.ts";
+import { fromBase64 } from "./base64.ts";
+import {
+  loginRequest,
+  namedRequest,
+  type NewPassword,
+  passwordChangeRequest,
+  permissionGrantRequest,
+  permissionRevokeRequest,
+  userAddRequest,
+  userRoleRequest,
+} from "./messages.ts";
 import { isValidRange } from "./permitted-keys.ts";
-import { decodePermission } from "./records.ts";
 
 /** A name is a key in the database. With a longer one, members of etcd end. */
 export const nameBytesMax = 32_768;
@@ -14,12 +23,11 @@ export const nameBytesMax = 32_768;
 const requestBytesMax = 256 * 1024;
 
 /** `unchanged` is a success that leaves the revision as it is. */
-type Change = (auth: Auth, request: Fields, options: AuthOptions) => Denial | "unchanged";
+type Change = (auth: Auth, body: Uint8Array, options: AuthOptions) => Denial | "unchanged";
 
-/** @param hashField the field with the bcrypt text in base64. Without one, the password in field 2 is hashed. */
-function hashOf(request: Fields, hashField: number, options: AuthOptions): string | undefined {
-  const [password, hashed] = [request.bytes(2), request.text(hashField)];
-  return password.length > 0 && hashed === "" ? options.hashPassword(password) : fromBase64(hashed);
+/** Returns the bcrypt text. Undefined if it is malformed. */
+function hashOf({ password, hashedPassword }: NewPassword, options: AuthOptions): string | undefined {
+  return password.length > 0 && hashedPassword === "" ? options.hashPassword(password) : fromBase64(hashedPassword);
 }
 
 const changes: Readonly<Partial<Record<number, Change>>> = {
@@ -37,44 +45,46 @@ const changes: Readonly<Partial<Record<number, Change>>> = {
     auth.tokens.end();
     return undefined;
   },
-  [RequestKind.authUserAdd]: ({ users }, request, options) => {
-    const name = request.text(1);
+  [RequestKind.authUserAdd]: ({ users }, body, options) => {
+    const request = userAddRequest.decode(body);
+    const { name, hasNoPassword } = request;
     if (name === "") return "userEmpty";
     if (name.length > nameBytesMax) return "requestTooLarge";
     if (users.get(name) !== undefined) return "userAlreadyExist";
-    const hasNoPassword = new Fields(request.bytes(3)).number(1) !== 0;
-    const hash = hasNoPassword ? "" : hashOf(request, 4, options);
+    const hash = hasNoPassword ? "" : hashOf(request, options);
     if (hash === undefined) return "noPasswordUser";
     users.put({ name, hash, roles: [], hasNoPassword });
     return undefined;
   },
-  [RequestKind.authUserDelete]: (auth, request) => {
-    const name = request.text(1);
+  [RequestKind.authUserDelete]: (auth, body) => {
+    const { name } = namedRequest.decode(body);
     if (auth.isEnabled && name === rootName) return "invalidAuthMgmt";
     if (auth.users.get(name) === undefined) return "userNotFound";
     auth.users.delete(name);
     auth.tokens.end(name);
     return undefined;
   },
-  [RequestKind.authUserChangePassword]: ({ users, tokens }, request, options) => {
-    const user = users.get(request.text(1));
+  [RequestKind.authUserChangePassword]: ({ users, tokens }, body, options) => {
+    const request = passwordChangeRequest.decode(body);
+    const user = users.get(request.name);
     if (user === undefined) return "userNotFound";
-    const hash = user.hasNoPassword ? "" : hashOf(request, 3, options);
+    const hash = user.hasNoPassword ? "" : hashOf(request, options);
     if (hash === undefined) return "noPasswordUser";
     users.put({ ...user, hash });
     tokens.end(user.name);
     return undefined;
   },
-  [RequestKind.authUserGrantRole]: ({ users, roles }, request) => {
-    const [user, role] = [users.get(request.text(1)), request.text(2)];
+  [RequestKind.authUserGrantRole]: ({ users, roles }, body) => {
+    const { name, role } = userRoleRequest.decode(body);
+    const user = users.get(name);
     if (user === undefined) return "userNotFound";
     if (role !== rootName && roles.get(role) === undefined) return "roleNotFound";
     if (user.roles.includes(role)) return "unchanged";
     users.put({ ...user, roles: [...user.roles, role].sort() });
     return undefined;
   },
-  [RequestKind.authUserRevokeRole]: (auth, request) => {
-    const [name, role] = [request.text(1), request.text(2)];
+  [RequestKind.authUserRevokeRole]: (auth, body) => {
+    const { name, role } = userRoleRequest.decode(body);
     if (auth.isEnabled && name === rootName && role === rootName) return "invalidAuthMgmt";
     const user = auth.users.get(name);
     if (user === undefined) return "userNotFound";
@@ -82,16 +92,16 @@ const changes: Readonly<Partial<Record<number, Change>>> = {
     auth.users.put({ ...user, roles: user.roles.filter((other) => other !== role) });
     return undefined;
   },
-  [RequestKind.authRoleAdd]: ({ roles }, request) => {
-    const name = request.text(1);
+  [RequestKind.authRoleAdd]: ({ roles }, body) => {
+    const { name } = namedRequest.decode(body);
     if (name === "") return "roleEmpty";
     if (name.length > nameBytesMax) return "requestTooLarge";
     if (roles.get(name) !== undefined) return "roleAlreadyExist";
     roles.put({ name, permissions: [] });
     return undefined;
   },
-  [RequestKind.authRoleDelete]: (auth, request) => {
-    const name = request.text(1);
+  [RequestKind.authRoleDelete]: (auth, body) => {
+    const { name } = namedRequest.decode(body);
     if (auth.isEnabled && name === rootName) return "invalidAuthMgmt";
     if (auth.roles.get(name) === undefined) return "roleNotFound";
     auth.roles.delete(name);
@@ -100,11 +110,11 @@ const changes: Readonly<Partial<Record<number, Change>>> = {
     }
     return undefined;
   },
-  [RequestKind.authRoleGrantPermission]: ({ roles }, request) => {
-    if (request.all(2).length === 0) return "permissionNotGiven";
-    const granted = decodePermission(request.bytes(2));
+  [RequestKind.authRoleGrantPermission]: ({ roles }, body) => {
+    const { name, permission: granted } = permissionGrantRequest.decode(body);
+    if (granted === undefined) return "permissionNotGiven";
     if (!isValidRange(granted)) return "invalidAuthMgmt";
-    const role = roles.get(request.text(1));
+    const role = roles.get(name);
     if (role === undefined) return "roleNotFound";
     // Like etcd, this compares only the first permission with the key. Otherwise members of both would permit other things.
     const first = role.permissions.find(({ key }) => equalBytes(key, granted.key));
@@ -115,10 +125,10 @@ const changes: Readonly<Partial<Record<number, Change>>> = {
     roles.put({ ...role, permissions });
     return undefined;
   },
-  [RequestKind.authRoleRevokePermission]: ({ roles }, request) => {
-    const role = roles.get(request.text(1));
+  [RequestKind.authRoleRevokePermission]: ({ roles }, body) => {
+    const { name, key, rangeEnd } = permissionRevokeRequest.decode(body);
+    const role = roles.get(name);
     if (role === undefined) return "roleNotFound";
-    const [key, rangeEnd] = [request.bytes(2), request.bytes(3)];
     const permissions = role.permissions.filter(
       (one) => !equalBytes(one.key, key) || !equalBytes(one.rangeEnd, rangeEnd),
     );
@@ -132,7 +142,7 @@ export const isAuthChange = (kind: number): boolean => changes[kind] !== undefin
 
 /** Applies an entry for which `isAuthChange` is true. */
 export function applyAuthChange(auth: Auth, request: RaftRequest, options: AuthOptions): Denial {
-  const result = auth.checkAdmin(request) ?? changes[request.kind]?.(auth, new Fields(request.body), options);
+  const result = auth.checkAdmin(request) ?? changes[request.kind]?.(auth, request.body, options);
   if (result === undefined) auth.onChange();
   return result === "unchanged" ? undefined : result;
 }
@@ -140,18 +150,18 @@ export function applyAuthChange(auth: Auth, request: RaftRequest, options: AuthO
 /** Applies an `InternalAuthenticateRequest`. The member that has proposed it has checked the password. */
 export function applyLogin(auth: Auth, body: Uint8Array, index: LogIndex): Denial {
   if (!auth.isEnabled) return "authNotEnabled";
-  const request = new Fields(body);
-  const user = auth.users.get(request.text(1));
+  const { name, simpleToken } = loginRequest.decode(body);
+  const user = auth.users.get(name);
   if (user === undefined || user.hasNoPassword) return "authFailed";
-  auth.tokens.add(request.text(3), index, user.name);
+  auth.tokens.add(simpleToken, index, user.name);
   return undefined;
 }
 
 /** Checks a request about users or roles that is not committed yet. @throws ProtoError if a member could not apply it. */
 export function checkAuthRequest(body: Uint8Array, kind: number): void {
   if (body.length > requestBytesMax) throw new ProtoError("request is too long");
-  const request = new Fields(body);
-  // These two have a message inside.
-  if (kind === RequestKind.authUserAdd) void new Fields(request.bytes(3));
-  if (kind === RequestKind.authRoleGrantPermission) decodePermission(request.bytes(2));
+  // Only these two have a message inside. Any codec finds the other faults.
+  if (kind === RequestKind.authUserAdd) userAddRequest.decode(body);
+  else if (kind === RequestKind.authRoleGrantPermission) permissionGrantRequest.decode(body);
+  else namedRequest.decode(body);
 }

@@ -1,81 +1,107 @@
 /**
- * Reads and writes the messages about users and roles as lists of fields. The generated codecs refuse names that are not
- * UTF-8, but etcd up to 3.6 commits them. So a name is a *byte text* here: one character for each byte.
+ * Codecs for the messages about users and roles. The generated codecs refuse names that are not UTF-8, but etcd up to 3.6
+ * commits them. So a name is a *byte text* here: one character for each byte.
  */
 import { decodeCommitted, startWriter } from "@quorate/api";
-import { bytesOfText, emptyBytes, textOfBytes } from "@quorate/base";
+import { bytesOfText, copyBytes, emptyBytes, textOfBytes } from "@quorate/base";
 
-type Value = Uint8Array | number;
+/** One occurrence of a field in a message: a varint, or bytes with a length. */
+type WireValue = Uint8Array | number;
 
-export class Fields {
-  readonly #fields: (readonly [number, Value])[] = [];
+/** A field of a message. It ignores occurrences with another wire type. */
+export interface Field<T> {
+  readonly no: number;
+  read(values: readonly WireValue[]): T;
+  write(value: T): readonly WireValue[];
+}
 
-  /** @throws ProtoError if the message is malformed. */
-  constructor(message: Uint8Array) {
-    decodeCommitted((reader, end) => {
-      while (reader.at < end) {
-        const tag = reader.tag(end);
-        if ((tag & 7) === 2) this.#fields.push([tag >>> 3, reader.bytes()]);
-        else if ((tag & 7) === 0) this.#fields.push([tag >>> 3, reader.int32()]);
-        else reader.skip(tag);
+export interface Codec<T> {
+  /** The result shares no memory with `message`. @throws ProtoError if the message is malformed. */
+  decode(message: Uint8Array): T;
+  encode(value: T): Uint8Array;
+}
+
+const isBytes = (value: WireValue): value is Uint8Array => typeof value !== "number";
+
+export const int32 = (no: number): Field<number> => ({
+  no,
+  read: (values) => values.findLast((value) => typeof value === "number") ?? 0,
+  write: (value) => (value === 0 ? [] : [value]),
+});
+
+export const bytes = (no: number): Field<Uint8Array> => ({
+  no,
+  read: (values) => copyBytes(values.findLast(isBytes) ?? emptyBytes),
+  write: (value) => (value.length === 0 ? [] : [value]),
+});
+
+/** A field with a value that has a codec of its own. Undefined if it is absent. */
+export const optional = <T>(no: number, codec: Codec<T>): Field<T | undefined> => ({
+  no,
+  read: (values) => {
+    const last = values.findLast(isBytes);
+    return last && codec.decode(last);
+  },
+  write: (value) => (value === undefined ? [] : [codec.encode(value)]),
+});
+
+/** Empty items are written too. */
+export const repeated = <T>(no: number, codec: Codec<T>): Field<readonly T[]> => ({
+  no,
+  read: (values) => values.filter(isBytes).map((value) => codec.decode(value)),
+  write: (items) => items.map((item) => codec.encode(item)),
+});
+
+/** Gives the value of a field another form. */
+export const converted = <Wire, T>(field: Field<Wire>, from: (value: Wire) => T, to: (value: T) => Wire): Field<T> => ({
+  no: field.no,
+  read: (values) => from(field.read(values)),
+  write: (value) => field.write(to(value)),
+});
+
+export const byteText: Codec<string> = { decode: textOfBytes, encode: bytesOfText };
+
+export const text = (no: number): Field<string> => converted(bytes(no), textOfBytes, bytesOfText);
+
+/** Returns the values of a message by field number. */
+function wireValues(message: Uint8Array): Map<number, WireValue[]> {
+  const found = new Map<number, WireValue[]>();
+  const add = (tag: number, value: WireValue): void => {
+    const values = found.get(tag >>> 3) ?? [];
+    values.push(value);
+    found.set(tag >>> 3, values);
+  };
+  decodeCommitted((reader, end) => {
+    while (reader.at < end) {
+      const tag = reader.tag(end);
+      if ((tag & 7) === 2) add(tag, reader.bytes());
+      else if ((tag & 7) === 0) add(tag, reader.int32());
+      else reader.skip(tag);
+    }
+  }, message);
+  return found;
+}
+
+/** @param fields in the order of their numbers. */
+export function messageCodec<T>(fields: { readonly [Name in keyof T]: Field<T[Name]> }): Codec<T> {
+  const names = Object.keys(fields) as (keyof T)[];
+  return {
+    decode: (message) => {
+      const values = wireValues(message);
+      return Object.fromEntries(names.map((name) => [name, fields[name].read(values.get(fields[name].no) ?? [])])) as T;
+    },
+    encode: (message) => {
+      // Nested messages use the shared writer too, so they are encoded first.
+      const all = names.flatMap((name) =>
+        fields[name].write(message[name]).map((value) => ({ no: fields[name].no, value })),
+      );
+      const writer = startWriter();
+      for (const { no, value } of all.reverse()) {
+        if (isBytes(value)) writer.bytes(value);
+        else writer.varint(value);
+        writer.uvarint((no << 3) | (isBytes(value) ? 2 : 0));
       }
-    }, message);
-  }
-
-  /** Returns all values of a field with bytes, a text or a message. */
-  all(field: number): Uint8Array[] {
-    return this.#fields.flatMap(([number, value]) => (number === field && typeof value !== "number" ? [value] : []));
-  }
-
-  bytes(field: number): Uint8Array {
-    return this.all(field).at(-1) ?? emptyBytes;
-  }
-
-  text(field: number): string {
-    return textOfBytes(this.bytes(field));
-  }
-
-  number(field: number): number {
-    const found = this.#fields.findLast(([number, value]) => number === field && typeof value === "number");
-    return (found?.[1] as number | undefined) ?? 0;
-  }
-}
-
-/** A byte text, bytes or a number. A list is a repeated field, whose empty items are written too. */
-export type FieldValue = string | Value | readonly (string | Uint8Array)[];
-
-/** Encodes the fields 1, 2, 3 and so on. */
-export function encodeFields(...fields: readonly FieldValue[]): Uint8Array {
-  const writer = startWriter();
-  for (const [at, value] of [...fields.entries()].reverse()) {
-    const tag = (at + 1) << 3;
-    if (typeof value === "number") {
-      if (value === 0) continue;
-      writer.varint(value);
-      writer.uvarint(tag);
-      continue;
-    }
-    const isOne = typeof value === "string" || value instanceof Uint8Array;
-    for (const item of isOne ? (value.length > 0 ? [value] : []) : value.toReversed()) {
-      writer.bytes(typeof item === "string" ? bytesOfText(item) : item);
-      writer.uvarint(tag | 2);
-    }
-  }
-  return writer.finish();
-}
-
-const base64Digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-/** Decodes base64 with padding to a byte text. As in Go, line breaks are ignored. Undefined if it is malformed. */
-export function fromBase64(given: string): string | undefined {
-  const text = given.replace(/[\r\n]/g, "");
-  if (text.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(text)) return undefined;
-  const bytes: number[] = [];
-  let [bits, count] = [0, 0];
-  for (const digit of text.replace(/=+$/, "")) {
-    bits = ((bits << 6) | base64Digits.indexOf(digit)) & 0xffff;
-    count += 6;
-    if (count >= 8) bytes.push((bits >> (count -= 8)) & 0xff);
-  }
-  return textOfBytes(Uint8Array.from(bytes));
+      return writer.finish();
+    },
+  };
 }

@@ -1,7 +1,18 @@
 /** The rows of the buckets `authUsers` and `authRoles`: `authpb.User` and `authpb.Role`. */
-import { bytesOfText, copyBytes, textOfBytes } from "@quorate/base";
+import { bytesOfText } from "@quorate/base";
 import type { Table } from "../ports.ts";
-import { encodeFields, Fields } from "./fields.ts";
+import {
+  bytes,
+  byteText,
+  type Codec,
+  converted,
+  type Field,
+  int32,
+  messageCodec,
+  optional,
+  repeated,
+  text,
+} from "./fields.ts";
 
 export interface UserRecord {
   readonly name: string;
@@ -26,40 +37,54 @@ export interface RoleRecord {
   readonly permissions: readonly PermissionRecord[];
 }
 
-export function decodePermission(message: Uint8Array): PermissionRecord {
-  const fields = new Fields(copyBytes(message));
-  return { type: fields.number(1), key: fields.bytes(2), rangeEnd: fields.bytes(3) };
-}
+/** `authpb.Permission`. */
+export const permissionCodec: Codec<PermissionRecord> = messageCodec({
+  type: int32(1),
+  key: bytes(2),
+  rangeEnd: bytes(3),
+});
 
-export const encodePermission = ({ type, key, rangeEnd }: PermissionRecord): Uint8Array =>
-  encodeFields(type, key, rangeEnd);
+/** A field with `authpb.UserAddOptions`. It is always written, as in etcd. */
+export const noPasswordOption = (no: number): Field<boolean> =>
+  converted(
+    optional(no, messageCodec({ noPassword: int32(1) })),
+    (options) => (options?.noPassword ?? 0) !== 0,
+    (hasNoPassword) => ({ noPassword: Number(hasNoPassword) }),
+  );
+
+const userCodec: Codec<UserRecord> = messageCodec({
+  name: text(1),
+  hash: text(2),
+  roles: repeated(3, byteText),
+  hasNoPassword: noPasswordOption(4),
+});
+
+const roleCodec: Codec<RoleRecord> = messageCodec({ name: text(1), permissions: repeated(2, permissionCodec) });
 
 /** A bucket with records by name. */
 export class Records<T extends { readonly name: string }> {
   readonly #table: Table;
-  readonly #decode: (row: Fields) => T;
-  readonly #encode: (record: T) => Uint8Array;
+  readonly #codec: Codec<T>;
 
-  constructor(table: Table, decode: (row: Fields) => T, encode: (record: T) => Uint8Array) {
+  constructor(table: Table, codec: Codec<T>) {
     this.#table = table;
-    this.#decode = decode;
-    this.#encode = encode;
+    this.#codec = codec;
   }
 
   get(name: string): T | undefined {
     const row = name === "" ? undefined : this.#table.get(bytesOfText(name));
-    return row && this.#decode(new Fields(row));
+    return row && this.#codec.decode(row);
   }
 
   /** Returns all records, sorted by name. */
   all(): T[] {
     const records: T[] = [];
-    this.#table.range(new Uint8Array(0), undefined, (_key, row) => records.push(this.#decode(new Fields(row))) > 0);
+    this.#table.range(new Uint8Array(0), undefined, (_key, row) => records.push(this.#codec.decode(row)) > 0);
     return records;
   }
 
   put(record: T): void {
-    this.#table.put(bytesOfText(record.name), this.#encode(record));
+    this.#table.put(bytesOfText(record.name), this.#codec.encode(record));
   }
 
   delete(name: string): void {
@@ -67,21 +92,6 @@ export class Records<T extends { readonly name: string }> {
   }
 }
 
-export const userRecords = (table: Table): Records<UserRecord> =>
-  new Records<UserRecord>(
-    table,
-    (row) => ({
-      name: row.text(1),
-      hash: row.text(2),
-      roles: row.all(3).map(textOfBytes),
-      hasNoPassword: new Fields(row.bytes(4)).number(1) !== 0,
-    }),
-    (user) => encodeFields(user.name, user.hash, user.roles, [encodeFields(Number(user.hasNoPassword))]),
-  );
+export const userRecords = (table: Table): Records<UserRecord> => new Records(table, userCodec);
 
-export const roleRecords = (table: Table): Records<RoleRecord> =>
-  new Records<RoleRecord>(
-    table,
-    (row) => ({ name: row.text(1), permissions: row.all(2).map(decodePermission) }),
-    (role) => encodeFields(role.name, role.permissions.map(encodePermission)),
-  );
+export const roleRecords = (table: Table): Records<RoleRecord> => new Records(table, roleCodec);
