@@ -1,7 +1,8 @@
+import { EventEmitter } from "node:events";
 import { VirtualClock } from "@quorate/base/testing";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { type PasswordJob, runJob } from "./bcrypt.ts";
-import { Passwords } from "./passwords.ts";
+import { Passwords, servePasswords, startPasswordThread } from "./passwords.ts";
 
 const { signal } = new AbortController();
 
@@ -49,3 +50,70 @@ test("at most 500 passwords wait, and those of callers that gave up are skipped"
 test("a password above 72 bytes is refused, because bcrypt would ignore the rest", async () => {
   await expect(setUp().passwords.hash("ä".repeat(37), signal)).rejects.toThrow("exceeds 72 bytes");
 });
+
+test("a password can have 72 bytes, and a malformed hash matches no password", async () => {
+  const { passwords } = setUp();
+  const longest = "ä".repeat(36);
+  const hash = await passwords.hash(longest, signal);
+  const hashes = [hash, "", `$9${hash.slice(2)}`];
+  expect(await Promise.all(hashes.map((one) => passwords.matches(longest, one, signal)))).toEqual([true, false, false]);
+  expect(runJob({ password: longest, hash: `$9${hash.slice(2)}` })).toBe(false);
+});
+
+test("a shared comparison runs if one of its callers still waits", async () => {
+  const { passwords, jobs } = setUp();
+  const gone = new AbortController();
+  const busy = ["a", "b"].map((typed) => passwords.matches(typed, "", signal));
+  const shared = [gone.signal, signal].map((one) => passwords.matches("c", "", one));
+  gone.abort();
+  expect(await Promise.all([...busy, ...shared])).toEqual([false, false, false, false]);
+  expect(jobs).toEqual(["a", "b", "c"]);
+});
+
+test("a thread is used again, ends 10 s after its last job, and ends at once when the server closes", async () => {
+  const { passwords, clock, threads } = setUp();
+  const openAfter = async (ms: number): Promise<number> => {
+    await passwords.matches("a", "", signal);
+    await clock.advance(ms);
+    return threads.open;
+  };
+  expect([await openAfter(9000), await openAfter(9999), await openAfter(10_000), await openAfter(9000)]).toEqual([
+    1, 1, 0, 1,
+  ]);
+  passwords.close();
+  expect([threads.open, await openAfter(9000)]).toEqual([0, 1]);
+});
+
+test.each([undefined, "the program"])(
+  "a thread for passwords answers jobs, and keeps no process alive (source: %s)",
+  async (source) => {
+    const port = new EventEmitter();
+    const calls: unknown[] = [];
+    const thread = { workerData: undefined as unknown, worker: new EventEmitter() };
+    class Worker extends EventEmitter {
+      constructor(main: string | URL, options: { workerData: string; eval: boolean }) {
+        super();
+        Object.assign(thread, { workerData: options.workerData, worker: this });
+        calls.push([String(main).replace(/.*\//, ""), options.eval]);
+      }
+      postMessage = (job: PasswordJob) => queueMicrotask(() => port.emit("message", job));
+      unref = () => calls.push("unref");
+      terminate = async () => calls.push("terminate");
+    }
+    const parentPort = Object.assign(port, { postMessage: (result: unknown) => thread.worker.emit("message", result) });
+    const enterThread = (): void => {
+      vi.doMock("node:worker_threads", () => ({ Worker, parentPort, workerData: thread.workerData }));
+      vi.resetModules();
+    };
+    enterThread();
+    const started = await startPasswordThread(source);
+    expect(port.listenerCount("message")).toBe(0);
+    enterThread();
+    await servePasswords();
+    vi.doUnmock("node:worker_threads");
+    expect(port.listenerCount("message")).toBe(1);
+    expect(await started.run({ password: "p", cost: 4 })).toMatch(/^\$2a\$04\$/);
+    started.close();
+    expect(calls).toEqual([[source ?? "password-thread.ts", source !== undefined], "unref", "terminate"]);
+  },
+);

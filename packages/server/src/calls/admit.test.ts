@@ -8,7 +8,7 @@ import { ApplyMetrics } from "../metrics/applies.ts";
 import { RequestMetrics } from "../metrics/requests.ts";
 import { alarmText } from "../status/alarm-text.ts";
 import { ServedMember, TestCall } from "../testing/served-member.ts";
-import { admit } from "./admit.ts";
+import { admit, clientName } from "./admit.ts";
 import type { CallContext } from "./context.ts";
 
 const range = "/etcdserverpb.KV/Range";
@@ -71,6 +71,52 @@ test("a call whose client version is not UTF-8 is refused, after the refusals of
   expect(refusal({ isLearner: true }, { "client-api-version": "\xff" })).toBe("notSupportedForLearner");
   expect(refusal({ lead: noMember }, { hasleader: "true" })).toBe("noLeader");
   expect(refusal({ lead: noMember }, { hasleader: "TRUE" })).toBeUndefined();
+});
+
+test.each([
+  [true, "true", range, true],
+  [true, "", range, false],
+  [true, "true", MembershipMethods.status, false],
+  [false, "true", range, false],
+])(
+  "only a call that needs a leader waits for the end of an early election (%#)",
+  async (isRunning, hasleader, path, waits) => {
+    const who = { username: "ann", authRevision: 1 };
+    const member = { lead: isRunning ? noMember : toMemberId(1n), earlyElection: { isRunning } };
+    const whenElected = vi.fn(async () => {
+      await Promise.resolve();
+      member.lead = toMemberId(1n);
+    });
+    const context = { member, whenElected, users: { admit: () => who }, metrics: { onRequest: () => undefined } };
+    const { serverCall } = new TestCall(path, new Uint8Array(), new Metadata().add("hasleader", hasleader));
+    expect(await admit(context as unknown as CallContext, serverCall, methodOf(path))).toBe(
+      path === range ? who : anonymous,
+    );
+    expect(whenElected).toHaveBeenCalledTimes(Number(waits));
+  },
+);
+
+test("a member with a leader identifies the user of each call, and counts its kind and client version", () => {
+  const [onRequest, who] = [vi.fn(), { username: "ann", authRevision: 1 }];
+  const member = { lead: toMemberId(1n), earlyElection: { isRunning: false } };
+  const context = { member, users: { admit: () => who }, metrics: { onRequest } } as unknown as CallContext;
+  for (const path of [MembershipMethods.status, MembershipMethods.watch]) {
+    const { serverCall } = new TestCall(path, new Uint8Array(), new Metadata().add("client-api-version", "3.6"));
+    expect(admit(context, serverCall, methodOf(path))).toBe(who);
+  }
+  expect(onRequest.mock.calls).toEqual([
+    ["unary", "3.6"],
+    ["stream", "3.6"],
+  ]);
+});
+
+test.each([
+  ["10.0.0.9", "", undefined, "10.0.0.9"],
+  ["", "", "cron", "cron (a local socket)"],
+  ["10.0.0.9", "zo\xc3\xa9", "", "user zoé (10.0.0.9)"],
+  ["10.0.0.9", "u".repeat(101), "c".repeat(101), `user ${"u".repeat(100)}, ${"c".repeat(100)} (10.0.0.9)`],
+])("the history names a client by its user, its own claim and its address (%#)", (address, username, claimed, name) => {
+  expect(clientName({ peer: { address } } as never, { username, authRevision: 1 }, claimed)).toBe(name);
 });
 
 test("a RangeError of a handler is logged as an internal error with its stack, and a malformed request is not", async () => {

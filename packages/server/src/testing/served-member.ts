@@ -11,6 +11,7 @@ import {
 } from "@quorate/grpc";
 import { type ClusterDirectory, Member, type PeerLink, Storage } from "@quorate/member";
 import { runJob } from "../auth/bcrypt.ts";
+import type { JwtTokens } from "../auth/jwt.ts";
 import { Passwords } from "../auth/passwords.ts";
 import { Users } from "../auth/users.ts";
 import { memberOptions } from "../member-options.ts";
@@ -175,6 +176,7 @@ export class ServedMember {
     metrics: ServerMetrics,
     config: ServerConfig,
     logger: Logger,
+    jwt: JwtTokens | undefined,
   ) {
     this.member = member;
     this.clock = clock;
@@ -200,7 +202,7 @@ export class ServedMember {
       onFatal: (error) => {
         throw error;
       },
-      users: new Users(member, undefined, false),
+      users: new Users(member, jwt, false),
       passwords: new Passwords(clock, 4, 1, () =>
         Promise.resolve({ run: (job) => Promise.resolve(runJob(job)), close: () => undefined }),
       ),
@@ -212,7 +214,11 @@ export class ServedMember {
   }
 
   /** Starts a member with these command line flags, and waits until it is the leader. */
-  static async start(flags: readonly string[] = [], logger: Logger = silentLogger): Promise<ServedMember> {
+  static async start(
+    flags: readonly string[] = [],
+    logger: Logger = silentLogger,
+    jwt?: JwtTokens,
+  ): Promise<ServedMember> {
     const config = configOf(flags);
     const clock = new VirtualClock();
     const metrics = new ServerMetrics(config.warningApplyDurationMs, () => undefined);
@@ -236,7 +242,7 @@ export class ServedMember {
     const member = new Member(options, ports, opening.storage as Storage, noLink, () => undefined);
     member.start();
     await clock.until(() => member.isLeader && member.publisher.isPublished);
-    return new ServedMember(member, clock, metrics, config, logger);
+    return new ServedMember(member, clock, metrics, config, logger, jwt);
   }
 
   /** Starts a call. Time stands still until `answerTo`. */

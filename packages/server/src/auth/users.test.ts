@@ -1,0 +1,358 @@
+import {
+  AuthMethods,
+  decodeAuthenticateResponse,
+  decodeAuthUserAddRequest,
+  decodeAuthUserChangePasswordRequest,
+  methodSchemas,
+} from "@quorate/api";
+import { type LogFields, noMember, utf8Encode } from "@quorate/base";
+import type { Access } from "@quorate/calls";
+import { Metadata } from "@quorate/grpc";
+import type { Member } from "@quorate/member";
+import { anonymous, type Auth, RequestKind, type Requester } from "@quorate/state";
+import { describe, expect, test, vi } from "vitest";
+import { fromJson } from "../gateway/from-json.ts";
+import { schemaOf } from "../gateway/schema.ts";
+import { toJson } from "../gateway/to-json.ts";
+import { ServedMember } from "../testing/served-member.ts";
+import { hashPassword, runJob } from "./bcrypt.ts";
+import { type JwtTokens, openJwt } from "./jwt.ts";
+import { admitHttpAdmin } from "./login.ts";
+import type { Passwords } from "./passwords.ts";
+import { type Credentials, Users } from "./users.ts";
+
+const hash = hashPassword("p:w", 4);
+const newJwt = (): Promise<JwtTokens> =>
+  openJwt(new Map(Object.entries({ "sign-method": "HS256", "priv-key": "secret" })), utf8Encode, () => 0);
+const codeOf = (error: { code?: string }): string | undefined => error.code;
+
+/** root and ann have the password `p:w`, and the tokens `root.1` and `ann.1`. */
+async function started(jwt?: JwtTokens) {
+  const warnings: unknown[] = [];
+  const log = (level: string, text: string, fields?: LogFields) =>
+    void (level === "warn" && warnings.push([text, fields]));
+  const served = await ServedMember.start([], { log }, jwt);
+  const { auth } = served.member.machine;
+  auth.roles.put({ name: "app", permissions: [] });
+  for (const [name, role] of Object.entries({ root: "root", ann: "app" })) {
+    auth.users.put({ name, hash, roles: [role], hasNoPassword: false });
+    auth.tokens.add(name, 1, name);
+  }
+  auth.users.put({ name: "cert", hash: "", roles: [], hasNoPassword: true });
+  auth.setEnabled(true);
+  warnings.length = 0;
+  /** Returns the response without its header, or the text of the error. */
+  const ask = async (method: keyof typeof AuthMethods, request: object = {}, token = "root.1") => {
+    const [from = "", to = ""] = methodSchemas[AuthMethods[method]] ?? [];
+    const metadata = token === "" ? new Metadata() : new Metadata().add("token", token);
+    const call = served.begin(AuthMethods[method], fromJson(schemaOf(from), request), metadata);
+    await served.clock.runUntil(() => call.answer !== undefined, "an answer");
+    if (call.answer instanceof Error) return call.answer.message.replace("etcdserver: ", "");
+    const { header, ...rest } = JSON.parse(toJson(schemaOf(to), call.answer as Uint8Array));
+    expect(header.revision).toBe("1");
+    return rest;
+  };
+  return { served, auth, ask, warnings, member: served.member };
+}
+
+describe("identifying the user of a call", () => {
+  const callWith = (headers: Record<string, string>, commonName?: string): Credentials => ({
+    peer: { address: "10.0.0.9", commonName },
+    metadata: { get: (name) => headers[name] },
+  });
+
+  /** A member that has applied entry 10. `state.missed` is what it learns when it catches up. */
+  async function lagging(jwt?: JwtTokens, usesCertificates = true) {
+    const { auth } = await started();
+    const state = { catchUps: 0, missed: (): void => undefined };
+    const whenLinearizable = async (): Promise<void> => {
+      state.catchUps += 1;
+      await Promise.resolve();
+      state.missed();
+    };
+    const member = { machine: { auth }, lead: 1n, applied: 10, whenLinearizable };
+    const users = new Users(member as unknown as Member, jwt, usesCertificates);
+    const admitted = (call: Credentials, access: Access) =>
+      Promise.resolve(users.admit(call, access)).then(({ username }) => username, codeOf);
+    return { auth, state, member, users, admitted };
+  }
+
+  test("a token names the user, else a client certificate that is not that of a gateway", async () => {
+    const { users, auth, member } = await lagging();
+    const calls = [
+      callWith({ token: "ann.1", authorization: "root.1" }, "cert"),
+      callWith({ authorization: "Bearer root.1" }),
+      callWith({}, "é"),
+      callWith({ "grpcgateway-accept": "" }, "root"),
+      callWith({}),
+    ];
+    const named = ["ann", "root", "\xc3\xa9"].map((username) => ({ username, authRevision: auth.revision }));
+    expect(calls.map((call) => users.identify(call))).toEqual([...named, anonymous, anonymous]);
+    expect(new Users(member as unknown as Member, undefined, false).identify(callWith({}, "root"))).toEqual(anonymous);
+    expect(() => users.identify(callWith({ token: "none.1" }, "root"))).toThrow("invalid auth token");
+    auth.setEnabled(false);
+    expect([calls[0], callWith({ token: "none.1" })].map((call) => users.identify(call as Credentials))).toEqual([
+      anonymous,
+      anonymous,
+    ]);
+  });
+
+  test("each kind of access admits its users, and a permitted call does not wait", async () => {
+    const { admitted, users } = await lagging();
+    const calls = [{}, { token: "none.1" }, { token: "ann.1" }, { token: "root.1" }].map((headers) =>
+      callWith(headers),
+    );
+    const row = (access: Access) => Promise.all(calls.map((call) => admitted(call, access)));
+    expect(await row("anybody")).toEqual(["", "", "", ""]);
+    expect(await row("handler")).toEqual(["", "", "ann", "root"]);
+    expect(await row("keys")).toEqual(["", "invalidAuthToken", "ann", "root"]);
+    expect(await row("user")).toEqual(["userEmpty", "invalidAuthToken", "ann", "root"]);
+    expect(await row("admin")).toEqual(["userEmpty", "invalidAuthToken", "permissionDenied", "root"]);
+    expect(users.admit(callWith({ token: "root.1" }), "admin")).toMatchObject({ username: "root" });
+  });
+
+  test("a member catches up before it refuses a token or a role that another member may just have issued", async () => {
+    const { admitted, auth, state } = await lagging();
+    state.missed = () => auth.tokens.add("new", 11, "ann");
+    for (const token of ["old.9", "junk"]) expect(await admitted(callWith({ token }), "user")).toBe("invalidAuthToken");
+    expect([state.catchUps, await admitted(callWith({ token: "new.10" }), "user"), state.catchUps]).toEqual([
+      0,
+      "ann",
+      1,
+    ]);
+    state.missed = () => {
+      auth.users.put({ name: "ann", hash, roles: ["root"], hasNoPassword: false });
+      auth.onChange();
+    };
+    expect(await admitted(callWith({ token: "ann.1" }), "admin")).toBe("ann");
+  });
+
+  test("a member without a quorum refuses a call by what it knows", async () => {
+    const { admitted, state, member } = await lagging();
+    state.missed = () => {
+      throw new Error("timeout");
+    };
+    expect(await admitted(callWith({ token: "ann.1" }), "admin")).toBe("permissionDenied");
+    member.lead = noMember;
+    expect([await admitted(callWith({ token: "ann.1" }), "admin"), state.catchUps]).toEqual(["permissionDenied", 1]);
+  });
+
+  test("a member with JWT verifies a new token without catching up, and takes no simple token", async () => {
+    const jwt = await newJwt();
+    const { admitted, state } = await lagging(jwt);
+    const token = await jwt.sign({ username: "ann", authRevision: 1 });
+    expect([await admitted(callWith({ token }), "user"), state.catchUps]).toEqual(["ann", 0]);
+    expect([await admitted(callWith({ token: "ann.1" }), "user"), await admitted(callWith({}), "user")]).toEqual([
+      "invalidAuthToken",
+      "userEmpty",
+    ]);
+  });
+
+  test("a call is identified again only after a change of users or roles", async () => {
+    const { users, auth } = await lagging();
+    const call = callWith({ token: "ann.1" });
+    const first = users.identify(call);
+    auth.onChange();
+    const second = users.current(call, first);
+    expect(second).toEqual({ username: "ann", authRevision: first.authRevision + 1 });
+    auth.tokens.end();
+    expect(users.current(call, second)).toBe(second);
+  });
+
+  test("a check of permissions is repeated once, after the member has caught up", async () => {
+    const { users, auth, state } = await lagging();
+    const call = callWith({ token: "ann.1" });
+    const needs = (revision: number) => (_auth: Auth, who: Requester) =>
+      who.authRevision >= revision ? undefined : "permissionDenied";
+    state.missed = () => auth.onChange();
+    expect([await users.permitted(call, needs(1)), state.catchUps]).toEqual([{ username: "ann", authRevision: 1 }, 0]);
+    expect(await users.permitted(call, needs(2))).toEqual({ username: "ann", authRevision: 2 });
+    expect(await users.permitted(call, needs(4)).catch(codeOf)).toBe("permissionDenied");
+  });
+
+  test("an HTTP request for administrators takes a token, or a name and a password", async () => {
+    const { users, auth } = await lagging();
+    const passwords = { matches: async (password: string, hash: string) => runJob({ password, hash }) } as Passwords;
+    const { signal } = new AbortController();
+    const verdict = (authorization?: string, commonName?: string) =>
+      admitHttpAdmin(users, passwords, { authorization, peer: { address: "", commonName }, signal }).then(
+        () => "ok",
+        codeOf,
+      );
+    const basic = (text: string) => verdict(`basic ${btoa(text)}`);
+    expect(await Promise.all([verdict("root.1"), verdict("ann.1"), verdict(), verdict(undefined, "root")])).toEqual([
+      "ok",
+      "permissionDenied",
+      "userEmpty",
+      "ok",
+    ]);
+    expect(await Promise.all(["root:p:w", "root:p", "ann:p:w", "bob:p:w"].map(basic))).toEqual([
+      "ok",
+      "authFailed",
+      "permissionDenied",
+      "authFailed",
+    ]);
+    auth.setEnabled(false);
+    expect(await basic("root:wrong")).toBe("ok");
+  });
+});
+
+describe("the service Auth", () => {
+  const denied = "permission denied";
+  const failedLogin = "authentication failed, invalid user ID or password";
+
+  test("an administrator manages users, roles and permissions, and reads them", async () => {
+    const { ask, auth } = await started();
+    const perm = { permType: "WRITE", key: "YQ==", range_end: "Yg==" };
+    const change = async (...steps: [keyof typeof AuthMethods, object][]) => {
+      for (const [method, request] of steps) expect(await ask(method, request)).toEqual({});
+    };
+    await change(
+      ["roleAdd", { name: "rôle" }],
+      ["roleGrantPermission", { name: "rôle", perm }],
+      ["userAdd", { name: "zoé", options: { no_password: true } }],
+      ["userGrantRole", { user: "zoé", role: "rôle" }],
+    );
+    expect([
+      await ask("userList"),
+      await ask("roleList"),
+      await ask("userGet", { name: "zoé" }),
+      await ask("roleGet", { role: "rôle" }),
+    ]).toEqual([
+      { users: ["ann", "cert", "root", "zoé"] },
+      { roles: ["app", "rôle"] },
+      { roles: ["rôle"] },
+      { perm: [perm] },
+    ]);
+    await change(
+      ["roleRevokePermission", { role: "rôle", ...perm }],
+      ["userRevokeRole", { name: "zoé", role: "rôle" }],
+      ["roleDelete", { role: "rôle" }],
+      ["userDelete", { name: "zoé" }],
+      ["roleAdd", { name: "root" }],
+    );
+    expect([
+      await ask("userGet", { name: "zoé" }),
+      await ask("roleGet", { role: "rôle" }),
+      await ask("roleGet", { role: "root" }),
+    ]).toEqual([
+      "user name not found",
+      "role name not found",
+      { perm: [{ permType: "READWRITE", range_end: "AA==" }] },
+    ]);
+    expect(await ask("authStatus")).toEqual({ enabled: true, authRevision: "10" });
+    await change(["authDisable", {}]);
+    expect([await ask("authStatus"), await ask("authenticate", { name: "root" })]).toEqual([
+      { authRevision: "11" },
+      "authentication is not enabled",
+    ]);
+    await change(["authEnable", {}]);
+    expect(auth.isEnabled).toBe(true);
+  });
+
+  test("a user reads only the own user and roles, and the status only from version 3.7 on", async () => {
+    const { ask, member } = await started();
+    const asAnn = (method: keyof typeof AuthMethods, request = {}) => ask(method, request, "ann.1");
+    expect([await asAnn("userGet", { name: "ann" }), await asAnn("roleGet", { role: "app" })]).toEqual([
+      { roles: ["app"] },
+      {},
+    ]);
+    expect([
+      await asAnn("userGet", { name: "root" }),
+      await asAnn("roleGet", { role: "root" }),
+      await asAnn("authStatus"),
+    ]).toEqual([denied, denied, denied]);
+    expect(await ask("roleGet", { role: "app" }, "")).toBe("user name is empty");
+    member.machine.membership.setClusterVersion("3.7.0");
+    expect(await asAnn("authStatus")).toMatchObject({ enabled: true });
+  });
+
+  test.each(["userList", "roleList"] as const)(
+    "%s is refused if its user loses the role root while the member catches up",
+    async (method) => {
+      const { ask, auth, member } = await started();
+      vi.spyOn(member, "whenLinearizable").mockImplementation(async () => {
+        auth.users.put({ name: "root", hash, roles: [], hasNoPassword: false });
+        auth.onChange();
+      });
+      expect(await ask(method)).toBe(denied);
+    },
+  );
+
+  test("a name above 32,768 bytes or a request above 256 KiB never reaches the log", async () => {
+    const { ask, member } = await started();
+    const longest = "é".repeat(16_384);
+    expect(await ask("roleAdd", { name: longest })).toEqual({});
+    const { applied } = member;
+    for (const method of ["roleAdd", "userAdd"] as const)
+      expect(await ask(method, { name: `${longest}x` })).toBe("request is too large");
+    expect(await ask("roleRevokePermission", { key: btoa("k".repeat(256 * 1024)) })).toMatch(/request is too long/);
+    expect(member.applied).toBe(applied);
+  });
+
+  test.each([
+    ["3.4.0", "new", 0],
+    ["3.5.0", "", 1],
+  ])(
+    "in a cluster of version %s, entries and tokens have the form that its members know",
+    async (version, password, before) => {
+      const { ask, member } = await started();
+      member.machine.membership.setClusterVersion(version);
+      const proposals = vi.spyOn(member, "whenProposed");
+      await ask("userAdd", { name: "bob", password: "new", hashedPassword: btoa(hash) });
+      await ask("userChangePassword", { name: "ann", password: "new" });
+      const [added, changed] = proposals.mock.calls.map(([, body]) => body) as [Uint8Array, Uint8Array];
+      expect([decodeAuthUserAddRequest(added).password, decodeAuthUserChangePasswordRequest(changed).password]).toEqual(
+        [password, password],
+      );
+      for (const name of ["bob", "ann"]) {
+        const { token } = await ask("authenticate", { name, password: "new" }, "");
+        expect(token).toMatch(new RegExp(`^[a-zA-Z]{16}\\.${member.applied - before}$`));
+        expect(await ask("userGet", { name }, token)).toBeTypeOf("object");
+      }
+    },
+  );
+
+  test("a change without a password keeps the hash of the client, and a user without a password gets no hash", async () => {
+    const { ask, auth, member } = await started();
+    await ask("userChangePassword", { name: "ann", hashedPassword: btoa("own hash") });
+    expect(auth.users.get("ann")?.hash).toBe("own hash");
+    const proposals = vi.spyOn(member, "whenProposed");
+    await ask("userAdd", { name: "bob", password: "p", options: { no_password: true } });
+    expect(proposals.mock.calls.map(([, body]) => decodeAuthUserAddRequest(body))).toMatchObject([
+      { password: "", hashedPassword: "" },
+    ]);
+  });
+
+  test("a wrong name or password is refused, and is logged without the name", async () => {
+    const { ask, warnings } = await started();
+    expect(await ask("authenticate", { name: "cert", password: "" }, "")).toMatch(/no password user/);
+    expect(warnings).toEqual([]);
+    expect(await ask("authenticate", { name: "ann", password: "wrong" }, "")).toBe(failedLogin);
+    expect(warnings).toEqual([["invalid authentication was requested", { "remote-addr": "127.0.0.1" }]]);
+    expect(await ask("authenticate", { name: "bob", password: "p:w" }, "")).toBe(failedLogin);
+  });
+
+  test.each(["whenLinearizable", "whenProposed"] as const)(
+    "a login with the old password fails if the password changes during %s",
+    async (wait) => {
+      const { ask, auth, member } = await started();
+      vi.spyOn(member, wait).mockImplementation(async () => {
+        auth.users.put({ name: "ann", hash: "", roles: [], hasNoPassword: false });
+        return { kind: "login", index: 9 } as never;
+      });
+      expect(await ask("authenticate", { name: "ann", password: "p:w" }, "")).toBe(failedLogin);
+    },
+  );
+
+  test("a login with JWT gives a signed token, and writes no entry", async () => {
+    const jwt = await newJwt();
+    const { served, member } = await started(jwt);
+    const token = await jwt.sign({ username: "ann", authRevision: 1 });
+    const [sign, proposals] = [vi.spyOn(jwt, "sign").mockResolvedValue(token), vi.spyOn(member, "whenProposed")];
+    const request = fromJson(schemaOf("AuthenticateRequest"), { name: "ann", password: "p:w" });
+    expect(decodeAuthenticateResponse(await served.call(AuthMethods.authenticate, request)).token).toBe(token);
+    expect(sign.mock.calls).toEqual([[{ username: "ann", authRevision: 1 }]]);
+    expect(proposals.mock.calls.filter(([kind]) => kind === RequestKind.authenticate)).toEqual([]);
+  });
+});
