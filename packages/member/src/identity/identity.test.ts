@@ -101,6 +101,24 @@ describe("a disk that was rolled back without a trace", () => {
     await cluster.clock.until(() => has(a, "acknowledged"));
   });
 
+  test("a member keeps its vote floor when it restarts after its fence has ended, and before it has the write", async () => {
+    const { cluster, has, leader, a, b } = await rolledBack();
+    cluster.kill(leader);
+    cluster.node(a).overrides = { restored: true };
+    const copy = await cluster.boot(a);
+    for (const name of [b, leader]) await cluster.boot(name);
+    await cluster.clock.runUntil(() => copy.identity.fence === undefined, "the fence ends");
+    expect(has(a, "acknowledged")).toBe(false);
+    for (const name of [leader, a]) cluster.kill(name);
+    cluster.node(a).overrides = {};
+    expect((await cluster.boot(a)).identity.fence).toBeUndefined();
+    // These two are a quorum, and both lack the write.
+    await cluster.clock.advance(8000);
+    expect(cluster.leader()).toBeUndefined();
+    await cluster.boot(leader);
+    await cluster.clock.until(() => has(a, "acknowledged") && has(b, "acknowledged"));
+  });
+
   test("a member that returns from a partition to a fork stops, and names the write that only it holds", async () => {
     const { cluster, put, has, leader, a, b } = await started();
     const rollBack = imageOf(cluster.node(a).disk);
