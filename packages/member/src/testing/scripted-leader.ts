@@ -1,0 +1,291 @@
+import { type ApplyRequest, type MemberEdit, newApplyRequest, newMemberEdit, type Operation } from "@quorate/api";
+import { type ClusterId, invariant, type LogFields, type MemberId, toMemberId } from "@quorate/base";
+import { VirtualClock } from "@quorate/base/testing";
+import { type ConfChange, ConfChangeType, type ConfChangeV2 } from "@quorate/raft";
+import {
+  encodeOwnChange,
+  marksIn,
+  memberKey,
+  Membership,
+  type OwnRow,
+  OwnState,
+  parseMemberJson,
+  profileKind,
+  type StateMachine,
+  type Tables,
+  toJointChange,
+} from "@quorate/state";
+import type { MemberContext } from "../context.ts";
+import type { Readiness } from "../membership/readiness.ts";
+import { type DecisionParts, Decisions } from "../operations/decisions.ts";
+import { OperationDriver } from "../operations/driver.ts";
+import { LeaderLog } from "../operations/leader-log.ts";
+import { findOperation } from "../operations/store.ts";
+import type { ClusterDirectory } from "../options.ts";
+import { RequestIds } from "../requests/ids.ts";
+import { partialContext } from "./context.ts";
+
+const urlOf = (name: string): string => `http://${name}:2380`;
+const hostOf = (urls: readonly string[]): string => urls[0]?.slice("http://".length, -":2380".length) ?? "";
+
+export const edit = (action: string, member: string): MemberEdit => ({ ...newMemberEdit(), action, member });
+export const add = (member: string, zone = "", action = "add"): MemberEdit => ({
+  ...edit(action, member),
+  zone,
+  peerUrls: [urlOf(member)],
+});
+export const request = (edits: MemberEdit[], more: Partial<ApplyRequest> = {}): ApplyRequest => ({
+  ...newApplyRequest(),
+  id: "op",
+  edits,
+  ...more,
+});
+
+/** What the leader sees of the process at the peer URL of a member. */
+interface Peer {
+  /** `unknown` until the leader has met it. */
+  program: "quorate" | "etcd" | "unknown";
+  isConnected: boolean;
+  isHealthy: boolean;
+  /** Over a new connection. */
+  answers: boolean;
+  /** The index that it reports over a new connection. With 0, it is catching up. */
+  applied: number;
+  whyNotReady: string | undefined;
+}
+
+const running: Peer = {
+  program: "quorate",
+  isConnected: true,
+  isHealthy: true,
+  answers: true,
+  applied: 1,
+  whyNotReady: undefined,
+};
+export const down: Partial<Peer> = {
+  isConnected: false,
+  isHealthy: false,
+  answers: false,
+  whyNotReady: "is not connected",
+};
+const unstarted: Peer = { ...running, ...down, program: "unknown", whyNotReady: "has not started" };
+
+type Entry = Uint8Array | ConfChange | ConfChangeV2;
+type Answer = Awaited<ReturnType<ClusterDirectory["identity"]>>;
+
+/**
+ * The parts of the leader m1 that execute operations, with real replicated state but without Raft and other members. The
+ * test decides what the leader sees, and when its entries are applied.
+ */
+export class ScriptedLeader {
+  readonly clock: VirtualClock = new VirtualClock();
+  readonly node = { role: "leader", term: 2, lastIndex: 10, commit: 10, isTransferring: false };
+  readonly applier = { applied: 10, appliedTerm: 2 };
+  readonly options = {
+    heartbeatMs: 100,
+    electionMs: 1000,
+    learnersMax: 1,
+    advertiseClientUrls: ["http://m1:2379"] as string[],
+  };
+  readonly machine: StateMachine;
+  readonly context: MemberContext & { lead: MemberId };
+  readonly parts: DecisionParts;
+  readonly driver: OperationDriver;
+  readonly decisions: Decisions;
+  /** The last entry of each member that Raft knows, and the databases that are being sent. By name. */
+  readonly matches: Map<string, number> = new Map();
+  readonly sentBytes: Map<string, { done: number; total: number }> = new Map();
+  /** The requests for a leadership. A succession lists the voters that may take over. */
+  readonly transfers: string[] = [];
+  /** The members that were asked over a new connection. */
+  readonly greeted: string[] = [];
+  readonly posts: { readonly to: string; readonly body: unknown; readonly timeoutMs: number }[] = [];
+  readonly lines: [level: string, text: string, fields: LogFields | undefined][] = [];
+  readonly failures: unknown[] = [];
+  /** Entries that are appended, but not applied. */
+  readonly pending: Entry[] = [];
+  /** The number of turns that were requested. */
+  turns = 0;
+  onPost: (to: string, body: string) => Answer | Promise<Answer> = () => ({ kind: "closed" });
+  readonly #peers: Map<string, Peer> = new Map();
+
+  /** @param words one for each member: its zone or `-`, and `?` for a learner. */
+  constructor(words: string) {
+    const table = { get: () => undefined, put: () => undefined, delete: () => undefined };
+    const membership = new Membership(
+      { cluster: table, members: table, members_removed: table } as unknown as Tables,
+      9,
+    );
+    this.machine = { membership, own: new OwnState(() => false) } as StateMachine;
+    for (const [at, word] of words.split(" ").entries()) {
+      this.addMember(`m${at + 1}`, word.includes("?"));
+      this.start(`m${at + 1}`, word.replace(/[-?]/g, ""));
+    }
+    this.context = this.#context();
+    const readiness: Pick<Readiness, "isHealthy" | "whyNotReady"> = {
+      isHealthy: (id) => this.#peerOf(id).isHealthy,
+      whyNotReady: (id, applied) => this.#peerOf(id).whyNotReady ?? (applied === 0 ? "is catching up" : undefined),
+    };
+    const log = new LeaderLog(this.context, this.applier, {
+      ownEntry: (rows: readonly OwnRow[]) => encodeOwnChange({ rows }),
+    });
+    const beginSuccession = (mayLead?: (id: MemberId) => boolean): MemberId | undefined => {
+      const heirs = membership.confState().voters.filter((id) => id !== this.context.localId && mayLead?.(id));
+      if (heirs.length > 0) this.transfers.push(this.#names(heirs));
+      return heirs[0];
+    };
+    this.driver = new OperationDriver(this.context, log, readiness as Readiness, { beginSuccession });
+    const snapshots = { progressOf: (id: MemberId) => this.sentBytes.get(this.#nameOf(id)) };
+    this.parts = { driver: this.driver, log, readiness: readiness as Readiness, snapshots };
+    this.decisions = new Decisions(this.context, this.parts);
+  }
+
+  #context(): MemberContext {
+    const { clock, machine, options } = this;
+    const [localId, clusterId] = [this.idOf("m1"), 0xc1n as ClusterId];
+    const append = (entry: Entry): void => {
+      this.pending.push(entry);
+      this.node.lastIndex += 1;
+    };
+    const node = Object.assign(this.node, {
+      propose: (entries: Uint8Array[]) => entries.forEach(append),
+      proposeConfChange: append,
+      transferLeader: (id: MemberId) => this.transfers.push(`claim by ${this.#nameOf(id)}`),
+      status: () => ({ progress: [...this.matches].map(([name, match]) => ({ id: this.idOf(name), match })) }),
+    });
+    const identity = {
+      peer: (id: MemberId) => {
+        const { program } = this.#peerOf(id);
+        if (program === "quorate") return { standing: "trusted", card: { features: ["operations"] } };
+        return { standing: program === "etcd" ? "foreign" : "unknown" };
+      },
+      greet: async (urls: readonly string[]) => {
+        const name = hostOf(urls);
+        this.greeted.push(name);
+        const { answers, applied } = this.peer(name);
+        return answers
+          ? { kind: "card", card: { clusterId, id: this.idOf(name), disk: {}, applied } }
+          : { kind: "closed" };
+      },
+    };
+    const post = async (urls: readonly string[], body: string, timeoutMs: number): Promise<Answer> => {
+      this.posts.push({ to: hostOf(urls), body: JSON.parse(body) as unknown, timeoutMs });
+      return await this.onPost(hostOf(urls), body);
+    };
+    return partialContext({
+      ...{ clock, options, localId, clusterId, node, lead: localId, membership: machine.membership },
+      storage: { machine, identity: { record: { peers: new Map() } } },
+      identity: identity as never,
+      directory: { identity: post } as ClusterDirectory,
+      link: { activeSince: (id: MemberId) => Number(id !== localId && this.#peerOf(id).isConnected) },
+      logger: { log: (level, text, fields) => void this.lines.push([level, text, fields]) },
+      ids: new RequestIds(localId, 0),
+      schedule: () => void (this.turns += 1),
+      fail: (error) => void this.failures.push(error),
+    });
+  }
+
+  #nameOf(id: MemberId): string {
+    return hostOf(this.machine.membership.get(id)?.peerUrls ?? []);
+  }
+
+  #names(ids: readonly MemberId[]): string {
+    return ids
+      .map((id) => this.#nameOf(id))
+      .sort()
+      .join();
+  }
+
+  #peerOf(id: MemberId): Peer {
+    return this.peer(this.#nameOf(id));
+  }
+
+  idOf(name: string): MemberId {
+    const member = this.machine.membership.list().find(({ peerUrls }) => hostOf(peerUrls) === name);
+    invariant(member !== undefined, `there is no member ${name}`);
+    return member.id;
+  }
+
+  /** Changes what the leader sees of a member. */
+  peer(name: string, changes: Partial<Peer> = {}): Peer {
+    this.#peers.set(name, { ...(this.#peers.get(name) ?? unstarted), ...changes });
+    return this.#peers.get(name) as Peer;
+  }
+
+  /** Adds a member outside of an operation. The ID of m2 is 0x102. */
+  addMember(name: string, isLearner: boolean): void {
+    const id = toMemberId(0x100n + BigInt(name.slice(1)));
+    const record = { id, name: "", peerUrls: [urlOf(name)], clientUrls: [], isLearner };
+    const type = isLearner ? ConfChangeType.addLearnerNode : ConfChangeType.addNode;
+    this.machine.membership.apply({ type, nodeId: id, member: { record, isPromote: false } });
+  }
+
+  /** Lets a member run, and publish its name and zone. */
+  start(name: string, zone = "", changes: Partial<Peer> = {}): void {
+    const id = this.idOf(name);
+    this.machine.membership.setAttributes(id, name, []);
+    this.machine.own.put(memberKey(profileKind, id), JSON.stringify({ zone, features: [] }), this.node.lastIndex);
+    this.peer(name, { ...running, ...changes });
+  }
+
+  /** The operation `op` as applied. */
+  get operation(): Operation {
+    const operation = findOperation(this.machine.own, "op");
+    invariant(operation !== undefined, "there is no operation");
+    return operation;
+  }
+
+  get waitingFor(): string {
+    return this.driver.waitingFor(this.operation);
+  }
+
+  /** Stores the operation `op`, and takes no step. */
+  begin(edits: MemberEdit[], more: Partial<ApplyRequest> = {}): void {
+    this.decisions.start(request(edits, more));
+    this.apply();
+  }
+
+  /** Applies the pending entries. Returns a text for each. */
+  apply(): string[] {
+    return this.pending.splice(0).map((entry) => {
+      this.applier.applied += 1;
+      if (!(entry instanceof Uint8Array))
+        return "changes" in entry ? this.#applyJoint(entry) : this.#applySingle(entry);
+      this.machine.own.apply(entry, this.applier.applied);
+      const { state = "", ending = "" } = findOperation(this.machine.own, "") ?? {};
+      return ending === "" ? state : `ending as ${ending}`;
+    });
+  }
+
+  #applySingle({ type, nodeId, context }: ConfChange): string {
+    invariant(marksIn(context).isStep === true, "a step is not marked as one");
+    const name = this.#nameOf(nodeId);
+    const member = type === ConfChangeType.removeNode ? undefined : parseMemberJson(context);
+    invariant(member === undefined || member.record.isLearner !== member.isPromote, "a new member is no learner");
+    const { kind } = this.machine.membership.apply({ type, nodeId, member });
+    return `${kind} ${name || this.#nameOf(nodeId)}`;
+  }
+
+  #applyJoint(entry: ConfChangeV2): string {
+    const change = toJointChange(entry);
+    invariant(change !== undefined && this.machine.membership.allowsJoint(change), "a joint change does not fit");
+    this.machine.membership.applyJoint(change);
+    if (change.kind === "learner") return `added ${this.#nameOf(change.member.id)} above the limit`;
+    if (change.kind === "leave") return change.isForced ? "forced leave" : "leave";
+    return `enter +${this.#names(change.promoted)} ~${this.#names(change.demoted)} -${this.#names(change.removed)}`;
+  }
+
+  /** Lets `ms` pass, and gives the driver one tick. Returns the texts of its entries, and applies them. */
+  async tick(ms = 0): Promise<string[]> {
+    await this.clock.advance(ms);
+    this.driver.advance();
+    await this.clock.settle();
+    return this.apply();
+  }
+
+  /** Repeats `tick` until the driver waits. */
+  async run(ms = 0): Promise<string[]> {
+    const entries = await this.tick(ms);
+    return entries.length === 0 ? [] : [...entries, ...(await this.run())];
+  }
+}
