@@ -4,6 +4,7 @@ import {
   encodeLeaseKeepAliveRequest,
   encodeLeaseKeepAliveResponse,
   encodePutResponse,
+  encodeSnapshotResponse,
   encodeStatusDetails,
   KVMethods,
   LeaseMethods,
@@ -520,6 +521,15 @@ describe("streams", () => {
     call.end();
     await clock.settle();
     expect(http.sent).toEqual(["200", ...[1, 2, 3, 4, 5].map(result), "end"]);
+  });
+
+  test("a long response of a stream is one line, although it is converted in parts", async () => {
+    const { open, clock } = setUp();
+    const { http, call } = await open("maintenance/snapshot", "{}");
+    const blob = Buffer.alloc(40_000, "b");
+    call.write(encodeSnapshotResponse({ blob, version: "3" }));
+    await clock.settle();
+    expect(http.sent.join("|") === `200|{"result":{"blob":"${blob.toString("base64")}","version":"3"}}\n`).toBe(true);
   });
 
   test("after a long response, a handler goes on only when the conversion is over and its client has read", async () => {

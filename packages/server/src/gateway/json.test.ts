@@ -122,6 +122,11 @@ describe("requests in JSON", () => {
     ],
     ["Compare", { target: "VALUE", value: "" }, api.encodeCompare({ target: 3, value: new Uint8Array() })],
     ["Compare", { version: null, mod_revision: 0 }, api.encodeCompare({ modRevision: 0 })],
+    [
+      "Compare",
+      { key: "YQ==", version: 1, range_end: "Yg==" },
+      concatBytes([api.encodeCompare({ key: b("a"), version: 1 }), api.encodeCompare({ rangeEnd: b("b") })]),
+    ],
     ["AlarmRequest", { action: "1" }, api.encodeAlarmRequest({ action: 1 })],
     [
       "TxnRequest",

@@ -298,6 +298,12 @@ describe("changes of users and roles", () => {
     expect(auth.users.all()).toEqual([{ name: "\xff", hash: "", roles: [], hasNoPassword: true }]);
   });
 
+  test("a row with a number in place of a role, and bytes in place of a flag, has neither", () => {
+    const { auth, tables } = empty();
+    tables.authUsers.put(b("a"), Uint8Array.of(0x0a, 1, 0x61, 0x18, 5, 0x22, 2, 0x0a, 0));
+    expect(auth.users.get("a")).toEqual({ name: "a", hash: "", roles: [], hasNoPassword: false });
+  });
+
   test("reads and logins are no changes of users and roles", () => {
     const kinds = [RequestKind.authRoleAdd, RequestKind.authUserGet, RequestKind.authenticate, RequestKind.put];
     expect(kinds.map(isAuthChange)).toEqual([true, false, false, false]);

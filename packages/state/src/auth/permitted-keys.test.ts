@@ -40,6 +40,10 @@ test("a key or a range is permitted exactly if each of its keys has a permission
   expect(wrong).toEqual([]);
 });
 
+test("a stored permission without a key permits nothing, and joining two ranges keeps the others", () => {
+  expect([permits("-c", "b"), permits("a c e-g f-h", "c"), permits("a c e-g f-h", "e-h")]).toEqual([false, true, true]);
+});
+
 test.each([
   ["", "c-a", false],
   ["b-d", "b-a", true],
