@@ -1,4 +1,5 @@
 /** Starts and follows changes of members. With etcd, this process takes the steps, and only it knows of them. */
+import { isRunning, type OperationState } from "@quorate/api";
 import { errorText } from "@quorate/base";
 import { type ChangeRequest, type Client, isUnsupported, type Operation } from "@quorate/client";
 import { Refusal } from "./rows.ts";
@@ -28,7 +29,7 @@ export class Operations {
       try {
         for await (own.operation of progress);
       } catch (error) {
-        own.operation = { ...own.operation, state: "failed", reason: errorText(error) };
+        own.operation = { ...own.operation, state: "failed" satisfies OperationState, reason: errorText(error) };
       }
       if (own.operation.id === "" && this.#ended.push(own.operation) > endedMax) this.#ended.shift();
       this.#own = undefined;
@@ -45,11 +46,11 @@ export class Operations {
   /** @param id from the status of the cluster, or empty. */
   async running(id: string): Promise<Operation | undefined> {
     const own = this.#own?.operation;
-    if (own?.state === "running") return own;
+    if (own !== undefined && isRunning(own)) return own;
     if (id === "") return undefined;
     // The first message of a watch has the present state, with the progress of the learners.
     for await (const operation of this.#client.membership.watch(id, { signal: AbortSignal.timeout(1000) })) {
-      return operation.state === "running" ? operation : undefined;
+      return isRunning(operation) ? operation : undefined;
     }
     return undefined;
   }

@@ -1,18 +1,21 @@
 import { escapeControls } from "@quorate/base";
 import type { Operation } from "../gen/quorate.gen.ts";
 import { canLoseText } from "./layout.ts";
+import { type OperationState, stateOfOperation } from "./states.ts";
 
 /** Returns one sentence about the end of an operation. */
-export function outcomeText({ id, state, reason, plan }: Operation): string {
+export function outcomeText(operation: Operation): string {
+  const { id, reason, plan } = operation;
   const subject = id === "" ? "The change" : `Operation ${id}`;
+  const state = stateOfOperation(operation);
   if (state === "running") return `${subject} is running. \`quoratectl member history\` shows how it ends.`;
-  const end =
-    state === "succeeded"
-      ? "succeeded"
-      : state === "cancelled" && !reason.includes(";")
-        ? "was cancelled"
-        : `${state}: ${reason}`;
+  const ends: Record<Exclude<OperationState, "running"> | "unknown", string> = {
+    succeeded: "succeeded",
+    cancelled: reason.includes(";") ? `cancelled: ${reason}` : "was cancelled",
+    failed: `failed: ${reason}`,
+    unknown: `${operation.state}: ${reason}`,
+  };
   return escapeControls(
-    `${subject} ${end}. The voters are ${plan?.after?.voters.join(", ")}. The cluster can lose ${canLoseText(plan?.after)}.`,
+    `${subject} ${ends[state]}. The voters are ${plan?.after?.voters.join(", ")}. The cluster can lose ${canLoseText(plan?.after)}.`,
   );
 }

@@ -4,6 +4,7 @@ import { type MemberEdit, newOperation, newPlan, newPlanStep, type PlanStep } fr
 import { add, edit, layout, refusalOf, urlOf } from "../testing/layouts.ts";
 import { editText, isAddition, resolveEdits } from "./edits.ts";
 import { canLoseText, configurationOf, type Layout, layoutOfStatus, namesOf, stateOf, survivesLess } from "./layout.ts";
+import { outcomeText } from "./outcome.ts";
 import { checkConfiguration, checkTolerance, foreignChange, makePlan, planFor } from "./plan.ts";
 import { actionOf, asRunning, isKnownPlan, knownEditsOf, stateOfOperation } from "./states.ts";
 import { stepsDone, stepsFor } from "./steps.ts";
@@ -185,7 +186,8 @@ describe("the order of steps", () => {
     ["- -?", [add("m3"), promote("m2")], "await m2 | give m2 a vote! | add m3 | await m3 | give m3 a vote!"],
     ["- - -", [remove("m1"), remove("m2")], "remove m2! | move m1 | remove m1!"],
     ["- - - -!", [add("m5")], "add m5 | await m5 | give m5 a vote!"],
-    ["a a b c", [add("m5", "b"), remove("m2")], "add m5 | await m5 | give m5 a vote! | remove m2!"],
+    ["- -? -?", [promote("m2"), promote("m3")], "await m2, m3 | give m2 a vote! | give m3 a vote!"],
+    ["a a b c", [add("m5", "a"), remove("m2")], "add m5 | await m5 | give m5 a vote! | remove m2!"],
     [
       "a b c a a",
       [add("m6", "a"), remove("m4"), remove("m5")],
@@ -217,6 +219,11 @@ describe("the order of steps", () => {
     expect(told(stepsFor(plain, edits))).toBe("await new | enter! | leave it; remove m1!");
     const ofStatus = changed(layout("- -", { leader: toMemberId(0n) }), 0, { id: 0n });
     expect(told(stepsFor(ofStatus, [demote("m1")] as never))).toBe("enter! | leave it; demote m1!");
+  });
+
+  test("a member that leaves is removed first if a new one takes one of its peer URLs", () => {
+    const twoUrls = changed(layout("- - -!"), 2, { peerUrls: [urlOf("m3"), urlOf("m4")] });
+    expect(makePlan(twoUrls, swap).steps[0]?.description).toBe("remove m3");
   });
 
   test("a step names the members that it cannot spare", () => {
@@ -413,6 +420,28 @@ describe("layouts and states", () => {
       "0 members or 0 zones",
     ]);
   });
+
+  test.each([
+    ["op", "succeeded", "", "Operation op succeeded."],
+    ["", "cancelled", "it was cancelled", "The change was cancelled."],
+    [
+      "",
+      "cancelled",
+      "it was cancelled; learners are left",
+      "The change cancelled: it was cancelled; learners are left.",
+    ],
+    ["op", "failed", "why", "Operation op failed: why."],
+    ["op", "superseded", "why", "Operation op superseded: why."],
+  ])(
+    "the outcome of the operation '%s' in the state %s names the voters and the tolerance (%#)",
+    (id, state, reason, start) => {
+      const operation = { ...newOperation(), id, state, reason, plan: planFor(layout("a b"), []) };
+      expect(outcomeText(operation)).toBe(`${start} The voters are m1, m2. The cluster can lose 0 members or 0 zones.`);
+      expect(outcomeText({ ...operation, state: "running" })).toMatch(
+        /is running\. `quoratectl member history` shows how it ends\.$/,
+      );
+    },
+  );
 
   test("states, endings and actions of a newer release are unknown, and are no additions", () => {
     const operation = (state: string, ending = "") => ({ ...newOperation(), state, ending });

@@ -1,5 +1,12 @@
 /** The commands member plan, apply, replace, cancel and history. */
-import { checkTolerance, type MemberEdit, type Operation, outcomeText, type Plan } from "@quorate/api";
+import {
+  checkTolerance,
+  type MemberEdit,
+  type Operation,
+  outcomeText,
+  type Plan,
+  stateOfOperation,
+} from "@quorate/api";
 import { AbortError } from "@quorate/base";
 import { type ChangeRequest, type Client, type Edit, isUnsupported } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";
@@ -139,8 +146,8 @@ async function applyEdits(c: Context, edits: readonly Edit[]): Promise<number> {
   const added = (operation.plan?.edits ?? []).filter(({ peerUrls }) => peerUrls.length > 0);
   if (isJson)
     printJson(c, { ...operationJson(operation), startLines: added.map((edit) => startLine(edit, operation)) });
-  if (operation.state === "failed" || operation.state === "cancelled")
-    throw new CommandError(Exit.error, outcomeText(operation));
+  const state = stateOfOperation(operation);
+  if (state !== "running" && state !== "succeeded") throw new CommandError(Exit.error, outcomeText(operation));
   if (!isJson) print(`${outcomeText(operation)}\n`);
   return Exit.success;
 }

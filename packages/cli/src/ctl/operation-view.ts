@@ -1,5 +1,14 @@
 /** Shows a running change of members: its steps, the lines that start new machines, and the catch-up of learners. */
-import { type CatchUp, isAddition, type MemberEdit, type MemberHealth, type Operation, shellWord } from "@quorate/api";
+import {
+  actionOf,
+  type CatchUp,
+  isAddition,
+  type MemberEdit,
+  type MemberHealth,
+  type Operation,
+  shellWord,
+  stateOfOperation,
+} from "@quorate/api";
 import { escapeControls, noMember } from "@quorate/base";
 import type { Io } from "../io.ts";
 import { humanBytes } from "../print/go-text.ts";
@@ -16,7 +25,7 @@ export function joinLine(
   endpoints: readonly string[],
 ): string {
   const isLeaving = (member: MemberHealth): boolean =>
-    plan?.edits.some((one) => one.id === member.id && one.action === "remove") === true;
+    plan?.edits.some((one) => one.id === member.id && actionOf(one) === "remove") === true;
   const running = members.filter(({ role, state }) => role === "voter" && state === "healthy");
   const staying = running.filter((member) => !isLeaving(member));
   const urls = (staying.length > 0 ? staying : running).flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
@@ -25,7 +34,7 @@ export function joinLine(
     ...["--initial-advertise-peer-urls", edit.peerUrls.join()],
     ...(edit.zone === "" ? [] : ["--zone", edit.zone]),
     // If the tool takes the steps, it also promotes the learner.
-    ...(edit.action === "add-learner" || id === "" ? ["--learner"] : []),
+    ...(actionOf(edit) === "add-learner" || id === "" ? ["--learner"] : []),
   ]
     .map(shellWord)
     .join(" ");
@@ -57,7 +66,8 @@ export class OperationView {
 
   show(operation: Operation): void {
     this.clear();
-    const { plan, state, stepsDone, catchUps, waitingFor, ending } = operation;
+    const { plan, stepsDone, catchUps, waitingFor, ending } = operation;
+    const state = stateOfOperation(operation);
     if (plan === undefined) return;
     if (plan.steps.length > 0) this.#steps = plan.steps.map(({ description }) => description);
     const done = state === "succeeded" ? this.#steps.length : stepsDone;

@@ -7,6 +7,7 @@ import {
   type Plan,
   type PlanStep,
   quorumOf,
+  stateOfOperation,
   survivesLess,
 } from "@quorate/api";
 import { escapeControls, hexId, noMember } from "@quorate/base";
@@ -100,7 +101,7 @@ export function historyText(operations: readonly Operation[], isBoxed: boolean):
     (plan?.edits ?? []).map((edit) => editText(edit).slice(2)).join("; "),
     plan?.after?.voters.join(",") ?? "",
     `${counts(plan?.before)} -> ${counts(plan?.after)}`,
-    state === "failed" ? `failed: ${reason}` : state,
+    stateOfOperation({ state }) === "failed" ? `failed: ${reason}` : state,
   ]);
   return table(
     ["STARTED", "OPERATION", "BY", "CHANGE", "VOTERS AFTER", "CAN LOSE (MEMBERS/ZONES)", "STATE"],

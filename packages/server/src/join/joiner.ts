@@ -6,12 +6,14 @@ import {
   type ClusterStatusResponse,
   editText,
   isAddition,
+  isRunning,
   KvError,
   type MemberEdit,
   type MemberHealth,
   type Operation,
   outcomeText,
   survivesLess,
+  stateOfOperation,
 } from "@quorate/api";
 import { errorText, hexId, type MemberId, RepeatFilter } from "@quorate/base";
 import {
@@ -192,7 +194,7 @@ export class ClusterJoiner implements Joiner {
       if (isUnsupported(error)) return [];
       throw error;
     });
-    const running = history.find(({ state, ending }) => state === "running" && ending === "");
+    const running = history.find((operation) => isRunning(operation) && operation.ending === "");
     const named = running?.plan?.edits.find(
       (edit) => isAddition(edit) && (edit.member === config.name || this.#isHere(edit)),
     );
@@ -239,7 +241,7 @@ export class ClusterJoiner implements Joiner {
   async #whenAdded(client: Client, progress: Progress, knownId?: MemberId): Promise<Admission> {
     for (let isFirst = true; ; isFirst = false) {
       const { value: operation } = await progress.next();
-      if (operation?.state !== "running")
+      if (operation === undefined || !isRunning(operation))
         throw new KvError("changeRefused", {
           explanation: operation === undefined ? undefined : outcomeText(operation),
         });
@@ -271,8 +273,8 @@ export class ClusterJoiner implements Joiner {
     const { logger } = this.#parts;
     try {
       for await (const operation of progress) {
-        if (operation.state !== "running")
-          logger.log(operation.state === "succeeded" ? "info" : "warn", `join: ${outcomeText(operation)}`);
+        if (!isRunning(operation))
+          logger.log(stateOfOperation(operation) === "succeeded" ? "info" : "warn", `join: ${outcomeText(operation)}`);
       }
     } catch (error) {
       logger.log("warn", "join: cannot follow the change of members; see `quoratectl member status`", {

@@ -1,4 +1,4 @@
-import { isAddition, type Operation } from "@quorate/api";
+import { actionOf, isAddition, isRunning, type Operation, stateOfOperation } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { check } from "./violation.ts";
@@ -13,7 +13,7 @@ export class OperationOutcomes {
     const start = this.#starts.get(id) ?? index;
     this.#starts.set(id, start);
     check(start === index, "I23", () => `operation ${id} has started at ${start} and at ${index}`);
-    if (state === "running") return;
+    if (isRunning({ state })) return;
     const end = this.#ends.get(id) ?? state;
     this.#ends.set(id, end);
     check(end === state, "I23", () => `operation ${id} has ${end}, and has ${state}`);
@@ -24,26 +24,22 @@ export class OperationOutcomes {
     const { membership } = machine;
     const { stored } = operations;
     for (const operation of stored) this.onSeen(operation);
-    check(
-      stored.filter(({ state }) => state === "running").length <= 1,
-      "I23",
-      () => `${options.name} runs two operations`,
-    );
+    check(stored.filter(isRunning).length <= 1, "I23", () => `${options.name} runs two operations`);
     for (const id of membership.joint?.promoted ?? []) {
       check(membership.get(id)?.name !== "", "I23", () => `${hexId(id)} has got a vote before it has started`);
     }
     const last = stored.at(-1);
-    if (last === undefined || (last.state === "running" && last.ending === "")) return;
+    if (last === undefined || (isRunning(last) && last.ending === "")) return;
     const fails = (what: string) => (): string =>
       `operation ${last.id} is ${last.ending || last.state}, but ${what} at ${options.name}`;
     check(membership.joint === undefined, "I23", fails("the configuration is joint"));
-    if (last.state === "running") return;
+    if (isRunning(last)) return;
     for (const edit of last.plan?.edits ?? []) {
       const member = membership.get(edit.id);
-      if (last.state !== "succeeded") {
+      if (stateOfOperation(last) !== "succeeded") {
         check(!isAddition(edit) || member?.isLearner !== true, "I23", fails(`${edit.member} is a learner`));
-      } else if (edit.action === "remove") check(member === undefined, "I23", fails(`${edit.member} is a member`));
-      else if (edit.action === "add" || edit.action === "promote") {
+      } else if (actionOf(edit) === "remove") check(member === undefined, "I23", fails(`${edit.member} is a member`));
+      else if (actionOf(edit) === "add" || actionOf(edit) === "promote") {
         check(member?.isLearner === false || membership.isRemoved(edit.id), "I23", fails(`${edit.member} has no vote`));
       }
     }

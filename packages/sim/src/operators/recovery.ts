@@ -1,4 +1,4 @@
-import { isAddition, type MemberEdit } from "@quorate/api";
+import { isAddition, type MemberEdit, stateOfOperation } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import type { MemberRecord } from "@quorate/state";
@@ -183,7 +183,7 @@ export class Recovery {
         edit.id === node.data.owner?.id || (isAddition(edit) && edit.id === this.#rejoining.get(node));
       const isUndone = member.operations.stored.some(
         ({ state, plan }) =>
-          state !== "succeeded" &&
+          stateOfOperation({ state }) !== "succeeded" &&
           plan?.edits.some((edit) => isOwn(edit) && member.machine.membership.isRemoved(edit.id)),
       );
       if (isUndone) this.#rejoining.delete(node);
