@@ -17,12 +17,12 @@ export async function become(path, args) {
 }
 
 /**
- * Bundles a TypeScript program and runs it in this process.
+ * Bundles a TypeScript program.
  *
  * @param {string} source path from the root
- * @param {readonly string[]} args
+ * @returns {Promise<string>} the path of the bundle
  */
-export async function becomeProgram(source, args) {
+export async function bundleProgram(source) {
   if (!existsSync(join(root, source))) fail(`${source} does not exist`);
   const program = join(root, "node_modules/.cache/programs", `${source.replaceAll("/", "-").replace(/\.ts$/, "")}.mjs`);
   try {
@@ -31,5 +31,24 @@ export async function becomeProgram(source, args) {
     fail(`cannot bundle ${source}: ${error instanceof Error ? error.message : String(error)}`);
   }
   process.setSourceMapsEnabled(true);
-  await become(program, args);
+  return program;
+}
+
+/**
+ * Bundles a TypeScript program and runs it in this process.
+ *
+ * @param {string} source path from the root
+ * @param {readonly string[]} args
+ */
+export async function becomeProgram(source, args) {
+  await become(await bundleProgram(source), args);
+}
+
+/**
+ * Bundles a TypeScript module and returns its exports.
+ *
+ * @param {string} source path from the root
+ */
+export async function importProgram(source) {
+  return await import(pathToFileURL(await bundleProgram(source)).href);
 }

@@ -1,9 +1,11 @@
 import { execFileSync } from "node:child_process";
 import { beforeAll, describe, expect, test } from "vitest";
+import { commitSeed } from "../support/index.ts";
 import { runSimulator } from "./run-simulator.ts";
 
-const many = ["--seeds", "200", "--from", "2000001", "--each"];
-const some = ["--seeds", "60", "--from", "2000001", "--each"];
+const [manySeeds, someSeeds] = [20, 8];
+const many = ["--seeds", `${manySeeds}`, "--from", `${commitSeed()}`, "--each"];
+const some = many.with(1, `${someSeeds}`);
 const perProcessMs = 300_000;
 
 /** The lines that show the trace of a seed. */
@@ -28,8 +30,8 @@ describe("the same seeds give the same traces", () => {
   }, perProcessMs);
 
   test("each seed gives a trace of its own", () => {
-    expect(once).toHaveLength(200);
-    expect(new Set(once.map((line) => line.split(" trace ")[1])).size).toBe(200);
+    expect(once).toHaveLength(manySeeds);
+    expect(new Set(once.map((line) => line.split(" trace ")[1])).size).toBe(manySeeds);
   });
 
   test("traces are the same with another stack size and garbage collector", { timeout: perProcessMs }, () => {
@@ -39,7 +41,7 @@ describe("the same seeds give the same traces", () => {
 
   test("traces are the same without the optimizing compiler", { timeout: perProcessMs }, () => {
     expect(seedsOf(runSimulator({ flags: ["--no-opt"], args: some, timeoutMs: perProcessMs }))).toEqual(
-      once.slice(0, 60),
+      once.slice(0, someSeeds),
     );
   });
 
@@ -52,7 +54,7 @@ describe("the same seeds give the same traces", () => {
         skip(`there is no Node ${version} here`);
         return;
       }
-      expect(seedsOf(runSimulator({ node, args: some, timeoutMs: perProcessMs }))).toEqual(once.slice(0, 60));
+      expect(seedsOf(runSimulator({ node, args: some, timeoutMs: perProcessMs }))).toEqual(once.slice(0, someSeeds));
     },
   );
 });

@@ -1,5 +1,8 @@
 import { spawnSync } from "node:child_process";
-import { repositoryRoot } from "../support/index.ts";
+import { bundleProgram } from "../../scripts/lib/program.mjs";
+import { cleanEnvironment, repositoryRoot } from "../support/index.ts";
+
+const simulator = await bundleProgram("packages/sim/src/bin/sim.ts");
 
 /** An error shows this many of the last lines that the simulator printed. */
 const linesMax = 150;
@@ -22,8 +25,9 @@ export interface SimulatorCommand {
  * @throws Error with the last of these lines when a seed fails, or when the time is over.
  */
 export function runSimulator({ node = process.execPath, flags = [], args, timeoutMs }: SimulatorCommand): string[] {
-  const { status, error, stdout, stderr } = spawnSync(node, [...flags, "scripts/sim.mjs", ...args], {
+  const { status, error, stdout, stderr } = spawnSync(node, [...flags, "--enable-source-maps", simulator, ...args], {
     cwd: repositoryRoot,
+    env: cleanEnvironment(),
     encoding: "utf8",
     timeout: timeoutMs,
     maxBuffer: 64 << 20,

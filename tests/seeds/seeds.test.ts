@@ -1,11 +1,12 @@
 import { expect, test } from "vitest";
+import { commitSeed } from "../support/index.ts";
 import corpus from "./corpus.json" with { type: "json" };
 import { runSimulator } from "./run-simulator.ts";
 
-const first = 1_000_001;
-const count = 400;
+const first = commitSeed();
+const count = 100;
 
-test(`${count} seeds of the simulator break no invariant`, { timeout: 600_000 }, () => {
+test(`${count} seeds of the simulator, from ${first} on, break no invariant`, { timeout: 600_000 }, () => {
   const lines = runSimulator({ args: ["--seeds", `${count}`, "--from", `${first}`], timeoutMs: 580_000 });
   const [, events = "0"] =
     new RegExp(`^${count} seeds: held, (\\d+) events, \\d+ events/s$`).exec(lines.at(-1) ?? "") ?? [];

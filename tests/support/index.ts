@@ -9,6 +9,7 @@ export {
   type ServerProgram,
   serverCommand,
 } from "./cluster.ts";
+export { commitSeed } from "./commit-seed.ts";
 export { type CtlOptions, ctl, ctlOk } from "./ctl.ts";
 export { type Front, startFront } from "./front.ts";
 export {

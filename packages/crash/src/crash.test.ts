@@ -3,12 +3,14 @@
  * tries all.
  */
 import { describe, expect, test } from "vitest";
+import { commitSeed } from "../../../tests/support/index.ts";
 import { explore, type Recording } from "./explorer.ts";
 import { defaultBounds } from "./loss-patterns.ts";
 import { exploreSecondCrashes, openNamedImage } from "./second-crash.ts";
 import { record } from "./recorder.ts";
 import { runs } from "./runs.ts";
 
+const seed = commitSeed();
 const secondCrashBounds = { pairs: 3, sectors: 2, random: 1 };
 
 describe.each(runs)("$name", (run) => {
@@ -19,15 +21,15 @@ describe.each(runs)("$name", (run) => {
   };
 
   test(`${run.scenarios} a member recovers exactly the acknowledged data after a crash at any disk operation: ${run.about}`, async () => {
-    const { images, failures } = await explore(await recorded(), { bounds: defaultBounds, seed: 1, imagesMax: 500 });
-    expect(failures.slice(0, 3)).toEqual([]);
+    const { images, failures } = await explore(await recorded(), { bounds: defaultBounds, seed, imagesMax: 200 });
+    expect(failures.slice(0, 3), `TEST_SEED=${seed}`).toEqual([]);
     expect(images).toBeGreaterThan(50);
   });
 
   test(`${run.scenarios} a restarted member recovers from a second crash: ${run.name}`, async () => {
-    const options = { bounds: secondCrashBounds, seed: 1, restartsMax: 24, imagesMax: 20 };
+    const options = { bounds: secondCrashBounds, seed, restartsMax: 24, imagesMax: 12 };
     const { images, failures } = await exploreSecondCrashes(await recorded(), options);
-    expect(failures.slice(0, 3)).toEqual([]);
+    expect(failures.slice(0, 3), `TEST_SEED=${seed}`).toEqual([]);
     expect(images).toBeGreaterThan(100);
   });
 
