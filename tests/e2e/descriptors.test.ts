@@ -40,8 +40,8 @@ test.each(["client", "peer"])(
     if (port === "client") expect(member.output).toContain("refused a client connection");
     for (const socket of open().slice(0, 20)) socket.destroy();
     const endpoints = [client];
-    for (let i = 0; i < 25; i++) await ctlOk(["put", `k${i}`, "v"], { program: "quoratectl", endpoints });
-    await ctlOk(["snapshot", "save", join(dir, "backup.db")], { program: "quoratectl", endpoints });
+    for (let i = 0; i < 25; i++) await ctlOk(["put", `k${i}`, "v"], { program: ownBinary("quoratectl"), endpoints });
+    await ctlOk(["snapshot", "save", join(dir, "backup.db")], { program: ownBinary("quoratectl"), endpoints });
     expect(member.output).not.toContain("EMFILE");
   },
   60_000,

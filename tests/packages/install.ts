@@ -7,7 +7,10 @@ export const timeoutMs = 240_000;
 
 /** Runs a program that must succeed, and returns its output. */
 export async function run(cwd: string, command: string, ...args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await runProgram(command, args, { cwd, timeoutMs });
+  // npm may need extra authorities to reach its registry.
+  const authorities = command === "npm" ? process.env["NODE_EXTRA_CA_CERTS"] : undefined;
+  const env = authorities === undefined ? {} : { NODE_EXTRA_CA_CERTS: authorities };
+  const { code, stdout, stderr } = await runProgram(command, args, { cwd, env, timeoutMs });
   expect(code, `${command} ${args.join(" ")}\n${stdout}${stderr}`).toBe(0);
   return stdout;
 }

@@ -24,10 +24,13 @@ process.on("exit", () => {
   for (const child of running) child.kill("SIGKILL"); // No child process survives the tests.
 });
 
-/** Returns the environment of this process without variables that would change the programs under test. */
+/**
+ * Returns the environment of this process without variables that would change the programs under test. Extra
+ * authorities are also left out, because they add 0.1 s to each start of Node.
+ */
 export function cleanEnvironment(extra: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(
-    ([name]) => !/^(ETCD|ETCDCTL|ETCDUTL|QUORATE|QUORATECTL)_/.test(name) && !name.startsWith("VITEST"),
+    ([name]) => !/^((ETCD|ETCDCTL|ETCDUTL|QUORATE|QUORATECTL)_|VITEST|NODE_EXTRA_CA_CERTS$)/.test(name),
   );
   return { ...Object.fromEntries(kept), ...extra };
 }

@@ -2,7 +2,7 @@
 export interface WaitOptions {
   /** Timeout. Default: 20 s. */
   readonly timeoutMs?: number;
-  /** Pause between two checks. Default: 50 ms. */
+  /** Pause between two checks. By default it is twice as long as the last check took, from 50 to 500 ms. */
   readonly intervalMs?: number;
 }
 
@@ -25,10 +25,11 @@ export async function waitFor<T>(
   check: () => Promise<T | undefined | null | false> | T | undefined | null | false,
   options: WaitOptions = {},
 ): Promise<T> {
-  const { timeoutMs = 20_000, intervalMs = 50 } = options;
+  const { timeoutMs = 20_000, intervalMs } = options;
   const deadline = performance.now() + timeoutMs;
   let cause: unknown;
   for (;;) {
+    const startedMs = performance.now();
     try {
       const value = await check();
       if (value !== undefined && value !== null && value !== false) return value;
@@ -40,6 +41,7 @@ export async function waitFor<T>(
       const last = cause instanceof Error ? `: ${cause.message}` : "";
       throw new Error(`timed out after ${timeoutMs} ms waiting for ${what}${last}`, { cause });
     }
-    await pause(intervalMs);
+    // A check that starts a program must not take the CPU from the members that it waits for.
+    await pause(intervalMs ?? Math.min(500, Math.max(50, 2 * (performance.now() - startedMs))));
   }
 }

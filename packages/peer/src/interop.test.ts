@@ -3,12 +3,13 @@ import type { TlsPolicy } from "@quorate/platform";
 import { Certificates } from "@quorate/platform/testing";
 import { type Message, MessageType, newEntry } from "@quorate/raft";
 import { afterEach, describe, expect, test } from "vitest";
+import { freePort } from "../../../tests/support/index.ts";
 import { fetchHashKv, fetchMembers, fetchVersion, findRunning, postPromote } from "./queries/queries.ts";
 import { streamsOf, type TestMember } from "./testing/cluster.ts";
 import { FakeHost, MemoryLogger, processClock } from "./testing/fake-host.ts";
 import { LogReader } from "./testing/follower.ts";
 import { messageWith } from "./testing/messages.ts";
-import { EtcdProcess, freePort, installedEtcds, type RealEtcd } from "./testing/real-etcd.ts";
+import { EtcdProcess, installedEtcds, type RealEtcd } from "./testing/real-etcd.ts";
 import { PeerTransport } from "./transport.ts";
 
 const cleanups: (() => Promise<void> | void)[] = [];
@@ -85,6 +86,15 @@ const earlyCompaction: Record<string, readonly string[]> = {
   "3.7": ["--snapshot-count=10", "--snapshot-catchup-entries=10"],
 };
 
+/** Writes so many entries that etcd removes the first ones from its log. */
+async function fillLog({ clientUrl }: EtcdProcess): Promise<void> {
+  for (let i = 0; i < 130; i++) {
+    const body = JSON.stringify({ key: btoa(`key-${i}`), value: btoa("v".repeat(1_000)) });
+    const response = await fetch(`${clientUrl}/v3/kv/put`, { method: "POST", body });
+    expect(response.status, await response.text()).toBe(200);
+  }
+}
+
 describe.each(installedEtcds())("the peer protocol with etcd $version", (real) => {
   test("etcd opens and accepts streams, sends its log and heartbeats, and reports a removal with status 410", async () => {
     const etcd = await startEtcd(real);
@@ -160,7 +170,7 @@ describe.each(installedEtcds())("the peer protocol with etcd $version", (real) =
     "etcd uploads its database to a member that needs removed log entries, and then sends the later entries",
     async () => {
       const etcd = await startEtcd(real, earlyCompaction[real.version]);
-      for (let i = 0; i < 130; i++) etcd.ctl("put", `key-${i}`, "v".repeat(1_000));
+      await fillLog(etcd);
       const { host, reader } = await joinAsLearner(etcd);
       await host.until(() => reader.snapshotIndex > 0);
       const database = host.databases.get(reader.snapshotIndex);
@@ -179,7 +189,7 @@ describe.each(installedEtcds())("the peer protocol with etcd $version", (real) =
       // A real leader creates the snapshot. Then this process takes the place of the leader, and a real member that of
       // the learner.
       const first = await startEtcd(real, earlyCompaction[real.version]);
-      for (let i = 0; i < 130; i++) first.ctl("put", `key-${i}`, "v".repeat(1_000));
+      await fillLog(first);
       const learner = await joinAsLearner(first);
       await learner.host.until(() => learner.reader.snapshotIndex > 0);
       const snapshot = learner.seen.find((message) => message.type === MessageType.snap) as Message;

@@ -5,12 +5,13 @@ import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { GrpcClient, GrpcServer } from "@quorate/grpc";
 import { interopCases } from "./interop-client.ts";
-import { findPeer, freePort, makeCertificate, run, startServer } from "./peers.ts";
+import { freePort, realBinary } from "../../support/index.ts";
+import { makeCertificate, run, startServer } from "./peers.ts";
 import { addTestService } from "./test-service.ts";
 
-const goClient = findPeer("grpc-interop-client");
-const goServer = findPeer("grpc-interop-server");
-const h2spec = findPeer("h2spec");
+const goClient = realBinary("grpc-interop-client");
+const goServer = realBinary("grpc-interop-server");
+const h2spec = realBinary("h2spec");
 const certificate = makeCertificate();
 const cases = [...interopCases.keys()];
 

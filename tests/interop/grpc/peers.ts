@@ -1,21 +1,9 @@
-/** Finds and runs real programs for the tests. Every run has a time limit. */
+/** Runs real programs for the tests. Every run has a time limit. */
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
-import { existsSync, mkdtempSync } from "node:fs";
+import { mkdtempSync } from "node:fs";
 import net from "node:net";
 import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
-import { fileURLToPath } from "node:url";
-
-const peersBin = fileURLToPath(new URL("../../../.peers/bin", import.meta.url));
-
-/** @returns the path of a program that `npm run peers` has built or that is in PATH. Undefined if it is missing. */
-export function findPeer(name: string): string | undefined {
-  for (const folder of [peersBin, ...(process.env["PATH"] ?? "").split(delimiter)]) {
-    const path = join(folder, name);
-    if (existsSync(path)) return path;
-  }
-  return undefined;
-}
+import { join } from "node:path";
 
 /** Runs a program to its end. After `timeoutMs`, it is killed, and the code is null. */
 export function run(
@@ -34,18 +22,6 @@ export function run(
     });
     child.once("error", reject);
     child.once("close", (code) => resolve({ code, output }));
-  });
-}
-
-/** @returns a free port. */
-export function freePort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const probe = net.createServer();
-    probe.once("error", reject);
-    probe.listen(0, "127.0.0.1", () => {
-      const { port } = probe.address() as net.AddressInfo;
-      probe.close(() => resolve(port));
-    });
   });
 }
 

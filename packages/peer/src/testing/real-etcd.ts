@@ -1,9 +1,9 @@
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
+import { freePort, realBinary } from "../../../../tests/support/index.ts";
 
 /** An installed version of etcd: the server and its command line client. */
 export interface RealEtcd {
@@ -12,27 +12,11 @@ export interface RealEtcd {
   readonly ctl: string;
 }
 
-/** Returns the installed versions of etcd: those that `npm run peers` has built, and Debian's. */
+/** Returns the installed versions of etcd. In CI, a missing one is an error. */
 export function installedEtcds(): RealEtcd[] {
-  const built = resolve(import.meta.dirname, "../../../../.peers/bin");
-  const candidates = ["3.5", "3.6", "3.7"].map((version) => ({
-    version,
-    server: join(built, `etcd-${version}`),
-    ctl: join(built, `etcdctl-${version}`),
-  }));
-  candidates.unshift({ version: "3.4", server: "/usr/bin/etcd", ctl: "/usr/bin/etcdctl" });
-  return candidates.filter(({ server, ctl }) => existsSync(server) && existsSync(ctl));
-}
-
-/** Returns a free port. */
-export function freePort(): Promise<number> {
-  return new Promise((done, fail) => {
-    const server = createServer();
-    server.once("error", fail);
-    server.listen(0, "127.0.0.1", () => {
-      const address = server.address();
-      server.close(() => done(typeof address === "object" && address !== null ? address.port : 0));
-    });
+  return ["3.4", "3.5", "3.6", "3.7"].flatMap((version) => {
+    const [server, ctl] = [realBinary(`etcd-${version}`), realBinary(`etcdctl-${version}`)];
+    return server === undefined || ctl === undefined ? [] : { version, server, ctl };
   });
 }
 
