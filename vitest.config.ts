@@ -24,7 +24,7 @@ export default defineConfig({
   test: {
     include: ["packages/*/src/**/*.test.ts", "tests/**/*.test.ts"],
     setupFiles: ["tests/setup.ts"],
-    exclude: ["**/node_modules/**", "**/dist/**", ...(withLongTests ? [] : longTests)],
+    exclude: ["**/node_modules/**", "**/dist/**", ...(withLongTests ? [] : Object.values(longTests).flat())],
     testTimeout: 60_000,
     hookTimeout: 120_000,
     pool: "forks",

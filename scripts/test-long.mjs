@@ -1,43 +1,57 @@
-// npm run test:long: runs the slow tests, two files at a time, in the order of tests/long.json. The tests of the
-// packages, of consensus and of storage come first.
+// npm run test:long: runs the slow tests. tests/long.json lists their files by what they need from the machine, and
+// long-tests/schedule.ts decides from that which files run at the same time.
 //
 //   npm run test:long
-//   npm run test:long -- --minutes 10    starts no new file after ten minutes, and lists the remaining ones
-import { readFileSync } from "node:fs";
+//   npm run test:long -- --minutes 10    starts no file after ten minutes. Each remaining file counts as skipped
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
+import { importProgram } from "./lib/program.mjs";
 import { fail, parseArgs, root, since } from "./lib/run.mjs";
 import { runVitest, summary } from "./lib/vitest.mjs";
 import { setup } from "./setup.mjs";
 
+/** Ends a file that hangs. The slowest one needs a few minutes. */
+const fileTimeoutMs = 15 * 60_000;
+
 const { options, rest } = parseArgs(process.argv.slice(2), ["minutes"]);
 const minutes = Number(options["minutes"] ?? Number.POSITIVE_INFINITY);
-if (!(minutes > 0) || rest.length > 0) fail("usage: npm run test:long [-- --minutes N]");
+if (!(minutes >= 0) || rest.length > 0) fail("usage: npm run test:long [-- --minutes N]");
 if (!(await setup())) {
   console.log("0 passed, 1 failed");
   process.exit(1);
 }
 
-/** @type {readonly string[]} */
-const files = JSON.parse(readFileSync(join(root, "tests/long.json"), "utf8"));
-const started = performance.now();
-const endMs = started + minutes * 60_000;
-const total = { passed: 0, failed: 0, skipped: 0 };
-const waiting = [...files];
+const { commitSeed, runFiles, shuffled } = await importProgram("scripts/long-tests/index.ts");
+const seed = commitSeed();
+process.env["TEST_SEED"] = String(seed); // A commit during the run does not change it.
+const files = shuffled(JSON.parse(readFileSync(join(root, "tests/long.json"), "utf8")), seed);
+console.log(`${files.length} files, TEST_SEED=${seed}`);
 
-async function work() {
-  while (waiting.length > 0 && performance.now() < endMs) {
-    const file = waiting.shift();
-    const begun = performance.now();
-    // A file that is still running at the end gets half of the total time in addition.
-    const timeoutMs = Number.isFinite(endMs) ? endMs - begun + minutes * 30_000 : 3_600_000;
-    const { output, ...counts } = await runVitest([file, "--maxWorkers=1"], { long: true, capture: true, timeoutMs });
-    for (const key of /** @type {const} */ (["passed", "failed", "skipped"])) total[key] += counts[key];
-    console.log(`${counts.failed === 0 ? "ok  " : "FAIL"} ${file}: ${summary(counts)} (${since(begun)})`);
-    if (counts.failed > 0) console.log(output);
-  }
+// Each file has its own vitest. With this cache, they compile each source file only once.
+const cache = mkdtempSync(join(tmpdir(), "quorate-modules-"));
+process.on("exit", () => rmSync(cache, { recursive: true, force: true }));
+const flags = ["--maxWorkers=1", "--experimental.fsModuleCache", `--experimental.fsModuleCachePath=${cache}`];
+
+const started = performance.now();
+const total = { passed: 0, failed: 0, skipped: 0 };
+
+async function run(file) {
+  const begun = performance.now();
+  const { output, ...counts } = await runVitest([file, ...flags], {
+    long: true,
+    capture: true,
+    timeoutMs: fileTimeoutMs,
+  });
+  for (const key of /** @type {const} */ (["passed", "failed", "skipped"])) total[key] += counts[key];
+  console.log(`${counts.failed === 0 ? "ok  " : "FAIL"} ${file}: ${summary(counts)} (${since(begun)})`);
+  if (counts.failed > 0) console.log(output);
 }
-await Promise.all([work(), work()]);
-if (waiting.length > 0) console.log(`not started after ${minutes} minutes:\n  ${waiting.join("\n  ")}`);
+
+const isLate = () => performance.now() - started >= minutes * 60_000;
+const left = await runFiles(files, { cores: availableParallelism(), run, isLate });
+for (const file of left) console.log(`skipped: ${file} was not started within ${minutes} minutes`);
+total.skipped += left.length;
 console.log(`in ${since(started)}`);
 console.log(summary(total));
 process.exitCode = total.failed > 0 ? 1 : 0;
