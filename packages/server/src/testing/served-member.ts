@@ -20,7 +20,7 @@ import { ServerMetrics } from "../metrics/server-metrics.ts";
 import type { OpenStreams } from "../calls/open-streams.ts";
 import { Refusals } from "../calls/refusals/refusals.ts";
 import { registerServices } from "../services/register.ts";
-import { StatusMonitor } from "../status/monitor.ts";
+import { type MonitorParts, StatusMonitor } from "../status/monitor.ts";
 import type { ServerConfig } from "../flags/index.ts";
 import { config as configOf } from "./flags.ts";
 
@@ -158,6 +158,10 @@ const noLink: PeerLink = {
   activeSince: () => 0,
 };
 
+type Peers = Omit<MonitorParts, "logger">;
+
+const noPeers: Peers = { post: () => Promise.reject(new Error("this member has no peer port")), activeSince: () => 0 };
+
 /** A single member with all services for clients. Its disk is in memory, and its clock stands still between calls. */
 export class ServedMember {
   readonly member: Member;
@@ -169,6 +173,7 @@ export class ServedMember {
   readonly #streamHandlers: Map<string, StreamHandler> = new Map();
   readonly streams: OpenStreams;
   readonly refusals: Refusals;
+  readonly status: StatusMonitor;
 
   private constructor(
     member: Member,
@@ -177,6 +182,7 @@ export class ServedMember {
     config: ServerConfig,
     logger: Logger,
     jwt: JwtTokens | undefined,
+    peers: Peers = noPeers,
   ) {
     this.member = member;
     this.clock = clock;
@@ -185,11 +191,8 @@ export class ServedMember {
       unary: (path, handler) => void this.#handlers.set(path, handler),
       stream: (path, handler) => void this.#streamHandlers.set(path, handler),
     };
-    const status = new StatusMonitor(member, {
-      logger,
-      post: () => Promise.reject(new Error("this member has no peer port")),
-      activeSince: () => 0,
-    });
+    const status = new StatusMonitor(member, { logger, ...peers });
+    this.status = status;
     this.refusals = new Refusals(member, status, logger);
     this.answers = new GrpcServer({ clock, answerBytesMax }).answers;
     this.streams = registerServices([server], {
@@ -243,6 +246,18 @@ export class ServedMember {
     member.start();
     await clock.until(() => member.isLeader && member.publisher.isPublished);
     return new ServedMember(member, clock, metrics, config, logger, jwt);
+  }
+
+  /** Gives the services to a member that runs already, for example in a `TestCluster`. */
+  static around(member: Member, clock: VirtualClock, peers: Peers): ServedMember {
+    const config = configOf([]);
+    const metrics = new ServerMetrics(config.warningApplyDurationMs, () => undefined);
+    return new ServedMember(member, clock, metrics, config, silentLogger, undefined, peers);
+  }
+
+  /** Returns the handler of a method, for a test that brings its own transport. */
+  handlersOf(path: string): { readonly unary: UnaryHandler | undefined; readonly stream: StreamHandler | undefined } {
+    return { unary: this.#handlers.get(path), stream: this.#streamHandlers.get(path) };
   }
 
   /** Starts a call. Time stands still until `answerTo`. */

@@ -1,0 +1,163 @@
+/** Real members with all their services, as the servers of a `TestNetwork`. Their hosts are `m1`, `m2`, and so on. */
+import { decodeStatusDetails } from "@quorate/api";
+import { type Call as ServerCall, concatBytes, type MemberId, type StreamCall, type UnaryCall } from "@quorate/base";
+import type { ServerStream, UnaryHandler } from "@quorate/grpc";
+import type { Member, MemberOptions } from "@quorate/member";
+// The index of the server's helpers would also load its gateway and its JWT library.
+import { Node, TestCluster } from "../../../member/src/testing/cluster.ts";
+import { ServedMember } from "../../../server/src/testing/served-member.ts";
+import { parseEndpoint } from "../endpoint.ts";
+import type { Fields, Outcome } from "../transport.ts";
+import type { Etcd } from "../typed/etcd.ts";
+import { failed, fakeConnect, type FakeServerStream } from "./fake-network.ts";
+import { answer, type Call, TestNetwork, unimplemented } from "./test-network.ts";
+
+const joined = (message: Uint8Array | readonly Uint8Array[]): Uint8Array =>
+  message instanceof Uint8Array ? message : concatBytes(message);
+
+function headOf(path: string, fields: Fields): Omit<ServerCall, "onCancel" | "fail"> {
+  const metadata = { get: (name: string) => fields.find(([own]) => own === name)?.[1], pairs: () => fields.flat() };
+  return { path, metadata, deadlineMs: undefined, peer: { address: "127.0.0.1" }, cancelled: false };
+}
+
+function serveStream(served: ServedMember, stream: FakeServerStream): void {
+  const call: StreamCall = {
+    ...headOf(stream.path, stream.metadata),
+    onCancel: (listener) => stream.onCancel(() => listener("cancelled")),
+    onMessage: (listener) => {
+      stream.onMessage(listener);
+      stream.resume();
+    },
+    holdRequest: () => undefined,
+    onHalfClose: (listener) => stream.onHalfClose(listener),
+    onDrain: (listener) => stream.onDrain(listener),
+    write: (message) => stream.write(joined(message)),
+    end: () => stream.end(),
+    fail: (status, text) => stream.fail(status, text),
+    pause: () => stream.pause(),
+    resume: () => stream.resume(),
+  };
+  stream.pause();
+  served.handlersOf(stream.path).stream?.(call as ServerStream);
+}
+
+function serveUnary(served: ServedMember, from: Call): Promise<Outcome> {
+  const { path, message, metadata } = from;
+  const { unary, stream } = served.handlersOf(path);
+  return new Promise((resolve) => {
+    if (stream !== undefined) {
+      // gRPC sends a unary call as a stream with one message.
+      const connect = fakeConnect({ stream: (opened) => serveStream(served, opened) });
+      const opened = connect(parseEndpoint(from.host), undefined, 0).stream(path, metadata, {
+        message: (response) => resolve(answer(response)),
+        ended: (end) => resolve(end.ok ? unimplemented : end),
+      });
+      opened.write(message);
+      opened.end();
+      return;
+    }
+    const call: UnaryCall = {
+      ...headOf(path, metadata),
+      message,
+      ownMessage: () => message,
+      forgetMessage: () => undefined,
+      onCancel: (listener) => {
+        from.onCancel = () => listener("cancelled");
+      },
+      respond: (response) => resolve(answer(joined(response))),
+      fail: (status, text, { statusDetails } = {}) =>
+        resolve({ ...failed(status, text), ...(statusDetails && decodeStatusDetails(statusDetails)) }),
+    };
+    if (unary === undefined) resolve(unimplemented);
+    else unary(call as Parameters<UnaryHandler>[0]);
+  });
+}
+
+export class TestMembers {
+  readonly net: TestNetwork;
+  readonly cluster: TestCluster;
+  /** A client of all members. */
+  readonly etcd: Etcd;
+  readonly #served: Map<Member, ServedMember> = new Map();
+
+  constructor(cluster: TestCluster) {
+    this.cluster = cluster;
+    this.net = new TestNetwork(cluster.clock);
+    for (const member of cluster.up()) this.#serve(member);
+    this.etcd = this.net.etcd();
+  }
+
+  #serve(member: Member): void {
+    const { cluster, net } = this;
+    const name = cluster.nameOf(member);
+    const isUp = (id: MemberId): boolean => cluster.up().some((other) => other.id === id);
+    const served = ServedMember.around(member, cluster.clock, {
+      activeSince: (id) => (isUp(id) ? 1 : 0),
+      post: async ([url]) => {
+        const other = [...cluster.nodes.values()].find((node) => node.url === url)?.member;
+        const body = other && this.#served.get(other)?.status.ownView();
+        if (body === undefined) throw new Error("no member answers");
+        return { status: 200, body };
+      },
+    });
+    this.#served.set(member, served);
+    member.onRetired = () => net.stop(name);
+    net.servers.set(name, {
+      unary: (call) => serveUnary(served, call),
+      stream: (stream) => serveStream(served, stream),
+    });
+    net.start(name);
+  }
+
+  kill(name: string): void {
+    this.net.stop(name);
+    this.cluster.kill(name);
+  }
+
+  /** Starts a member that the cluster has added. */
+  async join(name: string): Promise<void> {
+    const { cluster } = this;
+    const listed = cluster.leader()?.machine.membership.list() ?? [];
+    const names = listed.map(({ peerUrls }) => new URL(peerUrls[0] ?? "").hostname);
+    cluster.nodes.set(name, new Node(name));
+    this.#serve(await this.net.time.handOver(() => cluster.boot(name, "existing", names)));
+  }
+
+  /**
+   * Replaces the only member by a new one with another history, as the restore of a backup does.
+   *
+   * @param write writes that history, before other clients can connect.
+   * @param options another `initialClusterToken` gives the cluster another ID.
+   */
+  async restore(write: (etcd: Etcd) => Promise<unknown>, options: Partial<MemberOptions> = {}): Promise<void> {
+    const { cluster, net } = this;
+    this.kill("m1");
+    cluster.nodes.set("m1", Object.assign(new Node("m1"), { overrides: options }));
+    const member = await net.time.handOver(() => cluster.boot("m1"));
+    while (!member.publisher.isPublished) await net.sleep(10);
+    this.#serve(member);
+    net.stop("m1");
+    net.servers.set("restored", net.servers.get("m1") ?? { unary: () => unimplemented });
+    await write(net.etcd({ endpoints: ["restored"] }));
+    net.servers.delete("restored");
+    net.start("m1");
+  }
+}
+
+/** Returns a test that runs next to a new cluster. `test.each` passes its row after the members. */
+export function withMembers<Row extends unknown[]>(
+  count: number,
+  body: (members: TestMembers, ...row: Row) => Promise<void>,
+): (...row: Row) => Promise<void> {
+  return async (...row) => {
+    const members = new TestMembers(await TestCluster.start(count));
+    await members.net.run(() => body(members, ...row));
+  };
+}
+
+/** `withMembers` for a cluster of one. */
+export function withMember<Row extends unknown[]>(
+  body: (members: TestMembers, ...row: Row) => Promise<void>,
+): (...row: Row) => Promise<void> {
+  return withMembers(1, body);
+}
