@@ -165,7 +165,9 @@ export class SingleSteps {
       const found = status.members.find(
         ({ id, peerUrls }) => peerUrls.join() === edit.peerUrls.join() && !plan.configuration.includes(`${hexId(id)}:`),
       );
-      edit.id = found?.id ?? noMember;
+      if (found === undefined) continue;
+      edit.id = found.id;
+      this.#hasChanged = true;
     }
     const change = foreignChange(
       layout,
