@@ -13,11 +13,22 @@ import {
   type RequestOp,
   Status,
 } from "@quorate/api";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { Client, prefixEnd } from "./client.ts";
 import { parseEndpoint } from "./endpoint.ts";
-import { explanationIn } from "./errors.ts";
+import {
+  ClientError,
+  closedError,
+  explanationIn,
+  isOutcomeUnknown,
+  isTemporary,
+  toError,
+  withOutcome,
+} from "./errors.ts";
+import { firstOf, unlessAborted } from "./signals.ts";
 import { failed, fakeConnect } from "./testing/index.ts";
+import { hang, inNetwork, listenersOf } from "./testing/test-network.ts";
+import { globalTime, sleep } from "./time.ts";
 import { type Outcome, type Transport, requireLeader } from "./transport.ts";
 
 interface Call {
@@ -268,14 +279,19 @@ test.each([
   ["h:1", true, { tls: true }],
   ["http://h:1/", true, { tls: false, host: "h" }],
   ["https://[::1]:2", false, { tls: true, host: "::1", port: 2 }],
+  [" HTTPS://h:65535 ", false, { text: "HTTPS://h:65535", tls: true, port: 65_535 }],
+  ["unixs://a", false, { unix: true, host: "a", tls: true, port: 0 }],
   ["unix:/a/b", false, { unix: true, host: "/a/b", tls: false }],
 ])("the endpoint %s is parsed", (text, tls, expected) => {
   expect(parseEndpoint(text, tls)).toMatchObject(expected);
 });
 
-test.each(["", "http://", "h:99999", "h:1/path", "ftp://h:1", "::1", "a b:1"])("the endpoint %j is refused", (text) => {
-  expect(() => parseEndpoint(text)).toThrow("invalid endpoint");
-});
+test.each(["", "http://", "h:65536", ":1", "h:1/path", "ftp://h:1", "::1", "a b:1"])(
+  "the endpoint %j is refused",
+  (text) => {
+    expect(() => parseEndpoint(text)).toThrow("invalid endpoint");
+  },
+);
 
 test("prefixEnd removes trailing 0xff bytes", () => {
   expect([...prefixEnd(new Uint8Array([1, 2]))]).toEqual([1, 3]);
@@ -307,3 +323,73 @@ test("closing the client ends a snapshot that nobody reads any more", async () =
   expect(isCancelled).toBe(true);
   await expect(parts.next()).rejects.toThrow("the client is closed");
 });
+
+test("an endpoint has no TLS by default, and only one with a user gets advice about it", () => {
+  expect(parseEndpoint("h").tls).toBe(false);
+  expect(() => parseEndpoint("h:x")).toThrow(/https:\/\/host:port$/);
+  expect(() => parseEndpoint("http://u:p@h:1")).toThrow(/give the user separately$/);
+});
+
+const withStatus = (status: number): ClientError => new ClientError(status, "text", "a:1");
+
+test.each<[string, unknown, boolean, boolean]>([
+  ["a timeout of the member", new KvError("timeoutDueToLeaderFail"), true, true],
+  ["a change of the leader", new KvError("leaderChanged"), true, true],
+  ["a member that has stopped", new KvError("stopped"), true, true],
+  ["no leader", new KvError("noLeader"), true, false],
+  ["a missing permission", new KvError("permissionDenied"), false, false],
+  ["a deadline", withStatus(Status.deadlineExceeded), true, true],
+  ["a lost connection", withStatus(Status.unavailable), true, true],
+  ["a lost connection before the write", withOutcome(withStatus(Status.unavailable), "not-applied"), true, false],
+  ["an error with an unknown outcome", withOutcome(new Error("text"), "unknown"), false, true],
+  ["a wrong argument", withStatus(Status.invalidArgument), false, false],
+  ["a closed client", closedError(), false, false],
+  ["another error with a status", Object.assign(new Error("text"), { status: Status.unavailable }), false, false],
+  ["nothing", undefined, false, false],
+])("isTemporary and isOutcomeUnknown judge %s", (_, error, temporary, unknown) => {
+  expect([isTemporary(error), isOutcomeUnknown(error)]).toEqual([temporary, unknown]);
+});
+
+test("a deadline has one text for all servers, and is a ClientError like a cancellation", () => {
+  const errors = [
+    failed(Status.deadlineExceeded, "too late"),
+    failed(Status.deadlineExceeded, "context deadline exceeded"),
+    failed(Status.canceled, "context canceled"),
+  ].map((failure) => toError(failure, "a:1"));
+  expect(errors.map(String)).toEqual([
+    "ClientError: context deadline exceeded",
+    "ClientError: context deadline exceeded",
+    "ClientError: context canceled",
+  ]);
+  expect(errors[0]?.details).toEqual({});
+});
+
+test(
+  "only the timers of after keep the process alive, and none is longer than Node can wait",
+  inNetwork(async (net) => {
+    const fired: string[] = [];
+    const timers = (["after", "later", "every"] as const).map((kind) => globalTime[kind](10, () => fired.push(kind)));
+    expect([...net.time.timers].map(({ keepsProcess }) => keepsProcess)).toEqual([true, false, false]);
+    await net.sleep(25);
+    timers[2]?.cancel();
+    expect(fired).toEqual(["after", "later", "every", "every"]);
+    const start = vi.spyOn(net.time.clock, "startTimer");
+    await sleep(globalTime, Number.POSITIVE_INFINITY, AbortSignal.abort());
+    expect(start.mock.calls[0]?.[0]).toBe(2 ** 31 - 1);
+  }),
+);
+
+test(
+  "a joined signal has the reason of its first source, and waits leave no listener on a signal",
+  inNetwork(async (net) => {
+    const [first, second] = [new AbortController(), new AbortController()];
+    const joined = Array.from({ length: 11 }, () => firstOf(first.signal, undefined, second.signal));
+    second.abort("why");
+    expect([joined[0]?.signal.reason, firstOf(second.signal).signal.reason]).toEqual(["why", "why"]);
+    for (const { release } of joined) release();
+    await sleep(globalTime, 10, first.signal);
+    expect(await unlessAborted(Promise.resolve(7), first.signal)).toBe(7);
+    await expect(unlessAborted(hang(), second.signal)).rejects.toMatchObject({ name: "AbortError", cause: "why" });
+    expect([listenersOf(first.signal), net.nowMs]).toEqual([0, 10]);
+  }),
+);

@@ -3,6 +3,7 @@ import { toLeaseId } from "@quorate/base";
 import { expect, test, vi } from "vitest";
 import { Client } from "./client.ts";
 import { failed, type FakeCall, fakeConnect } from "./testing/index.ts";
+import { collect, hang, inNetwork, refusal } from "./testing/test-network.ts";
 import type { Outcome } from "./transport.ts";
 
 const id = toLeaseId(7n);
@@ -185,3 +186,57 @@ test("leaseKeepAliveOnce throws etcd's error if the lease has ended", async () =
   const { client } = fakeCluster(() => renewed(0));
   await expect(client.leaseKeepAliveOnce(id)).rejects.toMatchObject({ code: "leaseNotFound" });
 });
+
+test(
+  "each attempt to renew gets a third of the lease, or what is left of it",
+  inNetwork(async (net) => {
+    net.time.random = () => 0;
+    net.serve("a", hang);
+    await net.sleep(1000);
+    const onFailed = vi.fn();
+    for await (const _ of net.client().leaseKeepAlive(id, { ttlSeconds: 9, grantedAtMs: 0, onFailed }));
+    expect(net.calls.map(({ atMs, timeoutMs }) => [atMs, timeoutMs])).toEqual([
+      [1000, 3000],
+      [4100, 3000],
+      [7200, 1800],
+    ]);
+    expect([net.nowMs, onFailed.mock.calls.length]).toEqual([9000, 3]);
+  }),
+);
+
+test(
+  "after each suspension beyond its end, a lease gets attempts of one second for five seconds",
+  inNetwork(async (net) => {
+    net.time.random = () => 0;
+    net.serve("a", () => renewed(60));
+    const loop = collect(net.client().leaseKeepAlive(id));
+    for (const failures of [3, 99]) {
+      await net.sleep(5500);
+      net.time.wallOffsetMs += 3_600_000;
+      net.on("Lease/LeaseKeepAlive", hang, failures);
+    }
+    await net.sleep(7000);
+    const attempts = [6000, 7100, 8200, 9300, 11_300, 12_400, 13_500, 14_600, 15_700].map((atMs) => [atMs, 1000]);
+    expect(net.calls.slice(1).map(({ atMs, timeoutMs }) => [atMs, timeoutMs])).toEqual(attempts);
+    expect([loop.items.length, loop.end.state]).toEqual([2, "resolved"]);
+  }),
+);
+
+test(
+  "a new lease that was never renewed also ends by the wall clock",
+  inNetwork(async (net) => {
+    net.time.random = () => 0;
+    net.serve("a", () => refusal("noLeader"));
+    await net.sleep(20_000);
+    const loop = collect(net.client().leaseKeepAlive(id, { ttlSeconds: 60 }));
+    await net.sleep(50);
+    net.time.wallOffsetMs += 59_800;
+    await net.sleep(5100);
+    expect([loop.end.state, net.calls.slice(1, 3).map(({ timeoutMs }) => timeoutMs)]).toEqual([
+      "pending",
+      [20_000, 1000],
+    ]);
+    await net.sleep(100);
+    expect(loop.end.state).toBe("resolved");
+  }),
+);

@@ -1,6 +1,7 @@
 import { getEventListeners } from "node:events";
 import {
   decodeWatchRequest,
+  encodeAuthenticateResponse,
   encodeKeyValue,
   encodeStatusResponse,
   encodeWatchResponse,
@@ -17,6 +18,16 @@ import {
 import { expect, test } from "vitest";
 import { Client } from "../client.ts";
 import { failed, fakeConnect, type FakeServerStream } from "../testing/index.ts";
+import {
+  answer,
+  collect,
+  inNetwork,
+  listenersOf,
+  lost,
+  refusal,
+  type TestNetwork,
+  track,
+} from "../testing/test-network.ts";
 import type { Failure } from "../transport.ts";
 import { CompactedError } from "./watch-stream.ts";
 import type { WatchBatch, WatchOptions, WatchRequest } from "./watcher.ts";
@@ -40,7 +51,8 @@ class ServedStream {
   cancelled = false;
   readonly #stream: FakeServerStream;
 
-  constructor(stream: FakeServerStream) {
+  /** @param createsAt answers each create request at this revision. */
+  constructor(stream: FakeServerStream, createsAt?: number) {
     this.#stream = stream;
     this.endpoint = stream.endpoint;
     this.metadata = stream.metadata;
@@ -50,6 +62,8 @@ class ServedStream {
     stream.onMessage((message) => {
       const request = decodeWatchRequest(message);
       if (request.createRequest !== undefined) this.creates.push(request.createRequest);
+      if (request.createRequest !== undefined && createsAt !== undefined)
+        this.created(this.creates.length - 1, createsAt);
       if (request.cancelRequest !== undefined) this.cancels.push(request.cancelRequest.watchId);
       if (request.progressRequest !== undefined) this.progressRequests += 1;
     });
@@ -522,3 +536,334 @@ test("a watch with joinsBatches joins unread events, but not across a progress n
   expect(batches.map(revisions)).toEqual([[11, 12, 13], [], [21, 22]]);
   expect(batches.map(({ value }) => value?.header.revision)).toEqual([13, 20, 22]);
 });
+
+/** Starts servers with this version, and returns their streams. Each creates its watches at revision 10 unless `isManual`. */
+function serveWatches(net: TestNetwork, { hosts = "a", version = "3.6.0", isManual = false } = {}): ServedStream[] {
+  const streams: ServedStream[] = [];
+  const header = { ...newResponseHeader(), revision: 10 };
+  for (const host of hosts.split(" ")) {
+    net.servers.set(host, {
+      unary: () => answer(encodeStatusResponse({ header, version })),
+      stream: (stream) => void streams.push(new ServedStream(stream, isManual ? undefined : 10)),
+    });
+  }
+  net.time.random = () => 0;
+  return streams;
+}
+
+test(
+  "the leader timeout of a watch starts again with each outage",
+  inNetwork(async (net) => {
+    const streams = serveWatches(net);
+    const loop = collect(net.client().watch({ key }, { leaderTimeoutMs: 775 }));
+    const outage = async (ms: number): Promise<string> => {
+      await net.sleep(5000);
+      net.onStream = () => refusal("noLeader");
+      streams.at(-1)?.lose("etcdserver: no leader");
+      await net.sleep(ms);
+      net.onStream = undefined;
+      return loop.end.state;
+    };
+    expect([await outage(774), await outage(774), await outage(776)]).toEqual(["pending", "pending", "rejected"]);
+    expect(loop.end.error).toMatchObject({ code: "noLeader" });
+  }),
+);
+
+test(
+  "a lost connection does not count for the leader timeout of a watch",
+  inNetwork(async (net) => {
+    serveWatches(net);
+    net.onStream = () => lost;
+    const loop = collect(net.client().watch({ key }, { leaderTimeoutMs: 0 }));
+    await net.sleep(1000);
+    expect(loop.end.state).toBe("pending");
+    net.onStream = () => refusal("noLeader");
+    await net.sleep(400);
+    expect(loop.end.error).toMatchObject({ code: "noLeader" });
+  }),
+);
+
+test.each([
+  ["has served for 1,000 ms", 1000, false, 25],
+  ["has served for 999 ms", 999, false, 100],
+  ["has created no watch", 1000, true, 100],
+])(
+  "after two losses and a stream that %s, the next pause is short or long",
+  inNetwork(async (net, _, ms, isManual, pauseMs) => {
+    const streams = serveWatches(net, { isManual });
+    net.onStream = () => (net.streams.length < 2 ? lost : undefined);
+    const client = net.client();
+    client.watch({ key });
+    await net.sleep(75 + ms);
+    streams[0]?.lose();
+    await net.sleep(1);
+    client.watch({ key });
+    await net.sleep(400);
+    expect(net.streams.map(({ atMs }) => atMs)).toEqual([0, 25, 75, 75 + ms + pauseMs]);
+  }),
+);
+
+test(
+  "a watch goes on while only some of its endpoints are learners",
+  inNetwork(async (net) => {
+    serveWatches(net, { hosts: "a b" });
+    net.onStream = ({ endpoint }) =>
+      endpoint.includes("//a") ? refusal("notSupportedForLearner") : refusal("noLeader");
+    const loop = collect(net.client().watch({ key }));
+    await net.sleep(100);
+    expect([loop.end.state, net.streams.length]).toEqual(["pending", 6]);
+  }),
+);
+
+test(
+  "at most 64 create requests wait for their response, and a watch that ends before its turn is not created",
+  inNetwork(async (net) => {
+    const streams = serveWatches(net, { isManual: true });
+    const client = net.client();
+    const watches = Array.from({ length: 66 }, (_, at) => client.watch({ key, startRevision: at }));
+    await watches[64]?.return?.();
+    await net.sleep(1);
+    expect(streams[0]?.creates).toHaveLength(64);
+    expect(streams[0]?.creates[0]).toMatchObject({ prevKv: false, progressNotify: false, filters: [] });
+    streams[0]?.created(0, 10);
+    await net.sleep(1);
+    expect([streams[0]?.creates.at(-1)?.startRevision, streams[0]?.cancels]).toEqual([65, []]);
+  }),
+);
+
+test(
+  "a watch that ends after a lost stream does not cancel the watch that has its old ID",
+  inNetwork(async (net) => {
+    const streams = serveWatches(net, { isManual: true });
+    const client = net.client();
+    const [first, second] = [client.watch({ key }), client.watch({ key })];
+    streams[0]?.created(1, 10);
+    streams[0]?.created(0, 10);
+    streams[0]?.lose();
+    await net.sleep(100);
+    streams[1]?.created(0, 10);
+    await net.sleep(1);
+    await second.return?.();
+    streams[1]?.events(0, [put(11)], 11);
+    expect([revisions(await first.next()), streams[1]?.cancels]).toEqual([[11], []]);
+  }),
+);
+
+test.each([
+  ["", { code: "futureRev" }],
+  ["rpc error: code = ResourceExhausted desc = too many", { status: Status.resourceExhausted, message: "too many" }],
+  ["rpc error: code = Strange desc = other", { status: Status.failedPrecondition, message: "other" }],
+  ["plain", { status: Status.failedPrecondition, message: "plain" }],
+])(
+  "a watch that the server cancels with the reason %j throws its error once",
+  inNetwork(async (net, cancelReason, error) => {
+    const streams = serveWatches(net);
+    const watch = net.client().watch({ key });
+    const [first, second] = [track(watch.next()), track(watch.next())];
+    await net.sleep(1);
+    streams[0]?.send({ watchId: 0, canceled: true, cancelReason }, 10);
+    await net.sleep(1);
+    expect([first, second]).toMatchObject([{ error }, { value: { done: true } }]);
+  }),
+);
+
+test(
+  "a watch waits for its login, and an expired token moves all watches to a new stream",
+  inNetwork(async (net) => {
+    const streams = serveWatches(net, { isManual: true });
+    let tokens = 0;
+    net.on("Auth/Authenticate", refusal("timeout"), 4);
+    net.on("Auth/Authenticate", () => answer(encodeAuthenticateResponse({ token: `t${++tokens}` })));
+    const client = net.client({ user: { name: "u", password: "p" }, timeoutMs: 100 });
+    const refuse = async (cancelReason: string): Promise<void> => {
+      await net.sleep(1);
+      streams.at(-1)?.send({ created: true, canceled: true, cancelReason }, 10);
+      await net.sleep(500);
+    };
+    const loops = [collect(client.watch({ key }))];
+    await net.sleep(500);
+    streams[0]?.created(0, 10);
+    loops.push(collect(client.watch({ key })));
+    await refuse("etcdserver: permission denied");
+    loops.push(collect(client.watch({ key })));
+    await refuse("etcdserver: invalid auth token");
+    expect(streams.map(({ metadata, creates, cancelled }) => [metadata[0]?.[1], creates.length, cancelled])).toEqual([
+      ["t1", 3, true],
+      ["t2", 2, false],
+    ]);
+    // A new token that is refused too will not get better.
+    await refuse("etcdserver: invalid auth token");
+    await refuse("etcdserver: invalid auth token");
+    expect(loops.map(({ end }) => end.error)).toMatchObject([
+      { code: "invalidAuthToken" },
+      { code: "permissionDenied" },
+      { code: "invalidAuthToken" },
+    ]);
+  }),
+);
+
+test(
+  "a watch fails if its login is refused, or if the server refuses a token that the client cannot renew",
+  inNetwork(async (net) => {
+    const streams = serveWatches(net, { isManual: true });
+    net.on("Auth/Authenticate", refusal("authFailed"));
+    const client = net.client({ user: { name: "u", password: "p" } });
+    for (const _ of [1, 2]) await expect(client.watch({ key }).next()).rejects.toMatchObject({ code: "authFailed" });
+    const anonymous = net.client();
+    const [, second] = [anonymous.watch({ key }), anonymous.watch({ key })];
+    streams[0]?.created(0, 10);
+    streams[0]?.send({ created: true, canceled: true, cancelReason: "etcdserver: invalid auth token" }, 10);
+    await expect(second.next()).rejects.toMatchObject({ code: "invalidAuthToken" });
+  }),
+);
+
+test.each([
+  ["2.6.30", 0],
+  ["3.3.30", 0],
+  ["3.4.24", 0],
+  ["3.4.25", 2],
+  ["3.5.7", 0],
+  ["3.5.8", 2],
+  ["3.6.0-rc.1", 2],
+  ["4.0.0", 2],
+])(
+  "a member of version %s gets %i of two progress requests, and is asked for its version once",
+  inNetwork(async (net, version, count) => {
+    const streams = serveWatches(net, { version });
+    const client = net.client();
+    client.watch({ key });
+    client.requestProgress();
+    expect(net.calls).toEqual([]);
+    net.on("Maintenance/Status", lost, 1);
+    for (const _ of [0, 1, 2]) {
+      await net.sleep(100);
+      client.requestProgress();
+    }
+    await net.sleep(1);
+    expect([streams[0]?.progressRequests, net.calls.length]).toEqual([count, 2]);
+  }),
+);
+
+test(
+  "the version of a member does not count for the next stream",
+  inNetwork(async (net) => {
+    const streams = serveWatches(net);
+    const client = net.client();
+    client.watch({ key });
+    await net.sleep(1);
+    net.on("Maintenance/Status", (call) => net.sleep(100).then(call.forward), 1);
+    net.on("Maintenance/Status", answer(encodeStatusResponse({ version: "3.5.0" })));
+    client.requestProgress();
+    streams[0]?.lose();
+    await net.sleep(200);
+    client.requestProgress();
+    await net.sleep(1);
+    expect(streams.map(({ progressRequests }) => progressRequests)).toEqual([0, 0]);
+  }),
+);
+
+test(
+  "a watch from a future revision is created again only after 50 ms without progress, and only on that stream",
+  inNetwork(async (net) => {
+    const streams = serveWatches(net);
+    const client = net.client();
+    client.watch({ key, startRevision: 12 });
+    const startsAfter = async (ms: number): Promise<unknown> => {
+      await net.sleep(ms - 1);
+      client.requestProgress();
+      await net.sleep(1);
+      return streams.at(-1)?.creates.map(({ startRevision }) => startRevision);
+    };
+    expect([await startsAfter(100), await startsAfter(49)]).toEqual([[12], [12]]);
+    streams[0]?.send({ watchId: -1 }, 10);
+    net.on("Maintenance/Status", lost, 1);
+    expect([await startsAfter(100), await startsAfter(50), await startsAfter(49)]).toEqual([[12], [12], [12]]);
+    expect(await startsAfter(1)).toEqual([12, 0]);
+    for (const startRevision of [10, 11]) client.watch({ key, startRevision });
+    expect(await startsAfter(2)).toEqual([12, 0, 10, 0]);
+    streams[0]?.events(2, [put(20)], 20);
+    streams[0]?.lose();
+    expect([await startsAfter(100), await startsAfter(50)]).toEqual([
+      [12, 21, 11],
+      [12, 21, 11, 0, 0, 0],
+    ]);
+  }),
+);
+
+test(
+  "a watch announces its start once for each stream, also if a slow reader has paused it",
+  inNetwork(async (net) => {
+    const streams = serveWatches(net);
+    const watch = net.client().watch({ key }, { announcesStarts: true, joinsBatches: true });
+    for (const first of [11, 21]) {
+      await net.sleep(1);
+      const id = (streams[0]?.creates.length ?? 0) - 1;
+      for (const revision of [first, first + 1, first + 2]) streams[0]?.events(id, [put(revision, 600_000)], revision);
+      await net.sleep(1);
+      if (first === 11) expect((await watch.next()).value).toMatchObject({ isStart: true, events: [] });
+      expect([streams[0]?.creates.length, streams[0]?.cancels.at(-1)]).toEqual([id + 1, id]);
+      expect(revisions(await watch.next())).toEqual([first, first + 1]);
+    }
+    await net.sleep(1);
+    streams[0]?.events(2, [put(30)], 30);
+    streams[0]?.events(2, [put(31)], 31);
+    streams[0]?.lose();
+    await net.sleep(100);
+    expect([revisions(await watch.next()), (await watch.next()).value?.isStart]).toEqual([[30, 31], true]);
+  }),
+);
+
+test(
+  "unread progress notifications count towards the memory of a watch",
+  inNetwork(async (net) => {
+    const streams = serveWatches(net);
+    const client = net.client();
+    const watch = client.watch({ key });
+    client.watch({ key: Buffer.from("other"), startRevision: 99_999 });
+    await net.sleep(1);
+    const cancelsAfter = async (count: number): Promise<unknown> => {
+      for (let i = 0; i < count; i++) streams[0]?.send({ watchId: -1 }, 10);
+      await net.sleep(1);
+      return streams[0]?.cancels;
+    };
+    expect(await cancelsAfter(4096)).toEqual([]);
+    await watch.next();
+    expect(await cancelsAfter(1)).toEqual([]);
+    expect(await cancelsAfter(1)).toEqual([0]);
+  }),
+);
+
+test.each(["abort", "return"])(
+  "%s drops the unread batches of a watch",
+  inNetwork(async (net, how) => {
+    const streams = serveWatches(net);
+    const [client, controller] = [net.client(), new AbortController()];
+    const watch = client.watch({ key }, { signal: controller.signal });
+    await net.sleep(1);
+    streams[0]?.events(0, [put(11)], 11);
+    if (how === "return") streams[0]?.send({ watchId: 0, canceled: true, compactRevision: 20 }, 20);
+    await net.sleep(1);
+    if (how === "return") expect(await watch.return?.()).toEqual({ done: true, value: undefined });
+    expect(listenersOf(controller.signal)).toBe(how === "return" ? 0 : 1);
+    controller.abort("why");
+    if (how === "abort") await expect(watch.next()).rejects.toMatchObject({ name: "AbortError", cause: "why" });
+    expect((await watch.next()).done).toBe(true);
+    expect(() => client.watch({ key }, { signal: controller.signal })).toThrow("aborted");
+  }),
+);
+
+test(
+  "a paused watch that has failed is not created again when its reader catches up",
+  inNetwork(async (net) => {
+    const streams = serveWatches(net);
+    const watch = net.client().watch({ key });
+    await net.sleep(1);
+    streams[0]?.events(0, [put(11, 1_100_000)], 11);
+    await net.sleep(1);
+    net.streams[0]?.server.fail(Status.permissionDenied, "no");
+    await net.sleep(500);
+    const loop = collect(watch);
+    await net.sleep(500);
+    expect([loop.items.length, loop.end.state, streams.length]).toEqual([1, "rejected", 1]);
+  }),
+);
