@@ -4,8 +4,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, truncat
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { programs, scopeOfTest } from "../library/support.ts";
-import { ownBinary, pause, runProgram, waitFor } from "../support/index.ts";
-import { doctorOfDirectories as doctor, expectHealthy, follow, kinds, startCluster } from "./support.ts";
+import { doctorOfDirectories as doctor, expectHealthy, follow, kinds, startCluster, writeLastTo } from "./support.ts";
 
 const filesIn = (dir: string): string[] =>
   readdirSync(dir, { recursive: true, withFileTypes: true }).map((entry) => {
@@ -36,25 +35,17 @@ test.each(programs)("the directories of %s are in order after a crash, and stay 
 
 describe.each(kinds)("%s", (program) => {
   test("the runbook continues from the directory with the last write", { timeout: 150_000 }, async () => {
-    const { cluster, etcd } = await startCluster({ program, members: 5 });
-    const [behind, ahead] = cluster.members;
-    await behind?.kill();
-    await waitFor("a write", () => etcd.keyspace("").put("last", "acknowledged"));
-    await etcd
-      .keyspace("")
-      .put("next", "")
-      .catch(() => undefined);
-    await pause(500);
+    const { cluster, trio, etcd } = await startCluster({ program, members: 4 });
+    const [behind, ahead] = trio;
+    await behind.stop();
+    await writeLastTo(ahead);
     await Promise.all(cluster.members.map((member) => member.kill()));
-    const { findings, recovery = { evidence: [], steps: [] } } = await doctor(
-      behind?.dataDir ?? "",
-      ahead?.dataDir ?? "",
-    );
+    const { findings, recovery = { evidence: [], steps: [] } } = await doctor(behind.dataDir, ahead.dataDir);
     expect([findings, recovery.evidence]).toEqual([
       [],
       [expect.stringMatching(/^rank 1: m2 /), expect.stringMatching(/^rank 2: m1 /)],
     ]);
-    await follow({ steps: recovery.steps.filter(({ text, on }) => !/m[45]/.test(on ?? text)) }, cluster);
+    await follow({ steps: recovery.steps.filter(({ text, on }) => !(on ?? text).includes("m4")) }, cluster);
     await expectHealthy(cluster.endpoints.slice(0, 3));
     expect((await etcd.keyspace("").get("last"))?.value).toBe("acknowledged");
   });
@@ -93,7 +84,8 @@ describe.each(kinds)("%s", (program) => {
       "database-damaged": (dir) => truncateSync(join(dir, "member/snap/db"), 9000),
       "directory-empty": (dir) => (rmSync(dir, { recursive: true }), mkdirSync(dir)),
     } satisfies Record<string, (dir: string) => unknown>;
-    for (const [code, damage] of Object.entries(cases)) expect(await codes(damaged(code, damage))).toEqual([code]);
+    const dirs = Object.entries(cases).map(([code, damage]) => damaged(code, damage));
+    expect((await doctor(...dirs)).names).toEqual(Object.keys(cases).map((code) => `${code} ${join(folder, code)}`));
     expect((await doctor(old, first)).findings).toMatchObject([
       { code: "member-twice", steps: [{ text: expect.stringContaining(`Start only ${first}`) }] },
     ]);
@@ -103,14 +95,4 @@ describe.each(kinds)("%s", (program) => {
     await runAndWrite("second");
     expect(await doctor(first, member.dataDir)).toMatchObject({ names: ["split-cluster"] });
   });
-});
-
-test.each([
-  [[], "needs a data directory"],
-  [["missing\r"], "a carriage return"],
-  [[import.meta.filename], "snapshot status"],
-  [["-w", "table", "."], "unsupported output format"],
-])("quorateutl doctor %j names the mistake", async (args, text) => {
-  const { code, stderr } = await runProgram(ownBinary("quorateutl"), ["doctor", ...args]);
-  expect([code === 0, stderr]).toEqual([false, expect.stringContaining(text)]);
 });

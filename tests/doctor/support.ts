@@ -1,13 +1,13 @@
 /** Runs both doctors, and follows their steps as an operator would. */
 import { dirname } from "node:path";
 import { connect, type Etcd } from "@quorate/client";
-import { expect, onTestFinished } from "vitest";
-import { scopeOfTest } from "../library/support.ts";
+import { afterAll, beforeAll, expect } from "vitest";
+import { clientOfTest, scopeOfTest } from "../library/support.ts";
 import {
   type ClusterOptions,
   ownBinary,
-  pause,
   runProgram,
+  Scope,
   ServerCluster,
   type ServerMember,
   serverCommand,
@@ -64,13 +64,54 @@ export async function expectHealthy(endpoints: readonly string[], ...flags: stri
 
 export type Trio = [ServerMember, ServerMember, ServerMember];
 
-export async function startCluster(
-  options: ClusterOptions,
-): Promise<{ cluster: ServerCluster; trio: Trio; etcd: Etcd }> {
-  const cluster = await ServerCluster.start(scopeOfTest(), options);
+export interface Started {
+  readonly cluster: ServerCluster;
+  readonly trio: Trio;
+  readonly etcd: Etcd;
+}
+
+export async function startCluster(options: ClusterOptions, scope: Scope = scopeOfTest()): Promise<Started> {
+  const cluster = await ServerCluster.start(scope, options);
   const etcd = connect({ endpoints: cluster.endpoints, timeoutMs: 20_000 });
-  onTestFinished(() => etcd.close());
+  scope.defer(() => etcd.close());
   return { cluster, trio: cluster.members as Trio, etcd };
+}
+
+/** Starts something once for the tests of a `describe`, and returns a function that gives it to them. */
+export function shared<Value>(start: (scope: Scope) => Promise<Value>): () => Value {
+  const scope = new Scope();
+  let value: Value;
+  beforeAll(async () => void (value = await start(scope)));
+  afterAll(() => scope.close());
+  return () => value;
+}
+
+/** Returns a metric of a member. */
+export async function metricOf({ clientUrl }: ServerMember, name: RegExp): Promise<number | undefined> {
+  const lines = (await (await fetch(`${clientUrl}/metrics`)).text()).split("\n");
+  const line = lines.find((text) => name.test(text));
+  return line === undefined ? undefined : Number(line.split(" ").at(-1));
+}
+
+/** Writes up to 100 times a second, until the test ends. */
+export function keepWriting(endpoints: readonly string[]): void {
+  const keys = clientOfTest({ endpoints }).keyspace("");
+  let running = 0;
+  const write = (): void => {
+    if (running === 8) return;
+    const end = (): void => void (running -= 1);
+    keys.put(`k${running++}`, "v").then(end, end);
+  };
+  const timer = setInterval(write, 10);
+  scopeOfTest().defer(() => clearInterval(timer));
+}
+
+/** After this, the member has the key `last` in its log, and has stored that it is committed. */
+export async function writeLastTo({ clientUrl }: ServerMember): Promise<void> {
+  const keys = clientOfTest({ endpoints: [clientUrl], followMembers: false }).keyspace("");
+  await waitFor("a write", () => keys.put("last", "acknowledged"));
+  // etcd stores a commit index only together with the next entry.
+  await waitFor("the next write", () => keys.put("next", ""));
 }
 
 /** Does what a step says, in words or as a command. */
@@ -106,12 +147,12 @@ async function take(
   if (command.startsWith("journalctl")) return "";
   const env = { PATH: `${dirname(ownBinary("quoratectl"))}:${process.env["PATH"]}`, DATA_DIR: member?.dataDir ?? "" };
   // A change of members is refused for five seconds after a member has connected.
-  return await waitFor(command, async () => {
+  const run = async (): Promise<{ stdout: string }> => {
     const { code, stdout, stderr } = await runProgram("sh", ["-c", command], { cwd, env });
-    if (code === 0) return { stdout };
-    await pause(500);
-    throw new Error(stderr + stdout);
-  }).then(({ stdout }) => stdout);
+    if (code !== 0) throw new Error(stderr + stdout);
+    return { stdout };
+  };
+  return (await waitFor(command, run, { intervalMs: 1000 })).stdout;
 }
 
 /** @param condition takes also the steps for this case. */
