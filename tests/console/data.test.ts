@@ -1,16 +1,22 @@
 /** The screens for keys, locks and space, in a real browser. */
 import { dirname } from "node:path";
-import { describe, expect, test } from "vitest";
-import { kinds } from "../doctor/support.ts";
+import { beforeEach, describe, expect, test } from "vitest";
+import { kinds, shared } from "../doctor/support.ts";
 import { ownBinary, runProgram } from "../support/index.ts";
 import { apply, card, goTo, hasBrowser, inspect, open, press, see, startCluster, startConsole } from "./support.ts";
 
+const everything = Uint8Array.of(0);
 const long = { timeout: 180_000 };
 const markup = `<script>alert("$(x)")</script><img src=x onerror='alert(1)'>`.replace("/", "\\");
 
 describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
+  const started = shared((scope) =>
+    startCluster({ program, members: 1, flags: ["--quota-backend-bytes=2000000"] }, scope),
+  );
+  beforeEach(async () => void (await started().etcd.client.deleteRange({ key: everything, rangeEnd: everything })));
+
   test("keys are browsed, saved with a comparison, and deleted after a count", long, async () => {
-    const { cluster, etcd } = await startCluster({ program, members: 1 });
+    const { cluster, etcd } = started();
     const keys = etcd.keyspace("");
     const page = await open((await startConsole(cluster, "--allow-changes")).url);
     await goTo(page, "Keys");
@@ -60,7 +66,7 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
   });
 
   test("a lock is revoked, and space is won back", long, async () => {
-    const { cluster, etcd } = await startCluster({ program, members: 1, flags: ["--quota-backend-bytes=2000000"] });
+    const { cluster, etcd } = started();
     const [holder, waiter] = [await etcd.session({ ttlSeconds: 60 }), await etcd.session({ ttlSeconds: 60 })];
     await holder.lock("jobs/report");
     const waiting = waiter.lock("jobs/report");
@@ -94,30 +100,31 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
       code: 0,
     });
   });
-});
 
-test.runIf(hasBrowser)("a read-only console changes nothing, and its commands do what it shows", long, async () => {
-  const { cluster, etcd } = await startCluster({ program: "quorate", members: 1 });
-  const keys = etcd.keyspace("");
-  const page = await open((await startConsole(cluster)).url);
-  const runShown = async (): Promise<void> => {
-    const command = await page.locator("dialog .command code").innerText();
-    await see(page, "This console is read-only");
-    expect(await page.getByRole("button", { name: "Apply" }).count()).toBe(0);
-    await page.keyboard.press("Escape");
-    const env = { PATH: `${dirname(ownBinary("quoratectl"))}:${process.env["PATH"]}` };
-    expect(await runProgram("sh", ["-c", command], { env })).toMatchObject({ code: 0, stderr: "" });
-  };
-  await goTo(page, "Keys");
-  const key = `-${markup}`;
-  await page.getByLabel("Key or prefix").fill(key);
-  await press(page, "Open or create");
-  await page.getByLabel("Value", { exact: true }).fill(`${markup}\n%s ü`);
-  await press(page, "Save…");
-  await runShown();
-  expect((await keys.get(key))?.value).toBe(`${markup}\n%s ü`);
-  await press(page, "Reload");
-  await press(page, "Delete…");
-  await runShown();
-  expect(await keys.count()).toBe(0);
+  if (program === "quorate")
+    test("a read-only console changes nothing, and its commands do what it shows", long, async () => {
+      const { cluster, etcd } = started();
+      const keys = etcd.keyspace("");
+      const page = await open((await startConsole(cluster)).url);
+      const runShown = async (): Promise<void> => {
+        const command = await page.locator("dialog .command code").innerText();
+        await see(page, "This console is read-only");
+        expect(await page.getByRole("button", { name: "Apply" }).count()).toBe(0);
+        await page.keyboard.press("Escape");
+        const env = { PATH: `${dirname(ownBinary("quoratectl"))}:${process.env["PATH"]}` };
+        expect(await runProgram("sh", ["-c", command], { env })).toMatchObject({ code: 0, stderr: "" });
+      };
+      await goTo(page, "Keys");
+      const key = `-${markup}`;
+      await page.getByLabel("Key or prefix").fill(key);
+      await press(page, "Open or create");
+      await page.getByLabel("Value", { exact: true }).fill(`${markup}\n%s ü`);
+      await press(page, "Save…");
+      await runShown();
+      expect((await keys.get(key))?.value).toBe(`${markup}\n%s ü`);
+      await press(page, "Reload");
+      await press(page, "Delete…");
+      await runShown();
+      expect(await keys.count()).toBe(0);
+    });
 });

@@ -1,34 +1,39 @@
 /** The console in front of a member that requires a client certificate and a user. */
 import { Certificates } from "@quorate/platform/testing";
-import { expect, onTestFinished, test } from "vitest";
-import { scopeOfTest } from "../library/support.ts";
-import { ctlOk, ownBinary, ServerCluster, serverCommand, waitFor } from "../support/index.ts";
-import { apply, goTo, hasBrowser, open, press, see, startConsole } from "./support.ts";
+import { afterAll, expect, test } from "vitest";
+import { cheapHashes } from "../e2e/support/users.ts";
+import { clientOfTest, scopeOfTest } from "../library/support.ts";
+import { ServerCluster, serverCommand, waitFor } from "../support/index.ts";
+import { apply, card, goTo, hasBrowser, open, press, see, startConsole } from "./support.ts";
 
 const programs = ["quorate", "etcd-3.4", "etcd-3.5", "etcd-3.7"].filter((one) => serverCommand(one) !== undefined);
+
+const files = new Certificates();
+afterAll(() => files.remove());
+files.authority("ca", 400);
+files.certificate("own", { days: 300, subject: "/O=test" });
+const [ca, cert, key] = ["ca.pem", "own.pem", "own.key"].map((name) => files.path(name));
+const tls = { ca: files.read("ca.pem"), cert: files.read("own.pem"), key: files.read("own.key") };
 
 test.runIf(hasBrowser).each(programs)(
   "the console shows and changes %s with TLS and a user, and prints no password",
   { timeout: 120_000 },
   async (program) => {
-    const files = new Certificates();
-    onTestFinished(() => files.remove());
-    files.authority("ca", 400);
-    files.certificate("own", { days: 300, subject: "/O=test" });
-    const [ca, cert, key] = ["ca.pem", "own.pem", "own.key"].map((name) => files.path(name));
-    const cluster = await ServerCluster.create(scopeOfTest(), { program, members: 1 });
+    const cluster = await ServerCluster.create(scopeOfTest(), { program, members: 1, flags: [cheapHashes] });
     const [member] = cluster.members;
     const url = member.clientUrl.replace("http:", "https:");
     member.flags = member.flags.map((flag) => flag.replace(member.clientUrl, url));
     member.flags.push(`--cert-file=${cert}`, `--key-file=${key}`, `--trusted-ca-file=${ca}`, "--client-cert-auth");
     member.start();
     const password = "very-secret";
-    const flags = [`--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`];
-    const ctl = (...args) => ctlOk([...flags, ...args], { program: ownBinary("quoratectl"), endpoints: [url] });
-    await waitFor("the first write", () => ctl("put", "greeting", "hello"));
-    await ctl("user", "add", `root:${password}`);
-    await ctl("auth", "enable");
-    flags.push(`--user=root:${password}`);
+    const admin = clientOfTest({ endpoints: [url], tls });
+    await waitFor("the first write", () => admin.keyspace("").put("greeting", "hello"));
+    const { auth } = admin.client;
+    await auth.userAdd("root", password);
+    await auth.roleAdd("root");
+    await auth.userGrantRole("root", "root");
+    await auth.enable();
+    const flags = [`--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`, `--user=root:${password}`];
 
     const served = await startConsole({ endpoints: [url] }, "--allow-changes", ...flags);
     const page = await open(served.url);
@@ -40,11 +45,18 @@ test.runIf(hasBrowser).each(programs)(
     await press(page, "Save…");
     expect(await apply(page)).not.toContain(password);
     await see(page, "Version 2");
-    expect(await ctl("get", "greeting")).toContain("changed");
-    for (const screen of ["Change members", "Locks and leases", "Space"]) {
+    const root = clientOfTest({ endpoints: [url], tls, user: { name: "root", password } });
+    expect((await root.keyspace("").get("greeting"))?.value).toBe("changed");
+    for (const [screen, title] of [
+      ["Change members", "History"],
+      ["Locks and leases", "Leases"],
+      ["Space", "Databases"],
+    ]) {
       await goTo(page, screen);
-      await page.waitForTimeout(2000);
-      expect(await page.locator("main").innerText()).not.toMatch(/very-secret|etcdserver:|Loading/);
+      await card(page, title).waitFor();
+      const text = () => page.locator("main").innerText();
+      await expect.poll(text, { timeout: 30_000 }).not.toContain("Loading");
+      expect(await text()).not.toMatch(/very-secret|etcdserver:/);
     }
     expect(served.program.tail()).not.toContain(password);
   },

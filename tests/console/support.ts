@@ -5,7 +5,7 @@ import { connect, type Etcd } from "@quorate/client";
 import { type Browser, chromium, type Locator, type Page } from "playwright-core";
 import { afterAll, expect, onTestFinished } from "vitest";
 import { scopeOfTest } from "../library/support.ts";
-import { type ClusterOptions, ownBinary, type Program, ServerCluster } from "../support/index.ts";
+import { type ClusterOptions, ownBinary, type Program, type Scope, ServerCluster } from "../support/index.ts";
 
 const executablePath = process.env["CHROMIUM"] ?? "/usr/bin/chromium";
 /** In CI, a missing browser is a failure. */
@@ -15,13 +15,16 @@ let browser: Promise<Browser> | undefined;
 afterAll(async () => await (await browser)?.close());
 
 /** Three members in the zones a, b and c. etcd has no zones. */
-export async function startCluster(options: ClusterOptions): Promise<{ cluster: ServerCluster; etcd: Etcd }> {
-  const cluster = await ServerCluster.create(scopeOfTest(), options);
+export async function startCluster(
+  options: ClusterOptions,
+  scope: Scope = scopeOfTest(),
+): Promise<{ cluster: ServerCluster; etcd: Etcd }> {
+  const cluster = await ServerCluster.create(scope, options);
   if (options.program === "quorate") cluster.members.forEach(({ flags }, at) => flags.push(`--zone=${"abc"[at]}`));
   cluster.startAll();
   await cluster.ready();
   const etcd = connect({ endpoints: cluster.endpoints, timeoutMs: 20_000 });
-  onTestFinished(() => etcd.close());
+  scope.defer(() => etcd.close());
   return { cluster, etcd };
 }
 
