@@ -1,17 +1,42 @@
 /** The screens for the quorum and for changes of members, in a real browser. */
 import { describe, expect, test } from "vitest";
-import { kinds } from "../doctor/support.ts";
+import { kinds, shared } from "../doctor/support.ts";
 import type { ServerMember } from "../support/index.ts";
 import { apply, card, goTo, hasBrowser, inspect, open, press, see, startCluster, startConsole } from "./support.ts";
 
 const long = { timeout: 180_000 };
 
 describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
+  // Each test leaves the same members healthy, apart from the last one.
+  const started = shared((scope) => startCluster({ program }, scope));
+
+  // A real joint configuration ends within milliseconds. So the page gets the real state, with one more voter.
+  if (program === "quorate")
+    test("the first screen draws both majorities of a joint configuration", long, async () => {
+      const { cluster } = started();
+      const page = await open((await startConsole(cluster)).url);
+      await see(page, "A write needs 2 of m1, m2, m3");
+      await page.route("**/api/state*", async (route) => {
+        const state = await (await route.fetch()).json();
+        const leaving = state.members.find(({ label }) => label === "m3");
+        state.members.push({ ...leaving, id: "4", label: "m4", half: "incoming", isLeader: false });
+        leaving.half = "outgoing";
+        await route.fulfill({ json: state });
+      });
+      await see(page, "New voters: 2 of m1, m2, m4");
+      await see(page, "Old voters: 2 of m1, m2, m3");
+      await inspect(page, "joint");
+      for (const name of ["m3", "m4"])
+        await page.getByRole("button", { name: `What if ${name} fails?` }).press("Enter");
+      await see(page, "Without m3, m4, the cluster would still write");
+      await page.unrouteAll({ behavior: "wait" });
+    });
+
   test(
     "the first screen follows a killed member, a lost quorum, their return, and the console's end",
     long,
     async () => {
-      const { cluster } = await startCluster({ program });
+      const { cluster } = started();
       const served = await startConsole(cluster, "--allow-changes");
       const page = await open(served.url);
       await see(page, "The cluster writes");
@@ -61,7 +86,7 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
   );
 
   test("a member is replaced from the page, after a cancelled try", long, async () => {
-    const { cluster, etcd } = await startCluster({ program });
+    const { cluster, etcd } = started();
     await etcd.keyspace("").put("a", "kept");
     const page = await open((await startConsole(cluster, "--allow-changes")).url);
     const name = `<img><script>alert("1")</script>'`;
@@ -101,24 +126,4 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
       .toEqual(program === "quorate" ? [name, "m1", "m2"] : ["m1", "m2", "m4"]);
     expect(await page.locator("img").count()).toBe(0);
   });
-});
-
-// A real joint configuration ends within milliseconds. So the page gets the real state, with one more voter.
-test.runIf(hasBrowser)("the first screen draws both majorities of a joint configuration", long, async () => {
-  const { cluster } = await startCluster({ program: "quorate" });
-  const page = await open((await startConsole(cluster)).url);
-  await see(page, "A write needs 2 of m1, m2, m3");
-  await page.route("**/api/state*", async (route) => {
-    const state = await (await route.fetch()).json();
-    const leaving = state.members.find(({ label }) => label === "m3");
-    state.members.push({ ...leaving, id: "4", label: "m4", half: "incoming", isLeader: false });
-    leaving.half = "outgoing";
-    await route.fulfill({ json: state });
-  });
-  await see(page, "New voters: 2 of m1, m2, m4");
-  await see(page, "Old voters: 2 of m1, m2, m3");
-  await inspect(page, "joint");
-  for (const name of ["m3", "m4"]) await page.getByRole("button", { name: `What if ${name} fails?` }).press("Enter");
-  await see(page, "Without m3, m4, the cluster would still write");
-  await page.unrouteAll({ behavior: "wait" });
 });

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { newPutRequest, newRequestOp } from "@quorate/api";
 import { expect, test } from "vitest";
+import { waitFor } from "../support/index.ts";
 import { card, goTo, hasBrowser, open, press, see, startCluster, startConsole } from "./support.ts";
 
 test.runIf(hasBrowser)("the page follows a million keys while they are written", { timeout: 600_000 }, async () => {
@@ -24,10 +25,11 @@ test.runIf(hasBrowser)("the page follows a million keys while they are written",
   let slowestMs = 0;
   const browse = async (): Promise<void> => {
     await press(card(browsing, "Keys"), "many/");
-    for (let first = 1_000_100; written < 1_000_000 || first === 1_000_100; first += 100) {
+    for (let page = 1; page <= 10; page++) {
+      await waitFor("more keys", () => written >= page * 90_000, { timeoutMs: 300_000, intervalMs: 200 });
       const beforeMs = performance.now();
       await press(browsing, "Next →");
-      await see(card(browsing, "Keys"), String(first));
+      await see(card(browsing, "Keys"), String(1_000_000 + 100 * page));
       slowestMs = Math.max(slowestMs, performance.now() - beforeMs);
     }
   };
