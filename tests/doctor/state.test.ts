@@ -1,19 +1,25 @@
-/** Doctor finds wrong addresses, other clusters, different data, full databases, and weak settings. */
+/**
+ * Doctor sees wrong addresses, other clusters, different data, full databases and weak settings of real members. The
+ * tables in `packages/doctor` check the rules themselves.
+ */
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Certificates } from "@quorate/platform/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { clientOfTest, programs, scopeOfTest } from "../library/support.ts";
+import { freePort, realBinary, runProgram, ServerCluster, type ServerMember, waitFor } from "../support/index.ts";
 import {
-  freePort,
-  pause,
-  realBinary,
-  runProgram,
-  ServerCluster,
-  type ServerMember,
-  waitFor,
-} from "../support/index.ts";
-import { doctor, doctorOfDirectories, expectHealthy, follow, kinds, startCluster, type Trio } from "./support.ts";
+  doctor,
+  doctorOfDirectories,
+  expectHealthy,
+  follow,
+  keepWriting,
+  kinds,
+  metricOf,
+  shared,
+  startCluster,
+  type Trio,
+} from "./support.ts";
 
 const long = { timeout: 150_000 };
 const large = "v".repeat(200_000);
@@ -26,12 +32,11 @@ async function restart(member: ServerMember, ...flags: string[]): Promise<void> 
 }
 
 /** Only those of the log: etcd tells no status while it syncs its database. */
-function delaySyncs({ process: { pid }, dataDir }: ServerMember, ms: number): void {
+async function delaySyncs({ process: { pid }, dataDir }: ServerMember, ms: number): Promise<void> {
   const args = [
     "-P",
     `${dataDir}/member/wal/0000000000000000-0000000000000000.wal`,
     "-f",
-    "-q",
     "-o",
     "/dev/null",
     "-e",
@@ -41,7 +46,9 @@ function delaySyncs({ process: { pid }, dataDir }: ServerMember, ms: number): vo
     "-p",
     String(pid),
   ];
-  scopeOfTest().spawn({ name: "strace", command: "strace", args });
+  await scopeOfTest()
+    .spawn({ name: "strace", command: "strace", args })
+    .waitForOutput(/attached/);
 }
 
 /** Most systems let only root attach to a process that is not its child. */
@@ -50,11 +57,6 @@ const canTrace = await runProgram("strace", ["-o", "/dev/null", "true"]).then(
   ({ code }) => code === 0 && mayAttach,
   () => false,
 );
-
-test("no endpoint answers", async () => {
-  const report = await doctor([`127.0.0.1:${await freePort()}`]);
-  expect(report.findings).toMatchObject([{ code: "no-answer", evidence: [expect.stringContaining("ECONNREFUSED")] }]);
-});
 
 test.skipIf(!programs.includes("etcd-3.5"))("members of different versions", long, async () => {
   const { cluster, trio } = await startCluster({ program: "etcd-3.6", members: ["etcd-3.5", "etcd-3.6", "etcd-3.6"] });
@@ -91,53 +93,6 @@ describe.each(kinds)("%s", (program) => {
     await expectHealthy([original.clientUrl, original.clientUrl.replace("127.0.0.1", "localhost")]);
   });
 
-  test("an advertised client URL that leads nowhere", long, async () => {
-    const { cluster, trio } = await startCluster({ program });
-    await restart(trio[1], `--advertise-client-urls=http://127.0.0.1:${await freePort()}`);
-    for (const endpoints of [cluster.endpoints, [trio[0].clientUrl]])
-      expect((await doctor(endpoints)).names).toEqual(["client-url-unreachable m2"]);
-    await restart(trio[1], `--advertise-client-urls=${trio[1].clientUrl}`);
-    await expectHealthy(cluster.endpoints);
-  });
-
-  test("a member that does not listen at its peer URL", long, async () => {
-    const { cluster, trio } = await startCluster({ program });
-    await trio[2].stop();
-    trio[2].flags.push(`--listen-peer-urls=http://127.0.0.1:${await freePort()}`);
-    trio[2].start();
-    const report = await doctor(cluster.endpoints);
-    expect(JSON.stringify(report.findings.filter(({ subject }) => subject === "m3"))).toContain(
-      `${trio[2].peerUrl}: connect ECONNREFUSED`,
-    );
-  });
-
-  test("a member with different data", long, async () => {
-    const { cluster, trio, etcd } = await startCluster({ program });
-    await etcd.keyspace("").put("a", "the right value");
-    await pause(300);
-    await trio[1].stop();
-    // Quorate would notice a changed page, so the value is changed in a file that etcd has written last.
-    const path = join(trio[1].dataDir, "member/snap/db");
-    if (program === "quorate")
-      await waitFor(
-        "a copy without checksums",
-        async () =>
-          (await runProgram(realBinary("etcdutl-3.6") ?? "", ["defrag", "--data-dir", trio[1].dataDir])).code === 0,
-      );
-    writeFileSync(path, readFileSync(path, "latin1").replaceAll("the right value", "the wrong value"), "latin1");
-    trio[1].start();
-    await trio[1].ready();
-    const report = await doctor(cluster.endpoints);
-    expect(report.names).toEqual(["data-differs m2"]);
-    await cluster.stop();
-    expect((await doctorOfDirectories(...trio.map(({ dataDir }) => dataDir))).names).toEqual(["data-differs"]);
-    cluster.startAll();
-    await cluster.ready();
-    await follow(report.find("data-differs"), cluster);
-    await expectHealthy(cluster.endpoints);
-    expect((await clientOfTest({ endpoints: trio[1].clientUrl }).keyspace("").get("a"))?.value).toBe("the right value");
-  });
-
   test("a database without compaction, then nearly full, and then with its alarm", long, async () => {
     const { cluster, trio, etcd } = await startCluster({
       program,
@@ -145,16 +100,19 @@ describe.each(kinds)("%s", (program) => {
       flags: ["--quota-backend-bytes=20000000"],
     });
     const keys = etcd.keyspace("");
-    const fillTo = async (bytes: number): Promise<void> => {
-      while ((await etcd.client.status()).dbSize < bytes) await keys.put("a", large).then(() => pause(25));
+    const write = async (bytes: number): Promise<void> => {
+      for (let written = 0; written < bytes; written += large.length) await keys.put("a", large);
     };
     for (const [bytes, code] of [
-      [8e6, "no-compaction"],
-      [16.5e6, "quota-nearly-full"],
-      [30e6, "alarm-nospace"],
+      [6e6, "no-compaction"],
+      [16e6, "quota-nearly-full"],
+      [100e6, "alarm-nospace"],
     ] as const) {
-      await fillTo(bytes).catch((error: unknown) => expect(error).toMatchObject({ code: "noSpace" }));
-      await pause(300);
+      await write(bytes).catch((error: unknown) => expect(error).toMatchObject({ code: "noSpace" }));
+      await waitFor("the status to show the writes", async () => {
+        const { dbSizeInUse, errors } = await etcd.client.status();
+        return dbSizeInUse >= bytes || errors.length > 0;
+      });
       if (code === "alarm-nospace") {
         await trio[0].stop();
         expect((await doctorOfDirectories(trio[0].dataDir)).findings).toMatchObject([{ code }]);
@@ -167,51 +125,6 @@ describe.each(kinds)("%s", (program) => {
       await expectHealthy(cluster.endpoints);
     }
     expect((await keys.get("a"))?.value).toBe(large);
-  });
-
-  test("much free space", long, async () => {
-    const { cluster, trio, etcd } = await startCluster({ program, members: 1 });
-    for (let at = 0; at < 100; at++) await etcd.keyspace("").put("a", large);
-    await etcd.client.compact({ revision: 101, physical: true });
-    await waitFor(
-      "the free pages",
-      async () => (await etcd.keyspace("").put("b", "")) && (await etcd.client.status()).dbSizeInUse < 2e6,
-      { intervalMs: 200 },
-    );
-    await trio[0].stop();
-    const copy = join(scopeOfTest().dir(), "it's a copy");
-    cpSync(trio[0].dataDir, copy, { recursive: true });
-    await follow((await doctorOfDirectories(copy)).find("free-space"), cluster);
-    expect((await doctorOfDirectories(copy)).names).toEqual([]);
-    trio[0].start();
-    const report = await doctor(cluster.endpoints);
-    expect(report.names).toEqual(["free-space"]);
-    await follow(report.find("free-space"), cluster);
-    await expectHealthy(cluster.endpoints);
-  });
-
-  test("a CORRUPT alarm", long, async () => {
-    const { cluster, etcd } = await startCluster({ program, members: 1 });
-    await etcd.client.alarm({ action: 1, alarm: 2, memberId: (await etcd.client.status()).leader });
-    const report = await doctor(cluster.endpoints);
-    expect(report.findings).toMatchObject([{ code: "alarm-corrupt", evidence: ["the alarm names m1"] }]);
-    await follow(report.find("alarm-corrupt"), cluster, "all members answer, and their data is equal");
-    await expectHealthy(cluster.endpoints);
-  });
-
-  test.skipIf(!canTrace)("a slow disk", long, async () => {
-    const {
-      cluster: { endpoints },
-      trio,
-    } = await startCluster({ program, members: 1 });
-    delaySyncs(trio[0], 70);
-    const keys = clientOfTest({ endpoints }).keyspace("");
-    await waitFor("a slow write", async () => {
-      const startedMs = performance.now();
-      return (await keys.put("a", "")) && performance.now() - startedMs > 70;
-    });
-    for (let at = 0; at < 60; at++) await keys.put("a", "");
-    expect((await doctor(endpoints)).names).toEqual(["slow-disk m1"]);
   });
 
   test("a certificate that ends soon, one that has ended, and TLS flags without effect", long, async () => {
@@ -254,21 +167,110 @@ describe.each(kinds)("%s", (program) => {
       { code: "tls-not-enforced", evidence: [expect.stringContaining("--client-cert-auth"), expect.anything()] },
     ]);
   });
+});
 
-  test.skipIf(!canTrace)("a lagging member", long, async () => {
-    const { cluster } = await startCluster({ program });
+describe.each(kinds)("one member of %s", (program) => {
+  // Each test leaves it healthy, apart from the last one.
+  const started = shared((scope) => startCluster({ program, members: 1 }, scope));
+
+  test("doctor names a CORRUPT alarm, and its step clears it", long, async () => {
+    const { cluster, etcd } = started();
+    await etcd.client.alarm({ action: 1, alarm: 2, memberId: (await etcd.client.status()).leader });
+    const report = await doctor(cluster.endpoints);
+    expect(report.findings).toMatchObject([{ code: "alarm-corrupt", evidence: ["the alarm names m1"] }]);
+    await follow(report.find("alarm-corrupt"), cluster, "all members answer, and their data is equal");
+    await expectHealthy(cluster.endpoints);
+  });
+
+  test("both doctors name much free space, and their steps give it back", long, async () => {
+    const { cluster, trio, etcd } = started();
+    for (let at = 0; at < 100; at++) await etcd.keyspace("").put("a", large);
+    await etcd.client.compact({ revision: (await etcd.client.status()).header.revision, physical: true });
+    await waitFor(
+      "the free pages",
+      async () => (await etcd.keyspace("").put("b", "")) && (await etcd.client.status()).dbSizeInUse < 2e6,
+      { intervalMs: 200 },
+    );
+    await trio[0].stop();
+    const copy = join(scopeOfTest().dir(), "it's a copy");
+    cpSync(trio[0].dataDir, copy, { recursive: true });
+    await follow((await doctorOfDirectories(copy)).find("free-space"), cluster);
+    expect((await doctorOfDirectories(copy)).names).toEqual([]);
+    trio[0].start();
+    const report = await doctor(cluster.endpoints);
+    expect(report.names).toEqual(["free-space"]);
+    await follow(report.find("free-space"), cluster);
+    await expectHealthy(cluster.endpoints);
+  });
+
+  test.skipIf(!canTrace)("doctor names a slow disk", long, async () => {
+    const { cluster, trio, etcd } = started();
+    const fastSyncs = await metricOf(trio[0], /^etcd_disk_wal_fsync_duration_seconds_count /);
+    await delaySyncs(trio[0], 40);
+    for (let at = 0; at < fastSyncs + 10; at++) await etcd.keyspace("").put("a", "");
+    expect((await doctor(cluster.endpoints)).names).toEqual(["slow-disk m1"]);
+  });
+});
+
+describe.each(kinds)("three members of %s", (program) => {
+  // No test needs a member that an earlier test leaves ill.
+  const started = shared((scope) => startCluster({ program }, scope));
+
+  test("doctor names an advertised client URL that leads nowhere, until it is corrected", long, async () => {
+    const { cluster, trio } = started();
+    await restart(trio[0], `--advertise-client-urls=http://127.0.0.1:${await freePort()}`);
+    expect((await doctor([trio[1].clientUrl])).names).toEqual(["client-url-unreachable m1"]);
+    await restart(trio[0], `--advertise-client-urls=${trio[0].clientUrl}`);
+    await expectHealthy(cluster.endpoints);
+  });
+
+  test("both doctors name a member with different data, and the steps replace it", long, async () => {
+    const { cluster, trio } = started();
+    const keys = clientOfTest({ endpoints: trio[1].clientUrl, followMembers: false }).keyspace("");
+    await keys.put("a", "the right value");
+    await trio[1].stop();
+    // Quorate would notice a changed page, so the value is changed in a file that etcd has written last.
+    const path = join(trio[1].dataDir, "member/snap/db");
+    if (program === "quorate")
+      await waitFor(
+        "a copy without checksums",
+        async () =>
+          (await runProgram(realBinary("etcdutl-3.6") ?? "", ["defrag", "--data-dir", trio[1].dataDir])).code === 0,
+      );
+    writeFileSync(path, readFileSync(path, "latin1").replaceAll("the right value", "the wrong value"), "latin1");
+    trio[1].start();
+    await trio[1].ready();
+    const report = await doctor(cluster.endpoints);
+    expect(report.names).toEqual(["data-differs m2"]);
+    await cluster.stop();
+    expect((await doctorOfDirectories(...trio.map(({ dataDir }) => dataDir))).names).toEqual(["data-differs"]);
+    cluster.startAll();
+    await cluster.ready();
+    await follow(report.find("data-differs"), cluster);
+    await expectHealthy(cluster.endpoints);
+    expect((await keys.get("a"))?.value).toBe("the right value");
+  });
+
+  test.skipIf(!canTrace)("doctor names a member that lags because of its disk", long, async () => {
+    const { cluster } = started();
     const leader = await cluster.leader();
     const slow = cluster.members.find((member) => member !== leader) as ServerMember;
-    delaySyncs(slow, 3000);
-    await pause(1000);
-    const keys = clientOfTest({ endpoints: leader.clientUrl }).keyspace("");
-    let isLoaded = true;
-    const load = (async () => {
-      while (isLoaded) await keys.put("a", "v".repeat(1000)).catch(() => pause(10));
-    })();
-    await pause(5000);
-    const report = await doctor(cluster.endpoints).finally(() => (isLoaded = false));
-    await load;
+    await delaySyncs(slow, 3000);
+    keepWriting([leader.clientUrl]);
+    const applied = (member: ServerMember) => metricOf(member, /^etcd_server_proposals_applied_total /);
+    await waitFor("a lag", async () => (await applied(leader)) - (await applied(slow)) > 100, { intervalMs: 200 });
+    const report = await doctor(cluster.endpoints);
     expect(report.names, JSON.stringify(report)).toContain(`member-lagging ${slow.name}`);
+  });
+
+  test("doctor names a member that does not listen at its peer URL", long, async () => {
+    const { cluster, trio } = started();
+    await trio[2].stop();
+    trio[2].flags.push(`--listen-peer-urls=http://127.0.0.1:${await freePort()}`);
+    trio[2].start();
+    const report = await doctor(cluster.endpoints);
+    expect(JSON.stringify(report.findings.filter(({ subject }) => subject === "m3"))).toContain(
+      `${trio[2].peerUrl}: connect ECONNREFUSED`,
+    );
   });
 });
