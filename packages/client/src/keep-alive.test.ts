@@ -64,8 +64,9 @@ test("after a suspension that was longer than the lease, only a few short attemp
 
 test("a lease of a year is renewed every day, because timers cannot wait for months", async () => {
   const dayMs = 24 * 3_600_000;
-  const { client, sentAtMs } = fakeCluster((_call, atMs) => renewed(atMs < 2 * dayMs ? 365 * 24 * 3600 : 0));
-  for await (const _ of client.leaseKeepAlive(id));
+  const { client, sentAtMs, pass } = fakeCluster((_call, atMs) => renewed(atMs < 2 * dayMs ? 365 * 24 * 3600 : 0));
+  // The client looks at the clock each second. Most of these looks are skipped.
+  for await (const _ of client.leaseKeepAlive(id)) pass(dayMs - 10_000);
   expect(sentAtMs).toEqual([0, dayMs, 2 * dayMs]);
 });
 
