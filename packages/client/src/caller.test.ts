@@ -16,6 +16,7 @@ import { toClusterId, toMemberId } from "@quorate/base";
 import { describe, expect, test, vi } from "vitest";
 import { Caller } from "./caller.ts";
 import type { CallerRequest } from "./calling/options.ts";
+import { UnaryTransport } from "./custom-connect.ts";
 import { failureOf } from "./errors.ts";
 import { within } from "./limits.ts";
 import { Outage } from "./outage.ts";
@@ -612,6 +613,15 @@ describe("streams", () => {
 });
 
 describe("connections", () => {
+  test("a transport of the older form ends an aborted call once, although its answer arrives later", () => {
+    const [unary, done, controller] = [vi.fn(), vi.fn(), new AbortController()];
+    const transport = new UnaryTransport({ unary, close: async () => undefined });
+    transport.unary(path, empty, { metadata: [], timeoutMs: 1, signal: controller.signal }, done);
+    controller.abort();
+    unary.mock.calls[0]?.[3](answer());
+    expect(done.mock.calls).toMatchObject([[{ status: Status.canceled }]]);
+  });
+
   test(
     "a connection gets the limits of the client, and TLS options only if its endpoint uses TLS",
     inNetwork(async (net) => {

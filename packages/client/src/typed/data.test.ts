@@ -439,11 +439,12 @@ describe("txn", () => {
       const keys = etcd.keyspace("k/");
       expect(await etcd.txn({ if: [keys.when("a").missing()] })).toEqual({ succeeded: true, revision: 1, results: [] });
       await etcd.txn({ if: [keys.when("a").missing()], else: [keys.op.get("a")] });
+      await etcd.txn({ if: [keys.when("a").missing()], then: [keys.op.count()], else: [keys.op.count()] });
       await etcd.txn({});
       await etcd.txn({ then: [keys.op.count()] });
       const read = { requestRange: { serializable: false, countOnly: true } };
       const sent = net.callsOf("KV/Txn").map(({ message }) => decodeTxnRequest(message).success);
-      expect(sent).toMatchObject([[read], [], [], [read]]);
+      expect(sent).toMatchObject([[read], [], [read], [], [read]]);
     }),
   );
 

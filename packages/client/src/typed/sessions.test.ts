@@ -480,6 +480,18 @@ describe("locks", () => {
   );
 
   test(
+    "a Mutex that may not watch the holder's key fails, and leaves the queue",
+    withMember(async ({ etcd, net }) => {
+      const holder = await (await etcd.session()).lock("l");
+      net.onStream = () => refusal("permissionDenied");
+      await expect(new Mutex(await Session.open(etcd.client), "l").lock()).rejects.toMatchObject({
+        code: "permissionDenied",
+      });
+      expect(await keysOf(etcd)).toEqual([holder.key]);
+    }),
+  );
+
+  test(
     "a Mutex that could not delete its key after a failure can lock again, or delete it later",
     withMember(async ({ etcd, net }) => {
       const mutex = new Mutex(await Session.open(etcd.client), "l");
