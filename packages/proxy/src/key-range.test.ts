@@ -1,6 +1,6 @@
 import { SeededRandom } from "@quorate/base";
 import { expect, test } from "vitest";
-import { contains, type KeyRange, RangeSet } from "./key-range.ts";
+import { contains, type KeyRange, overlaps, RangeSet } from "./key-range.ts";
 
 test("a set of ranges has the keys that one of its ranges contains", () => {
   const random = new SeededRandom(1);
@@ -15,4 +15,33 @@ test("a set of ranges has the keys that one of its ranges contains", () => {
       expect([key.toString(), ranges, set.has(key)]).toEqual([key.toString(), ranges, isExpected]);
     }
   }
+});
+
+const range = (key: string, end = ""): KeyRange => ({ key: Buffer.from(key), rangeEnd: Buffer.from(end) });
+
+test.each([
+  ["b", "", ["b"]],
+  ["b", "d", ["b", "bb", "c"]],
+  ["b", "\0", ["b", "bb", "c", "d"]],
+  ["b", "\0\0", []],
+  ["b", "b", []],
+])("the range from %j to %j contains %j", (key, end, expected) => {
+  expect(["a", "b", "bb", "c", "d"].filter((one) => contains(range(key, end), Buffer.from(one)))).toEqual(expected);
+});
+
+test.each([
+  [range("a", "c"), range("b", "d"), true],
+  [range("a", "b"), range("b", "d"), false],
+  [range("a", "z"), range("m"), true],
+  [range("a"), range("b"), false],
+])("two ranges overlap only if they have a key in common, in both orders (%#)", (a, b, expected) => {
+  expect([overlaps(a, b), overlaps(b, a)]).toEqual([expected, expected]);
+});
+
+test("a set of ranges is empty if it has only single keys", () => {
+  expect([[], [range("a")], [range("a", "b")]].map((ranges) => new RangeSet(ranges).isEmpty)).toEqual([
+    true,
+    true,
+    false,
+  ]);
 });

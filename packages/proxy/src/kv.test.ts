@@ -1,23 +1,38 @@
 import {
+  decodeDeleteRangeResponse,
+  decodePutResponse,
+  decodeRangeResponse,
   decodeTxnRequest,
+  decodeTxnResponse,
+  encodeCompactionRequest,
+  encodeDeleteRangeRequest,
   encodeKeyValue,
+  encodePutRequest,
   encodeRangeRequest,
   encodeRangeResponse,
   encodeTxnRequest,
+  encodeTxnResponse,
   KVMethods,
+  newCompare,
+  newDeleteRangeRequest,
   newPutRequest,
+  newRangeRequest,
   newRequestOp,
+  newTxnRequest,
+  Status,
 } from "@quorate/api";
-import { emptyBytes, utf8Decode } from "@quorate/base";
+import { emptyBytes, utf8Decode, utf8Encode as bytes } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import type { FakeCall } from "@quorate/client/testing";
 import { type AnswerMemory, type GrpcServer, Metadata, type ServerCall } from "@quorate/grpc";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { proxyRoutes } from "./context.ts";
 import { respond } from "./forward.ts";
+import { revisionOf } from "./kv-messages.ts";
 import { KvProxy } from "./kv.ts";
 import type { Leasing } from "./leasing/leasing.ts";
 import { contextFor } from "./testing/context.ts";
+import { headerAt, keyOf, pairOf, ProxyWorld, type WorldOptions } from "./testing/world.ts";
 
 test.each([false, true])(
   "a member stops to read a range when the client of the proxy gives up (ordered serializable reads: %s)",
@@ -133,4 +148,256 @@ test("a long response counts as unread while a proxy with a namespace converts i
   });
   expect(await answered).toEqual([response]);
   expect([counted, memory.madeBytes]).toEqual([[response.length], 0]);
+});
+
+function kvWorld(options: WorldOptions = {}, ordersSerializable = false) {
+  const world = new ProxyWorld(options);
+  new KvProxy(world.context, { ordersSerializable, leasing: undefined }).register(world.routes);
+  const read = (key: string, more = {}, metadata = {}) =>
+    world.call(KVMethods.range, encodeRangeRequest({ key: bytes(key), serializable: true, ...more }), { metadata });
+  /** Reads a key. Tells whether the proxy has answered without a member. Afterwards, the key is cached. */
+  const isCached = async (key: string, more = {}, metadata = {}): Promise<boolean> => {
+    if ((await read(key, more, metadata)).answers.length > 0) return true;
+    await world.answer({ header: headerAt(5) });
+    return false;
+  };
+  return { world, members: world.members, read, isCached };
+}
+
+const op = (one: object) => ({ ...newRequestOp(), ...one });
+const putOp = (key: string, valueBytes = 0) =>
+  op({ requestPut: { ...newPutRequest(), key: bytes(key), value: new Uint8Array(valueBytes) } });
+const deleteOp = (key: string, end = "") =>
+  op({ requestDeleteRange: { ...newDeleteRangeRequest(), key: bytes(key), rangeEnd: bytes(end) } });
+const rangeOp = (key: string, end = "") =>
+  op({ requestRange: { ...newRangeRequest(), key: bytes(key), rangeEnd: bytes(end) } });
+const nested = (...success: ReturnType<typeof op>[]) => op({ requestTxn: { ...newTxnRequest(), success } });
+
+describe.each(["", "app/"])("with the namespace %j", (namespace) => {
+  test.each([1, 1000])(
+    "a proxy answers a serializable read of %i keys with the answer to an earlier read",
+    async (count) => {
+      const { world, members, read } = kvWorld({ namespace });
+      const keys = Array.from({ length: count }, (_, i) => `k${i}`);
+      const first = await read("k", { rangeEnd: bytes("l"), serializable: false });
+      expect(members.last).toMatchObject({
+        isRead: true,
+        request: { key: `${namespace}k`, rangeEnd: `${namespace}l` },
+      });
+      await world.answer({ kvs: keys.map((key) => pairOf(namespace + key)) });
+      const second = await read("k", { rangeEnd: bytes("l") });
+      for (const { answers } of [first, second]) {
+        expect(answers.map((answer) => decodeRangeResponse(answer).kvs.map(keyOf))).toEqual([keys]);
+      }
+      expect(members.calls).toHaveLength(1);
+      expect((await read("k", { rangeEnd: bytes("l"), serializable: false })).answers).toEqual([]);
+      expect(members.calls).toHaveLength(2);
+    },
+  );
+
+  test.each([
+    ["a put", KVMethods.put, encodePutRequest({ key: bytes("b") })],
+    ["a deletion", KVMethods.deleteRange, encodeDeleteRangeRequest({ key: bytes("a"), rangeEnd: bytes("c") })],
+    ["a transaction with a put", KVMethods.txn, encodeTxnRequest({ success: [putOp("b"), rangeOp("c")] })],
+    ["a transaction that deletes if it fails", KVMethods.txn, encodeTxnRequest({ failure: [deleteOp("b")] })],
+    ["a nested transaction", KVMethods.txn, encodeTxnRequest({ success: [nested(putOp("b"))] })],
+  ])(
+    "%s removes the cached answers for its keys when it starts, and when it ends or fails",
+    async (_, path, request) => {
+      for (const fails of [false, true]) {
+        const { world, members, isCached } = kvWorld({ namespace });
+        for (const key of ["b", "c"]) await isCached(key);
+        const call = await world.call(path, request);
+        const write = members.last;
+        expect([write.path, write.isRead, members.calls.length]).toEqual([path, false, 3]);
+        expect([await isCached("b"), await isCached("b")]).toEqual([false, true]);
+        if (fails) write.fail(Status.unavailable, "etcdserver: request timed out");
+        else write.answer({});
+        await world.clock.settle();
+        expect([call.answers.length, call.failure?.status]).toEqual(fails ? [0, Status.unavailable] : [1, undefined]);
+        expect([await isCached("b"), await isCached("c")]).toEqual([false, true]);
+      }
+    },
+  );
+
+  test.each([
+    [16_384, true],
+    [16_385, false],
+  ])("after a transaction of %i bytes, a proxy keeps the answers for other keys: %s", async (size, isKept) => {
+    const { world, members, isCached } = kvWorld({ namespace });
+    await isCached("other");
+    const withValue = (valueBytes: number) => encodeTxnRequest({ success: [putOp("k", valueBytes)] });
+    const call = await world.call(KVMethods.txn, withValue(16_000 + size - withValue(16_000).length));
+    expect(members.last.request).toMatchObject({ success: [{ requestPut: { key: `${namespace}k` } }] });
+    await world.answer({ responses: [{ responsePut: { prevKv: pairOf(`${namespace}k`) } }] });
+    expect(keyOf(decodeTxnResponse(call.answer).responses[0]?.responsePut?.prevKv)).toBe("k");
+    expect([members.calls.length, await isCached("other")]).toEqual([2, isKept]);
+  });
+
+  test("the previous pairs of puts and deletions have the keys that the client has used", async () => {
+    const { world, members } = kvWorld({ namespace });
+    for (const prevKv of [pairOf(`${namespace}k`), undefined]) {
+      const put = await world.call(KVMethods.put, encodePutRequest({ key: bytes("k"), value: bytes("v") }));
+      expect(members.last.request).toMatchObject({ key: `${namespace}k`, value: "v" });
+      await world.answer({ header: headerAt(3), prevKv });
+      const response = decodePutResponse(put.answer);
+      expect([response.header?.revision, keyOf(response.prevKv)]).toEqual([3, prevKv && "k"]);
+    }
+    const all = encodeDeleteRangeRequest({ key: bytes("k"), rangeEnd: bytes("\0") });
+    const deletion = await world.call(KVMethods.deleteRange, all);
+    expect(members.last.request).toMatchObject({ key: `${namespace}k`, rangeEnd: namespace === "" ? "\0" : "app0" });
+    await world.answer({ deleted: 1, prevKvs: [pairOf(`${namespace}k`)] });
+    const { deleted, prevKvs } = decodeDeleteRangeResponse(deletion.answer);
+    expect([deleted, prevKvs.map(keyOf)]).toEqual([1, ["k"]]);
+  });
+
+  test("all keys of a transaction are in the namespace at the member, and not in its response", async () => {
+    const { world, members } = kvWorld({ namespace });
+    const compare = [{ ...newCompare(), key: bytes("c") }];
+    const success = [rangeOp("a", "b"), nested(putOp("p")), op({})];
+    const call = await world.call(KVMethods.txn, encodeTxnRequest({ compare, success, failure: [deleteOp("d")] }));
+    expect(members.last.request).toMatchObject({
+      compare: [{ key: `${namespace}c`, rangeEnd: "" }],
+      success: [
+        { requestRange: { key: `${namespace}a`, rangeEnd: `${namespace}b` } },
+        { requestTxn: { success: [{ requestPut: { key: `${namespace}p` } }] } },
+        newRequestOp(),
+      ],
+      failure: [{ requestDeleteRange: { key: `${namespace}d`, rangeEnd: "" } }],
+    });
+    const answerWith = (prefix: string) => ({
+      succeeded: true,
+      responses: [
+        { responseRange: { count: 1, kvs: [pairOf(`${prefix}a`, "value")] } },
+        { responseTxn: { responses: [{ responsePut: { header: headerAt(2), prevKv: pairOf(`${prefix}p`) } }] } },
+        { responseDeleteRange: { deleted: 1, prevKvs: [pairOf(`${prefix}d`)] } },
+        { responsePut: { header: headerAt(2) } },
+      ],
+    });
+    await world.answer(answerWith(namespace));
+    expect(decodeTxnResponse(call.answer)).toMatchObject(decodeTxnResponse(encodeTxnResponse(answerWith(""))));
+  });
+
+  test("a proxy that orders serializable reads asks for the newest revision if a member is behind", async () => {
+    const { world, members, read, isCached } = kvWorld({ namespace }, true);
+    await isCached("old");
+    expect([await isCached("same"), await isCached("old"), members.calls.length]).toEqual([false, true, 2]);
+    await read("new", { serializable: false });
+    await world.answer({ header: headerAt(7) });
+    // A late answer to a linearizable read does not lower the revision.
+    await read("late", { serializable: false });
+    await world.answer({ header: headerAt(6) });
+    expect(members.calls).toHaveLength(4);
+
+    const call = await read("old", {}, { token: "t" });
+    await world.answer({ header: headerAt(6) });
+    const asked = members.calls.slice(4);
+    expect(asked).toMatchObject(
+      [true, false].map((serializable) => ({
+        isRead: true,
+        metadata: [["token", "t"]],
+        request: { key: `${namespace}old`, serializable },
+      })),
+    );
+    await world.answer({ header: headerAt(7), kvs: [pairOf(`${namespace}old`)] });
+    expect(decodeRangeResponse(call.answer).kvs.map(keyOf)).toEqual(["old"]);
+
+    const outdated = await read("old");
+    await world.fail(Status.permissionDenied, "etcdserver: permission denied");
+    expect([outdated.answers, outdated.failure?.status]).toEqual([[], Status.permissionDenied]);
+  });
+});
+
+test("without ordering, a proxy passes on a serializable answer that is older than an earlier one", async () => {
+  const { world, members, read, isCached } = kvWorld();
+  await isCached("a");
+  const call = await read("b");
+  await world.answer({ header: headerAt(2) });
+  expect([revisionOf(call.answer), members.calls.length]).toEqual([2, 2]);
+});
+
+test("users of a proxy share no cached answers, whichever header has their token", async () => {
+  const { isCached } = kvWorld();
+  const users = [{}, { token: "a" }, { token: "b" }, { authorization: "c" }, { authorization: "d" }];
+  for (const expected of [false, true]) for (const user of users) expect(await isCached("k", {}, user)).toBe(expected);
+});
+
+test("a proxy does not cache an answer if a write began after its request, unless the transaction only reads", async () => {
+  for (const [success, expected] of [
+    [[putOp("k")], false],
+    [[rangeOp("k")], true],
+  ] as const) {
+    const { world, members, read, isCached } = kvWorld();
+    await read("k");
+    await world.call(KVMethods.txn, encodeTxnRequest({ success: [...success] }));
+    members.calls[0]?.answer({});
+    await world.clock.settle();
+    expect(await isCached("k")).toBe(expected);
+  }
+});
+
+test("the cache of a proxy has the size of its account, and its answers age with the proxy's clock", async () => {
+  const small = kvWorld({ memory: { rangeCache: 64 } });
+  expect([await small.isCached("k"), await small.isCached("k")]).toEqual([false, false]);
+  const { world, isCached } = kvWorld();
+  await isCached("k");
+  await world.clock.advance(10_001);
+  expect(await isCached("k")).toBe(false);
+});
+
+test.each([true, false])(
+  "after a compaction with physical = %s, old cached answers are gone or stay",
+  async (physical) => {
+    const { world, members, isCached } = kvWorld();
+    await isCached("k", { revision: 2 });
+    const call = await world.call(KVMethods.compact, encodeCompactionRequest({ revision: 4, physical }));
+    expect(members.last).toMatchObject({ isRead: false, request: { revision: 4, physical } });
+    await world.answer({ header: headerAt(9) });
+    expect([revisionOf(call.answer), await isCached("k", { revision: 2 })]).toEqual([9, !physical]);
+  },
+);
+
+test.each([
+  ["one key", {}],
+  ["a count", { rangeEnd: bytes("z"), countOnly: true }],
+])("a proxy does not cancel the cheap read of %s at the member", async (_, more) => {
+  const { members, read } = kvWorld();
+  (await read("k", more)).cancel();
+  expect(members.last.isCancelled).toBe(false);
+});
+
+test("a proxy does not send a large transaction whose client gave up during the conversion", async () => {
+  const { world, members } = kvWorld({ namespace: "app/" });
+  const call = world.begin(KVMethods.txn, puts(3000));
+  call.cancel();
+  await world.clock.settle();
+  expect([members.calls, call.failure?.status]).toEqual([[], Status.canceled]);
+});
+
+test("a proxy refuses an empty key only with a namespace, where the member would take it for the prefix", async () => {
+  const [plain, prefixed] = [kvWorld(), kvWorld({ namespace: "app/" })];
+  expect((await plain.read("")).failure).toBeUndefined();
+  expect((await prefixed.read("")).failure?.message).toBe("etcdserver: key is not provided");
+  expect([plain.members.calls.length, prefixed.members.calls.length]).toEqual([1, 0]);
+});
+
+test("a proxy without a namespace passes on fields that it does not know, in both directions", async () => {
+  const { world, members } = kvWorld();
+  const withUnknown = (message: Uint8Array): Buffer => Buffer.from([...message, 0xf8, 0x01, 0x01]);
+  for (const path of [KVMethods.range, KVMethods.put, KVMethods.deleteRange, KVMethods.txn]) {
+    const request = withUnknown(path === KVMethods.txn ? emptyBytes : encodeRangeRequest({ key: bytes("k") }));
+    const call = await world.call(path, request);
+    await world.answer(withUnknown(emptyBytes));
+    expect([members.last.message, call.answer]).toEqual([request, withUnknown(emptyBytes)]);
+  }
+});
+
+test("a proxy refuses RangeStream as unimplemented", () => {
+  const { failure } = kvWorld().world.open(KVMethods.rangeStream);
+  expect(failure).toMatchObject({ status: Status.unimplemented, message: expect.stringContaining("RangeStream") });
+});
+
+test("the revision of an answer is found after other fields, and is 0 without a header", () => {
+  const [rest, header] = [encodeRangeResponse({ count: 3 }), encodeRangeResponse({ header: headerAt(8) })];
+  expect([revisionOf(Buffer.concat([rest, header])), revisionOf(rest), revisionOf(emptyBytes)]).toEqual([8, 0, 0]);
 });

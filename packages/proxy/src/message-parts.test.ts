@@ -14,9 +14,10 @@ import {
   type RequestOp,
   type ResponseOp,
 } from "@quorate/api";
-import { concatBytes, emptyBytes, SeededRandom, utf8Encode } from "@quorate/base";
+import { concatBytes, emptyBytes, newScheduler, SeededRandom, utf8Encode } from "@quorate/base";
+import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
-import { convertInParts, type MessageShape } from "./message-parts.ts";
+import { convertInParts, convertMessage, type MessageShape } from "./message-parts.ts";
 import { Namespace } from "./namespace.ts";
 
 const namespace = new Namespace(utf8Encode("app/"));
@@ -103,4 +104,59 @@ test("a transaction with very many levels or an empty key is refused, also in pa
   const empty = { ...newRequestOp(), requestPut: newPutRequest() };
   const message = encodeTxnRequest({ success: times(3000, () => empty) });
   expect(() => convert(message, namespace.encodedTxn)).toThrow("key is not provided");
+});
+
+/** Returns field 1 with this content. */
+function fieldWith(content: Uint8Array): Uint8Array {
+  const { length } = content;
+  return concatBytes([Uint8Array.from(length < 128 ? [10, length] : [10, 128 | (length & 127), length >> 7]), content]);
+}
+
+/** A message that contains itself in field 1. Notes the sizes of the parts that are converted. */
+function recursiveShape(sizes: number[] = []): MessageShape {
+  const shape: MessageShape = { convert: (part) => (sizes.push(part.length), part), inner: { 10: () => shape } };
+  return shape;
+}
+
+/** Returns a message of fields with two bytes each. */
+const numbers = (bytes: number): Uint8Array => new Uint8Array(bytes).fill(16);
+
+test("a message of up to 4 KiB is converted at once, and a longer one in parts of this size", async () => {
+  const scheduler = newScheduler(new VirtualClock());
+  const sizes: number[] = [];
+  expect(convertMessage(scheduler, numbers(4096), recursiveShape(sizes))).toBeInstanceOf(Uint8Array);
+  expect(await convertMessage(scheduler, numbers(8192), recursiveShape(sizes))).toHaveLength(2);
+  expect(await convertMessage(scheduler, numbers(4098), recursiveShape(sizes))).toHaveLength(2);
+  expect(sizes).toEqual([4096, 4096, 4096, 4096, 2]);
+});
+
+test.each([
+  [4096, [4101, 2]],
+  [4098, [2, 4096, 2, 2]],
+])("an inner message of %i bytes between two other fields is converted in the parts %j", (size, expected) => {
+  const sizes: number[] = [];
+  const message = concatBytes([numbers(2), fieldWith(numbers(size)), numbers(2)]);
+  expect(Buffer.compare(convert(message, recursiveShape(sizes)).whole, message)).toBe(0);
+  expect(sizes).toEqual(expected);
+});
+
+test("a long message may have 1,024 levels, but not one more", () => {
+  let message = numbers(4098);
+  for (let level = 1; level < 1024; level++) message = fieldWith(message);
+  expect(convert(message, recursiveShape()).whole).toHaveLength(message.length);
+  expect(() => convert(fieldWith(message), recursiveShape())).toThrow("nested too deep");
+});
+
+test("long lists are converted in parts wherever they are in a transaction or in its response", () => {
+  const kvs = times(1000, () => encodeKeyValue({ key: utf8Encode("app/key") }));
+  const puts = times(1500, () => ({ ...newRequestOp(), requestPut: { ...newPutRequest(), key: utf8Encode("key") } }));
+  const inner = [{ ...newRequestOp(), requestTxn: { compare: [], success: puts, failure: [] } }];
+  for (const txn of [{ success: inner }, { failure: inner }]) {
+    expect(convert(encodeTxnRequest(txn), namespace.encodedTxn).pauses).toBeGreaterThan(1);
+  }
+  const range = { responseRange: { kvs } };
+  for (const response of [range, { responseDeleteRange: { prevKvs: kvs } }, { responseTxn: { responses: [range] } }]) {
+    const message = encodeTxnResponse({ responses: [response as ResponseOp] });
+    expect(convert(message, namespace.encodedTxnResponse).pauses).toBeGreaterThan(1);
+  }
 });

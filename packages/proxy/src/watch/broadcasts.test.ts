@@ -3,8 +3,8 @@ import {
   encodeKeyValue,
   encodeStatusResponse,
   encodeWatchResponse,
-  newKeyValue,
   newEvent,
+  newKeyValue,
   newResponseHeader,
   type WatchRequest,
   type WatchResponse,
@@ -16,6 +16,7 @@ import { expect, test, vi } from "vitest";
 import { contextFor } from "../testing/context.ts";
 import type { Receiver } from "./broadcast.ts";
 import { Broadcasts } from "./broadcasts.ts";
+import { ProgressRequests } from "./progress-requests.ts";
 
 const range = { key: Buffer.from("k"), rangeEnd: new Uint8Array(0) };
 
@@ -152,4 +153,19 @@ test("a watcher that shares a watch keeps its events when the history that only 
   expect(cluster.created).toEqual([5, 50]);
   await cluster.put(1, 70);
   expect(receivers.map(({ seen }) => seen)).toEqual([[-1], [70], [70]]);
+});
+
+test("the cluster is asked for progress every 100 ms, however many wait, and again after a time without any", async () => {
+  const clock = new VirtualClock();
+  const asked: number[] = [];
+  const progress = new ProgressRequests(clock, () => asked.push(clock.nowMs()));
+  const [first, second] = [{}, {}];
+  progress.start(first);
+  progress.start(second);
+  progress.stop(first);
+  await clock.advance(150);
+  progress.stop(second);
+  await clock.advance(300);
+  progress.start(first);
+  expect(asked).toEqual([0, 100, 450]);
 });

@@ -47,3 +47,10 @@ test("a client that stops reading again and again gets each event once, if its w
   expect(pauses).toBeGreaterThan(10);
   expect(seen).toEqual(Array.from({ length: 200 }, (_, i) => i + 1));
 });
+
+test("a batch encodes its events once for all watchers that want the same", () => {
+  const batch = batchOf(5, 6);
+  const filter = { withPrevious: false, skipPuts: false, skipDeletions: false };
+  expect(batch.fields(filter, 5)).toBe(batch.fields({ ...filter }, 1));
+  expect([batch.fields(filter, 6).length, batch.fields(filter, 5).length]).toEqual([1, 2]);
+});
