@@ -1,10 +1,11 @@
 import { silentLogger } from "@quorate/base";
 import { Certificates } from "@quorate/platform/testing";
-import { once } from "node:events";
 import type { SrvRecord } from "node:dns";
-import type { AddressInfo } from "node:net";
+import { once } from "node:events";
+import { type AddressInfo, createServer as createPlainServer, Socket } from "node:net";
 import { createServer } from "node:tls";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, test, vi } from "vitest";
+import { listening } from "../testing/sockets.ts";
 import { discover, type Discovery, verifyServer } from "./discovery.ts";
 
 const secureName = "_etcd-client-ssl._tcp.example.org";
@@ -69,4 +70,60 @@ test("a server is verified by the domain in its certificate", async () => {
   await expect(verifyServer(address, "example.com", ca)).rejects.toThrow(/example\.com/);
   await expect(verifyServer(address, "example.org", undefined)).rejects.toThrow(/certificate/);
   server.close();
+});
+
+test.each([
+  [["good"], true, []],
+  [
+    ["good"],
+    false,
+    [
+      ["info", "validating discovered SRV endpoints", ["good"]],
+      ["info", "using validated discovered SRV endpoints", ["good"]],
+    ],
+  ],
+  [
+    ["bad", "good"],
+    false,
+    [
+      ["info", "validating discovered SRV endpoints", ["bad", "good"]],
+      [
+        "warn",
+        "failed to validate discovered endpoints",
+        ["good"],
+        '"https://bad:2379" failed to dial (certificate has expired)',
+      ],
+    ],
+  ],
+] as const)("the discovery of %j with insecure = %s is logged as by etcd", async (hosts, isInsecure, later) => {
+  const log = vi.spyOn(silentLogger, "log");
+  await discoverIn({ [secureName]: hosts.map((host) => record(host)) }, { isInsecure });
+  const expected = [["info", "discovered cluster from SRV", hosts] as const, ...later].map(
+    ([level, message, named, error]) => {
+      return [
+        level,
+        message,
+        { "srv-server": "example.org", endpoints: named.map((host) => `https://${host}:2379`), error },
+      ];
+    },
+  );
+  expect(log.mock.calls).toEqual(expected);
+  log.mockRestore();
+});
+
+test("servers without TLS are found by their service alone, and are named as insecure", async () => {
+  const log = vi.spyOn(silentLogger, "log");
+  expect(await discoverIn({ [plainName]: [record("a"), record("b")] })).toEqual([]);
+  expect(log.mock.lastCall?.[2]).toMatchObject({ error: '"http://a:2379" is insecure,"http://b:2379" is insecure' });
+  log.mockRestore();
+});
+
+test("a server that does not answer the handshake is refused after five seconds", async () => {
+  const address = await listening(createPlainServer((socket) => socket.on("error", () => undefined).resume()));
+  const setTimeout = vi.spyOn(Socket.prototype, "setTimeout");
+  const verified = verifyServer({ host: "127.0.0.1", port: Number(address.split(":")[1]) }, "example.org", "");
+  expect(setTimeout.mock.calls[0]?.[0]).toBe(5000);
+  (setTimeout.mock.contexts[0] as Socket).emit("timeout");
+  setTimeout.mockRestore();
+  await expect(verified).rejects.toThrow("i/o timeout");
 });

@@ -90,3 +90,48 @@ test("a learnt endpoint stays inactive when the member list is read again", () =
   endpoints.follow([[at("a")], [at("b")]]);
   expect(next(endpoints, 2)).toEqual(["a", "a"]);
 });
+
+test("each point of the total weight belongs to one endpoint, and endpoints without a weight get point 0 of 100", () => {
+  const chosenAt = (points: number[], ...given: GivenEndpoint[]): string[] => {
+    const bounds: number[] = [];
+    const below = (bound: number): number => (bounds.push(bound), points.shift() ?? -1);
+    return [...next(new Endpoints(given, { below } as never), 1), bounds.join()];
+  };
+  const [a, b, idle] = [at("a", { weight: 2 }), at("b", { weight: 1 }), at("idle")];
+  expect([0, 1, 2].map((point) => chosenAt([point], a, b))).toEqual([
+    ["a", "3"],
+    ["a", "3"],
+    ["b", "3"],
+  ]);
+  expect([chosenAt([0], idle, a), chosenAt([1, 0], idle, a), chosenAt([], idle)]).toEqual([
+    ["idle", "100"],
+    ["a", "100,2"],
+    ["idle", ""],
+  ]);
+});
+
+test("a former member is tried before an inactive member, and is not listed as a member", () => {
+  const endpoints = endpointsOf(at("down"), at("former"));
+  endpoints.follow([[at("other address"), at("down")]]);
+  deactivate(endpoints, "down");
+  expect([attempts(endpoints), endpoints.members.map(({ text }) => text)]).toEqual([["former", "down"], ["down:1"]]);
+  endpoints.follow([]);
+  expect(endpoints.members).toHaveLength(2);
+});
+
+test("a member at the IP address of an endpoint but with another port is another member", () => {
+  const endpoints = endpointsOf(at("name", { ip: "10.0.0.1" }));
+  endpoints.follow([[{ host: "10.0.0.1", port: 2 }]]);
+  expect(endpoints.members.map(({ text }) => text)).toEqual(["10.0.0.1:2"]);
+});
+
+test("a learnt member gets the priority and weight of the first record among those that are used last", () => {
+  const endpoints = endpointsOf(
+    at("a", { priority: 1, weight: 1 }),
+    at("b", { priority: 5, weight: 2 }),
+    at("c", { priority: 5, weight: 3 }),
+    at("d"),
+  );
+  endpoints.follow([[at("new")]]);
+  expect(endpoints.members.map(({ given }) => given)).toEqual([at("new", { priority: 5, weight: 2 })]);
+});

@@ -2,9 +2,9 @@ import { type LogFields, type Logger, SeededRandom } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { once } from "node:events";
 import { connect, createServer, type Server, Socket } from "node:net";
-import { afterEach, expect, test } from "vitest";
-import type { StartConnection } from "./dial.ts";
+import { afterEach, expect, test, vi } from "vitest";
 import type { GivenEndpoint } from "../addresses/address.ts";
+import { dial as dialAddress, type StartConnection } from "./dial.ts";
 import { Gateway } from "./gateway.ts";
 
 const host = "127.0.0.1";
@@ -176,4 +176,135 @@ test("a gateway keeps serving after clients have reset their connections", async
     client.resetAndDestroy();
   }
   expect(await nameFrom(dial())).toBe("fine");
+});
+
+const soon = { interval: 2, timeout: 5000 };
+
+/** Connections to members that the test completes or fails. They never reach the network. */
+function scriptedDials() {
+  const sockets: Socket[] = [];
+  const start = vi.fn<StartConnection>(() => sockets[sockets.push(new Socket()) - 1] as Socket);
+  const nth = (index: number): Promise<Socket> => vi.waitUntil(() => sockets[index], soon);
+  return { sockets, start, nth };
+}
+
+test("a dialled connection can be half closed, has keep-alive and no delay, and outlives the timeout of the dial", async () => {
+  const clock = new VirtualClock();
+  const { sockets, start } = scriptedDials();
+  const dialled = dialAddress({ host: "member", port: 1 }, clock, start);
+  sockets[0]?.emit("connect");
+  await clock.advance(5000);
+  expect((await dialled).destroyed).toBe(false);
+  expect(start.mock.calls).toEqual([
+    [
+      {
+        host: "member",
+        port: 1,
+        allowHalfOpen: true,
+        noDelay: true,
+        keepAlive: true,
+        keepAliveInitialDelay: 15_000,
+        autoSelectFamilyAttemptTimeout: 500,
+      },
+    ],
+  ]);
+});
+
+test("a server that ends a connection first counts as a loss, and one that follows its client does not", async () => {
+  const { port } = await serve(
+    (socket) => void socket.on("data", () => socket.end("early")).on("end", () => socket.end()),
+  );
+  const { dial, losses } = await openGateway([port]);
+  await nameFrom(dial());
+  expect(losses()).toBe(0);
+  const client = dial();
+  client.write("x");
+  expect([await text(client), losses()]).toEqual(["early", 1]);
+});
+
+test("a gateway logs the members when they have changed, and only then", async () => {
+  const { gateway, logger } = await openGateway([1], scriptedDials().start);
+  for (const port of [1, 2, 2]) gateway.follow([[{ host, port }]]);
+  expect(logger.lines).toEqual([
+    { message: "ready to proxy client requests", endpoints: [`${host}:1`] },
+    { message: "using the members of the cluster", endpoints: [`${host}:2`] },
+  ]);
+});
+
+test("a gateway reports a failing endpoint once, probes only this one, closes the probe, and stops when it closes", async () => {
+  const { sockets, start, nth } = scriptedDials();
+  const { gateway, clock, dial, logger, losses } = await openGateway([1], start);
+  for (const index of [0, 1]) {
+    const answer = nameFrom(dial());
+    (await nth(index)).destroy(new Error("refused"));
+    await answer;
+  }
+  expect([logger.lines.length, losses()]).toEqual([2, 1]);
+  gateway.follow([[{ host, port: 1 }], [{ host, port: 2 }]]);
+  await clock.advance(59_999);
+  expect(sockets).toHaveLength(2);
+  await clock.advance(1);
+  gateway.close();
+  sockets[2]?.emit("connect");
+  const timers = vi.spyOn(clock, "startTimer");
+  await clock.settle();
+  expect(start.mock.calls.map(([{ port }]) => port)).toEqual([1, 1, 1]);
+  expect([sockets[2]?.destroyed, logger.lines.at(-1), timers.mock.calls]).toEqual([
+    true,
+    { message: "activated", address: `${host}:1` },
+    [],
+  ]);
+});
+
+test.each(["connect", "error"])(
+  "after its client has gone, a dial that ends with %s leaves no connection and no further dial",
+  async (event) => {
+    const { sockets, start, nth } = scriptedDials();
+    const keepAlive = vi.spyOn(Socket.prototype, "setKeepAlive");
+    const { clock, dial } = await openGateway([1, 2], start);
+    const client = dial();
+    const server = await nth(0);
+    const accepted = keepAlive.mock.contexts[
+      keepAlive.mock.calls.findIndex(([isOn, ms]) => isOn === true && ms === 15_000)
+    ] as Socket;
+    keepAlive.mockRestore();
+    client.resetAndDestroy();
+    await vi.waitUntil(() => accepted.destroyed, soon);
+    server.emit(event, new Error("refused"));
+    await clock.settle();
+    expect([sockets.length, server.destroyed]).toEqual([1, event === "connect"]);
+  },
+);
+
+test("a gateway that closes ends its connections on both sides, its timer and its port", async () => {
+  const ended = vi.fn();
+  const { port } = await serve((socket) => void socket.on("end", ended).resume().write("x"));
+  const { gateway, clock, dial, logger } = await openGateway([await closedPort(), port]);
+  const client = dial();
+  await once(client, "data");
+  gateway.close();
+  await once(client, "end");
+  await vi.waitUntil(() => ended.mock.calls.length > 0, soon);
+  const timers = vi.spyOn(clock, "startTimer");
+  await clock.advance(60_000);
+  expect([timers.mock.calls, logger.lines.length]).toEqual([[], 2]);
+  expect((await once(dial(), "error"))[0]).toMatchObject({ code: "ECONNREFUSED" });
+});
+
+test("a retry delay above the limit of Node's timers becomes this limit", async () => {
+  const clock = new VirtualClock();
+  const timers = vi.spyOn(clock, "startTimer");
+  const endpoints = [{ host, port: await closedPort(), priority: 0, weight: 0 }];
+  const gateway = new Gateway({
+    endpoints,
+    retryDelayMs: 2 ** 40,
+    retryDelayText: "",
+    logger: new LogWatcher(),
+    clock,
+    random: new SeededRandom(1),
+    onLoss: () => undefined,
+  });
+  await gateway.open({ host, port: 0 });
+  gateway.close();
+  expect(timers.mock.calls.map(([ms]) => ms)).toEqual([2 ** 31 - 1]);
 });

@@ -1,6 +1,7 @@
-import { newMember, type Member, type MemberListResponse } from "@quorate/api";
+import { type Member, type MemberListResponse, newMember } from "@quorate/api";
 import { VirtualClock } from "@quorate/base/testing";
-import { expect, test } from "vitest";
+import { ClientError } from "@quorate/client";
+import { expect, test, vi } from "vitest";
 import type { MemberAddresses } from "./endpoints.ts";
 import { MemberFollower, readMembers } from "./member-follower.ts";
 
@@ -74,4 +75,30 @@ test("an address of several members or of the gateway is not used", async () => 
   ];
   const answering = ["http://localhost:1", "http://a:1", "http://gw:1", "unix:/run/etcd.sock"];
   expect(await read(members, answering)).toEqual([[{ host: "a", port: 1 }], [], [], []]);
+});
+
+test("a member's URL that is no endpoint is skipped", async () => {
+  expect(await read([{ clientUrls: ["ftp://a:1", "http://a:1"] }], ["ftp://a:1", "a:1"])).toEqual([
+    [{ host: "a", port: 1 }],
+  ]);
+});
+
+test("a request during a reading of the members starts no second reading, but shortens the pause after it", async () => {
+  const clock = new VirtualClock();
+  const startsMs: number[] = [];
+  const log = vi.fn();
+  const onMembers = vi.fn();
+  const slowly = async (): Promise<never> => {
+    startsMs.push(clock.nowMs());
+    await clock.sleep(1000);
+    throw new ClientError(14, "connection refused", "a:1", "Start a member.");
+  };
+  const follower = new MemberFollower({ read: slowly, onMembers, logger: { log }, clock });
+  follower.start();
+  follower.readSoon();
+  await clock.advance(5000);
+  expect([startsMs, onMembers.mock.calls]).toEqual([[0, 1500, 4500], []]);
+  expect(log.mock.calls).toEqual([
+    ["warn", expect.any(String), { error: "connection refused", reason: "Start a member." }],
+  ]);
 });

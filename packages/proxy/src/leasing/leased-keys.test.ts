@@ -1,6 +1,6 @@
 import { utf8Encode } from "@quorate/base";
 import { expect, test } from "vitest";
-import { LeasedKeys } from "./leased-keys.ts";
+import { type LeasedKey, LeasedKeys } from "./leased-keys.ts";
 
 const [a, pair] = ["a", "pair of a"].map(utf8Encode) as [Uint8Array, Uint8Array];
 
@@ -47,4 +47,70 @@ test("the least recently used keys are given up above 10,000 keys or 64 MiB", ()
   keys.read(names[0] as Uint8Array, "");
   expect(take(names[10_000] as Uint8Array, pair)).toEqual(["k1"]);
   expect(take(a, new Uint8Array(64 * 1024 * 1024)).length).toBeGreaterThan(9000);
+});
+
+const single = (key: string) => ({ key: utf8Encode(key), rangeEnd: new Uint8Array(0) });
+
+function withKeys(bytesMax: number, ...names: string[]) {
+  const keys = new LeasedKeys(() => 0, 2000, bytesMax);
+  /** Returns the keys that must be given up. */
+  const take = (name: string, pairBytes = 98): string[] =>
+    keys
+      .update(keys.startAcquiring(utf8Encode(name), "") as LeasedKey, new Uint8Array(pairBytes), 5)
+      .map((one) => one.name);
+  for (const name of names) take(name);
+  const find = (name: string) => keys.find(utf8Encode(name)) as LeasedKey;
+  const readable = (): string[] => names.filter((name) => keys.read(utf8Encode(name), "") !== undefined);
+  return { keys, take, find, readable };
+}
+
+test("a kept key is not requested a second time, and its pair is a copy that no older pair replaces", () => {
+  const { keys, find } = withKeys(2 ** 20, "a");
+  expect(keys.startAcquiring(a, "")).toBeUndefined();
+  const read = ([7, 6, 7] as const).map((revision, i) => {
+    const newPair = Uint8Array.of(i + 1);
+    keys.update(find("a"), newPair, revision);
+    newPair.fill(0);
+    return keys.read(a, "")?.[0];
+  });
+  expect(read).toEqual([1, 1, 3]);
+});
+
+test("a pair is not used until all writes that may change it have ended", () => {
+  const { keys, readable } = withKeys(2 ** 20, "a", "b", "c", "d");
+  const first = keys.startWrite([single("a"), single("a"), single("unknown")]);
+  expect(readable()).toEqual(["b", "c", "d"]);
+  const second = keys.startWrite([
+    { key: a, rangeEnd: utf8Encode("c") },
+    { key: utf8Encode("d"), rangeEnd: utf8Encode("d") },
+  ]);
+  keys.endWrite(first);
+  expect(readable()).toEqual(["c", "d"]);
+  keys.endWrite(second);
+  expect(readable()).toEqual(["a", "b", "c", "d"]);
+});
+
+test("kept keys and pairs have 15 sixteenths of the account, and those that are replaced or forgotten free their part", () => {
+  // Room for three keys of one byte with pairs of 98 bytes.
+  const { keys, take, find } = withKeys(320, "x", "y", "z");
+  keys.clear();
+  expect([find("x"), take("a"), take("b"), take("c")]).toEqual([undefined, [], [], []]);
+  expect(keys.update(find("c"), new Uint8Array(98), 6)).toEqual([]);
+  const forgotten = find("c");
+  keys.forget(forgotten);
+  keys.forget(forgotten);
+  expect(keys.update(forgotten, new Uint8Array(500), 7)).toEqual([]);
+  keys.read(a, "");
+  // The key `a` was used, so it is spared once.
+  expect([take("d"), take("e", 0), take("f", 96), take("g"), take("h")]).toEqual([[], ["b"], [], ["d"], ["e", "a"]]);
+});
+
+test("the oldest pauses end early when all of them need more than a sixteenth of the account", () => {
+  const { keys, find } = withKeys(16 * 202, "a", "b", "c");
+  for (const name of "abc") keys.forget(find(name));
+  expect(["a", "b", "c"].map((name) => keys.startAcquiring(utf8Encode(name), "") !== undefined)).toEqual([
+    true,
+    false,
+    false,
+  ]);
 });

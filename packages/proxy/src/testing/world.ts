@@ -198,6 +198,7 @@ export class ScriptedMembers {
       const finish = (outcome: Outcome): void => {
         if (!isOver) queueMicrotask(() => done(outcome));
         isOver = true;
+        signal?.removeEventListener("abort", onAbort);
       };
       const call: MemberCall = {
         ...{ endpoint: endpoint.text, path, message, metadata, timeoutMs, isRead, isCancelled: false },
