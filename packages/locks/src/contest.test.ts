@@ -1,6 +1,7 @@
 import {
   decodeCampaignResponse,
   decodeLeaderResponse,
+  decodeLeaseTimeToLiveResponse,
   decodeLockResponse,
   ElectionMethods,
   encodeCampaignRequest,
@@ -8,6 +9,7 @@ import {
   encodeLeaderRequest,
   encodeLeaseGrantRequest,
   encodeLeaseRevokeRequest,
+  encodeLeaseTimeToLiveRequest,
   encodeLockRequest,
   encodeProclaimRequest,
   encodePutRequest,
@@ -17,11 +19,15 @@ import {
   type LeaderKey,
   LeaseMethods,
   LockMethods,
+  newDeleteRangeRequest,
 } from "@quorate/api";
-import { type LeaseId, toLeaseId, utf8Decode, utf8Encode } from "@quorate/base";
+import { emptyBytes, type LeaseId, toLeaseId, utf8Decode, utf8Encode } from "@quorate/base";
+import { anonymous } from "@quorate/member";
 import { decodeKeyValue, valueOf } from "@quorate/mvcc";
-import { describe, expect, test, vi } from "vitest";
 import { ServedMember, type TestCall } from "@quorate/server/testing";
+import { getEventListeners } from "node:events";
+import { describe, expect, test, vi } from "vitest";
+import { Contest, op, putOp } from "./contest.ts";
 
 const name = utf8Encode("name");
 
@@ -295,4 +301,133 @@ test("reading the queue takes several turns if very many clients wait in it", as
   const { kv } = decodeLeaderResponse(await served.call(ElectionMethods.leader, request));
   expect(utf8Decode(decodeKeyValue(kv ?? new Uint8Array(0)).key)).toBe("name/0");
   expect(unfinishedTurns).toBeGreaterThan(1);
+});
+
+/** A queue whose host notes its checks and its listeners for the end of the server. */
+async function openContest() {
+  const served = await start();
+  const quota = { check: vi.fn(), checkLease: vi.fn() };
+  const listeners = new Set<() => void>();
+  const onClose = (listener: () => void) => (listeners.add(listener), () => void listeners.delete(listener));
+  const contest = new Contest(served.member, { quota, streams: { onClose } });
+  const enter = (lease: bigint, value = "") =>
+    served.clock.finish(contest.enter(anonymous, name, toLeaseId(lease), utf8Encode(value)));
+  const exists = (key: Uint8Array): boolean => served.member.machine.store.state(key) !== undefined;
+  return { served, contest, quota, listeners, enter, exists };
+}
+
+test("a client that enters a queue again finds its key with the first revision and value", async () => {
+  const { enter } = await openContest();
+  const first = { key: utf8Encode("name/1"), lease: 1n, isAnonymous: false, revision: 2 };
+  expect(await enter(1n, "a")).toEqual({ ...first, enteredAt: 2, value: undefined, isAlone: true });
+  expect(await enter(1n, "b")).toEqual({ ...first, enteredAt: 2, value: utf8Encode("a"), isAlone: true });
+  expect(await enter(2n)).toMatchObject({ revision: 3, enteredAt: 3, isAlone: false });
+  expect(await enter(1n, "b")).toEqual({ ...first, enteredAt: 3, value: utf8Encode("a"), isAlone: false });
+});
+
+test("a client without a lease gets one of 60 seconds, if the member has room for a lease and for the key", async () => {
+  const { served, quota, enter, exists } = await openContest();
+  for (const check of [quota.checkLease, quota.check]) {
+    check.mockImplementationOnce(() => {
+      throw new Error("no room");
+    });
+    await expect(enter(0n)).rejects.toThrow("no room");
+  }
+  const { key, lease, isAnonymous } = await enter(0n);
+  const left = await served.call(LeaseMethods.leaseTimeToLive, encodeLeaseTimeToLiveRequest({ id: lease }));
+  expect([isAnonymous, exists(key), decodeLeaseTimeToLiveResponse(left).grantedTtl]).toEqual([true, true, 60]);
+});
+
+test("a transaction of a queue needs no room in the database to delete, and is checked like that of a client", async () => {
+  const { served, contest, quota } = await openContest();
+  const run = (...success: ReturnType<typeof op>[]) =>
+    served.clock.finish(contest.txn(anonymous, { compare: [], success, failure: [] }));
+  await run(op({ requestDeleteRange: { ...newDeleteRangeRequest(), key: name } }));
+  expect(quota.check).not.toHaveBeenCalled();
+  await expect(run(putOp(emptyBytes, name, toLeaseId(1n)))).rejects.toThrow("key is not provided");
+});
+
+test.each([
+  ["with a lease", 1n, false, true],
+  ["without a lease", 0n, false, false],
+  ["with a lease", 1n, true, false],
+  ["without a lease", 0n, true, false],
+])(
+  "a client %s (%s) that gave up before it waits, behind another: %s, keeps its key: %s",
+  async (_, lease, isSecond, keeps) => {
+    const { served, contest, listeners, enter, exists } = await openContest();
+    if (isSecond) await enter(2n);
+    const entry = await enter(lease);
+    const outcome = await served.clock
+      .finish(contest.whenFirst(name, entry, AbortSignal.abort()))
+      .catch((error: unknown) => (error as Error).name);
+    expect([outcome, exists(entry.key), listeners.size]).toEqual([keeps ? 2 : "AbortError", keeps, 0]);
+  },
+);
+
+test("a waiting client wakes only for the deletion of the key before its own, and leaves no listener behind", async () => {
+  const { served, contest, listeners, enter } = await openContest();
+  const [first, second] = [await enter(1n), await enter(2n)];
+  const { signal } = new AbortController();
+  const won = contest.whenFirst(name, second, signal);
+  await served.clock.advance(10);
+  const readings = vi.spyOn(served.member.machine.store, "stateWalk");
+  await served.call(KVMethods.put, encodePutRequest({ key: first.key }));
+  await served.clock.advance(10);
+  expect([readings.mock.calls.length, listeners.size]).toEqual([0, 1]);
+  await served.call(KVMethods.deleteRange, encodeDeleteRangeRequest({ key: first.key }));
+  expect([await served.clock.finish(won), listeners.size, getEventListeners(signal, "abort")]).toEqual([5, 0, []]);
+});
+
+test("a client does not read the queue again for the deletion that its last reading has seen", async () => {
+  const { served, contest, enter } = await openContest();
+  await enter(1n);
+  const second = await enter(2n);
+  const watch = vi.spyOn(contest, "watch");
+  const won = contest.whenFirst(name, second, new AbortController().signal);
+  await served.clock.advance(10);
+  await revoke(served, 2n);
+  expect(await served.clock.finish(won)).toBeUndefined();
+  expect(watch.mock.calls.map(([specs]) => specs.map(({ startRevision }) => startRevision))).toEqual([[4, 4]]);
+});
+
+test.each([
+  ["another older key remains", 3n, [1n, 2n], false],
+  ["its key has become the oldest", 3n, [2n], true],
+  ["it has no lease of its own", 0n, [2n], false],
+])(
+  "if the key before a leaving client is deleted at the same time, and %s, its key stays or goes",
+  async (_, lease, before, stays) => {
+    const { served, contest, enter, exists } = await openContest();
+    for (const older of before) await enter(older);
+    const entry = await enter(lease);
+    const txn = contest.txn.bind(contest);
+    vi.spyOn(contest, "txn").mockImplementationOnce((who, request) => {
+      served.begin(KVMethods.deleteRange, encodeDeleteRangeRequest({ key: utf8Encode("name/2") }));
+      return txn(who, request);
+    });
+    await expect(served.clock.finish(contest.whenFirst(name, entry, AbortSignal.abort()))).rejects.toThrow("gave up");
+    expect(exists(entry.key)).toBe(stays);
+  },
+);
+
+test("a client that gives up gets its answer even if its key cannot be deleted", async () => {
+  const { served, contest, enter } = await openContest();
+  await enter(1n);
+  const entry = await enter(2n);
+  vi.spyOn(contest, "txn").mockRejectedValue(new Error("no leader"));
+  await expect(served.clock.finish(contest.whenFirst(name, entry, AbortSignal.abort()))).rejects.toThrow("gave up");
+});
+
+test("the oldest key of a name is found by its create revision, among the keys of this name only", async () => {
+  const { served, contest } = await openContest();
+  const oldest = () => served.clock.finish(contest.oldest(name));
+  for (const key of ["name", "name0", "name1/a"])
+    await served.call(KVMethods.put, encodePutRequest({ key: utf8Encode(key) }));
+  expect(await oldest()).toEqual({ row: undefined, revision: 4 });
+  for (const key of ["name/b", "name/a", "name/c", "name/b"])
+    await served.call(KVMethods.put, encodePutRequest({ key: utf8Encode(key) }));
+  expect(await oldest()).toMatchObject({ row: { key: utf8Encode("name/b") }, revision: 8 });
+  vi.spyOn(served.member.machine.store, "refusal").mockReturnValueOnce({ kind: "compacted" } as never);
+  await expect(oldest()).rejects.toThrow("required revision has been compacted");
 });

@@ -1,9 +1,9 @@
-import { encodeDeleteRangeRequest, encodePutRequest, KVMethods } from "@quorate/api";
-import { SeededRandom, utf8Decode, utf8Encode } from "@quorate/base";
+import { encodeDeleteRangeRequest, encodePutRequest, KVMethods, newPutRequest } from "@quorate/api";
+import { SeededRandom, type Steps, utf8Decode, utf8Encode } from "@quorate/base";
 import { decodeKeyValue } from "@quorate/mvcc";
-import { expect, test } from "vitest";
 import { ServedMember } from "@quorate/server/testing";
-import { newQueuePlaces } from "./queue-places.ts";
+import { expect, test, vi } from "vitest";
+import { endOf, newQueuePlaces } from "./queue-places.ts";
 
 test("each key of a queue has the newest of all older keys before it, after random changes", async () => {
   const served = await ServedMember.start();
@@ -33,4 +33,34 @@ test("each key of a queue has the newest of all older keys before it, after rand
     expect(place?.older?.createRevision).toBe(older?.createRevision);
     expect(place?.older && utf8Decode(place.older.key)).toBe(older && utf8Decode(older.key));
   }
+});
+
+test("the range of a queue ends after its slash, and the prefix stays as it is", () => {
+  const prefix = utf8Encode("q/");
+  expect([endOf(prefix), prefix].map((key) => utf8Decode(key))).toEqual(["q0", "q/"]);
+});
+
+test("a long queue is read in steps at one revision, although keys change between the steps", async () => {
+  const served = await ServedMember.start();
+  const { store, kv } = served.member.machine;
+  const put = (key: string) => kv.put({ ...newPutRequest(), key: utf8Encode(key) });
+  for (let i = 1000; i < 3500; i++) put(`q/${i}`);
+  const { revision } = store;
+  const pauses = { reading: 0, answering: 0 };
+  vi.spyOn(served.member.scheduler.clients, "run").mockImplementation(async (steps: Steps<unknown>) => {
+    for (let step = steps.next(); ; step = steps.next()) {
+      if (step.done === true) return step.value;
+      pauses[store.openReads > 0 ? "reading" : "answering"] += 1;
+      for (let i = 0; i < 200; i++) put(`q/0-${store.revision}`);
+    }
+  });
+  const places = newQueuePlaces(served.member);
+  const revisions = Array.from({ length: 2500 }, (_, i) => i + 2);
+  const found = await served.clock.finish(Promise.all(revisions.map((one) => places.ask(utf8Encode("q/"), one))));
+  expect(found.map(({ exists, older }) => exists && (older?.createRevision ?? 1))).toEqual(
+    revisions.map((one) => one - 1),
+  );
+  expect([found[0]?.revision, store.openReads]).toEqual([revision, 0]);
+  expect(Math.min(pauses.reading, pauses.answering)).toBeGreaterThan(0);
+  expect(pauses.reading + pauses.answering).toBeLessThan(50);
 });
