@@ -11,6 +11,7 @@ import {
   encodeTxnRequest,
   KVMethods,
   LeaseMethods,
+  newDeleteRangeRequest,
   newPutRequest,
   newRangeRequest,
   newRequestOp,
@@ -476,4 +477,15 @@ test("a proxy watches the leasing keys from the revision after its first read", 
   expect(proxy.members.streams[0]?.requests).toMatchObject([
     { createRequest: { key: "app/L/", rangeEnd: "app/L0", startRevision: 5 } },
   ]);
+});
+
+test("a proxy gives up the keys of a range that a transaction may delete, because their leasing keys go in any case", async () => {
+  const proxy = await start();
+  await proxy.read("a");
+  proxy.lateEvents = [];
+  const requestDeleteRange = { ...newDeleteRangeRequest(), key: bytes("a"), rangeEnd: bytes("c") };
+  await proxy.finish(
+    proxy.begin(KVMethods.txn, encodeTxnRequest({ failure: [{ ...newRequestOp(), requestDeleteRange }] })),
+  );
+  expect([await proxy.read("a"), proxy.leased]).toEqual(["1 from cluster", []]);
 });
