@@ -205,7 +205,8 @@ describe("the prober", () => {
   });
 
   test.each([
-    ["the user gave", undefined, { ...locked(), txn: late }, true],
+    ["the user gave, and that tells its cluster", undefined, { read: userEmpty }, true],
+    ["the user gave, and that tells no cluster", undefined, { ...locked(), txn: late }, true],
     ["tells this cluster in its status", 0xc1n, { read: userEmpty }, true],
     ["tells another cluster in its status", 0xc2n, { read: userEmpty }, false],
     ["tells this cluster in an empty transaction", 0xc1n, locked(), true],
