@@ -11,6 +11,7 @@ if (!(await setup())) {
   process.exit(1);
 }
 const args = process.argv.slice(2);
-const counts = await runVitest(args, { long: args.length > 0 });
+const long = args.length > 0;
+const counts = await runVitest(long ? args : ["--config=vitest.fast.config.ts"], { long });
 console.log(summary(counts));
 process.exitCode = counts.failed > 0 ? 1 : 0;
