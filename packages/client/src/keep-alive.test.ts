@@ -1,6 +1,6 @@
 import { decodeLeaseKeepAliveRequest, encodeLeaseKeepAliveResponse, LeaseMethods, Status } from "@quorate/api";
 import { toLeaseId } from "@quorate/base";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Client } from "./client.ts";
 import { failed, type FakeCall, fakeConnect } from "./testing/index.ts";
 import { collect, hang, inNetwork, refusal } from "./testing/test-network.ts";
@@ -32,12 +32,9 @@ function fakeCluster(answer: (call: FakeCall, atMs: number, pass: (ms: number) =
   });
   const pause = async (ms: number): Promise<void> => pass(ms);
   const endpoints = ["a:1", "b:1"];
-  return {
-    client: new Client({ followMembers: false, endpoints, connect, timeoutMs: 5000, nowMs: () => nowMs, pause }),
-    sentAtMs,
-    nowMs: () => nowMs,
-    pass,
-  };
+  const client = new Client({ followMembers: false, endpoints, connect, timeoutMs: 5000, nowMs: () => nowMs, pause });
+  onTestFinished(() => client.close());
+  return { client, sentAtMs, nowMs: () => nowMs, pass };
 }
 
 const renewed = (ttl: number): Outcome => ({ ok: true, message: encodeLeaseKeepAliveResponse({ id, ttl }) });
