@@ -93,9 +93,8 @@ describe("a request with a response splitter", () => {
   test("readBody returns the body with its chunked encoding", async () => {
     const url = await listening(
       createHttpServer((_request, response) => {
-        response.write("first");
-        response.write("x".repeat(200_000));
-        response.end();
+        // Node 24 would join two writes of one turn into one chunk.
+        response.write("first", () => response.end("x".repeat(200_000)));
       }),
     );
     const splitter = new ResponseSplitter();
