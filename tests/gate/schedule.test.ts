@@ -34,7 +34,7 @@ test.each([
 /** Runs files that take one minute each, and starts none after `minutes`. */
 async function runWithin(minutes, files) {
   vi.useFakeTimers({ now: 0 });
-  const started = [];
+  const started: string[] = [];
   const run = (path) => new Promise((resolve) => setTimeout(resolve, 60_000, started.push(path)));
   const left = runFiles(files, { cores: 2, run, isLate: () => Date.now() >= minutes * 60_000 });
   await vi.runAllTimersAsync();

@@ -60,25 +60,28 @@ describe("a very large deletion", () => {
 test.each([
   [600_000, 100_000],
   [6_000_000, 1_000_000],
-])("with %i bytes for events, each group of watchers collects at most %i at a time, and none is lost", (limit, most) => {
-  const world = new WatchWorld(1, limit);
-  const names = Array.from({ length: 40 }, (_, i) => `k${10 + i}`);
-  const client = new TestClient(world.hub);
-  const watchers = names.map((name) => createWatcher(world, client, { key: bytes(name) }));
-  let peak = 0;
-  const deliver = client.deliver.bind(client);
-  client.deliver = (...args) => {
-    peak = Math.max(peak, world.hub.eventBytes);
-    return deliver(...args);
-  };
-  const value = "v".repeat(most / 20);
-  for (let round = 0; round < 2; round++) {
-    world.apply(...names.map((put) => ({ put, value })));
-    world.settle();
-  }
-  expect(watchers.map(({ id }) => client.events.get(id)?.map(({ key }) => key))).toEqual(names.map((k) => [k, k]));
-  expect(peak).toBeGreaterThan(most / 3);
-  // The live group and the lane of the postponed watchers work at the same time.
-  expect(peak).toBeLessThanOrEqual(2 * most);
-  expect(world.hub.eventBytes).toBe(0);
-});
+])(
+  "with %i bytes for events, each group of watchers collects at most %i at a time, and none is lost",
+  (limit, most) => {
+    const world = new WatchWorld(1, limit);
+    const names = Array.from({ length: 40 }, (_, i) => `k${10 + i}`);
+    const client = new TestClient(world.hub);
+    const watchers = names.map((name) => createWatcher(world, client, { key: bytes(name) }));
+    let peak = 0;
+    const deliver = client.deliver.bind(client);
+    client.deliver = (...args) => {
+      peak = Math.max(peak, world.hub.eventBytes);
+      return deliver(...args);
+    };
+    const value = "v".repeat(most / 20);
+    for (let round = 0; round < 2; round++) {
+      world.apply(...names.map((put) => ({ put, value })));
+      world.settle();
+    }
+    expect(watchers.map(({ id }) => client.events.get(id)?.map(({ key }) => key))).toEqual(names.map((k) => [k, k]));
+    expect(peak).toBeGreaterThan(most / 3);
+    // The live group and the lane of the postponed watchers work at the same time.
+    expect(peak).toBeLessThanOrEqual(2 * most);
+    expect(world.hub.eventBytes).toBe(0);
+  },
+);
