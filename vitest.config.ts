@@ -25,7 +25,8 @@ export default defineConfig({
     include: ["packages/*/src/**/*.test.ts", "tests/**/*.test.ts"],
     setupFiles: ["tests/setup.ts"],
     exclude: ["**/node_modules/**", "**/dist/**", ...(withLongTests ? [] : Object.values(longTests).flat())],
-    testTimeout: 60_000,
+    // This only ends a test that hangs. Slow tests share the cores with other files.
+    testTimeout: withLongTests ? 180_000 : 60_000,
     hookTimeout: 120_000,
     pool: "forks",
     maxWorkers: 2,

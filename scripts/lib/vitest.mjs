@@ -67,7 +67,10 @@ export async function runVitest(args, { long, capture = false, timeoutMs = 3_600
   } finally {
     rmSync(dir, { recursive: true, force: true });
   }
-  if (code !== 0 && counts.failed === 0) counts.failed = 1; // No tests found, or an error outside of any test.
+  if (code !== 0 && counts.failed === 0) {
+    console.log(`failed: vitest ${args[0]} ended with ${code}: it found no test, or had an error outside of the tests`);
+    counts.failed = 1;
+  }
   return { ...counts, output };
 }
 
