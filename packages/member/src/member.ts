@@ -24,7 +24,7 @@ import type { EarlyElection } from "./elections/early-election.ts";
 import type { FeatureCheck } from "./membership/feature-check.ts";
 import { answerIdentityCall } from "./identity/calls.ts";
 import type { Identity } from "./identity/identity.ts";
-import type { GivingWay } from "./identity/standoff.ts";
+import type { GivingWay } from "./identity/conflict-handler.ts";
 import type { Leadership } from "./elections/leadership.ts";
 import { IncomingMessages, type Refusal } from "./messages/incoming-messages.ts";
 import type { LeaseRequests } from "./leases/lease-requests.ts";

@@ -12,7 +12,7 @@ import type { Storage } from "./data-dir/index.ts";
 import { EarlyElection } from "./elections/early-election.ts";
 import { FirstElection } from "./elections/first-election.ts";
 import { Replacement } from "./identity/replacement.ts";
-import type { GivingWay } from "./identity/standoff.ts";
+import type { GivingWay } from "./identity/conflict-handler.ts";
 import { RequestIds } from "./requests/ids.ts";
 import { LeaderMonitor } from "./elections/leader-monitor.ts";
 import { Leadership } from "./elections/leadership.ts";

@@ -5,10 +5,10 @@
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { CoreContext } from "../core-context.ts";
 import type { Floor } from "../data-dir/identity-file.ts";
-import type { Acquaintance } from "./acquaintance.ts";
+import type { PeerState } from "./peer-state.ts";
 import { type Card, Fields, isEmpty, readPosition, toJson } from "./card.ts";
 import { CopyWait } from "./copy-wait.ts";
-import type { Meetings } from "./meetings.ts";
+import type { Handshakes } from "./handshakes.ts";
 import { hasPublished, type OwnCard } from "./own-card.ts";
 import type { OwnFence } from "./own-fence.ts";
 
@@ -21,14 +21,14 @@ export function confirmNewDisk({ membership, node, storage }: CoreContext, id: M
 /** Asks for the confirmation while this member is fenced with an empty directory. */
 export class Adoption {
   readonly #context: CoreContext;
-  readonly #meetings: Meetings;
+  readonly #handshakes: Handshakes;
   readonly #own: OwnCard;
   readonly #fence: OwnFence;
   #isAsking = false;
 
-  constructor(context: CoreContext, meetings: Meetings, own: OwnCard, fence: OwnFence) {
+  constructor(context: CoreContext, handshakes: Handshakes, own: OwnCard, fence: OwnFence) {
     this.#context = context;
-    this.#meetings = meetings;
+    this.#handshakes = handshakes;
     this.#own = own;
     this.#fence = fence;
   }
@@ -37,7 +37,7 @@ export class Adoption {
     if (this.#isAsking || this.#context.storage.identity.record.loss?.isFenced !== true) return;
     const own = this.#own.for();
     if (!isEmpty(own)) return;
-    const peers = this.#meetings.all().filter(({ isReachable, conflict }) => isReachable && !conflict?.forkedAt);
+    const peers = this.#handshakes.all().filter(({ isReachable, conflict }) => isReachable && !conflict?.forkedAt);
     const helpers = peers.filter(({ card }) => card?.lead !== noMember && card?.about?.isPublished === false);
     const helper = helpers.find(({ id, card }) => card?.lead === id) ?? helpers[0];
     if (helper !== undefined) {
@@ -54,21 +54,21 @@ export class Adoption {
     this.#adopt(floor, "the other voters report that this member has never published");
   }
 
-  async #ask({ id }: Acquaintance, own: Card): Promise<void> {
+  async #ask({ id }: PeerState, own: Card): Promise<void> {
     const { directory, requestTimeoutMs } = this.#context;
     const request = toJson({ newDisk: { clusterId: own.clusterId, id: own.id } });
-    const answer = await directory.identity(this.#meetings.urlsOf(id), request, requestTimeoutMs);
+    const answer = await directory.identity(this.#handshakes.urlsOf(id), request, requestTimeoutMs);
     const floor = Fields.parse(answer.kind === "answer" ? answer.body : "", (fields) =>
       fields.object("floor", (f): Floor => ({ term: f.count("term"), log: f.object("log", readPosition) })),
     );
     this.#isAsking = false;
-    if (floor === undefined || !this.#meetings.isRunning) return;
+    if (floor === undefined || !this.#handshakes.isRunning) return;
     this.#adopt(floor, `member ${hexId(id)} has a quorum, and confirms that this member has never published`);
   }
 
   #adopt(floor: Floor, reason: string): void {
     const { disk } = this.#context.storage.identity.record;
-    const known = this.#meetings.all().map(({ card }) => card?.about?.disk?.generation ?? 0);
+    const known = this.#handshakes.all().map(({ card }) => card?.about?.disk?.generation ?? 0);
     // Members that are down may know a later generation than the reachable ones, but not one after this index.
     const generation = 1 + Math.max(disk.generation, floor.log.index, ...known);
     this.#fence.lift(floor, reason, { disk: { ...disk, generation }, loss: undefined });

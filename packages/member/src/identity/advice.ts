@@ -134,3 +134,13 @@ export function waitingText(context: CoreContext, missing: readonly MemberId[]):
   if (missing.length === 0) return `There is no quorum of intact members. If their data is lost for good, ${force}.`;
   return `There is no quorum; waiting for ${labelsOf(context, missing)}. If they are lost for good, ${force}.`;
 }
+
+/** Says what ends the wait of a copy. */
+export const copyWaitText = (): string =>
+  "start these members, because they may hold writes that this copy lacks; if you know that the copy is complete, " +
+  "or accept the loss, start this member once with --trust-copy";
+
+/** Says what to do about a member that votes for nobody, because no voter has the log that it needs. */
+export const belowFloorText = (): string =>
+  "start the missing voters; if only a learner has these entries, stop all members and start that one with " +
+  "--force-new-cluster; if you accept their loss, start this member once with --trust-copy";

@@ -1,9 +1,9 @@
 import { hexId, LogLimit, type MemberId, noMember, type Term } from "@quorate/base";
 import { entryMemory, type Message, MessageType } from "@quorate/raft";
 import type { CoreContext } from "../core-context.ts";
-import type { Acquaintance } from "./acquaintance.ts";
+import type { PeerState } from "./peer-state.ts";
 import { memberOfBadge } from "./card.ts";
-import type { Meetings } from "./meetings.ts";
+import type { Handshakes } from "./handshakes.ts";
 
 /** What happens to a message. A held one is offered again later, or dropped. */
 export type Passage = "pass" | "hold" | "drop";
@@ -34,29 +34,29 @@ export const isFromLeader = ({ type }: Message): boolean =>
  */
 export class Gate {
   readonly #context: CoreContext;
-  readonly #meetings: Meetings;
-  readonly #onConflict: (peer: Acquaintance) => void;
+  readonly #handshakes: Handshakes;
+  readonly #onConflict: (peer: PeerState) => void;
   readonly #log: LogLimit;
   #held: HeldMessage[] = [];
   #heldBytes = 0;
   #heldSinceMs = 0;
   #followed: { readonly term: Term; readonly id: MemberId } = { term: 0, id: noMember };
 
-  constructor(context: CoreContext, meetings: Meetings, onConflict: (peer: Acquaintance) => void) {
+  constructor(context: CoreContext, handshakes: Handshakes, onConflict: (peer: PeerState) => void) {
     this.#context = context;
-    this.#meetings = meetings;
+    this.#handshakes = handshakes;
     this.#onConflict = onConflict;
     this.#log = new LogLimit(context.logger, context.clock);
   }
 
   /** @param badge of the connection. Undefined for etcd and earlier releases, which cannot be checked. */
   check(message: Message, badge: string | undefined): Passage {
-    const peer = badge === undefined ? this.#meetings.find(message.from) : this.#meetings.withBadge(badge);
+    const peer = badge === undefined ? this.#handshakes.find(message.from) : this.#handshakes.withBadge(badge);
     // Without a badge, the message is not from the process of the card.
     if (peer !== undefined && (badge !== undefined || peer.card === undefined)) peer.wasHeard = true;
     if (badge === undefined) return "pass";
     if (peer === undefined) {
-      this.#meetings.want(memberOfBadge(badge) ?? noMember);
+      this.#handshakes.want(memberOfBadge(badge) ?? noMember);
       return "hold";
     }
     if (peer.conflict !== undefined) return "drop";
@@ -64,7 +64,7 @@ export class Gate {
     return message.term > peer.followedTerm ? this.#checkTerm(message, peer) : "pass";
   }
 
-  #checkTerm(message: Message, peer: Acquaintance): Passage {
+  #checkTerm(message: Message, peer: PeerState): Passage {
     const { term } = message;
     const { node } = this.#context;
     const cardTerm = peer.card?.term ?? 0;
@@ -76,10 +76,10 @@ export class Gate {
     if (term < node.term) return "pass";
     if (cardTerm > term) return "drop";
     if (cardTerm < term) {
-      this.#meetings.want(peer.id);
+      this.#handshakes.want(peer.id);
       return "hold";
     }
-    this.#meetings.judge(peer, true);
+    this.#handshakes.judge(peer, true);
     if (peer.conflict !== undefined) {
       this.#onConflict(peer);
       return "drop";
@@ -91,20 +91,20 @@ export class Gate {
   }
 
   /** A card of the candidate's present log is enough. Otherwise a new one arrives while the vote is being synced. */
-  #onCandidate({ term, index, logTerm }: Message, peer: Acquaintance): void {
+  #onCandidate({ term, index, logTerm }: Message, peer: PeerState): void {
     const { card } = peer;
     if (card?.lastIndex === index && card.lastTerm === logTerm) peer.card = { ...card, term, lead: noMember };
-    else this.#meetings.want(peer.id);
+    else this.#handshakes.want(peer.id);
   }
 
   /** Tells whether the term had another leader. Their logs do not differ yet, but they will. */
-  #hasOtherLeader(peer: Acquaintance, term: Term): boolean {
+  #hasOtherLeader(peer: PeerState, term: Term): boolean {
     const { node } = this.#context;
     const followedOther = this.#followed.term === term && this.#followed.id !== peer.id;
     const hasMore = node.termAt(node.lastIndex) === term && node.lastIndex > (peer.card?.lastIndex ?? 0);
     if (!followedOther && !hasMore) return false;
     // Its card may only be old.
-    this.#meetings.want(peer.id);
+    this.#handshakes.want(peer.id);
     if (followedOther) this.#log.log("warn", "ignored a second leader of one term", { term, from: hexId(peer.id) });
     return true;
   }

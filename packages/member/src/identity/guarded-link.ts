@@ -1,12 +1,12 @@
 import type { MemberId } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import type { OutgoingDatabase, PeerLink } from "../options.ts";
-import type { Meetings } from "./meetings.ts";
+import type { Handshakes } from "./handshakes.ts";
 
 /** The transport, as the parts of a member see it: a fenced member is not connected, and another history gets nothing. */
 export class GuardedLink implements PeerLink {
   /** Set once, before the member starts. */
-  meetings: Pick<Meetings, "find" | "urls"> | undefined;
+  handshakes: Pick<Handshakes, "find" | "urls"> | undefined;
   /** The members with which this one is in conflict. Empty in a healthy cluster. */
   blocked: ReadonlySet<MemberId> = new Set();
   readonly transport: PeerLink;
@@ -16,17 +16,17 @@ export class GuardedLink implements PeerLink {
   }
 
   addPeer(id: MemberId, urls: readonly string[]): void {
-    if (this.meetings?.urls.has(id) === false) this.meetings.urls.set(id, urls);
+    if (this.handshakes?.urls.has(id) === false) this.handshakes.urls.set(id, urls);
     this.transport.addPeer(id, urls);
   }
 
   updatePeer(id: MemberId, urls: readonly string[]): void {
-    if (this.meetings?.urls.has(id) === true) this.meetings.urls.set(id, urls);
+    if (this.handshakes?.urls.has(id) === true) this.handshakes.urls.set(id, urls);
     this.transport.updatePeer(id, urls);
   }
 
   removePeer(id: MemberId): void {
-    this.meetings?.urls.delete(id);
+    this.handshakes?.urls.delete(id);
     this.transport.removePeer(id);
   }
 
@@ -41,6 +41,6 @@ export class GuardedLink implements PeerLink {
   }
 
   activeSince(id: MemberId): number {
-    return this.meetings?.find(id)?.isFenced === true ? 0 : this.transport.activeSince(id);
+    return this.handshakes?.find(id)?.isFenced === true ? 0 : this.transport.activeSince(id);
   }
 }

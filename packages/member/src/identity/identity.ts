@@ -1,17 +1,17 @@
 import { type LogIndex, type MemberId, noMember, type Random, type Term, type Timer } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import type { CoreContext } from "../core-context.ts";
-import type { Acquaintance } from "./acquaintance.ts";
+import type { PeerState } from "./peer-state.ts";
 import { Adoption } from "./adoption.ts";
 import { labelsOf } from "./advice.ts";
 import { type Card, isEmpty } from "./card.ts";
 import { Gate, type HeldMessage, type Passage } from "./gate.ts";
 import type { GuardedLink } from "./guarded-link.ts";
-import { type Greeting, Meetings } from "./meetings.ts";
+import { type Greeting, Handshakes } from "./handshakes.ts";
 import { hasPublished, OwnCard } from "./own-card.ts";
 import { OwnFence } from "./own-fence.ts";
 import { RejoinWatch } from "./rejoin-watch.ts";
-import { type GivingWay, Standoff } from "./standoff.ts";
+import { type GivingWay, ConflictHandler } from "./conflict-handler.ts";
 
 /** What this member knows about the disk and the process of another one. */
 export interface PeerFacts {
@@ -33,7 +33,7 @@ export interface IdentityListener {
   onGivingWay(reason: GivingWay): void;
 }
 
-function reasonOf({ card, conflict, hasStartedEmpty }: Acquaintance): string | undefined {
+function reasonOf({ card, conflict, hasStartedEmpty }: PeerState): string | undefined {
   if (hasStartedEmpty) return "its data is lost: it has tried to start with an empty data directory";
   if (card === undefined || conflict === undefined) return card?.fence;
   if (conflict.isOtherDiskLost && (isEmpty(card) || conflict.isRelated)) {
@@ -58,10 +58,10 @@ export class Identity {
   readonly #link: GuardedLink;
   readonly #listener: IdentityListener;
   readonly #own: OwnCard;
-  readonly #meetings: Meetings;
+  readonly #handshakes: Handshakes;
   readonly #gate: Gate;
   readonly #fence: OwnFence;
-  readonly #standoff: Standoff;
+  readonly #conflicts: ConflictHandler;
   readonly #adoption: Adoption;
   readonly #rejoinWatch: RejoinWatch;
   readonly #startCommit: LogIndex;
@@ -83,21 +83,21 @@ export class Identity {
     this.#startCommit = node.commit;
     this.#wasBlank = (node.termAt(node.lastIndex) ?? 0) <= 1;
     const own = new OwnCard(context, random.u64(), () => this.fence);
-    const meetings = new Meetings(context, link.transport, own, {
+    const handshakes = new Handshakes(context, link.transport, own, {
       onCard: (peer, card, report) => this.#onCard(peer, card, report),
       onProgress: () => this.#onProgress(),
     });
-    link.meetings = meetings;
+    link.handshakes = handshakes;
     this.#own = own;
-    this.#meetings = meetings;
-    this.#gate = new Gate(context, meetings, (peer) => this.#onConflict(peer));
-    this.#fence = new OwnFence(context, { link: link.transport, meetings, own, random }, () => this.#onLifted());
-    this.#standoff = new Standoff(context, meetings, own, {
+    this.#handshakes = handshakes;
+    this.#gate = new Gate(context, handshakes, (peer) => this.#onConflict(peer));
+    this.#fence = new OwnFence(context, { link: link.transport, handshakes, own, random }, () => this.#onLifted());
+    this.#conflicts = new ConflictHandler(context, handshakes, own, {
       mayHaveSuccessor: () => this.mayHaveSuccessor,
       onStop: (reason) => listener.onGivingWay(reason),
     });
-    this.#adoption = new Adoption(context, meetings, own, this.#fence);
-    this.#rejoinWatch = new RejoinWatch(context, meetings, (contact) => this.#standoff.rejoin(contact));
+    this.#adoption = new Adoption(context, handshakes, own, this.#fence);
+    this.#rejoinWatch = new RejoinWatch(context, handshakes, (contact) => this.#conflicts.rejoin(contact));
   }
 
   /** Names this process on each of its Raft connections. */
@@ -131,12 +131,12 @@ export class Identity {
 
   /** Tells whether a voter is known to have no chance in the first election after a start. */
   isBehind(id: MemberId): boolean {
-    const card = id === this.#context.localId ? this.#own.for() : this.#meetings.find(id)?.card;
+    const card = id === this.#context.localId ? this.#own.for() : this.#handshakes.find(id)?.card;
     return card !== undefined && !this.#fence.allowsLog({ term: card.lastTerm, index: card.lastIndex });
   }
 
   peer(id: MemberId): PeerFacts {
-    const peer = this.#meetings.find(id);
+    const peer = this.#handshakes.find(id);
     if (peer === undefined)
       return { standing: "unknown", reason: undefined, hasConflict: false, card: undefined, heardMs: 0, startsMs: [] };
     const { card, startsMs } = peer;
@@ -155,19 +155,19 @@ export class Identity {
   /** Exchanges cards with a member over a new connection. Another member may answer at its URLs. */
   async ask(id: MemberId, timeoutMs: number): Promise<Greeting> {
     await this.#applied;
-    return await this.#meetings.ask(id, timeoutMs);
+    return await this.#handshakes.ask(id, timeoutMs);
   }
 
   /** Exchanges cards with the process at `urls` over a new connection. */
   async greet(urls: readonly string[], timeoutMs: number): Promise<Greeting> {
     await this.#applied;
-    return await this.#meetings.greet(urls, timeoutMs);
+    return await this.#handshakes.greet(urls, timeoutMs);
   }
 
   /** Takes the card of a caller, and returns the own one. Undefined if this member has stopped before. */
   async answer(card: Card): Promise<Card | undefined> {
     await this.#applied;
-    return this.#phase === "stopped" ? undefined : this.#meetings.answer(card);
+    return this.#phase === "stopped" ? undefined : this.#handshakes.answer(card);
   }
 
   /** Decides about a message of another member. @param badge of its connection. */
@@ -190,10 +190,10 @@ export class Identity {
     if (this.#phase !== "applying" || index < this.#startCommit) return;
     const { clock, options, storage } = this.#context;
     this.#phase = "asking";
-    this.#meetings.isRunning = true;
+    this.#handshakes.isRunning = true;
     this.#onApplied();
     this.#fence.start();
-    for (const id of this.#meetings.urls.keys()) this.#meetings.want(id);
+    for (const id of this.#handshakes.urls.keys()) this.#handshakes.want(id);
     for (const urls of storage.identity.record.loss?.contacts ?? []) this.#askContact(urls);
     this.#timer = clock.startTimer(options.electionMs, () => this.#run());
     this.#onProgress();
@@ -202,7 +202,7 @@ export class Identity {
   /** A cluster that has stopped this member before does so again before it serves. */
   #askContact(urls: readonly string[]): void {
     this.#contactsLeft += 1;
-    this.#meetings
+    this.#handshakes
       .greet(urls, this.#context.options.electionMs)
       .then(() => {
         this.#contactsLeft -= 1;
@@ -213,7 +213,7 @@ export class Identity {
 
   #onProgress(): void {
     if (this.#phase === "stopped") return;
-    const conflicting = this.#meetings.all().filter(({ conflict }) => conflict !== undefined);
+    const conflicting = this.#handshakes.all().filter(({ conflict }) => conflict !== undefined);
     this.#link.blocked = new Set(conflicting.map(({ id }) => id));
     if (this.#phase === "asking" && this.#contactsLeft === 0 && this.#hasAsked()) this.#run();
     this.#fence.review();
@@ -222,7 +222,7 @@ export class Identity {
 
   #hasAsked(): boolean {
     const { localId, membership, storage } = this.#context;
-    const isTried = (id: MemberId): boolean => id === localId || this.#meetings.find(id)?.wasTried === true;
+    const isTried = (id: MemberId): boolean => id === localId || this.#handshakes.find(id)?.wasTried === true;
     // A learner that has run may be a voter by now, if this directory is old.
     const asked = membership.list().filter(({ id, isLearner }) => !isLearner || hasPublished(storage.machine, id));
     return this.#wasBlank || asked.every(({ id }) => isTried(id));
@@ -238,24 +238,24 @@ export class Identity {
 
   #onLifted(): void {
     // The others count this member again when they have its new card.
-    for (const id of this.#meetings.urls.keys()) this.#meetings.want(id);
+    for (const id of this.#handshakes.urls.keys()) this.#handshakes.want(id);
     if (this.mayVote) this.#listener.onMayVote();
     this.#context.schedule();
   }
 
-  #onCard(peer: Acquaintance, card: Card, report: "no" | "first" | "later"): void {
+  #onCard(peer: PeerState, card: Card, report: "no" | "first" | "later"): void {
     if (peer.conflict !== undefined) this.#onConflict(peer);
     else if (report !== "no") this.#fence.onReport(card, report === "first", this.#wasBlank);
   }
 
-  #onConflict(peer: Acquaintance): void {
+  #onConflict(peer: PeerState): void {
     this.#link.blocked = new Set([...this.#link.blocked, peer.id]);
-    this.#standoff.onConflict(peer);
+    this.#conflicts.onConflict(peer);
   }
 
   /** Called when a process has refused to start as the member `id`, because its directory is empty. */
   onEmptyStart(id: MemberId): void {
-    const peer = this.#meetings.find(id);
+    const peer = this.#handshakes.find(id);
     // Otherwise the member runs, and the process was a second one.
     if (peer === undefined || peer.hasStartedEmpty || this.#link.transport.activeSince(id) > 0) return;
     peer.hasStartedEmpty = true;
@@ -275,22 +275,23 @@ export class Identity {
     this.#fence.onGone(id);
     // The voters with lower IDs campaign first. Their cards arrive before that.
     if (id === lead)
-      for (const other of this.#meetings.urls.keys()) if (other !== id && other < localId) this.#meetings.want(other);
+      for (const other of this.#handshakes.urls.keys())
+        if (other !== id && other < localId) this.#handshakes.want(other);
   }
 
   onTick(): void {
     this.#gate.onTick();
     if (this.#phase === "applying") return;
-    this.#meetings.onTick();
+    this.#handshakes.onTick();
     this.#fence.review();
     this.#adoption.review();
     this.#rejoinWatch.onTick();
-    this.#standoff.onTick();
+    this.#conflicts.onTick();
   }
 
   stop(): void {
     this.#phase = "stopped";
-    this.#meetings.isRunning = false;
+    this.#handshakes.isRunning = false;
     this.#timer?.cancel();
     this.#onApplied();
   }

@@ -58,7 +58,7 @@ async function started(record: Partial<DiskRecord> = {}, options: object = {}, v
     fail: (error) => void seen.failures.push(error),
   });
   const peers = [m2, m3].map((id) => ({ id, isForeign: false, sinceMs: 1 }));
-  const meetings = {
+  const handshakes = {
     isRunning: true,
     urls: new Map(peers.map(({ id }) => [id, []])),
     all: () => peers,
@@ -68,7 +68,7 @@ async function started(record: Partial<DiskRecord> = {}, options: object = {}, v
     send: (messages: Message[]) => seen.sent.push(...messages),
     activeSince: (wanted: MemberId) => peers.find(({ id }) => id === wanted)?.sinceMs,
   };
-  const parts = { link, meetings, own: { for: () => card(m1, { voters }) }, random: new SeededRandom(1) };
+  const parts = { link, handshakes, own: { for: () => card(m1, { voters }) }, random: new SeededRandom(1) };
   const fence = new OwnFence(context, parts as never, () => (seen.lifts += 1));
   /** Returns the fields of the new lines in the log. */
   const review = async (afterMs = 0) => {
@@ -78,7 +78,7 @@ async function started(record: Partial<DiskRecord> = {}, options: object = {}, v
     await clock.settle();
     return lines.map(([, fields]) => fields);
   };
-  return { fence, clock, context, node, identity, meetings, members, peers, seen, lines, review };
+  return { fence, clock, context, node, identity, handshakes, members, peers, seen, lines, review };
 }
 
 describe("the vote floor", () => {
@@ -117,7 +117,7 @@ describe("the vote floor", () => {
 
   test("a member that stops meanwhile does not go on, and one that cannot store its record fails", async () => {
     const [stopping, broken] = [await started(copy), await started()];
-    stopping.meetings.isRunning = false;
+    stopping.handshakes.isRunning = false;
     broken.identity.save = () => Promise.reject("no space");
     broken.fence.onReport(knowing(11), true, false);
     for (const { fence, clock } of [stopping, broken]) {

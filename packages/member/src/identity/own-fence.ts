@@ -3,11 +3,11 @@ import type { Message } from "@quorate/raft";
 import type { CoreContext } from "../core-context.ts";
 import type { DiskRecord, Floor, Position } from "../data-dir/identity-file.ts";
 import type { PeerLink } from "../options.ts";
-import { labelsOf } from "./advice.ts";
+import { belowFloorText, copyWaitText, labelsOf } from "./advice.ts";
 import type { Card } from "./card.ts";
 import { CopyWait } from "./copy-wait.ts";
 import { isFromLeader } from "./gate.ts";
-import type { Meetings } from "./meetings.ts";
+import type { Handshakes } from "./handshakes.ts";
 import { hasPublished, type OwnCard } from "./own-card.ts";
 import { higherFloor, noFloor, VoteFloor } from "./vote-floor.ts";
 
@@ -24,7 +24,7 @@ export class OwnFence {
   count = 0;
   readonly #context: CoreContext;
   readonly #link: PeerLink;
-  readonly #meetings: Meetings;
+  readonly #handshakes: Handshakes;
   readonly #own: OwnCard;
   readonly #random: Random;
   readonly #onLifted: () => void;
@@ -42,12 +42,12 @@ export class OwnFence {
 
   constructor(
     context: CoreContext,
-    parts: { link: PeerLink; meetings: Meetings; own: OwnCard; random: Random },
+    parts: { link: PeerLink; handshakes: Handshakes; own: OwnCard; random: Random },
     onLifted: () => void,
   ) {
     this.#context = context;
     this.#link = parts.link;
-    this.#meetings = parts.meetings;
+    this.#handshakes = parts.handshakes;
     this.#own = parts.own;
     this.#random = parts.random;
     this.#onLifted = onLifted;
@@ -114,7 +114,7 @@ export class OwnFence {
       const copy = `member ${hexId(card.id)} knows that it acknowledged entry ${acknowledged}, but its log ends at ${node.lastIndex}`;
       storage.identity.save({ copy }).catch((error: unknown) => this.#context.fail(error));
       this.#beginWait(copy);
-      for (const id of this.#meetings.urls.keys()) if (id !== card.id) this.#meetings.want(id);
+      for (const id of this.#handshakes.urls.keys()) if (id !== card.id) this.#handshakes.want(id);
     }
     this.#copy?.onReport(card);
     if (!isFirst || this.#hadLeader || (wasBlank && this.#copy === undefined)) return;
@@ -155,9 +155,7 @@ export class OwnFence {
     logger.log("warn", "this member is fenced, and waits for other members", {
       reason: this.reason,
       awaited: labelsOf(this.#context, awaited),
-      advice:
-        "start these members, because they may hold writes that this copy lacks; if you know that the copy is complete, " +
-        "or accept the loss, start this member once with --trust-copy",
+      advice: copyWaitText(),
     });
   }
 
@@ -181,9 +179,7 @@ export class OwnFence {
       "this member lacks entries that another member has reported, and votes for no log without them",
       {
         "last-index": node.lastIndex,
-        advice:
-          "start the missing voters; if only a learner has these entries, stop all members and start that one with " +
-          "--force-new-cluster; if you accept their loss, start this member once with --trust-copy",
+        advice: belowFloorText(),
       },
     );
   }
@@ -203,7 +199,7 @@ export class OwnFence {
   #excused(): Set<MemberId> {
     const { clock, options } = this.#context;
     const hasWaited = clock.nowMs() - this.#startedMs >= foreignElections * options.electionMs;
-    const foreign = this.#meetings.all().filter(({ id, isForeign }) => isForeign && this.#link.activeSince(id) > 0);
+    const foreign = this.#handshakes.all().filter(({ id, isForeign }) => isForeign && this.#link.activeSince(id) > 0);
     return new Set(hasWaited && options.restored !== true ? foreign.map(({ id }) => id) : []);
   }
 
@@ -217,7 +213,7 @@ export class OwnFence {
       .save({ copy: undefined, floor: higherFloor(this.#record.floor ?? noFloor, floor), ...changes })
       .then(() => {
         this.#isLifting = false;
-        if (!this.#meetings.isRunning) return;
+        if (!this.#handshakes.isRunning) return;
         node.raiseTerm(floor.term);
         logger.log("info", "this member is no longer fenced", { reason, "needed-index": floor.log.index });
         this.#onLifted();

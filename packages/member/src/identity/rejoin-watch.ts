@@ -1,7 +1,7 @@
 import type { CoreContext } from "../core-context.ts";
 import { askFinding } from "../data-dir/rejoin.ts";
 import { memberIdFor } from "../requests/ids.ts";
-import type { Meetings } from "./meetings.ts";
+import type { Handshakes } from "./handshakes.ts";
 
 const pauseMs = 500;
 
@@ -11,15 +11,15 @@ const pauseMs = 500;
  */
 export class RejoinWatch {
   readonly #context: CoreContext;
-  readonly #meetings: Meetings;
+  readonly #handshakes: Handshakes;
   readonly #onMisplaced: (contact: readonly string[]) => void;
   readonly #isFounder: boolean;
   #askAtMs = 0;
   #isAbsent = false;
 
-  constructor(context: CoreContext, meetings: Meetings, onMisplaced: (contact: readonly string[]) => void) {
+  constructor(context: CoreContext, handshakes: Handshakes, onMisplaced: (contact: readonly string[]) => void) {
     this.#context = context;
-    this.#meetings = meetings;
+    this.#handshakes = handshakes;
     this.#onMisplaced = onMisplaced;
     const { advertisePeerUrls, initialClusterToken } = context.options;
     this.#isFounder = context.localId === memberIdFor(advertisePeerUrls, initialClusterToken);
@@ -53,7 +53,7 @@ export class RejoinWatch {
     const states = findings.flatMap((finding) => finding?.state ?? []);
     this.#isAbsent =
       states.length === 0
-        ? this.#meetings.all().some(({ isForeign }) => isForeign)
+        ? this.#handshakes.all().some(({ isForeign }) => isForeign)
         : states.every((state) => state === "absent");
     const at = findings.findIndex((finding) => {
       if (finding === undefined || !finding.hasLeader || finding.state === "absent") return false;

@@ -1,7 +1,7 @@
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { CoreContext } from "../core-context.ts";
 import type { IdentityAnswer, PeerLink } from "../options.ts";
-import { Acquaintance } from "./acquaintance.ts";
+import { PeerState } from "./peer-state.ts";
 import { type Card, Fields, readCard, toJson } from "./card.ts";
 import { conflictOf } from "./conflict.ts";
 import { type OwnCard, peersWith } from "./own-card.ts";
@@ -17,47 +17,47 @@ const asksPerTickMax = 4;
 /** A process that is not in the list of members is forgotten after this time without a message. */
 const strangerMs = 60_000;
 
-export interface MeetingListener {
+export interface HandshakeListener {
   /** A card has arrived. A report is one that was written after this member's start. */
-  onCard(peer: Acquaintance, card: Card, report: "no" | "first" | "later"): void;
+  onCard(peer: PeerState, card: Card, report: "no" | "first" | "later"): void;
   /** Messages that wait may be able to pass. */
   onProgress(): void;
 }
 
 /** Exchanges cards with the other members. It does so when something is unknown, and is idle in a healthy cluster. */
-export class Meetings {
+export class Handshakes {
   readonly #context: CoreContext;
   readonly #link: PeerLink;
   readonly #own: OwnCard;
-  readonly #listener: MeetingListener;
-  readonly #peers: Map<MemberId, Acquaintance> = new Map();
-  readonly #byBadge: Map<string, Acquaintance> = new Map();
+  readonly #listener: HandshakeListener;
+  readonly #peers: Map<MemberId, PeerState> = new Map();
+  readonly #byBadge: Map<string, PeerState> = new Map();
   /** The URLs that the transport uses. */
   readonly urls: Map<MemberId, readonly string[]> = new Map();
   isRunning = false;
 
   /** @param link the transport, which does not know of fences. */
-  constructor(context: CoreContext, link: PeerLink, own: OwnCard, listener: MeetingListener) {
+  constructor(context: CoreContext, link: PeerLink, own: OwnCard, listener: HandshakeListener) {
     this.#context = context;
     this.#link = link;
     this.#own = own;
     this.#listener = listener;
   }
 
-  find(id: MemberId): Acquaintance | undefined {
+  find(id: MemberId): PeerState | undefined {
     return this.#peers.get(id);
   }
 
-  withBadge(badge: string): Acquaintance | undefined {
+  withBadge(badge: string): PeerState | undefined {
     return this.#byBadge.get(badge);
   }
 
-  all(): Acquaintance[] {
+  all(): PeerState[] {
     return [...this.#peers.values()];
   }
 
-  #get(id: MemberId): Acquaintance {
-    const peer = this.#peers.get(id) ?? new Acquaintance(id);
+  #get(id: MemberId): PeerState {
+    const peer = this.#peers.get(id) ?? new PeerState(id);
     this.#peers.set(id, peer);
     return peer;
   }
@@ -88,7 +88,7 @@ export class Meetings {
     }
   }
 
-  #isDue(peer: Acquaintance, nowMs: number): boolean {
+  #isDue(peer: PeerState, nowMs: number): boolean {
     const { lead, localId, options } = this.#context;
     if (nowMs - peer.askedMs < repeatHeartbeats * options.heartbeatMs) return false;
     const sinceMs = this.#link.activeSince(peer.id);
@@ -139,7 +139,7 @@ export class Meetings {
     return this.urls.get(id) ?? this.find(id)?.card?.peerUrls ?? [];
   }
 
-  #onForeign(peer: Acquaintance): void {
+  #onForeign(peer: PeerState): void {
     // A member that has moved calls from elsewhere, and another program may have its old URL.
     const { clock, options } = this.#context;
     if (peer.card !== undefined && clock.nowMs() - peer.heardMs < quietHeartbeats * options.heartbeatMs) return;
@@ -166,11 +166,11 @@ export class Meetings {
   /** Takes the card of a caller, and returns the own one. */
   answer(card: Card): Card {
     this.#take(card, undefined);
-    return this.#own.for(this.find(card.id) ?? new Acquaintance(card.id));
+    return this.#own.for(this.find(card.id) ?? new PeerState(card.id));
   }
 
   /** Judges the newest card of a member again. @param leads it has sent a message of a leader in the card's term. */
-  judge(peer: Acquaintance, leads = false): void {
+  judge(peer: PeerState, leads = false): void {
     const { card } = peer;
     if (card !== undefined) peer.conflict = conflictOf(this.#own.for(peer), leads ? { ...card, lead: card.id } : card);
   }
@@ -212,7 +212,7 @@ export class Meetings {
   }
 
   /** Makes the disk of a member durable here. Only then its messages count. */
-  #store(peer: Acquaintance, card: Card): void {
+  #store(peer: PeerState, card: Card): void {
     const { storage, membership } = this.#context;
     const stored = storage.identity.record.peers[hexId(card.id)];
     if (membership.isRemoved(card.id)) return;

@@ -6,7 +6,7 @@ import type { Conflict } from "./conflict.ts";
 const processesKept = 16;
 
 /** What this process knows about another member. */
-export class Acquaintance {
+export class PeerState {
   readonly id: MemberId;
   /** The newest card of its current process. */
   card: Card | undefined;

@@ -2,10 +2,10 @@ import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { CoreContext } from "../core-context.ts";
 import { holdsClientWrite } from "../data-dir/discarding.ts";
 import { type Loss, publishedDisk } from "../data-dir/identity-file.ts";
-import type { Acquaintance } from "./acquaintance.ts";
+import type { PeerState } from "./peer-state.ts";
 import { conflictText, goingOnText, type Opponent, waitingText } from "./advice.ts";
 import { type Card, isEmpty } from "./card.ts";
-import type { Meetings } from "./meetings.ts";
+import type { Handshakes } from "./handshakes.ts";
 import type { OwnCard } from "./own-card.ts";
 
 /** Why a member gives way to another disk or history. */
@@ -15,7 +15,7 @@ export type GivingWay =
   /** The next start replaces this member by a new one. */
   | { readonly kind: "rejoin" };
 
-export interface StandoffListener {
+export interface ConflictListener {
   /** See `RejoinWatch`. */
   mayHaveSuccessor(): boolean;
   onStop(reason: GivingWay): void;
@@ -36,22 +36,22 @@ const contactsMax = 8;
  * A member that learns that its own data is lost also fences itself durably, so that it forms no quorum with members that
  * do not know this. Nothing is deleted, so a stopped member can start again when the situation has changed.
  */
-export class Standoff {
+export class ConflictHandler {
   readonly #context: CoreContext;
-  readonly #meetings: Meetings;
+  readonly #handshakes: Handshakes;
   readonly #own: OwnCard;
-  readonly #listener: StandoffListener;
+  readonly #listener: ConflictListener;
   readonly #warned: Map<string, number> = new Map();
 
-  constructor(context: CoreContext, meetings: Meetings, own: OwnCard, listener: StandoffListener) {
+  constructor(context: CoreContext, handshakes: Handshakes, own: OwnCard, listener: ConflictListener) {
     this.#context = context;
-    this.#meetings = meetings;
+    this.#handshakes = handshakes;
     this.#own = own;
     this.#listener = listener;
   }
 
   /** Called with each card of a member that is in conflict with this one. */
-  onConflict(peer: Acquaintance): void {
+  onConflict(peer: PeerState): void {
     const { card, conflict } = peer;
     if (card === undefined || conflict === undefined) return;
     const own = this.#own.for(peer);
@@ -76,7 +76,7 @@ export class Standoff {
 
   /** Ends this start, so that the next one replaces this member. @param peerUrls of a member of a cluster with a quorum. */
   rejoin(peerUrls: readonly string[]): void {
-    if (!this.#meetings.isRunning || !this.#mayRejoin()) return;
+    if (!this.#handshakes.isRunning || !this.#mayRejoin()) return;
     this.#remember({ peerUrls }, { isDiscarded: true });
     this.#context.logger.log("warn", "--rejoin: the cluster does not know this directory; replacing this member", {
       "remote-peer-urls": peerUrls,
@@ -108,7 +108,7 @@ export class Standoff {
     if (published !== undefined && published.name !== disk.name && published.generation >= disk.generation) {
       if (loss?.isFenced !== true) this.#remember({ peerUrls: [] }, { isFenced: true });
     }
-    const hasConflict = this.#meetings.all().some(({ conflict }) => conflict !== undefined);
+    const hasConflict = this.#handshakes.all().some(({ conflict }) => conflict !== undefined);
     if (loss?.isFenced === true || hasConflict) this.#review(this.#own.for());
   }
 
@@ -118,9 +118,9 @@ export class Standoff {
     const isLed = this.#context.lead === localId || link.activeSince(this.#context.lead) > 0;
     const lead = isLed ? this.#context.lead : noMember;
     const isFenced = storage.identity.record.loss?.isFenced === true;
-    const voters = own.voters.length > 0 ? own.voters : [localId, ...this.#meetings.urls.keys()];
+    const voters = own.voters.length > 0 ? own.voters : [localId, ...this.#handshakes.urls.keys()];
     // A member that has stopped is still worth a warning, but it decides nothing.
-    const known = this.#meetings.all().flatMap(({ card, conflict, isReachable }) => {
+    const known = this.#handshakes.all().flatMap(({ card, conflict, isReachable }) => {
       return card === undefined || conflict === undefined ? [] : [{ card, conflict, isReachable }];
     });
     const opponents = known.filter(({ isReachable }) => isReachable);
@@ -152,7 +152,7 @@ export class Standoff {
   }
 
   #isMissing(id: MemberId): boolean {
-    const peer = this.#meetings.find(id);
+    const peer = this.#handshakes.find(id);
     return peer === undefined || !(peer.isReachable || (peer.isForeign && this.#context.link.activeSince(id) > 0));
   }
 
