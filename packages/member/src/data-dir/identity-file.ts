@@ -207,23 +207,36 @@ export class IdentityFile {
 
 const copied = "its files were copied";
 
+/** Returns the stored record, and the files that are not the ones that it names. */
+function compare(
+  disk: Disk,
+  dataDir: string,
+  walDir: string,
+): { readonly record: DiskRecord; readonly replaced: string[] } | undefined {
+  const path = identityPath(dataDir);
+  const stored = read(disk, path);
+  if (stored === undefined) return undefined;
+  const { files, ...record } = stored;
+  const replaced = Object.keys(files).filter((name) => {
+    const now = disk.fileIdentity?.(name === "self" ? path : name === "log" ? walDir : `${walDir}/${name}`);
+    return now !== undefined && now !== files[name];
+  });
+  return { record: replaced.length === 0 ? record : { ...record, copy: copied }, replaced };
+}
+
+/** Returns the record that a start would find. Undefined if the file is missing or damaged. */
+export const inspectIdentity = (disk: Disk, dataDir: string, walDir: string): DiskRecord | undefined =>
+  compare(disk, dataDir, walDir)?.record;
+
 function findRecord(
   { dataDir }: MemberOptions,
   { disk, random }: MemberPorts,
   { walDir, isBlank, published }: DirectoryFacts,
 ): { readonly record: DiskRecord; readonly isNew: boolean } {
-  const path = identityPath(dataDir);
-  const stored = read(disk, path);
-  if (stored !== undefined) {
-    const { files, ...record } = stored;
-    const replaced = Object.keys(files).filter((name) => {
-      const now = disk.fileIdentity?.(name === "self" ? path : name === "log" ? walDir : `${walDir}/${name}`);
-      return now !== undefined && now !== files[name];
-    });
-    if (replaced.length === 0) return { record, isNew: false };
-    // The original file with a blank log is no copy, but a restored backup in the old directory. That is a new disk.
-    if (!isBlank || replaced.includes("self")) return { record: { ...record, copy: copied }, isNew: false };
-  }
+  const { record, replaced = [] } = compare(disk, dataDir, walDir) ?? {};
+  // The original file with a blank log is no copy, but a restored backup in the old directory. That is a new disk.
+  const isRestored = isBlank && replaced.length > 0 && !replaced.includes("self");
+  if (record !== undefined && !isRestored) return { record, isNew: false };
   // Only the log and the database were copied.
   if (published !== undefined) return { record: { disk: published, peers: {}, copy: copied }, isNew: true };
   return { record: { disk: { name: hexId(random.u64()), generation: 0 }, peers: {} }, isNew: true };

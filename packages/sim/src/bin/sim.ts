@@ -18,6 +18,7 @@ import { type RunResult, SeedRun } from "../seed-run.ts";
 import { runScenarios } from "../scenarios/command.ts";
 import { shrinkFaults } from "../shrink.ts";
 import { type Options, parseOptions, usage } from "./options.ts";
+import { exitOnRejections } from "./rejections.ts";
 
 const print = (line: string): void => {
   process.stdout.write(`${line}\n`);
@@ -136,14 +137,7 @@ async function runMany(options: Options): Promise<boolean> {
   return tally.failed === 0;
 }
 
-// An unhandled rejection is a bug of a member, unless the simulator has killed its process.
-process.on("unhandledRejection", (error) => {
-  if (error instanceof Error && error.name === "DeadProcessError") return;
-  process.stderr.write(
-    `unhandled rejection: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`,
-  );
-  process.exit(2);
-});
+exitOnRejections();
 
 const args = process.argv.slice(2);
 const parsed = parseOptions(args);

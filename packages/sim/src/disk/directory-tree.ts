@@ -194,6 +194,17 @@ function forget(directory: Directory): void {
   }
 }
 
+/** Writes the files of `copy` into `target`, as `cp` does. Other files stay. */
+export function overwritten(target: Directory, copy: Directory): Directory {
+  for (const [name, node] of copy.seen) {
+    const present = target.seen.get(name);
+    if (present instanceof Directory && node instanceof Directory) overwritten(present, node);
+    else if (present instanceof Inode && node instanceof Inode) present.pages = node.pages;
+    else for (const names of [target.seen, target.durable]) names.set(name, node);
+  }
+  return target;
+}
+
 type Numbering = (file: Inode) => number;
 
 function cloneDirectory(directory: Directory, numberOf: Numbering): Directory {

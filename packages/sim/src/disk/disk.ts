@@ -1,6 +1,6 @@
 import { DiskError } from "@quorate/base";
 import type { RandomStream } from "../time/random-stream.ts";
-import { Directory, Inode, DirectoryTree } from "./directory-tree.ts";
+import { Directory, Inode, DirectoryTree, overwritten } from "./directory-tree.ts";
 import { EventKind, type Scheduler, type SimProcess } from "../time/scheduler.ts";
 
 /** A process used its disk after it had ended. The error stops the rest of its code. */
@@ -82,6 +82,12 @@ export interface DiskWatcher {
 
 /** What a power cut keeps of the data that is not durable. */
 export type CrashMode = "oldest" | "newest" | "sectors" | "mixed";
+
+/**
+ * How a copy returns to a disk. `files` have new identities, and `blocks` have those of the copy. `contents` are written
+ * into the present files, which keep their identities.
+ */
+export type CopyKind = "files" | "blocks" | "contents";
 
 /** Duration of a write that a thread does. */
 const writeUs = 50;
@@ -279,15 +285,15 @@ export class SimDisk {
     return this.names.copyRoot();
   }
 
-  /** @param kind a copy of single files gives them new identities. */
-  restore(image: Directory, kind: "files" | "blocks" = "blocks"): void {
+  restore(image: Directory, kind: CopyKind = "blocks"): void {
     const holder = new DirectoryTree();
     holder.replaceRoot(image);
     const numberOf = ({ number }: Inode): number => {
       this.#inodes = Math.max(this.#inodes, number) + 1;
-      return kind === "files" ? this.#inodes : number;
+      return kind === "blocks" ? number : this.#inodes;
     };
-    this.names.replaceRoot(holder.copyRoot(numberOf));
+    const copy = holder.copyRoot(numberOf);
+    this.names.replaceRoot(kind === "contents" ? overwritten(this.image(), copy) : copy);
     this.droppedSyncs = 0;
   }
 

@@ -1,11 +1,11 @@
 import { createHash } from "node:crypto";
 import { silentLogger } from "@quorate/base";
 import { hashOfFile, newCluster, restoreBackup } from "@quorate/member";
-import { Inode } from "../disk/directory-tree.ts";
+import { type Directory, Inode } from "../disk/directory-tree.ts";
 import { SimDisk } from "../disk/disk.ts";
 import { DiskPort } from "../disk/disk-port.ts";
 import { newData } from "../histories/data-facts.ts";
-import { clusterToken, type SimNode } from "../machine/node.ts";
+import { clusterToken, type NodeWorld, type SimNode } from "../machine/node.ts";
 import type { DiskImage, InitialCluster } from "../machine/node-state.ts";
 import { ProcessClock } from "../time/clock.ts";
 import { RandomStream } from "../time/random-stream.ts";
@@ -24,13 +24,12 @@ export function backupOf({ disk, isUp }: SimNode): Buffer | undefined {
 }
 
 /** Restores a backup for one member of `cluster`, on a spare disk without faults. */
-export async function restoredImage(
-  world: World,
+export async function restoredFiles(
+  { scheduler, plan }: NodeWorld,
   node: SimNode,
   backup: Buffer,
   members: InitialCluster["cluster"],
-): Promise<DiskImage | undefined> {
-  const { scheduler, plan, histories } = world;
+): Promise<{ readonly files: Directory; readonly origin: string | undefined }> {
   const random = new RandomStream(plan.seed, `restore ${node.name} ${scheduler.count}`);
   const process = new SimProcess(node.number);
   const spare = new SimDisk(scheduler, random, { syncUs: 50, syncJitterUs: 0 });
@@ -42,7 +41,7 @@ export async function restoredImage(
   file.writeAt(backup, 0);
   file.close();
   const cluster = newCluster(members, clusterToken);
-  const self = cluster.members.find(({ name }) => name === node.name);
+  const self = cluster.members.find(({ name }) => name === (node.overrides.name ?? node.name));
   if (self === undefined) throw new Error(`${node.name} is no member of the restored cluster`);
   await restoreBackup(
     {
@@ -61,9 +60,21 @@ export async function restoredImage(
   // Backups with the same keys are the same origin. An empty one is a first start, which `wipe` covers. Before its first
   // commit, a database has nothing that could be hashed.
   const content = await hashOfFile(backupPath, 0, ports).catch(() => "empty");
-  if (typeof content === "string" || content.revision <= 1) return undefined;
-  const { revision, hash, compactRevision } = content;
   disk.remove(backupPath);
-  const name = `backup ${revision} ${compactRevision} ${hash} in ${cluster.clusterId.toString(16)}`;
-  return { files: spare.image(), data: newData(histories.origin(name, { term: 1, index: members.size }).root) };
+  const files = spare.image();
+  if (typeof content === "string" || content.revision <= 1) return { files, origin: undefined };
+  const { revision, hash, compactRevision } = content;
+  return { files, origin: `backup ${revision} ${compactRevision} ${hash} in ${cluster.clusterId.toString(16)}` };
+}
+
+/** The same, with its place among the histories of a world. Undefined for an empty backup. */
+export async function restoredImage(
+  world: World,
+  node: SimNode,
+  backup: Buffer,
+  members: InitialCluster["cluster"],
+): Promise<DiskImage | undefined> {
+  const { files, origin } = await restoredFiles(world, node, backup, members);
+  if (origin === undefined) return undefined;
+  return { files, data: newData(world.histories.origin(origin, { term: 1, index: members.size }).root) };
 }

@@ -1,7 +1,10 @@
 import type { InvariantId } from "./catalogue.ts";
 
+/** How a story of an operator can fail. */
+type StoryRule = "split" | "loss" | "stray" | "stuck" | "advice";
+
 /** What a check can report: a broken invariant, a scenario that went wrong, or an error in the scenario itself. */
-export type CheckId = InvariantId | `${"M" | "D" | "N" | "T" | "P"}${number}` | "script";
+export type CheckId = InvariantId | `${"M" | "D" | "N" | "T" | "P"}${number}` | StoryRule | "script";
 
 /** A broken invariant, or another failed check. */
 export class Violation extends Error {

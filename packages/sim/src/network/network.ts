@@ -37,6 +37,8 @@ export class Network {
    * of an old one, as in etcd.
    */
   hidesIdentities = false;
+  /** A member that is not at its listed URLs still gets messages, over the streams that it has opened itself. */
+  reachesCallers = false;
   readonly #latencyUs: number;
   readonly #jitterUs: number;
   readonly #links: (Link | undefined)[][] = [];
@@ -204,7 +206,17 @@ export class NodeLink implements PeerLink {
 
   #hostOf(id: MemberId): Host | undefined {
     const urls = this.#peers.get(id) ?? this.#remotes.get(id);
-    return urls === undefined ? undefined : this.#network.hostAt(urls);
+    if (urls === undefined) return undefined;
+    const listed = this.#network.hostAt(urls);
+    if (!this.#network.reachesCallers || listed?.member?.id === id) return listed;
+    return (
+      [...this.#network.hosts.values()].find((host) => this.isAddressee(host, id) && this.#isCalledBy(host)) ?? listed
+    );
+  }
+
+  #isCalledBy({ member }: Host): boolean {
+    const urls = this.member && member?.machine.membership.get(this.member.id)?.peerUrls;
+    return this.#network.hostAt(urls ?? []) === this.#host;
   }
 
   send(messages: readonly Message[]): void {

@@ -1,0 +1,133 @@
+/** Lists all stories of a length. Of stories that differ only in the names of equal machines, it lists one. */
+import { type Beginning, beginnings, type Step, type StepKind, type Story } from "./story.ts";
+
+/** What an operator knows about the machines without looking at them. */
+interface Inventory {
+  readonly members: readonly string[];
+  readonly abandoned: readonly string[];
+  /** The numbers of the copies of each machine that was ever used. */
+  readonly copies: ReadonlyMap<string, readonly number[]>;
+  readonly nextCopy: number;
+  /** Machines that have done the same so far. */
+  readonly equal: readonly string[];
+  /** Whether each start line lists all members. */
+  readonly hasFullLists: boolean;
+}
+
+function inventoryOf(beginning: Beginning): Inventory {
+  const members = beginning === "one" ? ["m1"] : ["m1", "m2", "m3"];
+  const isGrown = beginning === "grown";
+  return {
+    members,
+    abandoned: [],
+    copies: new Map(members.map((name) => [name, isGrown && name === "m1" ? [0, 1] : [1]])),
+    nextCopy: 2,
+    equal: isGrown ? members.slice(1) : members,
+    hasFullLists: !isGrown,
+  };
+}
+
+const without = (names: readonly string[], ...left: readonly (string | undefined)[]): string[] =>
+  names.filter((name) => !left.includes(name));
+
+const ordersOf = (names: readonly string[]): string[][] =>
+  names.length === 0 ? [[]] : names.flatMap((name) => ordersOf(without(names, name)).map((rest) => [name, ...rest]));
+
+/**
+ * A member does the same with each copy that it has noticed. So each copy returns in one way, and the newest one in the way
+ * that is hardest to notice. Only the copy of a member that was alone returns in all ways.
+ */
+function waysOf(copy: number, isNewest: boolean): StepKind[] {
+  if (copy === 0) return ["put-back", "roll-back", "roll-back-silently"];
+  return [isNewest ? "overwrite" : "put-back"];
+}
+
+function stepsAt(machine: string, { copies }: Inventory): Step[] {
+  const machines = [machine];
+  const own = copies.get(machine) ?? [];
+  return [
+    ...(["replace", "move", "wipe", "restore"] as const).map((kind) => ({ kind, machines })),
+    ...own.flatMap((copy) => waysOf(copy, copy === own.at(-1)).map((kind) => ({ kind, machines, copy }))),
+  ];
+}
+
+/** Returns the steps that can be taken with the `present` machines. */
+function stepsWith(present: readonly string[], inventory: Inventory): Step[] {
+  const { members, abandoned, hasFullLists } = inventory;
+  const each = (kind: StepKind, groups: readonly (readonly string[])[]): Step[] =>
+    groups.map((machines) => ({ kind, machines }));
+  const singles = (names: readonly string[]): string[][] => names.map((name) => [name]);
+  const isAnyAway = present.length < members.length;
+  const allButOne = isAnyAway ? [present] : members.map((name) => without(members, name));
+  // These stop all members, so it does not matter whether one is away.
+  const survivors = isAnyAway || members.length === 1 ? [] : singles(members);
+  return [
+    ...each("wait", isAnyAway ? [[]] : []),
+    ...each("grow", present.length > 0 ? [[]] : []),
+    ...present.flatMap((machine) => stepsAt(machine, inventory)),
+    ...each("wipe", members.length > 2 ? allButOne : []),
+    ...each("boot", [...singles(abandoned), ...(abandoned.length > 1 ? [abandoned] : [])]),
+    ...each("restore", present.length > 1 ? [present] : []),
+    ...each("restore-alone", survivors),
+    ...each("force", survivors),
+    ...each("lengthen", members.length === 1 || !(hasFullLists || isAnyAway) ? [[]] : []),
+    ...each("restart", present.length > 0 ? ordersOf(present) : []),
+  ];
+}
+
+/** Tells whether a step names equal machines in their order. Each other order tells the same story. */
+function isFirstOfItsKind({ machines, away }: Step, { equal }: Inventory): boolean {
+  return [...machines, away]
+    .filter((name) => name !== undefined && equal.includes(name))
+    .every((name, at) => name === equal[at]);
+}
+
+function stepsOf(inventory: Inventory): Step[] {
+  const { members } = inventory;
+  const withAway = members.flatMap((away) =>
+    stepsWith(without(members, away), inventory).map((step) => ({ ...step, away })),
+  );
+  return [...stepsWith(members, inventory), ...withAway].filter((step) => isFirstOfItsKind(step, inventory));
+}
+
+function membersAfter({ kind, machines }: Step, { members, copies }: Inventory): readonly string[] {
+  const [next, afterNext] = [`m${copies.size + 1}`, `m${copies.size + 2}`];
+  if (kind === "grow" || kind === "replace" || kind === "move") return [...without(members, ...machines), next];
+  if (kind === "lengthen" && members.length === 1) return [...members, next, afterNext];
+  return kind === "force" || kind === "restore-alone" ? machines : members;
+}
+
+function inventoryAfter(step: Step, before: Inventory): Inventory {
+  const { kind, machines, away } = step;
+  const members = membersAfter(step, before);
+  const copies = new Map(before.copies);
+  for (const name of without(members, away)) copies.set(name, [...(copies.get(name) ?? []), before.nextCopy]);
+  const treatedAlike = kind === "restart" ? [] : before.equal.filter((name) => machines.includes(name));
+  return {
+    members,
+    abandoned: [...without(before.abandoned, ...machines), ...without(before.members, ...members)],
+    copies,
+    nextCopy: before.nextCopy + 1,
+    equal: treatedAlike.length > 1 ? treatedAlike : without(before.equal, ...machines, away),
+    hasFullLists: kind === "lengthen" || (before.hasFullLists && members === before.members),
+  };
+}
+
+function* sequences(inventory: Inventory, length: number): Generator<Step[]> {
+  if (length === 0) return yield [];
+  for (const step of stepsOf(inventory)) {
+    for (const rest of sequences(inventoryAfter(step, inventory), length - 1)) yield [step, ...rest];
+  }
+}
+
+/** `--rejoin` acts only on a directory without writes. These steps leave one that the cluster does not expect. */
+const emptyingKinds: readonly StepKind[] = ["wipe", "lengthen"];
+
+export function* allStories(length: number): Generator<Story> {
+  for (const beginning of beginnings) {
+    for (const steps of sequences(inventoryOf(beginning), length)) {
+      yield { beginning, rejoin: true, steps };
+      if (steps.some(({ kind }) => emptyingKinds.includes(kind))) yield { beginning, rejoin: false, steps };
+    }
+  }
+}

@@ -1,0 +1,135 @@
+/** Judges a story as a user would: by the writes that the members acknowledge, and by those that they still hold. */
+import { check } from "../invariants/violation.ts";
+import { holds, type Machine } from "./machine.ts";
+import type { Site } from "./site.ts";
+
+interface Write {
+  readonly key: string;
+  /** Earlier writes that its history lacked. A history with one of them may lack this write in turn. */
+  readonly rivals: readonly string[];
+  /** Why a cluster may serve without it. */
+  excuse: string | undefined;
+}
+
+const namesOf = (machines: readonly Machine[]): string => machines.map(({ name }) => name).join(", ");
+const union = <T>(a: readonly T[], b: readonly T[]): T[] => [...new Set([...a, ...b])];
+
+/** The database of a follower has a write after this time. */
+const spreadMs = 20;
+
+export class Judge {
+  /** Whether a cluster has gone on without others that hold data, on purpose or within a documented limit. */
+  hasForked = false;
+  readonly #site: Site;
+  readonly #writes: Write[] = [];
+  #count = 0;
+
+  constructor(site: Site) {
+    this.#site = site;
+  }
+
+  /** The acknowledged writes that no step has given up. */
+  get promised(): string[] {
+    return this.#writes.filter(({ excuse }) => excuse === undefined).map(({ key }) => key);
+  }
+
+  /** The operator accepts the loss of these writes. */
+  giveUp(keys: readonly string[], excuse: string): void {
+    for (const write of this.#writes) if (keys.includes(write.key)) write.excuse ??= excuse;
+  }
+
+  onForced({ past }: Machine): void {
+    this.hasForked = true;
+    this.giveUp(
+      this.promised.filter((key) => !past.writes.includes(key)),
+      "a forced cluster",
+    );
+  }
+
+  /**
+   * Sends a write to each leader, and checks those that acknowledge it.
+   *
+   * @returns the machines that serve.
+   * @throws Violation
+   */
+  async write(): Promise<Machine[]> {
+    const site = this.#site;
+    const clusters: Machine[][] = [];
+    for (const leader of site.leaders) {
+      const key = `w${++this.#count}`;
+      const { member } = leader;
+      if (member === undefined || !(await site.put(leader, key))) continue;
+      const cluster = site.clusterOf(leader);
+      site.note(`${namesOf(cluster)} acknowledge ${key}`);
+      const lacking = this.#writes.filter((write) => !holds(member, write.key));
+      for (const write of lacking)
+        if (!write.rivals.some((rival) => holds(member, rival))) this.#onLoss(write, cluster);
+      this.#writes.push({ key, rivals: lacking.map((write) => write.key), excuse: undefined });
+      for (const other of clusters) {
+        const haveMet = cluster.some((a) => other.some((b) => a.isUp && b.isUp && (a.calls(b) || b.calls(a))));
+        check(!haveMet, "split", () => `${namesOf(cluster)} and ${namesOf(other)} have met, and both take writes`);
+      }
+      clusters.push(cluster);
+    }
+    await site.sleep(spreadMs);
+    this.#look(clusters);
+    return clusters.flat();
+  }
+
+  #onLoss(write: Write, cluster: readonly Machine[]): void {
+    if (write.excuse !== undefined) return;
+    write.excuse = this.#excuseFor(write.key, cluster);
+    check(write.excuse !== undefined, "loss", () => `${namesOf(cluster)} serve without the write ${write.key}`);
+    this.#site.note(`${write.key} may be missing: ${write.excuse}`);
+    this.hasForked ||= this.#site.machines.some(({ past }) => past.writes.includes(write.key));
+  }
+
+  /** Each answer is an intended loss, or a row of "Lost and older disks" in `docs/limits.md`. */
+  #excuseFor(key: string, cluster: readonly Machine[]): string | undefined {
+    const { machines, members } = this.#site;
+    const kinds = cluster.map(({ past }) => past.kind);
+    if (kinds.includes("restored")) return "a restored backup";
+    if (!members.some(({ past }) => past.writes.includes(key))) return "each member that had it has lost it";
+    const holders = machines.filter(({ past }) => past.writes.includes(key));
+    const touches = (holder: Machine): boolean => cluster.some((one) => one.calls(holder) || holder.calls(one));
+    if (holders.some((holder) => holder.isUp && touches(holder))) return undefined;
+    if (cluster.some(({ past }) => past.heardOf.includes(key))) return undefined;
+    if (kinds.every((kind) => kind === "emptied"))
+      return "empty directories have founded a cluster, and met nobody before";
+    if (kinds.includes("rolled-back")) return "a rollback has left no trace";
+    if (cluster.length === 1) return "the directory of a single member, which nobody calls";
+    const isUnknown = (one: Machine): boolean => cluster.every(({ past }) => !past.servedWith.includes(one));
+    if (cluster.some(({ successor }) => successor !== undefined && isUnknown(successor)))
+      return "nobody has met the successor";
+    return this.hasForked && !holders.some((holder) => cluster.includes(holder))
+      ? "two histories have not met"
+      : undefined;
+  }
+
+  /** Notes what each directory holds, and what it can know. */
+  #look(clusters: readonly Machine[][]): void {
+    const { machines } = this.#site;
+    const keys = this.#writes.map(({ key }) => key);
+    for (const machine of machines) {
+      const { member, past } = machine;
+      const servedWith = union(past.servedWith, clusters.find((cluster) => cluster.includes(machine)) ?? []);
+      if (member !== undefined)
+        machine.past = { ...past, servedWith, writes: keys.filter((key) => holds(member, key)) };
+    }
+    for (const machine of machines.filter(({ isOn, past }) => isOn && past.writes.length === 0)) {
+      const met = machines.filter((other) => other.isUp && (machine.calls(other) || other.calls(machine)));
+      const heardOf = union(
+        machine.past.heardOf,
+        met.flatMap(({ past }) => past.writes),
+      );
+      machine.past = { ...machine.past, heardOf };
+    }
+    for (const machine of clusters.flat()) machine.past = { ...machine.past, kind: "original", heardOf: [] };
+  }
+
+  /** Tells whether the cluster must serve without help: it has one history, and most members have a directory of it. */
+  get isHarmless(): boolean {
+    const { members } = this.#site;
+    return !this.hasForked && members.filter(({ past }) => past.kind === "original").length * 2 > members.length;
+  }
+}

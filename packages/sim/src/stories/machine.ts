@@ -1,0 +1,77 @@
+import { emptyBytes, utf8Encode } from "@quorate/base";
+import type { Member } from "@quorate/member";
+import { SimNode } from "../machine/node.ts";
+import type { DiskImage } from "../machine/node-state.ts";
+
+/** What the story has done to a data directory. The judge uses this, and never the opinion of a member. */
+export interface Past {
+  /** `original` includes each copy that a member can notice. */
+  readonly kind: "original" | "emptied" | "restored" | "rolled-back";
+  /** The keys of the acknowledged writes that it holds. */
+  readonly writes: readonly string[];
+  /** The writes of the members that ran while a process on this directory could call them. */
+  readonly heardOf: readonly string[];
+  /** The machines that have served together with it. */
+  readonly servedWith: readonly Machine[];
+}
+
+export const newPast = (kind: Past["kind"], writes: readonly string[] = []): Past => ({
+  kind,
+  writes,
+  heardOf: [],
+  servedWith: [],
+});
+
+export function holds(member: Member, key: string): boolean {
+  const found = member.machine.store.range({ key: utf8Encode(key), rangeEnd: emptyBytes, revision: 0 });
+  return found.kind === "ok" && found.rows.length === 1;
+}
+
+/** A machine in a story. */
+export class Machine extends SimNode {
+  /** While it is on, a supervisor restarts its member. */
+  isOn = false;
+  /** The operator no longer counts it as a member. */
+  isAbandoned = false;
+  /** The machine to which its directory was copied. */
+  successor: Machine | undefined;
+  /** When a process last ended by itself. */
+  exitedUs = -1;
+  past: Past = newPast("original");
+  readonly copies: Map<number, { readonly image: DiskImage; readonly past: Past }> = new Map();
+
+  /** The `--name`. A member that has moved keeps it. */
+  get memberName(): string {
+    return this.overrides.name ?? this.name;
+  }
+
+  /** Whether its member has a vote, and serves clients. */
+  get isReady(): boolean {
+    return this.member?.publisher.isPublished === true && !this.member.isLearner && this.member.identity.mayVote;
+  }
+
+  /** Tells whether its process calls the other machine. One without a log knows only its start line. */
+  calls(other: Machine): boolean {
+    const urls = this.member?.machine.membership.list().map(({ peerUrls }) => peerUrls) ?? [
+      ...this.initialCluster.cluster.values(),
+    ];
+    return other !== this && urls.flat().includes(other.url);
+  }
+
+  turnOn(): void {
+    this.isOn = true;
+    if (!this.isAlive) this.boot();
+  }
+
+  turnOff(): void {
+    this.isOn = false;
+    this.kill();
+  }
+
+  /** Stops the member in order, and keeps it off. */
+  async shutDown(): Promise<void> {
+    this.isOn = false;
+    await this.stop();
+    this.kill();
+  }
+}

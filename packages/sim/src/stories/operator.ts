@@ -1,0 +1,48 @@
+/** What an operator does with the commands for members. Steps and the advice share it. */
+import type { MemberId } from "@quorate/base";
+import type { Member } from "@quorate/member";
+import type { InitialCluster } from "../machine/node-state.ts";
+import type { Machine } from "./machine.ts";
+import type { Site } from "./site.ts";
+
+/** Members refuse some changes for five seconds after they have connected. */
+const attempts = 7;
+
+export const listOf = (machines: readonly Machine[]): InitialCluster["cluster"] =>
+  new Map(machines.map(({ memberName, url }) => [memberName, [url]]));
+
+export const idAt = ({ machine }: Member, { url }: Machine): MemberId | undefined =>
+  machine.membership.list().find(({ peerUrls }) => peerUrls.includes(url))?.id;
+
+/** Repeats a command at the leader each second. Returns whether it has succeeded. */
+export async function command(site: Site, run: (leader: Member) => Promise<unknown>): Promise<boolean> {
+  const leaderOf = (): Member | undefined => site.leaders.find(({ isAbandoned }) => !isAbandoned)?.member;
+  for (let attempt = 0; attempt < attempts; attempt++) {
+    await site.until(() => leaderOf() !== undefined);
+    const leader = leaderOf();
+    if (leader === undefined) return false;
+    if (await site.succeeds(run(leader))) return true;
+    await site.sleep(1000);
+  }
+  return false;
+}
+
+/** Runs `member add`, and starts the machine with the line that this prints. Returns whether the addition has succeeded. */
+export async function addMember(site: Site, machine: Machine): Promise<boolean> {
+  const isAdded = await command(site, async (leader) => {
+    await leader.changes.add([machine.url], false);
+    const listed = site.machines.filter((one) => idAt(leader, one) !== undefined);
+    machine.initialCluster = { state: "existing", cluster: listOf(listed) };
+  });
+  if (!isAdded) return false;
+  machine.turnOn();
+  await site.until(() => machine.isReady);
+  return true;
+}
+
+export async function removeMember(site: Site, machine: Machine): Promise<boolean> {
+  return await command(site, async (leader) => {
+    const id = idAt(leader, machine);
+    if (id !== undefined) await leader.changes.remove(id);
+  });
+}

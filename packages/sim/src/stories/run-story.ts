@@ -1,0 +1,147 @@
+import { crc32cUpdate, errorText, invariant, utf8Encode } from "@quorate/base";
+import { DeadProcessError } from "../disk/disk.ts";
+import { backupOf } from "../faults/backups.ts";
+import { check, Violation } from "../invariants/violation.ts";
+import { drive } from "../time/drive.ts";
+import { followAdvice } from "./follow-advice.ts";
+import { Judge } from "./judge.ts";
+import type { Machine } from "./machine.ts";
+import { addMember, listOf } from "./operator.ts";
+import { Site } from "./site.ts";
+import { actions, type Backup } from "./steps.ts";
+import { type Step, stepText, type Story, storyText } from "./story.ts";
+
+export type Ending =
+  /** `advised`: the cluster was stuck, and serves since the operator has followed the advice. */
+  | { readonly kind: "served" | "advised" | "stuck" }
+  | { readonly kind: "failed"; readonly rule: string; readonly message: string };
+
+/** Runs one story with production members. */
+class StoryRun {
+  readonly site: Site;
+  readonly #story: Story;
+  readonly #judge: Judge;
+  /** The machines that have served the last write. */
+  #serving: readonly Machine[] = [];
+
+  constructor(story: Story, print: ((line: string) => void) | undefined) {
+    this.#story = story;
+    this.site = new Site(crc32cUpdate(0, utf8Encode(storyText(story))), story.rejoin, print);
+    this.#judge = new Judge(this.site);
+  }
+
+  async run(): Promise<Ending> {
+    const backup = await this.#begin();
+    for (const [at, step] of this.#story.steps.entries()) {
+      if (!(await this.#take(step, backup, at + 2))) break;
+    }
+    return await this.#end();
+  }
+
+  async #begin(): Promise<Backup> {
+    const { site } = this;
+    const { beginning } = this.#story;
+    const founders = Array.from({ length: beginning === "three" ? 3 : 1 }, () => site.addMachine());
+    for (const machine of founders) {
+      machine.initialCluster = { state: "new", cluster: listOf(founders) };
+      machine.turnOn();
+    }
+    await this.#settleAndWrite();
+    await site.sleep(2 * site.plan.backendBatchMs);
+    const [bytes, writes] = [backupOf(site.machine("m1")), this.#judge.promised];
+    if (beginning === "grown") {
+      this.#copyDirectories(0);
+      for (const machine of [site.addMachine(), site.addMachine()]) await addMember(site, machine);
+      await this.#settleAndWrite();
+    }
+    await this.#settleAndWrite(1);
+    invariant(bytes !== undefined && this.#serving.length === site.machines.length, "the first cluster does not serve");
+    return { bytes, writes };
+  }
+
+  /** The members keep running while they are copied. */
+  #copyDirectories(copy: number): void {
+    for (const machine of this.site.members) machine.copies.set(copy, { image: machine.image(), past: machine.past });
+  }
+
+  async #settleAndWrite(copy?: number): Promise<void> {
+    await this.site.settle();
+    if (copy !== undefined) this.#copyDirectories(copy);
+    this.#serving = await this.#judge.write();
+  }
+
+  async #take(step: Step, backup: Backup, copy: number): Promise<boolean> {
+    const { site } = this;
+    site.note(`step: ${stepText(step)}`);
+    const machines = step.machines.map((name) => site.machine(name));
+    const machine = machines[0] ?? site.machine("m1");
+    const others = this.#serving.filter((one) => !one.isAbandoned && !machines.includes(one));
+    // One machine is a stray. Two can be the quorum of an older cluster.
+    const isStray = step.away === undefined && machines.length === 1 && strayKinds.has(step.kind);
+    const isEstablished = isStray && others.length * 2 > site.members.length;
+    if (step.away !== undefined) site.machine(step.away).turnOff();
+    const isTaken = await actions[step.kind]({ site, judge: this.#judge, backup, step, machines, machine });
+    await this.#settleAndWrite(copy);
+    const stopped = isEstablished ? others.find((one) => !this.#serving.includes(one)) : undefined;
+    check(stopped === undefined, "stray", () => `${machine.name} has stopped the established member ${stopped?.name}`);
+    return isTaken;
+  }
+
+  async #end(): Promise<Ending> {
+    const { site } = this;
+    site.note("end: all members are on");
+    const isComplete = site.members.every((machine) => this.#serving.includes(machine));
+    for (const machine of site.members) machine.turnOn();
+    if (!isComplete) await this.#settleAndWrite();
+    if (this.#serving.length === 0 && this.#judge.isHarmless) await this.#settleAndWrite();
+    if (this.#serving.length > 0) return { kind: "served" };
+    check(!this.#judge.isHarmless, "stuck", () => "the story is harmless, but no cluster serves");
+    if (!(await followAdvice(site, this.#judge))) return { kind: "stuck" };
+    await this.#settleAndWrite();
+    check(this.#serving.length > 0, "advice", () => "no cluster serves, although the operator has followed the advice");
+    return { kind: "advised" };
+  }
+}
+
+/** These steps start a directory that does not belong to the running cluster. */
+const strayKinds: ReadonlySet<Step["kind"]> = new Set([
+  "wipe",
+  "put-back",
+  "overwrite",
+  "roll-back",
+  "roll-back-silently",
+  "boot",
+  "restore",
+] as const);
+
+const failureOf = (error: unknown): Ending => ({
+  kind: "failed",
+  rule: error instanceof Violation ? error.invariant : "error",
+  message: errorText(error),
+});
+
+/** No story takes longer in virtual time. */
+const storyUsMax = 300e6;
+
+/** The text of a story is its seed, so it always gives the same run. @param print receives the timeline. */
+export async function runStory(story: Story, print?: (line: string) => void): Promise<Ending> {
+  const run = new StoryRun(story, print);
+  const { site } = run;
+  let ending: Ending | undefined;
+  const end = (result: Ending): void => {
+    ending ??= result;
+  };
+  run.run().then(end, (error: unknown) => end(failureOf(error)));
+  const step = (): boolean => {
+    try {
+      return (
+        ending === undefined && site.failure === undefined && site.scheduler.nowUs < storyUsMax && site.scheduler.step()
+      );
+    } catch (error) {
+      if (!(error instanceof DeadProcessError)) end(failureOf(error));
+      return true;
+    }
+  };
+  await drive({ step, settle: () => undefined });
+  return ending ?? failureOf(site.failure ?? "the story does not end");
+}

@@ -1,0 +1,168 @@
+import { encodePutRequest, newPutRequest } from "@quorate/api";
+import { errorText, utf8Encode } from "@quorate/base";
+import type { MemberOptions } from "@quorate/member";
+import { anonymous, RequestKind } from "@quorate/state";
+import { GlobalLog } from "../invariants/global-log.ts";
+import type { NodeWatcher, NodeWorld } from "../machine/node.ts";
+import type { InitialCluster } from "../machine/node-state.ts";
+import { Network } from "../network/network.ts";
+import { drawPlan, type Plan } from "../plan.ts";
+import { RandomStream } from "../time/random-stream.ts";
+import { EventKind, Scheduler } from "../time/scheduler.ts";
+import { Machine } from "./machine.ts";
+
+const electionMs = 500;
+/** A supervisor starts a member again after this time. */
+const restartMs = 1500;
+/** If the members have not settled after this time, they wait for something. */
+const patienceMs = 8 * electionMs;
+const pollMs = 50;
+
+/** The machines have no faults. The seed still decides the timeouts of elections, and the order of messages. */
+const planOf = (seed: number, rejoin: boolean): Plan => ({
+  ...drawPlan({ seed }),
+  ...{ rejoin, electionMs, preVote: true, learnersMax: 1, memberAddPolicy: "learner-first", leaseCheckpointMs: 0 },
+  ...{ walSegmentBytes: 64_000, backendBatchMs: 100, backendBatchLimit: 10_000, syncUs: 300, syncJitterUs: 500 },
+  ...{ latencyUs: 300, latencyJitterUs: 500, turnUs: 20, turnJitterUs: 30, timerJitterUs: 1000, driftPpm: 0 },
+});
+
+const ignore = (): void => undefined;
+
+/** The machines of a story, with their supervisors. Unlike `World`, it has no checks that assume one history. */
+export class Site implements NodeWorld {
+  readonly plan: Plan;
+  readonly scheduler: Scheduler = new Scheduler();
+  readonly network: Network;
+  readonly globalLog: GlobalLog = new GlobalLog();
+  readonly overrides: Partial<MemberOptions> = {};
+  readonly logLines: NodeWorld["logLines"];
+  readonly watcher: NodeWatcher;
+  readonly machines: Machine[] = [];
+  /** An error of a member that no step explains. */
+  failure: Error | undefined;
+  readonly #print: ((line: string) => void) | undefined;
+
+  /** @param print receives the timeline, with the warnings of the members. */
+  constructor(seed: number, rejoin: boolean, print?: (line: string) => void) {
+    this.plan = planOf(seed, rejoin);
+    const { latencyUs, latencyJitterUs } = this.plan;
+    this.network = new Network(this.scheduler, new RandomStream(seed, "network"), latencyUs, latencyJitterUs);
+    this.network.reachesCallers = true;
+    this.#print = print;
+    this.logLines =
+      print &&
+      ((name, level, message, fields) => {
+        if (level !== "info" && level !== "debug") this.note(`  ${name}: ${message} ${JSON.stringify(fields ?? {})}`);
+      });
+    this.watcher = {
+      ...{
+        onMissing: ignore,
+        onDataLoss: ignore,
+        onBooting: ignore,
+        onBoot: ignore,
+        onGivingWay: ignore,
+        onDiscard: ignore,
+      },
+      readerOf: () => ({ onEntry: ignore, onTruncate: ignore, onHardState: ignore, onDurable: ignore }),
+      onNote: (text) => this.note(`  ${text}`),
+      onDown: ({ name }) => this.#supervise(this.machine(name)),
+      onBroken: ({ name }, error) => {
+        this.failure ??= new Error(`${name} broke: ${errorText(error)}`, { cause: error });
+      },
+    };
+  }
+
+  note(text: string): void {
+    this.#print?.(`${(this.scheduler.nowUs / 1e6).toFixed(3)} ${text}`);
+  }
+
+  /** Returns a new machine, which is off. */
+  addMachine(line: InitialCluster = { state: "new", cluster: new Map() }): Machine {
+    const machine = new Machine(this, `m${this.machines.length + 1}`, this.machines.length, line);
+    machine.disk.watcher = undefined;
+    this.machines.push(machine);
+    return machine;
+  }
+
+  machine(name: string): Machine {
+    const machine = this.machines.find((one) => one.name === name);
+    if (machine === undefined) throw new Error(`no machine is called ${name}`);
+    return machine;
+  }
+
+  /** The machines that the operator counts as members. */
+  get members(): Machine[] {
+    return this.machines.filter(({ isAbandoned }) => !isAbandoned);
+  }
+
+  get leaders(): Machine[] {
+    return this.machines.filter(({ member, isReady }) => isReady && member?.isLeader === true);
+  }
+
+  /** Returns the leader and the machines that follow it. */
+  clusterOf(leader: Machine): Machine[] {
+    const follows = ({ member }: Machine): boolean =>
+      member !== undefined &&
+      member.lead === leader.member?.id &&
+      member.identity.peer(member.lead).card?.badge === leader.member.identity.badge &&
+      !member.identity.peer(member.lead).hasConflict;
+    return this.machines.filter((one) => one === leader || (one.isReady && follows(one)));
+  }
+
+  #supervise(machine: Machine): void {
+    this.network.closePorts(machine, () => !machine.isAlive);
+    if (!machine.isOn) return;
+    // The server starts again by itself for `--rejoin`.
+    const rejoins = machine.downReason === "stopped";
+    if (!rejoins) machine.exitedUs = this.scheduler.nowUs;
+    if (machine.downReason === "removed" && !machine.removalUnconfirmed) return;
+    const { boots } = machine;
+    this.scheduler.after(rejoins ? 0 : restartMs * 1000, EventKind.supervisor, undefined, () => {
+      if (machine.isOn && machine.boots === boots) machine.boot();
+    });
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.scheduler.after(ms * 1000, EventKind.script, undefined, resolve));
+  }
+
+  /** Returns whether `isDone` has held within the time. */
+  async until(isDone: () => boolean, ms: number = patienceMs): Promise<boolean> {
+    for (let waitedMs = 0; waitedMs < ms && !isDone(); waitedMs += pollMs) await this.sleep(pollMs);
+    return isDone();
+  }
+
+  /** Returns whether a request has succeeded in time. One to a process that has ended never settles. */
+  async succeeds(request: Promise<unknown>, ms: number = patienceMs): Promise<boolean> {
+    const outcome = request.then(
+      () => true,
+      (error: unknown) => {
+        this.note(`  a request has failed: ${errorText(error)}`);
+        return false;
+      },
+    );
+    return await Promise.race([outcome, this.sleep(ms).then(() => false)]);
+  }
+
+  /** Waits until one leader has all members that have not exited, or until nothing happens any more. */
+  async settle(ms: number = patienceMs): Promise<void> {
+    const sinceUs = this.scheduler.nowUs;
+    const isOut = ({ isOn, isAlive, exitedUs, downReason }: Machine): boolean =>
+      !isOn || (!isAlive && (exitedUs >= sinceUs || downReason === "removed"));
+    await this.sleep(pollMs);
+    await this.until(() => {
+      const [leader] = this.leaders;
+      if (leader === undefined) return this.machines.every(({ isOn }) => !isOn);
+      const cluster = this.clusterOf(leader);
+      return this.machines.every((one) => cluster.includes(one) || isOut(one));
+    }, ms);
+  }
+
+  /** Returns whether the write was acknowledged. */
+  async put({ member }: Machine, key: string): Promise<boolean> {
+    const body = encodePutRequest({ ...newPutRequest(), key: utf8Encode(key) });
+    return (
+      member !== undefined && (await this.succeeds(member.whenProposed(RequestKind.put, body, anonymous), electionMs))
+    );
+  }
+}

@@ -1,0 +1,178 @@
+/** Takes the steps of a story. A machine keeps its first start line, unless a step says otherwise. */
+import { restoredFiles } from "../faults/backups.ts";
+import type { CopyKind } from "../disk/disk.ts";
+import type { Judge } from "./judge.ts";
+import { type Machine, newPast } from "./machine.ts";
+import { addMember, command, idAt, listOf, removeMember } from "./operator.ts";
+import type { Site } from "./site.ts";
+import type { Step, StepKind } from "./story.ts";
+
+/** The backup from the beginning of a story. */
+export interface Backup {
+  readonly bytes: Buffer;
+  readonly writes: readonly string[];
+}
+
+export interface StepContext {
+  readonly site: Site;
+  readonly judge: Judge;
+  readonly backup: Backup;
+  readonly step: Step;
+  readonly machines: readonly Machine[];
+  /** The first of `machines`. */
+  readonly machine: Machine;
+}
+
+/** Returns false if the cluster has refused the step. The story then ends. */
+type Action = (context: StepContext) => Promise<boolean>;
+
+/** Time between two machines that boot one after the other. It is enough for an election. */
+const lateMs = 1500;
+
+/** Starts the members, also the one that was away. So that one learns nothing from those that the step has stopped. */
+function startMembers({ site, step }: StepContext): true {
+  for (const machine of site.members) if (machine.name !== step.away) machine.turnOn();
+  return true;
+}
+
+function keepOnly({ site, machine }: StepContext): void {
+  for (const one of site.machines) {
+    one.turnOff();
+    one.isAbandoned = one !== machine;
+  }
+}
+
+/** Gives up a new machine that the cluster has refused. */
+async function grow(site: Site): Promise<boolean> {
+  const machine = site.addMachine();
+  machine.isAbandoned = !(await addMember(site, machine));
+  return !machine.isAbandoned;
+}
+
+/** A dead member is removed first, and never learns of it. Where the quorum needs it, it runs until the end. */
+async function replace(context: StepContext): Promise<boolean> {
+  const { site, machine, step } = context;
+  startMembers(context);
+  const isNeeded = site.members.length < 3 || step.away !== undefined;
+  if (isNeeded && !(await grow(site))) return false;
+  if (!isNeeded) machine.turnOff();
+  if (!(await removeMember(site, machine))) return false;
+  if (isNeeded) await site.until(() => !machine.isAlive);
+  machine.turnOff();
+  machine.isAbandoned = true;
+  return isNeeded || (await grow(site));
+}
+
+/** Copies the directory to a machine with another address, starts it there, and runs `member update`. */
+async function move(context: StepContext): Promise<boolean> {
+  const { site, machine } = context;
+  await machine.shutDown();
+  const successor = site.addMachine();
+  const { state, cluster } = machine.initialCluster;
+  successor.initialCluster = { state, cluster: new Map(cluster).set(machine.memberName, [successor.url]) };
+  Object.assign(successor.overrides, { name: machine.memberName, advertisePeerUrls: [successor.url] });
+  successor.disk.restore(machine.disk.image(), "files");
+  successor.past = machine.past;
+  machine.successor = successor;
+  machine.isAbandoned = true;
+  startMembers(context);
+  return await recordMove(site, machine);
+}
+
+/** Runs `member update` for a machine whose directory has moved. */
+export async function recordMove(site: Site, from: Machine): Promise<boolean> {
+  return await command(site, async (leader) => {
+    const id = idAt(leader, from);
+    if (id !== undefined && from.successor !== undefined) await leader.changes.update(id, [from.successor.url]);
+  });
+}
+
+const returnCopy =
+  (kind: CopyKind, flags: { readonly restored?: true } = {}): Action =>
+  async (context) => {
+    const { machine, step } = context;
+    const copy = machine.copies.get(step.copy ?? 0);
+    if (copy === undefined) return false;
+    await machine.shutDown();
+    machine.disk.restore(copy.image.files, kind);
+    machine.nextStart = { ...flags };
+    machine.past = kind === "blocks" && flags.restored !== true ? { ...copy.past, kind: "rolled-back" } : copy.past;
+    return startMembers(context);
+  };
+
+/** Restores the backup with the list of the present members, and the usual token. */
+async function restore(context: StepContext): Promise<boolean> {
+  const { site, machines, backup } = context;
+  for (const machine of machines) machine.turnOff();
+  for (const machine of machines) {
+    machine.disk.restore((await restoredFiles(site, machine, backup.bytes, listOf(site.members))).files, "files");
+    machine.past = newPast("restored", backup.writes);
+  }
+  return startMembers(context);
+}
+
+export const actions: Readonly<Record<StepKind, Action>> = {
+  wait: async (context) => startMembers(context),
+  grow: async (context) => startMembers(context) && (await grow(context.site)),
+  replace,
+  move,
+  wipe: async (context) => {
+    for (const machine of context.machines) {
+      machine.turnOff();
+      machine.wipe();
+      machine.past = newPast("emptied");
+    }
+    return startMembers(context);
+  },
+  // rm -r data; cp -a copy data
+  "put-back": returnCopy("files"),
+  // cp -a copy/. data/
+  overwrite: returnCopy("contents"),
+  // The snapshot of a virtual machine.
+  "roll-back": returnCopy("blocks", { restored: true }),
+  "roll-back-silently": returnCopy("blocks"),
+  // An abandoned machine runs again. If a member is away, the machine that got its directory dies at the same time.
+  boot: async (context) => {
+    startMembers(context);
+    for (const machine of context.machines) {
+      if (context.step.away !== undefined) machine.successor?.turnOff();
+      machine.turnOn();
+    }
+    return true;
+  },
+  restore,
+  "restore-alone": async (context) => {
+    keepOnly(context);
+    return await restore(context);
+  },
+  force: async (context) => {
+    const { site, machine, judge } = context;
+    const { members } = site;
+    keepOnly(context);
+    const { starts } = machine;
+    machine.nextStart = { forceNewCluster: true };
+    machine.turnOn();
+    await site.until(() => machine.isUp || !machine.isAlive);
+    if (machine.starts > starts) judge.onForced(machine);
+    else for (const one of members) one.isAbandoned = false;
+    return machine.starts > starts;
+  },
+  // Each start line gets a list of all members. A single member also gets two empty machines.
+  lengthen: async (context) => {
+    const { site } = context;
+    const added = site.members.length === 1 ? [site.addMachine(), site.addMachine()] : [];
+    for (const machine of added) machine.past = newPast("emptied");
+    for (const machine of site.members) machine.initialCluster = { state: "new", cluster: listOf(site.members) };
+    return startMembers(context);
+  },
+  restart: async ({ site, machines, judge }) => {
+    for (const machine of site.members) machine.turnOff();
+    for (const machine of machines) {
+      machine.turnOn();
+      if (machine === machines.at(-1)) break;
+      await site.settle(lateMs);
+      await judge.write();
+    }
+    return true;
+  },
+};
