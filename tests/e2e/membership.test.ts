@@ -8,6 +8,7 @@ import {
   type ServerMember,
   statuses,
   waitFor,
+  writeUntilCompacted,
 } from "../support/index.ts";
 import { KvClient } from "./support/kv-client.ts";
 import { idOf, listedBy, onceHealthy, printedVariables, startAsPrinted } from "./support/members.ts";
@@ -123,7 +124,7 @@ describe.skipIf(missing)("three members with short logs", () => {
   });
 
   test("a fourth member starts with the variables that `member add` prints, and receives a snapshot", async () => {
-    await putMany(at, "before/", 500);
+    await writeUntilCompacted(cluster.members, () => putMany(at, "before/", 500));
     const fourth = await cluster.join();
     const added = await onceHealthy(["member", "add", "m4", `--peer-urls=${fourth.peerUrl}`], at);
     const id = await idOf(at, fourth);
@@ -142,7 +143,7 @@ describe.skipIf(missing)("three members with short logs", () => {
 
     startAsPrinted(fourth, added, flags);
     await fourth.ready();
-    expect(messagesOf(fourth)).toContain("applied snapshot");
+    await fourth.process.waitForOutput(/applied snapshot/);
     await putMany(fourth, "after/", 20);
     await waitFor("the fourth member to have all keys", async () => (await ownCount(fourth, "after/")) === 20);
     expect(await ownCount(fourth, "before/")).toBe(500);

@@ -13,6 +13,7 @@ import {
   ServerCluster,
   type ServerMember,
   waitFor,
+  writeUntilCompacted,
 } from "../support/index.ts";
 
 const scope = new Scope();
@@ -73,13 +74,16 @@ describe.runIf(process.platform === "linux").each([
   });
 
   test(`on ${system}, a member replaces its open database, and its backup can be restored`, async () => {
-    const flags = ["--snapshot-count=5", "--snapshot-catchup-entries=1"];
+    // The start writes fewer entries. Otherwise a slow member would get a snapshot, and the leader would keep its log.
+    const flags = ["--snapshot-count=40", "--snapshot-catchup-entries=1"];
     const cluster = await ServerCluster.start(scope, { program: "quorate", nodeOptions, env, flags });
-    const [one, , late] = cluster.members as [ServerMember, ServerMember, ServerMember];
+    const [one, two, late] = cluster.members as [ServerMember, ServerMember, ServerMember];
     const client = new Client({ endpoints: [one.clientUrl], timeoutMs: 20_000 });
     scope.defer(() => client.close());
     await late.stop();
-    for (let i = 0; i < 50; i++) await client.put({ key: utf8Encode("k"), value: utf8Encode("0") });
+    await writeUntilCompacted([one, two], async () => {
+      for (let i = 0; i < 50; i++) await client.put({ key: utf8Encode("k"), value: utf8Encode("0") });
+    });
     late.start();
     await late.ready();
     await late.process.waitForOutput(/applied snapshot/);

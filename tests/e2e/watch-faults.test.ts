@@ -3,7 +3,15 @@
  * tests with real etcd.
  */
 import { afterAll, beforeEach, describe, expect, test } from "vitest";
-import { ctlOk, realBinary, Scope, ServerCluster, type ServerMember, waitFor } from "../support/index.ts";
+import {
+  ctlOk,
+  realBinary,
+  Scope,
+  ServerCluster,
+  type ServerMember,
+  waitFor,
+  writeUntilCompacted,
+} from "../support/index.ts";
 import { KvClient } from "./support/kv-client.ts";
 import { connectTo, type OpenWatch, openWatches } from "./support/watches.ts";
 
@@ -41,7 +49,10 @@ describe.skipIf(realBinary("etcdctl-3.7") === undefined)("watches of a follower"
   async function writeWhilePaused(): Promise<number[]> {
     const revisions = await write(200);
     for (let i = 0; i < 800; i++) await client.put("unwatched", "");
-    for (let i = 0; i < 10; i++) revisions.push(...(await write(30)));
+    const writeMore = async (): Promise<void> => {
+      for (let i = 0; i < 10; i++) revisions.push(...(await write(30)));
+    };
+    await (program === "quorate" ? writeUntilCompacted([leader], writeMore) : writeMore());
     return revisions;
   }
 

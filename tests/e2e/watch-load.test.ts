@@ -149,7 +149,7 @@ describe("a member with watches", () => {
     })();
     let compacted = 0;
     let complete = 0;
-    for (let round = 0; round < 40; round++) {
+    for (let round = 0; round < 40 || Math.min(compacted, complete) <= 20; round++) {
       const starts = Array.from({ length: 20 }, (_, i) => Math.max(first, last - 10 * i));
       const until = last;
       const watches = await openWatches(

@@ -106,6 +106,7 @@ test.each(seeds)(
     await Promise.all(followers.map(({ ready }) => ready));
 
     const held = new Set<{ readonly signal: AbortSignal }>();
+    const writingLocks = new Set<unknown>();
     const holders = [0, 1, 2].map((at) => {
       const etcd = client(at);
       return repeat(async () => {
@@ -118,9 +119,10 @@ test.each(seeds)(
             held.add(lock);
             // Like a careless program, this ignores the signal of the lock.
             for (let writes = 0; writes < 4; writes++) {
-              await etcd
+              const result = await etcd
                 .txn({ if: [lock.held], then: [etcd.keyspace("").op.put("fenced", `${lock.key} ${lock.token}`)] })
                 .catch(() => undefined);
+              if (result?.succeeded === true) writingLocks.add(lock.token);
               await pause(20);
             }
             await lock.close();
@@ -132,7 +134,12 @@ test.each(seeds)(
       });
     });
 
-    for (let fault = 0; fault < faultsPerRun; fault++)
+    // A slow machine, or a seed with short faults, needs more faults until the clients have done enough.
+    const isEnough = (): boolean =>
+      [...outcomes.values()].filter((outcome) => outcome === "applied").length > 100 &&
+      runs.flatMap(({ items }) => items).length > 100 &&
+      writingLocks.size > 5;
+    for (let fault = 0; fault < faultsPerRun || !isEnough(); fault++)
       await causeFault(cluster, (bound) => random.below(bound), compact);
     stop.abort();
     await Promise.all([...writers, ...watchers, ...holders]);

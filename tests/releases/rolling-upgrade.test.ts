@@ -4,7 +4,14 @@ import { addUsers, clientAs } from "../e2e/support/users.ts";
 import { Writers } from "../e2e/support/writers.ts";
 import { assignZones, expectAgreement, quickElections, swapProgram } from "../interop/etcd/mixed-states.ts";
 import { allKeys, haveCtl, putMany, shortLog, transferLeadership } from "../interop/etcd/support.ts";
-import { Scope, ServerCluster, type ServerMember, type ServerProgram, waitFor } from "../support/index.ts";
+import {
+  Scope,
+  ServerCluster,
+  type ServerMember,
+  type ServerProgram,
+  waitFor,
+  writeUntilCompacted,
+} from "../support/index.ts";
 import { buildRelease, hasRelease } from "./program.ts";
 
 const scope = new Scope();
@@ -61,7 +68,7 @@ describe.skipIf(!haveCtl || !hasRelease(release))(`a cluster of ${release}`, () 
     await swapProgram(m3, old, "stop");
     await transferLeadership(cluster, m3);
     await m2.kill();
-    await putMany(m3, "without-m2/", 300);
+    await writeUntilCompacted([m3], () => putMany(m3, "without-m2/", 300));
     m2.program = "quorate";
     m2.start();
     await m2.process.waitForOutput(/applied snapshot/);

@@ -20,6 +20,7 @@ export {
   hasGoldenSet,
   unpackGolden,
 } from "./golden.ts";
+export { writeUntilCompacted } from "./log-compaction.ts";
 export { PeerNetwork } from "./peer-network.ts";
 export { freePort, freePorts } from "./ports.ts";
 export { cleanEnvironment, type Exit, type Outcome, Program, type ProgramOptions, runProgram } from "./program.ts";

@@ -105,11 +105,16 @@ test.skipIf(realBinary("lock-client") === undefined || realBinary("etcdctl-3.6")
     }
     const faults = await makeFaults(cluster, network, performance.now() + seconds * 1000);
     await cluster.ready();
-    await Promise.all(holders.map((one) => one.stop()));
     const client = new Client({ endpoints, timeoutMs: 30_000 });
     scope.defer(() => client.close());
-    const held = await replay(client, contest);
-    const counts = ways.map((way) => held.filter((one) => one.way === way).length);
+    const countTurns = async (): Promise<number[]> => {
+      const held = await replay(client, contest);
+      return ways.map((way) => held.filter((one) => one.way === way).length);
+    };
+    // On a slow machine, the calm times between the faults are too short for a turn of each client.
+    while (Math.min(...(await countTurns())) <= faults.length) await pause(calmMs);
+    await Promise.all(holders.map((one) => one.stop()));
+    const counts = await countTurns();
     console.log(`held ${ways.map((way, i) => `${counts[i]} times by ${way}`).join(", ")}; ${faults.join(", ")}`);
     expect(Math.min(...counts)).toBeGreaterThan(faults.length);
   },

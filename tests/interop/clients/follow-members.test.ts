@@ -56,6 +56,7 @@ test.skipIf(!haveCtl).each(programs)(
     };
     const writers = [1, 2, 3, 4].map(write);
     for (const member of original) await replaceMember(cluster, member);
+    await waitFor("a hundred writes", () => written.length > 100);
     isOver = true;
     await Promise.all(writers);
 

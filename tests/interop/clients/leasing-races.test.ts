@@ -15,6 +15,8 @@ afterAll(() => scope.close());
 const keys = ["a", "b", "c"].map((key) => Buffer.from(key));
 const proxiesMax = 3;
 const durationMs = 4000;
+/** A slow machine runs longer, until it has answered this number of reads from memory. */
+const fromMemoryMin = 100;
 
 /** A client whose watches are late. */
 class LateClient extends Client {
@@ -94,7 +96,7 @@ test("a read from memory never misses a finished write of another proxy", async 
   const until = performance.now() + durationMs;
   const work = async (proxy: Proxy, seed: number): Promise<void> => {
     const random = new SeededRandom(seed);
-    while (performance.now() < until) {
+    while (performance.now() < until || fromMemory <= fromMemoryMin) {
       const i = random.below(keys.length);
       const key = keys[i] as Buffer;
       const before = newest[i] as number;
@@ -110,5 +112,5 @@ test("a read from memory never misses a finished write of another proxy", async 
   };
   await Promise.all(proxies.flatMap((proxy, i) => [1, 2, 3, 4].map((n) => work(proxy, 10 * i + n))));
   expect(wrong).toEqual([]);
-  expect(fromMemory).toBeGreaterThan(100);
+  expect(fromMemory).toBeGreaterThan(fromMemoryMin);
 });

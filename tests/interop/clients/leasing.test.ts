@@ -62,6 +62,8 @@ test.each(programs)(
     const deletions: { k: string; revision: number }[] = [];
     const missing: { k: string; before: number; by: number }[] = [];
     const wrong: string[] = [];
+    /** A slow machine needs more time for these reads. */
+    const readsMin = 500;
     let reads = 0;
 
     /** Changes a key, and returns the revision at which the cluster has done so. */
@@ -81,7 +83,7 @@ test.each(programs)(
       const client = clients[by] as Client;
       // The proxy of etcd sometimes returns an older value. So its clients only write.
       const onlyWrites = by >= clients.length - others.length;
-      while (performance.now() < until) {
+      while (performance.now() < until || reads <= readsMin) {
         const which = random.below(newest.length);
         const k = Buffer.from(`key${which}`);
         const before = newest[which] as number;
@@ -111,7 +113,7 @@ test.each(programs)(
         wrong.push(`${by} ${k} is missing`);
     }
     expect(wrong).toEqual([]);
-    expect(reads).toBeGreaterThan(500);
+    expect(reads).toBeGreaterThan(readsMin);
   },
 );
 

@@ -1,7 +1,7 @@
 import { toMemberId } from "@quorate/base";
 import { encodeMessage, MessageType, newMessage } from "@quorate/raft";
 import { afterEach, describe, expect, test } from "vitest";
-import { Scope, ServerCluster, type ServerMember } from "../../support/index.ts";
+import { Scope, ServerCluster, type ServerMember, writeUntilCompacted } from "../../support/index.ts";
 import {
   etcdctl,
   etcds,
@@ -111,7 +111,7 @@ describe.skipIf(!haveCtl).each(etcds)("clusters with Quorate and %s", (etcd) => 
     host.flags.push(...shortLog("quorate"));
     host.start();
     await Promise.all(cluster.running().map((member) => member.ready()));
-    await putMany(host, "many/", 500);
+    await writeUntilCompacted([host], () => putMany(host, "many/", 500));
     await transferLeadership(cluster, host);
     const guest = await addMember(cluster, host, etcd);
     expect((await hashes(cluster.running())).distinct).toHaveLength(1);
