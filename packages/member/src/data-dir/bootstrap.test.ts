@@ -1,7 +1,8 @@
 import { newScheduler, SeededRandom, silentLogger, toMemberId } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
-import { type BootstrapPlan, planBootstrap } from "./bootstrap.ts";
+import type { BootstrapPlan } from "./bootstrap.ts";
+import { planFirstStart } from "./first-start.ts";
 import type { ClusterDirectory, MemberOptions, RemoteCluster, RemoteMember } from "../options.ts";
 
 const urlOf = (name: string): string => `http://${name}:2380`;
@@ -37,6 +38,7 @@ async function join(
   };
   const options: Partial<MemberOptions> = {
     name: "m3",
+    dataDir: "/data",
     initialCluster: new Map(["m1", "m2", "m3"].map((name) => [name, [urlOf(name)]])),
     initialClusterState,
     initialClusterToken: "etcd-cluster",
@@ -53,7 +55,8 @@ async function join(
     directory,
   };
   let plan: BootstrapPlan | Error | undefined;
-  planBootstrap(options as MemberOptions, ports).then(
+  ports.disk.makeDirectory("/data/member");
+  planFirstStart(options as MemberOptions, ports).then(
     (planned) => {
       plan = planned;
     },

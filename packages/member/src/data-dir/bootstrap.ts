@@ -52,16 +52,6 @@ export function checkAttributes({ name, advertiseClientUrls }: MemberOptions): v
   throw new BootError("--name and --advertise-client-urls have more than 16 KiB together; make them shorter");
 }
 
-/**
- * Checks the flags of a member without a log, and determines its ID and its cluster.
- *
- * @throws BootError if the flags contradict each other or the cluster.
- */
-export async function planBootstrap(options: MemberOptions, ports: MemberPorts): Promise<BootstrapPlan> {
-  checkConfiguration(options);
-  return options.initialClusterState === "new" ? await planNew(options, ports) : await planJoin(options, ports);
-}
-
 /** The options that describe a new cluster and one of its members. */
 type ClusterDescription = Pick<MemberOptions, "initialCluster" | "name" | "advertisePeerUrls">;
 
@@ -99,14 +89,14 @@ function checkConfiguration({ initialCluster, name }: ClusterDescription): void 
   }
 }
 
-async function planNew(options: MemberOptions, ports: MemberPorts): Promise<BootstrapPlan> {
+/** Plans the cluster that the flags describe. @throws BootError if they contradict each other. */
+export async function planNew(options: MemberOptions, ports: MemberPorts): Promise<BootstrapPlan> {
   const { initialCluster, initialClusterToken, name } = options;
-  await checkAdvertised(options, ports.directory);
+  await checkDescription(options, ports.directory);
   const { clusterId, members } = newCluster(initialCluster, initialClusterToken);
   const self = members.find((member) => member.name === name);
   if (self === undefined)
     throw new BootError(`couldn't find local name "${name}" in the initial cluster configuration`);
-  await checkNotBootstrapped(members, self, ports);
   return { kind: "new", memberId: self.id, clusterId, members };
 }
 
@@ -150,24 +140,8 @@ async function checkAdvertised(
   );
 }
 
-/**
- * Asks all other members, because one that is joining does not know the cluster yet.
- *
- * @throws BootError if this member already belongs to a running cluster.
- */
-async function checkNotBootstrapped(
-  members: readonly MemberRecord[],
-  self: MemberRecord,
-  ports: MemberPorts,
-): Promise<void> {
-  const others = members.filter((member) => member.id !== self.id);
-  const lists = await Promise.allSettled(others.map(({ peerUrls }) => ports.directory.members(peerUrls, 1000)));
-  // In a new cluster, the other members may not run yet.
-  for (const list of lists) if (list.status === "fulfilled") await checkUnknown(list.value, self, ports);
-}
-
-/** Lets `member status` say why this member does not run. */
-async function tellOfEmptyStart(
+/** Lets `member status` say why this member does not run, and ends the wait of copies for it. */
+export async function tellOfEmptyStart(
   { clusterId, members }: RemoteCluster,
   id: MemberId,
   ports: MemberPorts,
@@ -175,30 +149,6 @@ async function tellOfEmptyStart(
   const request = toJson({ emptyStart: { clusterId, id } });
   const others = members.filter((member) => member.id !== id);
   await Promise.all(others.map(({ peerUrls }) => ports.directory.identity(peerUrls, request, 1000)));
-}
-
-async function checkUnknown(remote: RemoteCluster, self: MemberRecord, ports: MemberPorts): Promise<void> {
-  // After 'member add', the ID also depends on the time, and the name is unknown.
-  const added = remote.members.find(
-    ({ id, name, peerUrls }) => id !== self.id && name === "" && peerUrls.some((url) => self.peerUrls.includes(url)),
-  );
-  if (added !== undefined) {
-    throw new BootError(
-      `a running cluster waits for this member: 'member add' gave it the ID ${hexId(added.id)}; start with ` +
-        "--initial-cluster-state=existing",
-    );
-  }
-  // A member that has replaced one of the first ones has their URLs, but another ID.
-  const known = remote.members.find(
-    ({ id, peerUrls }) => id === self.id || peerUrls.some((url) => self.peerUrls.includes(url)),
-  );
-  if (known !== undefined && known.clientUrls.length > 0) {
-    await tellOfEmptyStart(remote, known.id, ports);
-    throw new BootError(
-      `member ${hexId(known.id)} has already been bootstrapped: it is part of the running cluster, but --data-dir ` +
-        "has no log; if its data is lost, start with --rejoin, or remove it with 'member remove' and add it again",
-    );
-  }
 }
 
 /** A member list that matches `--initial-cluster`. `self` is this member in the list. */
@@ -295,7 +245,9 @@ export async function findRemotes(
   }
 }
 
-async function planJoin(options: MemberOptions, ports: MemberPorts): Promise<BootstrapPlan> {
+/** Finds the place that `member add` has prepared. @throws BootError if the flags do not match the cluster. */
+export async function planJoin(options: MemberOptions, ports: MemberPorts): Promise<BootstrapPlan> {
+  checkConfiguration(options);
   const { remote, self } = await findCluster(options, ports);
   // The first members of a cluster have their names before they start.
   const isAwaited = self.clientUrls.length === 0 && self.id === memberIdFor(self.peerUrls, options.initialClusterToken);

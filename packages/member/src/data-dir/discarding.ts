@@ -13,8 +13,8 @@ const ownKinds: ReadonlySet<number> = new Set([
 ]);
 
 /** @param unapplied the entries of the log that `machine` does not contain. */
-export function holdsClientWrite({ store, leases }: StateMachine, unapplied: readonly Entry[]): boolean {
-  if (store.revision > 1 || leases.size > 0) return true;
+export function holdsClientWrite({ auth, store, leases }: StateMachine, unapplied: readonly Entry[]): boolean {
+  if (store.revision > 1 || leases.size > 0 || auth.revision > 1) return true;
   return unapplied.some(({ type, data }) => type === EntryType.normal && !ownKinds.has(parseRaftRequest(data).kind));
 }
 

@@ -5,22 +5,24 @@
  * <data-dir>/member/identity    one line of JSON (`DiskRecord`), and one with its CRC-32C
  * ```
  *
- * etcd and earlier releases ignore the file. It is replaced by a rename, at each start too. It names the file identities
- * of itself and of the log, so a copy is detected also if it was written over the original files.
+ * etcd and earlier releases ignore the file. It names the file identities of itself and of the log, which a copy does not
+ * have. It is replaced by a rename, also at each start and stop. So a copy that is written into the original files names
+ * an earlier file than the present one.
  */
 import {
-  crc32cUpdate,
   type Disk,
   errorText,
   hexId,
+  invariant,
+  type Logger,
   type LogIndex,
   type MemberId,
   type Term,
-  utf8Decode,
-  utf8Encode,
 } from "@quorate/base";
 import { memberKey, type OwnRow, type StateMachine } from "@quorate/state";
 import type { MemberOptions, MemberPorts } from "../options.ts";
+import { readCheckedJson, writeCheckedJson } from "./checked-json.ts";
+import { noMemory, readStartMemory, writeStartMemory } from "./start-memory.ts";
 
 /** Names one data directory of a member. */
 export interface Incarnation {
@@ -28,6 +30,26 @@ export interface Incarnation {
   readonly name: string;
   /** A directory replaces those of lower generations. Only the cluster raises it, for a member that never published. */
   readonly generation: number;
+  /** Orders the copies of one directory. A copy raises it when its fence ends, so its original counts as older. Default: 0. */
+  readonly copyGeneration?: number;
+}
+
+/** Tells whether `later` is a copy of `disk` that has taken its place. */
+export const supersedes = (later: Incarnation | undefined, disk: Incarnation): boolean =>
+  later?.name === disk.name && (later.copyGeneration ?? 0) > (disk.copyGeneration ?? 0);
+
+/**
+ * Returns the disk of a copy whose fence ends.
+ *
+ * @param index the end of the cluster's log, as far as it is known. It orders copies that know nothing of each other.
+ * @param known what other members know as the disk of this member.
+ */
+export function successorOf(
+  disk: Incarnation,
+  index: LogIndex,
+  known: readonly (Incarnation | undefined)[],
+): Incarnation {
+  return { ...disk, copyGeneration: 1 + Math.max(index, ...[disk, ...known].map((one) => one?.copyGeneration ?? 0)) };
 }
 
 /** The last entry of a log. */
@@ -65,19 +87,27 @@ export interface DiskRecord {
 /** File identities: of this file, of the log's directory, and of a segment by its name. */
 type Files = Readonly<Record<string, string | undefined>>;
 
-const diskKind = "disk";
+type StoredRecord = DiskRecord & { readonly files: Files };
 
-/** Returns the row that tells all members the disk of `id`. The first one of a generation stays. */
-export const diskRow = (id: MemberId, { name, generation }: Incarnation): OwnRow => ({
-  key: memberKey(diskKind, id),
-  value: `${name} ${generation}`,
-  rank: generation,
-});
+const diskKind = "disk";
+const copyKind = "copy";
+
+/** Returns the rows that tell all members the disk of `id`. The first one of a generation stays. */
+export function diskRows(id: MemberId, { name, generation, copyGeneration }: Incarnation): OwnRow[] {
+  const rowOf = (kind: string, rank: number): OwnRow => ({ key: memberKey(kind, id), value: `${name} ${rank}`, rank });
+  return [rowOf(diskKind, generation), ...(copyGeneration === undefined ? [] : [rowOf(copyKind, copyGeneration)])];
+}
 
 /** Returns the disk that a member has published. */
 export function publishedDisk({ own }: Pick<StateMachine, "own">, id: MemberId): Incarnation | undefined {
   const [name, generation] = own.get(memberKey(diskKind, id))?.split(" ") ?? [];
-  return name === undefined ? undefined : { name, generation: Number(generation) };
+  if (name === undefined) return undefined;
+  const [copiedName, copyGeneration] = own.get(memberKey(copyKind, id))?.split(" ") ?? [];
+  return {
+    name,
+    generation: Number(generation),
+    ...(copiedName === name && { copyGeneration: Number(copyGeneration) }),
+  };
 }
 
 const identityPath = (dataDir: string): string => `${dataDir}/member/identity`;
@@ -90,19 +120,8 @@ export async function forgetIdentity({ dataDir }: MemberOptions, { disk }: Membe
 }
 
 /** Returns undefined if the file is missing or damaged. */
-function read(disk: Disk, path: string): (DiskRecord & { readonly files: Files }) | undefined {
-  if (disk.info(path) === undefined) return undefined;
-  const file = disk.open(path, "read");
-  try {
-    const bytes = new Uint8Array(file.size());
-    file.readAt(bytes, 0);
-    const [json = "", sum] = utf8Decode(bytes).split("\n");
-    const isWhole = json !== "" && sum === String(crc32cUpdate(0, utf8Encode(json)));
-    return isWhole ? (JSON.parse(json) as DiskRecord & { readonly files: Files }) : undefined;
-  } finally {
-    file.close();
-  }
-}
+const read = (disk: Disk, path: string): StoredRecord | undefined =>
+  readCheckedJson(disk, path) as StoredRecord | undefined;
 
 /** Tells whether a member has fenced itself, because the cluster knew another disk for it. */
 export const isKnownAsLost = (disk: Disk, dataDir: string): boolean =>
@@ -122,7 +141,7 @@ export class IdentityFile {
   record: DiskRecord;
   readonly #disk: Disk;
   readonly #path: string;
-  readonly #dataDir: string;
+  readonly #logger: Logger;
   readonly #walDir: string;
   readonly #syncs: boolean;
   #hasStableFiles = true;
@@ -130,9 +149,9 @@ export class IdentityFile {
   /** The next write. It has not begun, so it will contain later changes too. */
   #next: Promise<void> | undefined;
 
-  private constructor(options: MemberOptions, disk: Disk, walDir: string, record: DiskRecord) {
+  private constructor(options: MemberOptions, { disk, logger }: MemberPorts, walDir: string, record: DiskRecord) {
     this.#disk = disk;
-    this.#dataDir = options.dataDir;
+    this.#logger = logger;
     this.#path = identityPath(options.dataDir);
     this.#walDir = walDir;
     this.#syncs = !options.unsafeNoFsync;
@@ -141,22 +160,27 @@ export class IdentityFile {
 
   /** Reads or creates the identity, and finds out whether the directory is a copy. */
   static async open(options: MemberOptions, ports: MemberPorts, facts: DirectoryFacts): Promise<IdentityFile> {
-    const { disk, logger } = ports;
     const found = findRecord(options, ports, facts);
     const record = withFlags(options, ports, found.record, facts.isBlank && found.isNew);
-    const file = new IdentityFile(options, disk, facts.walDir, record);
-    const saved = file.save({});
-    if (found.isNew || record.copy !== undefined || record !== found.record) await saved;
-    // A start does not wait for this, and it must work on a full disk too.
-    else
-      saved.catch((error: unknown) =>
-        logger.log("warn", "cannot renew the identity file", { error: errorText(error) }),
-      );
+    const file = new IdentityFile(options, ports, facts.walDir, record);
+    if (found.isNew || record.copy !== undefined || record !== found.record) await file.save({});
+    else file.renew();
+    await writeStartMemory(options, ports.disk, noMemory);
     return file;
+  }
+
+  /** Replaces the file in the background, so that earlier copies are noticed. A full disk stops nothing here. */
+  renew(): void {
+    this.save({}).catch((error: unknown) =>
+      this.#logger.log("warn", "cannot renew the identity file", { error: errorText(error) }),
+    );
   }
 
   /** Changes the record at once, and resolves when it is durable. */
   save(changes: Partial<DiskRecord>): Promise<void> {
+    const [before, { disk = before }] = [this.record.disk, changes];
+    invariant(disk.name === before.name, "a directory changes its name");
+    invariant(disk.generation >= before.generation && !supersedes(before, disk), "the generation of a directory falls");
     this.record = { ...this.record, ...changes };
     if (this.#next !== undefined) return this.#next;
     const next = this.#writing.then(() => {
@@ -175,19 +199,9 @@ export class IdentityFile {
 
   async #write(): Promise<void> {
     const disk = this.#disk;
-    const temporary = `${this.#path}.tmp`;
-    disk.remove(temporary);
-    const file = disk.open(temporary, "createNew", 0o600);
-    const files = this.#hasStableFiles ? this.#files(temporary) : {};
-    try {
-      const json = JSON.stringify({ ...this.record, files });
-      file.writeAt(utf8Encode(`${json}\n${crc32cUpdate(0, utf8Encode(json))}\n`), 0);
-      if (this.#syncs) await file.sync();
-    } finally {
-      file.close();
-    }
-    disk.rename(temporary, this.#path);
-    if (this.#syncs) await disk.syncDirectory(`${this.#dataDir}/member`);
+    const { files } = await writeCheckedJson(disk, this.#path, this.#syncs, (temporary): StoredRecord => {
+      return { ...this.record, files: this.#hasStableFiles ? this.#files(temporary) : {} };
+    });
     if (files["self"] === undefined || files["self"] === disk.fileIdentity?.(this.#path)) return;
     // This file system derives identities from names. Each start would look like a copy.
     this.#hasStableFiles = false;
@@ -229,26 +243,32 @@ export const inspectIdentity = (disk: Disk, dataDir: string, walDir: string): Di
   compare(disk, dataDir, walDir)?.record;
 
 function findRecord(
-  { dataDir }: MemberOptions,
+  options: MemberOptions,
   { disk, random }: MemberPorts,
   { walDir, isBlank, published }: DirectoryFacts,
 ): { readonly record: DiskRecord; readonly isNew: boolean } {
-  const { record, replaced = [] } = compare(disk, dataDir, walDir) ?? {};
+  const { record, replaced = [] } = compare(disk, options.dataDir, walDir) ?? {};
   // The original file with a blank log is no copy, but a restored backup in the old directory. That is a new disk.
   const isRestored = isBlank && replaced.length > 0 && !replaced.includes("self");
   if (record !== undefined && !isRestored) return { record, isNew: false };
   // Only the log and the database were copied.
   if (published !== undefined) return { record: { disk: published, peers: {}, copy: copied }, isNew: true };
-  return { record: { disk: { name: hexId(random.u64()), generation: 0 }, peers: {} }, isNew: true };
+  // With witnesses left, no start has founded this log: an operator has put it here.
+  const { hasLostData, witnesses } = readStartMemory(options, disk);
+  const loss =
+    isBlank && hasLostData && witnesses.length === 0 ? { contacts: [], isFenced: true, isDiscarded: false } : undefined;
+  return { record: { disk: { name: hexId(random.u64()), generation: 0 }, peers: {}, loss }, isNew: true };
 }
 
 function withFlags(options: MemberOptions, { logger }: MemberPorts, record: DiskRecord, isUnused: boolean): DiskRecord {
-  if (options.forceNewCluster === true) return { ...record, copy: undefined, floor: undefined, loss: undefined };
+  const disk = record.copy === undefined ? record.disk : successorOf(record.disk, 0, []);
+  const trusted = { ...record, disk, copy: undefined, floor: undefined };
+  if (options.forceNewCluster === true) return { ...trusted, loss: undefined };
   if (options.trustCopy === true) {
     const waits = record.copy !== undefined || record.floor !== undefined;
     const effect = waits ? "this copy votes without waiting for the other members" : "this directory is no copy";
     logger.log("warn", `--trust-copy: ${effect}; remove the flag before the next start`);
-    return { ...record, copy: undefined, floor: undefined };
+    return trusted;
   }
   if (options.restored !== true) return record;
   if (!isUnused) return { ...record, copy: "it was started with --restored" };

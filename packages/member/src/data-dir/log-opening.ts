@@ -1,20 +1,11 @@
 import { decodeMetadata, encodeMetadata } from "@quorate/api";
-import {
-  type ClusterId,
-  type Disk,
-  DiskError,
-  equalBytes,
-  hexId,
-  LongStep,
-  type MemberId,
-  toClusterId,
-} from "@quorate/base";
+import { type ClusterId, type Disk, DiskError, equalBytes, hexId, LongStep, type MemberId } from "@quorate/base";
 import type { Entry, HardState, Snapshot } from "@quorate/raft";
 import { Snapshotter, validSnapshots, Wal, type WalOptions } from "@quorate/wal";
-import { BootError, type BootstrapPlan, findRemotes, initialLog, planBootstrap } from "./bootstrap.ts";
+import { BootError, findRemotes, initialLog } from "./bootstrap.ts";
 import { memberIdFor } from "../requests/ids.ts";
 import type { Loss } from "./identity-file.ts";
-import { planRejoin } from "./rejoin.ts";
+import { planFirstStart } from "./first-start.ts";
 import type { MemberOptions, MemberPorts, RemoteMember } from "../options.ts";
 
 /** An open log with its content. */
@@ -80,25 +71,7 @@ function walOptions(options: MemberOptions, { logger, clock, observer }: MemberP
   };
 }
 
-async function planStart(
-  options: MemberOptions,
-  ports: MemberPorts,
-  contacts: Loss["contacts"],
-): Promise<BootstrapPlan> {
-  if (ports.joiner !== undefined) {
-    const { clusterId, memberId, members } = await ports.joiner.admit();
-    return {
-      kind: "join",
-      memberId,
-      clusterId: toClusterId(clusterId),
-      remotes: members.filter(({ id }) => id !== memberId),
-    };
-  }
-  const rejoined = options.rejoin === true ? await planRejoin(options, ports, contacts) : undefined;
-  return rejoined ?? (await planBootstrap(options, ports));
-}
-
-/** @param contacts see `planRejoin`. */
+/** @param contacts see `planFirstStart`. */
 export async function createLog(
   options: MemberOptions,
   ports: MemberPorts,
@@ -111,7 +84,7 @@ export async function createLog(
       `${needsData} is for a copy of a member's data, but --data-dir ${options.dataDir} has none; check the path, or remove the flag`,
     );
   }
-  const plan = await planStart(options, ports, contacts);
+  const plan = await planFirstStart(options, ports, contacts);
   const { memberId, clusterId } = plan;
   ports.logger.log("info", "starting local member", {
     "local-member-id": hexId(memberId),
@@ -166,9 +139,9 @@ export async function reopenLog(
   const { wal, hardState, entries } = found;
   // Only a log whose first entries were never synced has no term.
   const isUnfinished = snapshot === undefined && hardState.term === 0;
-  if (isUnfinished && entries.length === 0 && options.rejoin === true) {
+  if (isUnfinished && entries.length === 0 && options.rejoin === true && ports.joiner === undefined) {
     // The first start may have joined a cluster, even with `--initial-cluster-state new`. Then it must not found one now.
-    const plan = await planRejoin(options, ports, []).catch(() => undefined);
+    const plan = await planFirstStart(options, ports).catch(() => undefined);
     const isFounder = memberId === memberIdFor(options.advertisePeerUrls, options.initialClusterToken);
     const remotes = plan?.kind === "join" && plan.memberId === memberId ? plan.remotes : undefined;
     if (remotes !== undefined || (!isFounder && options.initialClusterState === "new")) {
@@ -207,7 +180,7 @@ async function finishBootstrap(
   { memberId, clusterId }: Pick<OpenedLog, "memberId" | "clusterId">,
   found: readonly Entry[],
 ): Promise<OpenedLog> {
-  const plan = await planBootstrap(options, ports);
+  const plan = await planFirstStart({ ...options, rejoin: false }, ports);
   if (plan.kind !== "new" || plan.memberId !== memberId) {
     throw new BootError(
       `--data-dir ${options.dataDir} belongs to member ${hexId(memberId)}, which --initial-cluster does not contain`,

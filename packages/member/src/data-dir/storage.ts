@@ -319,6 +319,7 @@ export class Storage {
   async #close(): Promise<void> {
     this.#state.compaction.stop();
     try {
+      this.identity.renew();
       await this.identity.settled();
       await this.#replaced.close();
       await this.backend.close(new KvError("stopped"));

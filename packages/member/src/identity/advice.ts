@@ -20,7 +20,7 @@ const labelOf = (id: MemberId, name: string): string => (name === "" ? hexId(id)
 export const labelsOf = ({ membership }: CoreContext, ids: readonly MemberId[]): string =>
   ids.map((id) => labelOf(id, membership.get(id)?.name ?? "")).join(", ");
 
-const namesOf = (opponents: readonly Opponent[]): string =>
+export const namesOf = (opponents: readonly Opponent[]): string =>
   opponents.map(({ card }) => labelOf(card.id, card.name)).join(", ");
 
 function keysAfter({ storage }: CoreContext, revision: number): string {
@@ -39,7 +39,7 @@ function keysAfter({ storage }: CoreContext, revision: number): string {
 }
 
 /** Says which writes of this member the history of `other` lacks. */
-function ownWrites(context: CoreContext, own: Card, other: Card, forkedAt: LogIndex | undefined): string {
+export function ownWrites(context: CoreContext, own: Card, other: Card, forkedAt: LogIndex | undefined): string {
   const { dataDir } = context.options;
   if (isEmpty(own)) return `--data-dir ${dataDir} holds no write.`;
   const common = forkedAt === undefined || forkedAt <= 1 ? 0 : lastCommonRevision(own, other, forkedAt);
@@ -113,7 +113,10 @@ export function conflictText(context: CoreContext, own: Card, opponents: readonl
         : conflict.isRelated
           ? ""
           : " This directory has started another history.";
-    const other = isEmpty(own) ? "" : ` If this directory is the one to keep, stop ${names} for good, and start again.`;
+    const again = context.storage.identity.record.loss?.isFenced === true ? "once with --force-new-cluster" : "again";
+    const other = isEmpty(own)
+      ? ""
+      : ` If this directory is the one to keep, stop ${names} for good, and start ${again}.`;
     return (
       `The data of this member is lost: ${names} knew another disk for it.${now} ` +
       `${isEmpty(own) ? "" : `${writes()} `}If the old data directory still exists, start with that one. Otherwise ${back}.${other}`

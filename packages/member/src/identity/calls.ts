@@ -33,6 +33,14 @@ const calls: Readonly<Record<string, Call>> = {
       return {};
     };
   },
+  rival: (request, { context }) => {
+    const urls = checkedPeerUrls(request.texts("urls"));
+    const isOwn = (request.id("clusterId") as bigint) === context.clusterId;
+    return async () => {
+      if (isOwn && urls !== undefined) await context.identity.greet(urls, context.options.electionMs);
+      return {};
+    };
+  },
   find: (request, { replacement }) => {
     const applicant = readApplicant(request);
     return () => replacement.find(applicant);

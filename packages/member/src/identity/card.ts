@@ -7,6 +7,13 @@ import type { Incarnation, Position } from "../data-dir/identity-file.ts";
 export interface Knowledge {
   readonly id: MemberId;
   readonly standing: "member" | "removed" | "unknown";
+  /**
+   * Whether the sender has a member with the ID of the receiver, or with its name and a URL of it. `started`: that member has
+   * published. `awaited`: it is one of the first members, and has not.
+   */
+  readonly claim: "started" | "awaited" | "none";
+  /** Where the sender calls the member with this ID. */
+  readonly peerUrls: readonly string[];
   /** The last process of the receiver that the sender has met, or empty. */
   readonly badge: string;
   readonly disk: Incarnation | undefined;
@@ -42,6 +49,10 @@ export interface Card {
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
   readonly revision: number;
+  /** Whether clients have written keys, leases, users or roles. */
+  readonly hasWrites: boolean;
+  /** The last entry of `--force-new-cluster`. Without one, it is 1 for a restored backup, and 0 otherwise. */
+  readonly foundedAt: LogIndex;
   /** The end of the log. For a copy that is still catching up, the end of the log that it needs. */
   readonly reach: Position;
   /** The lineage, up to `lastIndex`. */
@@ -63,7 +74,10 @@ export interface Card {
 export const isBlank = (card: Card): boolean => card.lastTerm <= 1;
 
 /** Tells whether the directory is blank, and not a restored backup either. */
-export const isEmpty = (card: Card): boolean => isBlank(card) && card.revision <= 1;
+export const isEmpty = (card: Card): boolean => isBlank(card) && !card.hasWrites;
+
+/** Tells whether the sender is the only voter. */
+export const isAlone = ({ voters, id }: Card): boolean => voters.length === 1 && voters[0] === id;
 
 /** Returns the member in a badge, which is `<member>.<random>`. */
 export const memberOfBadge = (badge: string): MemberId | undefined =>
@@ -97,6 +111,10 @@ export class Fields {
 
   raw(name: string): unknown {
     return this.#json[name];
+  }
+
+  has(name: string): boolean {
+    return this.#json[name] !== undefined;
   }
 
   text(name: string): string {
@@ -145,15 +163,23 @@ function idOf(text: string): MemberId {
   return id as MemberId;
 }
 
-const readDisk = (f: Fields): Incarnation => ({ name: f.text("name"), generation: f.count("generation") });
+const readDisk = (f: Fields): Incarnation => ({
+  name: f.text("name"),
+  generation: f.count("generation"),
+  ...(f.has("copyGeneration") && { copyGeneration: f.count("copyGeneration") }),
+});
 
 export const readPosition = (f: Fields): Position => ({ term: f.count("term"), index: f.count("index") });
 
 function readKnowledge(f: Fields): Knowledge {
   const standing = f.text("standing");
+  // Version 0.1.0 sends no claim, and knows members only by their IDs.
+  const claim = f.raw("claim") ?? (f.flag("isPublished") ? "started" : f.flag("isAwaitedFounder") && "awaited");
   return {
     id: f.id("id"),
     standing: standing === "member" || standing === "removed" ? standing : "unknown",
+    claim: claim === "started" || claim === "awaited" ? claim : "none",
+    peerUrls: f.has("peerUrls") ? f.texts("peerUrls") : [],
     badge: f.text("badge"),
     disk: f.optional("disk", readDisk),
     isPublished: f.flag("isPublished"),
@@ -182,6 +208,8 @@ export const readCard = (f: Fields): Card => ({
   lastIndex: f.count("lastIndex"),
   lastTerm: f.count("lastTerm"),
   revision: f.count("revision"),
+  hasWrites: f.flag("hasWrites") || f.count("revision") > 1,
+  foundedAt: f.has("foundedAt") ? f.count("foundedAt") : 0,
   reach: f.object("reach", readPosition),
   spans: spansFromJson(f.raw("spans")),
   voters: f.texts("voters").map(idOf),

@@ -2,11 +2,13 @@ import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { CoreContext } from "../core-context.ts";
 import { holdsClientWrite } from "../data-dir/discarding.ts";
 import { type Loss, publishedDisk } from "../data-dir/identity-file.ts";
-import type { PeerState } from "./peer-state.ts";
-import { conflictText, goingOnText, type Opponent, waitingText } from "./advice.ts";
-import { type Card, isEmpty } from "./card.ts";
+import { conflictText, goingOnText, waitingText } from "./advice.ts";
+import { type Card, toJson } from "./card.ts";
+import { type Action, decideGivingWay, isInTheWay, type Rival, type Situation } from "./giving-way.ts";
+import { inTheWayText, movedText, stopText } from "./giving-way-text.ts";
 import type { Handshakes } from "./handshakes.ts";
 import type { OwnCard } from "./own-card.ts";
+import type { PeerState } from "./peer-state.ts";
 
 /** Why a member gives way to another disk or history. */
 export type GivingWay =
@@ -18,6 +20,8 @@ export type GivingWay =
 export interface ConflictListener {
   /** See `RejoinWatch`. */
   mayHaveSuccessor(): boolean;
+  /** The record says from now on that the data of this member is lost. */
+  onLost(): void;
   onStop(reason: GivingWay): void;
 }
 
@@ -25,23 +29,15 @@ export interface ConflictListener {
 const repeatMs = 30_000;
 const contactsMax = 8;
 
-/**
- * Decides which side gives way when this member meets another disk or history. The first rule that fits decides:
- *
- * 1. A forced cluster stops the members that it has removed.
- * 2. A member stops if a caller that its history never contained calls it by its own ID, and knows another disk for it.
- * 3. A history with a quorum goes on.
- * 4. A member without a quorum stops if a majority of its voters belongs to another history. Otherwise it waits.
- *
- * A member that learns that its own data is lost also fences itself durably, so that it forms no quorum with members that
- * do not know this. Nothing is deleted, so a stopped member can start again when the situation has changed.
- */
+/** Collects the facts for `decideGivingWay`, and carries out its verdict. It stores what it has learned, and deletes nothing. */
 export class ConflictHandler {
   readonly #context: CoreContext;
   readonly #handshakes: Handshakes;
   readonly #own: OwnCard;
   readonly #listener: ConflictListener;
   readonly #warned: Map<string, number> = new Map();
+  /** The member tells its peers of a rival, and then stops. */
+  #isLeaving = false;
 
   constructor(context: CoreContext, handshakes: Handshakes, own: OwnCard, listener: ConflictListener) {
     this.#context = context;
@@ -50,28 +46,57 @@ export class ConflictHandler {
     this.#listener = listener;
   }
 
-  /** Called with each card of a member that is in conflict with this one. */
-  onConflict(peer: PeerState): void {
-    const { card, conflict } = peer;
-    if (card === undefined || conflict === undefined) return;
-    const own = this.#own.for(peer);
-    const opponent = { card, conflict };
-    if (conflict.isForcedOut) {
-      if (!this.#listener.mayHaveSuccessor()) this.#stop(own, [opponent]);
-      return;
+  /** Call this with each card that shows a conflict, or a later copy of this directory. */
+  review(): void {
+    if (this.#isLeaving || !this.#handshakes.isRunning) return;
+    const situation = this.#situation();
+    const { action, fencedBy } = decideGivingWay(situation);
+    if (fencedBy !== undefined) this.#remember(fencedBy.card, { isFenced: true });
+    switch (action.kind) {
+      case "stay":
+        return this.#warnOfRivals(situation);
+      case "rejoin":
+        return this.rejoin(action.rival.card.peerUrls);
+      case "moved":
+        return this.#listener.onStop({
+          kind: "conflict",
+          message: movedText(situation.own, action.witness),
+          isFinal: false,
+        });
+      case "stop":
+        return this.#stop(situation, action);
     }
-    const isLost = conflict.isOwnDiskLost && card.about?.isPublished === true;
-    if (conflict.isOwnDiskLost && !conflict.isOtherCluster) {
-      if (isEmpty(own) || (conflict.isRelated && !conflict.isOtherDiskLost)) this.#remember(card, { isFenced: true });
-    }
-    const isMisplaced = isEmpty(own) && !conflict.isOtherCluster && conflict.forkedAt !== undefined;
-    if ((isLost || isMisplaced) && card.lead !== noMember && this.#mayRejoin()) return this.rejoin(card.peerUrls);
-    const isStranger = own.about?.standing === "unknown";
-    if (isLost && isStranger && !(isEmpty(own) && this.#mayRejoin())) {
-      this.#remember(card, {});
-      return this.#stop(own, [opponent]);
-    }
-    this.#review(own);
+  }
+
+  #rivals(peers: readonly PeerState[]): Rival[] {
+    const contacts = this.#context.storage.identity.record.loss?.contacts ?? [];
+    return peers.flatMap((peer) => {
+      const { card, conflict } = peer;
+      if (card === undefined || conflict === undefined) return [];
+      const hasWon = contacts.some((urls) => urls.join() === card.peerUrls.join());
+      return { card, conflict, known: this.#own.knowledgeOf(peer), hasWon };
+    });
+  }
+
+  #situation(): Situation {
+    const { lead, link, localId, membership } = this.#context;
+    const own = this.#own.for();
+    const reachable = this.#handshakes.all().filter(({ isReachable }) => isReachable);
+    const rivals = this.#rivals(reachable);
+    return {
+      own,
+      storedUrls: membership.get(localId)?.peerUrls ?? [],
+      voters: own.voters.length > 0 ? own.voters : [localId, ...this.#handshakes.urls.keys()],
+      removed: rivals.flatMap(({ card, conflict }) =>
+        conflict.hasCommonPast ? card.voters.filter((id) => membership.isRemoved(id)) : [],
+      ),
+      // A learner never forgets its leader by itself.
+      hasLeader: lead === localId || link.activeSince(lead) > 0,
+      mayRejoin: this.#mayRejoin(),
+      mayHaveSuccessor: this.#listener.mayHaveSuccessor(),
+      allies: reachable.flatMap(({ card, conflict }) => (conflict === undefined ? (card ?? []) : [])),
+      rivals,
+    };
   }
 
   /** Ends this start, so that the next one replaces this member. @param peerUrls of a member of a cluster with a quorum. */
@@ -98,6 +123,7 @@ export class ConflictHandler {
     const loss = { ...before, contacts, ...changes };
     if (JSON.stringify(loss) === JSON.stringify(identity.record.loss)) return;
     identity.save({ loss }).catch((error: unknown) => this.#context.fail(error));
+    if (loss.isFenced) this.#listener.onLost();
   }
 
   onTick(): void {
@@ -109,32 +135,16 @@ export class ConflictHandler {
       if (loss?.isFenced !== true) this.#remember({ peerUrls: [] }, { isFenced: true });
     }
     const hasConflict = this.#handshakes.all().some(({ conflict }) => conflict !== undefined);
-    if (loss?.isFenced === true || hasConflict) this.#review(this.#own.for());
+    if (loss?.isFenced === true || hasConflict) this.review();
   }
 
-  #review(own: Card): void {
-    const { link, localId, storage } = this.#context;
-    // A learner never forgets its leader by itself.
-    const isLed = this.#context.lead === localId || link.activeSince(this.#context.lead) > 0;
-    const lead = isLed ? this.#context.lead : noMember;
+  #warnOfRivals({ own, voters, rivals, hasLeader: isLed }: Situation): void {
+    const { localId, storage } = this.#context;
     const isFenced = storage.identity.record.loss?.isFenced === true;
-    const voters = own.voters.length > 0 ? own.voters : [localId, ...this.#handshakes.urls.keys()];
-    // A member that has stopped is still worth a warning, but it decides nothing.
-    const known = this.#handshakes.all().flatMap(({ card, conflict, isReachable }) => {
-      return card === undefined || conflict === undefined ? [] : [{ card, conflict, isReachable }];
-    });
-    const opponents = known.filter(({ isReachable }) => isReachable);
-    // An empty directory is no history. A member that never published may yet be accepted with its new disk.
-    const isDecided = ({ card, conflict }: Opponent): boolean =>
-      !isEmpty(card) &&
-      (!isEmpty(own) ||
-        card.about?.isPublished === true ||
-        (conflict.forkedAt !== undefined && !conflict.isOtherCluster));
-    const against = opponents.filter((one) => voters.includes(one.card.id) && isDecided(one));
-    const waitsToRejoin = isEmpty(own) && this.#context.options.rejoin === true;
-    if (lead === noMember && against.length * 2 > voters.length && !waitsToRejoin) return this.#stop(own, against);
+    // A member that has stopped decides nothing, but is still worth a warning.
+    const known = this.#rivals(this.#handshakes.all());
     const missing = voters.filter((id) => id !== localId && this.#isMissing(id));
-    const hasLeader = lead !== noMember || opponents.some(({ card }) => isFenced && card.lead !== noMember);
+    const hasLeader = isLed || rivals.some(({ card }) => isFenced && card.lead !== noMember);
     const waiting = hasLeader ? "" : ` ${waitingText(this.#context, missing)}`;
     for (const opponent of known) {
       const { disk, id } = opponent.card;
@@ -142,7 +152,8 @@ export class ConflictHandler {
         ? "another member knows another disk for this member"
         : "fenced a member with another disk or history";
       this.#warn(`${disk.name} ${hasLeader} ${missing.length}`, message, id, () => {
-        return `${(lead === noMember || isFenced ? conflictText : goingOnText)(this.#context, own, [opponent])}${waiting}`;
+        if (opponent.conflict.isOtherCluster && isInTheWay(own, opponent)) return inTheWayText(this.#context, opponent);
+        return `${(!isLed || isFenced ? conflictText : goingOnText)(this.#context, own, [opponent])}${waiting}`;
       });
     }
     if (!isFenced || known.length > 0) return;
@@ -165,8 +176,21 @@ export class ConflictHandler {
     logger.log("warn", message, { "member-id": hexId(id), advice: advice() });
   }
 
-  #stop(own: Card, opponents: readonly Opponent[]): void {
-    const isFinal = opponents.some(({ conflict }) => conflict.isForcedOut);
-    this.#listener.onStop({ kind: "conflict", message: conflictText(this.#context, own, opponents), isFinal });
+  #stop({ own, allies, hasLeader }: Situation, action: Extract<Action, { kind: "stop" }>): void {
+    const { clusterId, directory, options } = this.#context;
+    const [{ card }] = action.rivals;
+    const isContest = action.rule === "claimed" || action.rule === "outranked";
+    // The next start asks the rival before it serves.
+    if (isContest) this.#remember(card, {});
+    const message = stopText(this.#context, own, action);
+    const stop = (): void => this.#listener.onStop({ kind: "conflict", message, isFinal: action.rule === "removed" });
+    if (!isContest || !hasLeader || own.voters.length < 3) return stop();
+    // The other members have a quorum without this one, and the rival may not call them.
+    this.#isLeaving = true;
+    const request = toJson({ rival: { clusterId, urls: card.peerUrls } });
+    const told = allies.map(({ id }) =>
+      directory.identity(this.#handshakes.urlsOf(id), request, 2 * options.heartbeatMs),
+    );
+    Promise.all(told).then(stop, (error: unknown) => this.#context.fail(error));
   }
 }

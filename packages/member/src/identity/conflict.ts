@@ -1,7 +1,7 @@
 /** Decides from two cards whether their members may exchange Raft messages. Both members get the same result. */
 import type { LogIndex } from "@quorate/base";
 import { type Card, isBlank } from "./card.ts";
-import { type Relation, relationOf } from "./lineage.ts";
+import { areFoundedApart, type Relation, relationOf } from "./lineage.ts";
 
 /** Why two members must not exchange Raft messages, as one of them sees it. Several reasons can hold. */
 export interface Conflict {
@@ -16,6 +16,8 @@ export interface Conflict {
   readonly forkedAt: LogIndex | undefined;
   /** The logs share an entry of a leader, and do not differ. */
   readonly isRelated: boolean;
+  /** Nothing shows that the histories began with different first starts or restores. */
+  readonly hasCommonPast: boolean;
 }
 
 /** Tells whether `witness` knows that `member` had another disk. */
@@ -54,5 +56,6 @@ export function conflictOf(own: Card, other: Card): Conflict | undefined {
   if (forkedAt === undefined && !isOwnDiskLost && !isOtherDiskLost) return undefined;
   const isForcedOut = isRemoved && forkedAt !== undefined;
   const isRelated = relation.kind === "related" && forkedAt === undefined;
-  return { isOtherCluster, isOwnDiskLost, isOtherDiskLost, isForcedOut, forkedAt, isRelated };
+  const hasCommonPast = !isOtherCluster && !(relation.kind === "forked" && areFoundedApart(own, other));
+  return { isOtherCluster, isOwnDiskLost, isOtherDiskLost, isForcedOut, forkedAt, isRelated, hasCommonPast };
 }

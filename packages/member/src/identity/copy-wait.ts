@@ -48,15 +48,18 @@ export class CopyWait {
    * Returns the voters whose reports are missing. Empty if there are enough.
    *
    * @param excused members that cannot report, and count as if they had.
+   * @param lost members whose machine has shown that their data is gone. They are not awaited if the rest is a quorum.
    */
-  awaited(own: Card, excused: ReadonlySet<MemberId>): MemberId[] {
+  awaited(own: Card, excused: ReadonlySet<MemberId>, lost: readonly MemberId[] = []): MemberId[] {
     // The copy's own list of voters may be old too.
     const cards = [own, ...this.#reports.values()];
     const newest = cards.reduce((a, b) => (b.applied > a.applied ? b : a));
     const longest = cards.reduce((a, b) => (isBehind(endOf(a), endOf(b)) ? b : a));
     const isJoint = newest.isJoint || longest.isJoint;
     const lists = [newest.voters, longest.laterVoters];
-    return [...new Set(lists.flatMap((voters) => this.#missing(voters, excused, isJoint)))];
+    const isRestQuorum = lists.every((voters) => voters.filter((id) => lost.includes(id)).length * 2 < voters.length);
+    const unneeded = isRestQuorum ? new Set([...excused, ...lost]) : excused;
+    return [...new Set(lists.flatMap((voters) => this.#missing(voters, unneeded, isJoint)))];
   }
 
   /**

@@ -1,10 +1,11 @@
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { CoreContext } from "../core-context.ts";
+import { supersedes } from "../data-dir/identity-file.ts";
 import type { IdentityAnswer, PeerLink } from "../options.ts";
 import { PeerState } from "./peer-state.ts";
 import { type Card, Fields, readCard, toJson } from "./card.ts";
 import { conflictOf } from "./conflict.ts";
-import { type OwnCard, peersWith } from "./own-card.ts";
+import { knownDisk, type OwnCard, peersWith } from "./own-card.ts";
 
 /** The result of a call at the peer URLs of a member. */
 export type Greeting = { readonly kind: "card"; readonly card: Card } | Exclude<IdentityAnswer, { kind: "answer" }>;
@@ -179,7 +180,7 @@ export class Handshakes {
     const { clock, localId, node } = this.#context;
     if (!this.isRunning || card.id === localId || card.about?.id !== localId) return;
     const peer = this.#get(card.id);
-    if (!peer.isCurrent(card, askedMs)) return;
+    if (!peer.isCurrent(card, askedMs) || peer.isFormerMachine(card)) return;
     const nowMs = clock.nowMs();
     if (card.badge !== peer.badge) {
       this.#noteAcknowledgements();
@@ -207,6 +208,8 @@ export class Handshakes {
     const isFirstReport = isReport && !peer.hasReported && peer.conflict === undefined;
     peer.hasReported ||= isFirstReport;
     peer.wasTried ||= isReport;
+    // Nothing else asks a member that has joined since this directory was copied.
+    if (!isReport && !peer.wasTried && !this.urls.has(card.id)) this.want(card.id);
     this.#listener.onCard(peer, newest, isFirstReport ? "first" : isReport ? "later" : "no");
     this.#listener.onProgress();
   }
@@ -216,7 +219,13 @@ export class Handshakes {
     const { storage, membership } = this.#context;
     const stored = storage.identity.record.peers[hexId(card.id)];
     if (membership.isRemoved(card.id)) return;
-    const isKnown = stored?.name === card.disk.name && stored.generation === card.disk.generation;
+    if (supersedes(knownDisk(this.#context, card.id), card.disk)) {
+      // A fenced copy sends only the request that ends its fence.
+      peer.isStored = card.fence !== undefined;
+      return;
+    }
+    const isKnown =
+      stored?.name === card.disk.name && stored.generation === card.disk.generation && !supersedes(card.disk, stored);
     if (isKnown && peer.isStored) return;
     if (!isKnown) peer.acknowledged = 0;
     // A write that is still running may contain this disk.

@@ -1,6 +1,8 @@
 import { type LogIndex, type MemberId, noMember, type Random, type Term, type Timer } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import type { CoreContext } from "../core-context.ts";
+import { publishedDisk, supersedes } from "../data-dir/identity-file.ts";
+import { IdentityRenewal } from "./identity-renewal.ts";
 import type { PeerState } from "./peer-state.ts";
 import { Adoption } from "./adoption.ts";
 import { labelsOf } from "./advice.ts";
@@ -8,7 +10,7 @@ import { type Card, isEmpty } from "./card.ts";
 import { Gate, type HeldMessage, type Passage } from "./gate.ts";
 import type { GuardedLink } from "./guarded-link.ts";
 import { type Greeting, Handshakes } from "./handshakes.ts";
-import { hasPublished, OwnCard } from "./own-card.ts";
+import { hasPublished, laterMembers, OwnCard } from "./own-card.ts";
 import { OwnFence } from "./own-fence.ts";
 import { RejoinWatch } from "./rejoin-watch.ts";
 import { type GivingWay, ConflictHandler } from "./conflict-handler.ts";
@@ -64,6 +66,7 @@ export class Identity {
   readonly #conflicts: ConflictHandler;
   readonly #adoption: Adoption;
   readonly #rejoinWatch: RejoinWatch;
+  readonly #renewal: IdentityRenewal;
   readonly #startCommit: LogIndex;
   readonly #wasBlank: boolean;
   #phase: "applying" | "asking" | "running" | "stopped" = "applying";
@@ -94,8 +97,10 @@ export class Identity {
     this.#fence = new OwnFence(context, { link: link.transport, handshakes, own, random }, () => this.#onLifted());
     this.#conflicts = new ConflictHandler(context, handshakes, own, {
       mayHaveSuccessor: () => this.mayHaveSuccessor,
+      onLost: () => this.#fence.onLost(),
       onStop: (reason) => listener.onGivingWay(reason),
     });
+    this.#renewal = new IdentityRenewal(context);
     this.#adoption = new Adoption(context, handshakes, own, this.#fence);
     this.#rejoinWatch = new RejoinWatch(context, handshakes, (contact) => this.#conflicts.rejoin(contact));
   }
@@ -225,7 +230,9 @@ export class Identity {
     const isTried = (id: MemberId): boolean => id === localId || this.#handshakes.find(id)?.wasTried === true;
     // A learner that has run may be a voter by now, if this directory is old.
     const asked = membership.list().filter(({ id, isLearner }) => !isLearner || hasPublished(storage.machine, id));
-    return this.#wasBlank || asked.every(({ id }) => isTried(id));
+    // The only voter cannot call the members that have joined since, so it waits for their calls.
+    const callers = asked.length === 1 ? laterMembers(this.#context) : [];
+    return this.#wasBlank || [...asked.map(({ id }) => id), ...callers].every(isTried);
   }
 
   #run(): void {
@@ -244,13 +251,15 @@ export class Identity {
   }
 
   #onCard(peer: PeerState, card: Card, report: "no" | "first" | "later"): void {
-    if (peer.conflict !== undefined) this.#onConflict(peer);
-    else if (report !== "no") this.#fence.onReport(card, report === "first", this.#wasBlank);
+    if (peer.conflict !== undefined) return this.#onConflict(peer);
+    this.#fence.onKnownDisk(card.about?.disk);
+    if (supersedes(card.about?.disk, this.#context.storage.identity.record.disk)) this.#conflicts.review();
+    if (report !== "no") this.#fence.onReport(card, report === "first", this.#wasBlank);
   }
 
   #onConflict(peer: PeerState): void {
     this.#link.blocked = new Set([...this.#link.blocked, peer.id]);
-    this.#conflicts.onConflict(peer);
+    this.#conflicts.review();
   }
 
   /** Called when a process has refused to start as the member `id`, because its directory is empty. */
@@ -273,6 +282,7 @@ export class Identity {
   onGone(id: MemberId): void {
     const { lead, localId } = this.#context;
     this.#fence.onGone(id);
+    if (this.#phase === "running") this.#renewal.review();
     // The voters with lower IDs campaign first. Their cards arrive before that.
     if (id === lead)
       for (const other of this.#handshakes.urls.keys())
@@ -283,6 +293,8 @@ export class Identity {
     this.#gate.onTick();
     if (this.#phase === "applying") return;
     this.#handshakes.onTick();
+    this.#renewal.review();
+    this.#fence.onKnownDisk(publishedDisk(this.#context.storage.machine, this.#context.localId));
     this.#fence.review();
     this.#adoption.review();
     this.#rejoinWatch.onTick();

@@ -57,6 +57,13 @@ export function relationOf(a: LogCard, b: LogCard): Relation {
   return { kind: isRelated ? "related" : "unknown" };
 }
 
+/** Tells whether two logs that have forked were founded separately: both are known from their start, and share no leader's entry. */
+export function areFoundedApart(a: LogCard, b: LogCard): boolean {
+  const isShared = (ours: Span): boolean =>
+    ours.term > 1 && ours.markIndex > 0 && b.spans.some(({ term, mark }) => term === ours.term && mark === ours.mark);
+  return [a, b].every(({ spans }) => spans[0]?.from === 1) && !a.spans.some(isShared);
+}
+
 /** Returns the last revision before the entry at `index`, where two logs part. 0 if neither lineage tells it. */
 export function lastCommonRevision(a: LogCard, b: LogCard, index: LogIndex): number {
   // One of the logs begins a term there. In the other one, a term begins only later, after some writes.

@@ -2,14 +2,24 @@ import { hexId, type LogIndex, type MemberId, parseHexId } from "@quorate/base";
 import { ConfChangeType, decodeConfChangeV2, type Entry, EntryType } from "@quorate/raft";
 import { Lineage, type StateMachine } from "@quorate/state";
 import type { CoreContext } from "../core-context.ts";
-import { type Incarnation, publishedDisk } from "../data-dir/identity-file.ts";
+import { holdsClientWrite } from "../data-dir/discarding.ts";
+import { type Incarnation, publishedDisk, supersedes } from "../data-dir/identity-file.ts";
 import { ownFeatures } from "../membership/features.ts";
 import { parseConfChange } from "../membership/membership-entries.ts";
 import type { Card, Knowledge } from "./card.ts";
 import { isBehind } from "./vote-floor.ts";
 
+const forcedPrefix = "forced:";
+
 /** The key of the row that says where `--force-new-cluster` has removed a member. It outlives the member. */
-export const forcedKey = (id: MemberId): string => `forced:${hexId(id)}`;
+export const forcedKey = (id: MemberId): string => forcedPrefix + hexId(id);
+
+/** See `Card.foundedAt`. */
+function foundedAt({ own }: StateMachine): LogIndex {
+  const [first] = own.lineage.spans;
+  const forced = own.rows().filter(({ key }) => key.startsWith(forcedPrefix));
+  return Math.max(Number(first?.term === 1 && first.mark !== 0), ...forced.map(({ value }) => Number(value)));
+}
 
 /** Tells whether a member has published. The first members of a cluster have their names from the start. */
 export const hasPublished = (machine: StateMachine, id: MemberId): boolean =>
@@ -20,13 +30,21 @@ export interface Receiver {
   readonly id: MemberId;
   readonly badge: string;
   readonly acknowledged: LogIndex;
+  readonly card: Pick<Card, "name" | "peerUrls"> | undefined;
 }
 
 /** Returns the disk of a member: the published one, unless this member has met a later one. */
 export function knownDisk({ storage }: CoreContext, id: MemberId): Incarnation | undefined {
   const met = storage.identity.record.peers[hexId(id)];
   const published = publishedDisk(storage.machine, id);
-  return published === undefined || (met !== undefined && met.generation > published.generation) ? met : published;
+  if (met === undefined || published === undefined) return met ?? published;
+  return met.generation > published.generation || supersedes(met, published) ? met : published;
+}
+
+/** Returns the members that this directory has met, but that its log does not name. They have joined after a copy was made. */
+export function laterMembers({ membership, storage }: CoreContext): MemberId[] {
+  const met = Object.keys(storage.identity.record.peers).map((hex) => parseHexId(hex) as MemberId);
+  return met.filter((id) => membership.get(id) === undefined && !membership.isRemoved(id));
 }
 
 /** Returns the stored disks with one more. Those of removed members are dropped. */
@@ -98,6 +116,8 @@ export class OwnCard {
       lastIndex: last.index,
       lastTerm: last.term,
       revision: machine.store.revision,
+      hasWrites: holdsClientWrite(machine, []),
+      foundedAt: foundedAt(machine),
       reach: floor !== undefined && isBehind(last, floor.log) ? floor.log : last,
       spans: lineage.spans,
       voters,
@@ -105,15 +125,31 @@ export class OwnCard {
       isJoint: machine.membership.joint !== undefined || entries.some(({ type }) => type === EntryType.confChangeV2),
       features: ownFeatures,
       fence: this.#fence(),
-      about: receiver === undefined ? undefined : this.#knowledge(receiver),
+      about: receiver === undefined ? undefined : this.knowledgeOf(receiver),
     };
   }
 
-  #knowledge({ id, badge, acknowledged }: Receiver): Knowledge {
+  #claimOn({ id, card }: Receiver): Knowledge["claim"] {
+    const { membership, storage } = this.#context;
+    // A URL alone may be a typo, and many clusters use the same names.
+    const member =
+      membership.get(id) ??
+      membership
+        .list()
+        .find(({ name, peerUrls }) => name === card?.name && peerUrls.some((url) => card.peerUrls.includes(url)));
+    if (member === undefined) return "none";
+    if (hasPublished(storage.machine, member.id)) return "started";
+    return member.name === "" ? "none" : "awaited";
+  }
+
+  knowledgeOf(receiver: Receiver): Knowledge {
+    const { id, badge, acknowledged } = receiver;
     const { membership, storage } = this.#context;
     return {
       id,
       standing: membership.isRemoved(id) ? "removed" : membership.get(id) === undefined ? "unknown" : "member",
+      claim: this.#claimOn(receiver),
+      peerUrls: membership.get(id)?.peerUrls ?? [],
       badge,
       disk: membership.isRemoved(id) ? undefined : knownDisk(this.#context, id),
       isPublished: hasPublished(storage.machine, id),

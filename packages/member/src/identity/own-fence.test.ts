@@ -10,6 +10,7 @@ import { OwnFence } from "./own-fence.ts";
 const [m1, m2, m3] = [1n, 2n, 3n] as [MemberId, MemberId, MemberId];
 const at = (term: number, index: number) => ({ term, index });
 const floor = (term: number, logTerm: number, index: number): Floor => ({ term, log: at(logTerm, index) });
+const disks = { disk: { name: "d", generation: 0 }, peers: {} };
 const copy = { copy: "its files were copied" };
 
 /** By default, the member has the term 4, has committed entry 15 of term 3, and its log ends at entry 20 of term 3. */
@@ -36,7 +37,7 @@ async function started(record: Partial<DiskRecord> = {}, options: object = {}, v
   const seen = { lifts: 0, turns: 0, sent: [] as Message[], wanted: [] as MemberId[], failures: [] as unknown[] };
   const lines: [string, LogFields | undefined][] = [];
   const identity = {
-    record,
+    record: { ...disks, ...record },
     save: async (changes: Partial<DiskRecord>) => {
       identity.record = { ...identity.record, ...changes };
     },
@@ -111,7 +112,7 @@ describe("the vote floor", () => {
     expect(fence.reason).toBe("its data directory may be an older copy, because it was replaced");
     await clock.settle();
     expect([fence.isUp, fence.reason, seen.lifts]).toEqual([false, undefined, 1]);
-    expect(identity.record).toStrictEqual({ copy: undefined, loss: undefined, floor: floor(5, 3, 20) });
+    expect(identity.record).toStrictEqual({ ...disks, copy: undefined, loss: undefined, floor: floor(5, 3, 20) });
     expect(lines.at(-1)).toEqual(["this member is no longer fenced", { reason: "a reason", "needed-index": 20 }]);
   });
 
@@ -231,7 +232,7 @@ describe("the fence", () => {
       fence.onReport(knowing(index), isFirst, false);
       const reason = `member 2 knows that it acknowledged entry ${index}, but its log ends at 10`;
       expect([identity.record, seen.wanted, lines.map(([, fields]) => fields)]).toEqual(
-        starts ? [{ ...record, copy: reason }, [m3], [{ reason }]] : [record, [], []],
+        starts ? [{ ...disks, ...record, copy: reason }, [m3], [{ reason }]] : [{ ...disks, ...record }, [], []],
       );
       expect(fence.isUp).toBe(starts || record === copy);
     },
@@ -302,7 +303,7 @@ describe("the fence", () => {
     const { fence, members, review } = await started(copy, {}, voters);
     if (!voters.includes(m3)) Object.assign(members[2] ?? {}, { clientUrls: [] });
     for (const id of reporters) fence.onReport(card(id, { voters }), true, false);
-    await review();
+    await review(2000);
     expect(fence.isUp).toBe(staysUp);
   });
 });

@@ -1,14 +1,22 @@
-import { hexId, type MemberId, noMember, type Random, type Term } from "@quorate/base";
+import { hexId, invariant, type MemberId, noMember, type Random, type Term } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import type { CoreContext } from "../core-context.ts";
-import type { DiskRecord, Floor, Position } from "../data-dir/identity-file.ts";
+import {
+  type DiskRecord,
+  type Floor,
+  type Incarnation,
+  type Position,
+  publishedDisk,
+  successorOf,
+  supersedes,
+} from "../data-dir/identity-file.ts";
 import type { PeerLink } from "../options.ts";
 import { belowFloorText, copyWaitText, labelsOf } from "./advice.ts";
-import type { Card } from "./card.ts";
+import { type Card, isAlone } from "./card.ts";
 import { CopyWait } from "./copy-wait.ts";
 import { isFromLeader } from "./gate.ts";
 import type { Handshakes } from "./handshakes.ts";
-import { hasPublished, type OwnCard } from "./own-card.ts";
+import { hasPublished, laterMembers, type OwnCard } from "./own-card.ts";
 import { higherFloor, noFloor, VoteFloor } from "./vote-floor.ts";
 
 /** The end of a reported log counts for this number of election timeouts. */
@@ -17,6 +25,21 @@ const reportElections = 5;
 const foreignElections = 3;
 /** A copy first warns after one election timeout, and then at this interval. */
 const warnMs = 10_000;
+
+/** The only voter listens for callers for this number of election timeouts. A call to a machine that was off takes one. */
+const listenElections = 2;
+
+/**
+ * ```
+ *   open ── it may be an older copy ─▶ waiting ── it knows a floor ─▶ lifting ── the floor is stored ─▶ open
+ *   any ─── the cluster knows another disk ─▶ lost ── it has never published (`adoption.ts`) ─▶ lifting
+ * ```
+ */
+type FenceState =
+  | { readonly kind: "open" }
+  | { readonly kind: "waiting"; readonly why: string; readonly wait: CopyWait }
+  | { readonly kind: "lifting" }
+  | { readonly kind: "lost" };
 
 /** Keeps this member from voting and acknowledging while its own disk is in doubt. */
 export class OwnFence {
@@ -29,13 +52,10 @@ export class OwnFence {
   readonly #random: Random;
   readonly #onLifted: () => void;
   readonly #floor: VoteFloor;
-  readonly #startedMs: number;
-  #copy: CopyWait | undefined;
-  /** The end of the fence is being written to the disk. */
-  #isLifting = false;
+  #state: FenceState = { kind: "open" };
+  #startedMs: number;
   /** Whether this member has had a leader since its start. After that, reports do not raise the floor. */
   #hadLeader = false;
-  #wasFenced = false;
   #requestedMs = Number.NEGATIVE_INFINITY;
   #warnAtMs: number;
   #floorWarnAtMs: number = Number.POSITIVE_INFINITY;
@@ -51,15 +71,27 @@ export class OwnFence {
     this.#own = parts.own;
     this.#random = parts.random;
     this.#onLifted = onLifted;
-    const { copy, floor } = context.storage.identity.record;
+    const { copy, floor, loss } = context.storage.identity.record;
     this.#floor = new VoteFloor(floor);
     this.#startedMs = context.clock.nowMs();
     this.#warnAtMs = this.#startedMs + context.options.electionMs;
-    if (copy !== undefined) this.#beginWait(copy);
+    if (loss?.isFenced === true) this.onLost();
+    else if (copy !== undefined) this.#beginWait(copy);
+  }
+
+  #enter(state: FenceState): void {
+    invariant(state.kind !== "open" || this.#state.kind === "lifting", "a fence ends without a stored floor");
+    if (!this.isUp) this.count += 1;
+    this.#state = state;
+  }
+
+  /** Called when the record says that the data of this member is lost. */
+  onLost(): void {
+    this.#enter({ kind: "lost" });
   }
 
   get isUp(): boolean {
-    return this.#copy !== undefined || this.#isLifting || this.#record.loss?.isFenced === true;
+    return this.#state.kind !== "open";
   }
 
   get #record(): DiskRecord {
@@ -67,13 +99,15 @@ export class OwnFence {
   }
 
   get reason(): string | undefined {
-    if (!this.isUp) return undefined;
-    if (this.#record.loss?.isFenced === true) return "its data is lost: the cluster knows another disk for it";
-    return `its data directory may be an older copy, because ${this.#record.copy ?? "it was replaced"}`;
+    const state = this.#state;
+    if (state.kind === "open") return undefined;
+    if (state.kind === "lost") return "its data is lost: the cluster knows another disk for it";
+    return `its data directory may be an older copy, because ${state.kind === "waiting" ? state.why : "it was replaced"}`;
   }
 
   /** Called when the first entries are applied. */
   start(): void {
+    this.#startedMs = this.#context.clock.nowMs();
     this.#context.node.raiseTerm(this.#floor.term);
   }
 
@@ -96,10 +130,24 @@ export class OwnFence {
 
   #beginWait(why: string): void {
     const { localId, logger } = this.#context;
-    this.#copy = new CopyWait(localId, this.#random.u64());
+    this.#enter({ kind: "waiting", why, wait: new CopyWait(localId, this.#random.u64()) });
     logger.log("warn", "this member is fenced until it is safe, because its data directory may be an older copy", {
       reason: why,
     });
+  }
+
+  /** Fences a directory that another member has shown to be old. @param informed needs no new card. */
+  #onOutdated(why: string, informed?: MemberId): void {
+    this.#context.storage.identity.save({ copy: why }).catch((error: unknown) => this.#context.fail(error));
+    this.#beginWait(why);
+    for (const id of this.#handshakes.urls.keys()) if (id !== informed) this.#handshakes.want(id);
+  }
+
+  /** Takes the disk that another member or the log knows for this member. */
+  onKnownDisk(known: Incarnation | undefined): void {
+    if (this.isUp || !supersedes(known, this.#record.disk)) return;
+    if (this.#context.options.trustCopy === true) this.#succeed(noFloor, "--trust-copy");
+    else this.#onOutdated("a copy of it has run since");
   }
 
   /**
@@ -108,16 +156,16 @@ export class OwnFence {
    * @param wasBlank this member's log had no entry of a leader at its start.
    */
   onReport(card: Card, isFirst: boolean, wasBlank: boolean): void {
-    const { clock, node, options, storage } = this.#context;
+    const { clock, node, options } = this.#context;
     const acknowledged = card.about?.acknowledged ?? 0;
-    if (isFirst && !this.isUp && acknowledged > Math.max(node.lastIndex, this.#record.floor?.log.index ?? 0)) {
-      const copy = `member ${hexId(card.id)} knows that it acknowledged entry ${acknowledged}, but its log ends at ${node.lastIndex}`;
-      storage.identity.save({ copy }).catch((error: unknown) => this.#context.fail(error));
-      this.#beginWait(copy);
-      for (const id of this.#handshakes.urls.keys()) if (id !== card.id) this.#handshakes.want(id);
+    const hasForgotten = acknowledged > Math.max(node.lastIndex, this.#record.floor?.log.index ?? 0);
+    if (isFirst && !this.isUp && hasForgotten && options.trustCopy !== true) {
+      const why = `member ${hexId(card.id)} knows that it acknowledged entry ${acknowledged}, but its log ends at ${node.lastIndex}`;
+      this.#onOutdated(why, card.id);
     }
-    this.#copy?.onReport(card);
-    if (!isFirst || this.#hadLeader || (wasBlank && this.#copy === undefined)) return;
+    const state = this.#state;
+    if (state.kind === "waiting") state.wait.onReport(card);
+    if (!isFirst || this.#hadLeader || (wasBlank && state.kind !== "waiting")) return;
     // A learner cannot be elected, so its entries would block the election that the operator has asked for.
     if (options.trustCopy === true && !card.voters.includes(card.id)) return;
     this.#floor.onReport(card, clock.nowMs() + reportElections * options.electionMs);
@@ -128,10 +176,10 @@ export class OwnFence {
   /** Takes a message that has passed the gate while the fence is up. Raft does not get it. */
   onMessage(message: Message): void {
     const { clock, node, options } = this.#context;
-    const copy = this.#copy;
-    if (copy === undefined || !isFromLeader(message) || message.term < node.term) return;
+    if (this.#state.kind !== "waiting" || !isFromLeader(message) || message.term < node.term) return;
+    const copy = this.#state.wait;
     const floor = copy.floorOf(message);
-    if (floor !== undefined) return this.lift(floor, `leader ${hexId(message.from)} has a quorum without it`);
+    if (floor !== undefined) return this.#succeed(floor, `leader ${hexId(message.from)} has a quorum without it`);
     if (clock.nowMs() - this.#requestedMs < options.heartbeatMs / 2) return;
     this.#requestedMs = clock.nowMs();
     this.#link.send([copy.requestFor(message)]);
@@ -139,16 +187,19 @@ export class OwnFence {
 
   /** Ends the wait of a copy if enough members have reported. */
   review(): void {
-    const { clock, logger } = this.#context;
-    if (this.isUp && !this.#wasFenced) this.count += 1;
-    this.#wasFenced = this.isUp;
-    const copy = this.#copy;
-    if (copy === undefined) return this.#warnOfFloor();
+    const { clock, logger, options } = this.#context;
+    if (this.#state.kind !== "waiting") return this.#warnOfFloor();
+    const copy = this.#state.wait;
     const own = this.#own.for();
-    const awaited = [...copy.awaited(own, this.#excused()), ...this.#awaitedLearners(own, copy)];
+    const awaited = [
+      ...new Set([...copy.awaited(own, this.#excused(), this.#lost()), ...this.#awaitedByOnlyVoter(own, copy)]),
+    ];
     const floor = copy.reportedFloor(own);
     if (awaited.length === 0 && floor !== undefined) {
-      return this.lift(floor, "the other voters have reported their logs");
+      // Members that have joined since the copy was made are not in its list. They call it.
+      const isListening = isAlone(own) && clock.nowMs() - this.#startedMs < listenElections * options.electionMs;
+      if (!isListening) this.#succeed(floor, "the other voters have reported their logs");
+      return;
     }
     if (clock.nowMs() < this.#warnAtMs) return;
     this.#warnAtMs = clock.nowMs() + warnMs;
@@ -184,15 +235,22 @@ export class OwnFence {
     );
   }
 
-  /** The learners of a single voter may have become voters after the copy was made. */
-  #awaitedLearners({ voters }: Card, copy: CopyWait): MemberId[] {
+  /** The learners and the callers of the only voter may have become voters after the copy was made. */
+  #awaitedByOnlyVoter(own: Card, copy: CopyWait): MemberId[] {
     const { localId, membership, storage } = this.#context;
-    if (voters.length !== 1 || voters[0] !== localId) return [];
-    const excused = this.#excused();
-    const others = membership.list().map(({ id }) => id);
-    return others.filter(
-      (id) => id !== localId && hasPublished(storage.machine, id) && !copy.hasReported(id) && !excused.has(id),
-    );
+    if (!isAlone(own)) return [];
+    const unneeded = new Set([localId, ...this.#excused(), ...this.#lost()]);
+    const learners = membership.list().flatMap(({ id }) => (hasPublished(storage.machine, id) ? id : []));
+    return [...learners, ...laterMembers(this.#context)].filter((id) => !copy.hasReported(id) && !unneeded.has(id));
+  }
+
+  /** Returns the members whose own machine has started without their data. */
+  #lost(): MemberId[] {
+    const lost = this.#handshakes.all().filter(({ id, card, conflict, hasStartedEmpty }) => {
+      const isAtItsUrl = card?.peerUrls.some((url) => this.#handshakes.urlsOf(id).includes(url)) === true;
+      return hasStartedEmpty || (conflict?.isOtherDiskLost === true && isAtItsUrl);
+    });
+    return lost.map(({ id }) => id);
   }
 
   /** Members of etcd cannot report. If they need this copy for a quorum, it votes as one of them would. */
@@ -203,16 +261,29 @@ export class OwnFence {
     return new Set(hasWaited && options.restored !== true ? foreign.map(({ id }) => id) : []);
   }
 
+  /** Ends the fence of a copy, which takes the place of its original. */
+  #succeed(floor: Floor, reason: string): void {
+    const { localId, node, storage } = this.#context;
+    const known = [
+      publishedDisk(storage.machine, localId),
+      ...this.#handshakes.all().map(({ card }) => card?.about?.disk),
+    ];
+    this.lift(floor, reason, {
+      disk: successorOf(this.#record.disk, Math.max(node.lastIndex, floor.log.index), known),
+    });
+  }
+
   /** Lets this member take part in Raft again, above a floor that survives restarts. */
   lift(floor: Floor, reason: string, changes: Partial<DiskRecord> = {}): void {
     const { logger, node, storage } = this.#context;
-    this.#copy = undefined;
-    this.#isLifting = true;
+    const lifting: FenceState = { kind: "lifting" };
+    this.#enter(lifting);
     this.#floor.raise(floor);
     storage.identity
       .save({ copy: undefined, floor: higherFloor(this.#record.floor ?? noFloor, floor), ...changes })
       .then(() => {
-        this.#isLifting = false;
+        if (this.#state !== lifting) return;
+        this.#enter({ kind: "open" });
         if (!this.#handshakes.isRunning) return;
         node.raiseTerm(floor.term);
         logger.log("info", "this member is no longer fenced", { reason, "needed-index": floor.log.index });

@@ -1,4 +1,5 @@
 import type { LogIndex, MemberId, Term } from "@quorate/base";
+import { supersedes } from "../data-dir/identity-file.ts";
 import type { Card } from "./card.ts";
 import type { Conflict } from "./conflict.ts";
 
@@ -61,6 +62,11 @@ export class PeerState {
     if (badge === this.badge) return true;
     if (askedMs === undefined) return !this.#earlierBadges.includes(badge);
     return this.card === undefined || askedMs >= (this.startsMs.at(-1) ?? 0);
+  }
+
+  /** Tells whether a card is from the machine that this member has left, while it runs on the new one. */
+  isFormerMachine({ disk, peerUrls }: Card): boolean {
+    return this.isReachable && supersedes(this.card?.disk, disk) && peerUrls.join() !== this.card?.peerUrls.join();
   }
 
   /** Forgets the current process. @param nowMs set if a new one with a card follows. */

@@ -1,7 +1,8 @@
 /** The requests and responses of `--rejoin`. */
 import type { MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
-import type { Fields } from "./card.ts";
+import type { ClusterDirectory } from "../options.ts";
+import { Fields, toJson } from "./card.ts";
 
 /** A member without a log that asks who it is. */
 export interface Applicant {
@@ -32,7 +33,7 @@ export type Decision =
 
 export const readApplicant = (f: Fields): Applicant => ({ name: f.text("name"), peerUrls: f.texts("peerUrls") });
 
-export function readFinding(f: Fields): Finding {
+function readFinding(f: Fields): Finding {
   const state = f.text("state");
   if (state !== "absent" && state !== "awaited" && state !== "lost") throw new TypeError("unknown state");
   return {
@@ -42,6 +43,19 @@ export function readFinding(f: Fields): Finding {
     hasLeader: f.flag("hasLeader"),
     isLeader: f.flag("isLeader"),
   };
+}
+
+const findMs = 1000;
+
+/** Returns what the member at `urls` knows about an applicant. Undefined if something listens there, but does not say. */
+export async function askFinding(
+  directory: ClusterDirectory,
+  urls: readonly string[],
+  find: Applicant,
+): Promise<Finding | "closed" | undefined> {
+  const answer = await directory.identity(urls, toJson({ find }), findMs);
+  if (answer.kind === "closed" || (answer.kind === "silent" && !answer.isOpen)) return "closed";
+  return answer.kind === "answer" ? Fields.parse(answer.body, readFinding) : undefined;
 }
 
 export function readDecision(f: Fields): Decision {

@@ -1,7 +1,8 @@
 import type { CoreContext } from "../core-context.ts";
-import { askFinding } from "../data-dir/rejoin.ts";
+import { holdsClientWrite } from "../data-dir/discarding.ts";
 import { memberIdFor } from "../requests/ids.ts";
 import type { Handshakes } from "./handshakes.ts";
+import { askFinding } from "./rejoin-messages.ts";
 
 const pauseMs = 500;
 
@@ -27,7 +28,7 @@ export class RejoinWatch {
 
   get #isWatching(): boolean {
     const { node, options, storage } = this.#context;
-    const isEmpty = (node.termAt(node.lastIndex) ?? 0) <= 1 && storage.machine.store.revision <= 1;
+    const isEmpty = (node.termAt(node.lastIndex) ?? 0) <= 1 && !holdsClientWrite(storage.machine, []);
     // A member that has joined got its ID from the cluster.
     return options.rejoin === true && isEmpty && this.#isFounder;
   }
@@ -48,7 +49,8 @@ export class RejoinWatch {
     const { clock, clusterId, directory, localId, options } = this.#context;
     const others = [...options.initialCluster].filter(([name]) => name !== options.name);
     const applicant = { name: options.name, peerUrls: options.advertisePeerUrls };
-    const findings = await Promise.all(others.map(([, urls]) => askFinding(directory, urls, applicant)));
+    const answers = await Promise.all(others.map(([, urls]) => askFinding(directory, urls, applicant)));
+    const findings = answers.map((answer) => (answer === "closed" ? undefined : answer));
     this.#askAtMs = clock.nowMs() + pauseMs;
     const states = findings.flatMap((finding) => finding?.state ?? []);
     this.#isAbsent =

@@ -1,7 +1,7 @@
 import { hexId } from "@quorate/base";
 import type { OwnChange, OwnRow } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
-import { diskRow } from "../data-dir/identity-file.ts";
+import { diskRows, publishedDisk, supersedes } from "../data-dir/identity-file.ts";
 import type { Requests } from "../requests/requests.ts";
 import { profileRow } from "./profiles.ts";
 
@@ -24,7 +24,7 @@ export class OwnStateKeeper {
   /** Returns what this member says about itself. */
   ownChange(): OwnChange {
     const { localId, storage } = this.#context;
-    const rows = [this.#profile, diskRow(localId, storage.identity.record.disk)];
+    const rows = [this.#profile, ...diskRows(localId, storage.identity.record.disk)];
     return storage.machine.own.wantsCopy ? { rows, copyFor: hexId(localId) } : { rows };
   }
 
@@ -33,7 +33,9 @@ export class OwnStateKeeper {
     const { localId, membership, storage } = this.#context;
     const { own } = storage.machine;
     if (own.askers.size > 0 && own.askers.delete(hexId(localId))) own.onAsked();
-    const isComplete = !own.wantsCopy && own.get(this.#profile.key) === this.#profile.value;
+    const { disk } = storage.identity.record;
+    const isNewCopy = supersedes(disk, publishedDisk(storage.machine, localId) ?? disk);
+    const isComplete = !own.wantsCopy && !isNewCopy && own.get(this.#profile.key) === this.#profile.value;
     if (this.#isProposing || (isComplete && own.askers.size === 0) || membership.get(localId) === undefined) return;
     const askers = [...own.askers];
     own.askers.clear();

@@ -41,6 +41,11 @@ export class FilePages {
   readonly #syncing: Generation[] = [];
   readonly #lost: Map<number, Uint8Array> = new Map();
 
+  /** The size without the hole at the end. */
+  get writtenSize(): number {
+    return Math.min(this.size, (Math.max(-1, ...this.#pages.keys()) + 1) * pageBytes);
+  }
+
   read(target: Uint8Array, position: number): number {
     const length = Math.max(0, Math.min(target.length, this.size - position));
     for (let done = 0; done < length; ) {

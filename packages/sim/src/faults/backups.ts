@@ -18,7 +18,8 @@ const sha256 = (): ReturnType<typeof createHash> => createHash("sha256");
 export function backupOf({ disk, isUp }: SimNode): Buffer | undefined {
   const file = disk.names.find("/data/member/snap/db");
   if (!isUp || !(file instanceof Inode)) return undefined;
-  const bytes = new Uint8Array(file.pages.size);
+  // The rest of the file is only reserved.
+  const bytes = new Uint8Array(file.pages.writtenSize);
   file.pages.read(bytes, 0);
   return Buffer.concat([bytes, sha256().update(bytes).digest()]);
 }

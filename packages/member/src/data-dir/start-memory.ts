@@ -1,0 +1,31 @@
+/**
+ * Keeps what a directory without a log has learned, in the file `member/witnesses`. Otherwise two empty members could found a
+ * cluster at their next start, while the member with the data restarts. The file is removed when the member has a log.
+ */
+import type { Disk } from "@quorate/base";
+import type { MemberOptions } from "../options.ts";
+import { readCheckedJson, writeCheckedJson } from "./checked-json.ts";
+import type { StartMemory } from "./start-verdict.ts";
+
+export const startMemoryPath = (dataDir: string): string => `${dataDir}/member/witnesses`;
+
+export const noMemory: StartMemory = { witnesses: [], hasLostData: false };
+
+/** A start with another token is meant for another cluster, and remembers nothing. */
+export function readStartMemory({ dataDir, initialClusterToken }: MemberOptions, disk: Disk): StartMemory {
+  const stored = readCheckedJson(disk, startMemoryPath(dataDir)) as (StartMemory & { token: string }) | undefined;
+  if (stored === undefined || stored.token !== initialClusterToken) return noMemory;
+  return { witnesses: stored.witnesses, hasLostData: stored.hasLostData };
+}
+
+export async function writeStartMemory(options: MemberOptions, disk: Disk, memory: StartMemory): Promise<void> {
+  const { dataDir, initialClusterToken: token, unsafeNoFsync } = options;
+  const path = startMemoryPath(dataDir);
+  if (memory.witnesses.length > 0 || memory.hasLostData) {
+    const isStored = JSON.stringify(readStartMemory(options, disk)) === JSON.stringify(memory);
+    if (!isStored) await writeCheckedJson(disk, path, !unsafeNoFsync, () => ({ ...memory, token }));
+  } else if (disk.info(path) !== undefined) {
+    disk.remove(path);
+    await disk.syncDirectory(`${dataDir}/member`);
+  }
+}
