@@ -3,13 +3,15 @@ import { hexId, noMember, parseHexId } from "@quorate/base";
 import { memberText, shellWord } from "../advice.ts";
 import { KvError, type KvErrorCode, type RefusalReason } from "../errors.ts";
 import type { MemberEdit } from "../gen/quorate.gen.ts";
-import { type LayoutMember, nameOrId } from "./layout.ts";
+import type { LayoutMember } from "./layout.ts";
 import { actionOf, type EditAction, isKnownEdit, type KnownEdit } from "./states.ts";
 
 const editsMax = 32;
 const urlsMax = 8;
 /** Names and zones stand in `--initial-cluster` and in `NAME=URL@ZONE`. */
-const word = /^[^\s,=@\p{C}-][^,=@\p{C}]{0,62}$/u;
+const word = /^[^\s,=@\p{C}-][^,=@\p{C}]*$/u;
+/** A member does not start with a longer `--name` or `--zone`. */
+const lengthMax = { name: 16 * 1024, zone: 63 } as const;
 const httpUrl = /^https?:\/\/(?<host>\[[\da-f:.]+\]|[\w.-]{1,253}):(?<port>\d{1,5})$/i;
 const unixUrl = /^unixs?:\/\/[\w./:-]{1,200}$/;
 
@@ -49,10 +51,15 @@ function checkUrl(url: string): void {
   }
 }
 
+function checkWord(text: string, what: string, max: number): void {
+  if (new RegExp(`^.{1,${max}}$`, "su").test(text) && word.test(text)) return;
+  const rule = `It has 1 to ${max} characters, no ",", "=" or "@", and does not begin with "-".`;
+  refuse("badEdits", `${quoted(text)} cannot be ${what}. ${rule}`);
+}
+
 function newMember(edit: KnownEdit): KnownEdit {
-  const rule = 'It has 1 to 63 characters, no ",", "=" or "@", and does not begin with "-".';
-  if (!word.test(edit.member)) refuse("badEdits", `${quoted(edit.member)} cannot be the name of a member. ${rule}`);
-  if (edit.zone !== "" && !word.test(edit.zone)) refuse("badEdits", `${quoted(edit.zone)} cannot be a zone. ${rule}`);
+  checkWord(edit.member, "the name of a member", lengthMax.name);
+  if (edit.zone !== "") checkWord(edit.zone, "a zone", lengthMax.zone);
   const peerUrls = [...new Set(edit.peerUrls)].sort();
   if (peerUrls.length === 0 || peerUrls.length > urlsMax) {
     refuse("memberBadUrls", `A new member needs 1 to ${urlsMax} peer URLs, as in ${edit.member}=http://10.0.0.4:2380.`);
@@ -83,7 +90,7 @@ function knownMember(members: readonly LayoutMember[], edit: KnownEdit): KnownEd
   if (action === "demote" && found.role !== "voter") {
     refuse("badEdits", `${memberText(found)} has no vote to lose. Leave this edit out.`, undefined, found);
   }
-  return { action, member: nameOrId(found), id: found.id, peerUrls: [], zone: "" };
+  return { action, member: found.name || hexId(found.id), id: found.id, peerUrls: [], zone: "" };
 }
 
 function resolveEdit(members: readonly LayoutMember[], edit: MemberEdit): KnownEdit {

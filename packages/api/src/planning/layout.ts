@@ -23,7 +23,12 @@ export function layoutOfStatus({ members, leader }: ClusterStatusResponse): Layo
   return { members: members.map((row) => ({ ...row, isHealthy: isUp(row) })), leader, isSingleSteps: true };
 }
 
-export const nameOrId = ({ name, id }: Pick<LayoutMember, "name" | "id">): string => name || hexId(id);
+/** A name can have 16 KiB, and each step of a stored plan repeats it. */
+const shownNameMax = 200;
+
+/** Names a member in a text. */
+export const nameOrId = ({ name, id }: Pick<LayoutMember, "name" | "id">): string =>
+  name.slice(0, shownNameMax) || hexId(id);
 
 /** Sorts `m2` before `m10`. The order does not depend on the locale, because members store the result. */
 export function namesOf(members: readonly LayoutMember[]): string[] {

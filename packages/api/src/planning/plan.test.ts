@@ -292,6 +292,12 @@ describe("edits", () => {
       /cannot connect/,
     ],
     [
+      "names as long as those of --name",
+      [64, 253, 16_384].map((length) => [add("n".repeat(length), "", urlOf("m4"))]),
+      [[add("n".repeat(16_385), "", urlOf("m4"))]],
+      /cannot be the name/,
+    ],
+    [
       "zones that are words",
       [[add("m4", "z".repeat(63))]],
       ["z".repeat(64), "a@b", "-a"].map((zone) => [add("m4", zone)]),

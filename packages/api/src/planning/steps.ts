@@ -97,7 +97,7 @@ class Planner {
     this.#freeUrlsOf(edit);
     const piece: Piece = { ...edit, name: this.#newName(edit), role: "learner", half: "", isHealthy: false, edit };
     this.#pieces.push(piece);
-    this.#note("add-learner", `add ${piece.name} as a learner`, [piece]);
+    this.#note("add-learner", `add ${nameOrId(piece)} as a learner`, [piece]);
   }
 
   #catchUp(learners: readonly Piece[]): void {

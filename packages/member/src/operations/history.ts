@@ -13,7 +13,7 @@ const textMax = 200;
 export function recordedMembers(machine: Pick<StateMachine, "membership" | "own">): LayoutMember[] {
   return machine.membership.list().map(({ id, name, peerUrls, isLearner }) => ({
     id,
-    name: name.slice(0, textMax),
+    name,
     peerUrls,
     role: isPendingVoter(machine, id) ? "pending-voter" : isLearner ? "learner" : "voter",
     half: machine.membership.halfOf(id),

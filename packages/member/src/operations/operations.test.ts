@@ -95,6 +95,18 @@ describe("operations", () => {
     expect(cluster.node(leader.options.name).stopped).toEqual({ kind: "removed", known: true });
   });
 
+  test("an operation adds and removes a member with a name of 253 characters", async () => {
+    const { cluster, leader } = await started(1);
+    const name = "n".repeat(253);
+    await cluster.settle(leader.operations.apply(request([add(name)])));
+    await boot(cluster, name);
+    await ended(cluster);
+    expect(votersAt(leader)).toEqual(["m1", name]);
+    await cluster.settle(leader.operations.apply(request([edit("remove", name)], { id: "removal" })));
+    await ended(cluster, "removal");
+    expect(votersAt(leader)).toEqual(["m1"]);
+  });
+
   test("one member grows to three above --max-learners, is replaced, and shrinks again", async () => {
     const { cluster, leader } = await started(1);
     await cluster.settle(leader.operations.apply(request([add("m2"), add("m3"), add("m4"), edit("remove", "m1")])));
