@@ -81,19 +81,18 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("addresses of members",
   });
 
   test.each([1, 2])(
-    "in a cluster of %i, a member moves first and is updated afterwards, as the refusal says",
+    "in a cluster of %i, a member moves first and is updated afterwards, as the warning or the refusal says",
     async (members) => {
       const cluster = await ServerCluster.start(scope, { program: "quorate", members });
       const [m1, ...others] = cluster.members as [ServerMember];
       const [url] = (await newUrls(1)) as [string];
-      const advice = await refused(
-        m1,
-        `member update m1 --peer-urls=${url}`,
-        /first restart \w+ \(m1\) so that it listens/,
-      );
+      const advice =
+        members === 1
+          ? undefined
+          : await refused(m1, `member update m1 --peer-urls=${url}`, /first restart \w+ \(m1\) so that it listens/);
       await restart(m1, at(url));
       const warning = await logged(m1, "the stored peer URLs of this member differ from its flags");
-      await follow(members === 1 ? String(warning["advice"]) : advice, "update");
+      await follow(advice ?? String(warning["advice"]), "update");
       await expectWorksAfterRestart(cluster);
       await expectListed(m1, [url, ...others.map(({ peerUrl }) => peerUrl)]);
       expect(m1.process.output).not.toContain("differ from its flags");

@@ -4,6 +4,7 @@ import { expect, test, vi } from "vitest";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../options.ts";
 import { TestCluster } from "../testing/cluster.ts";
+import { keepsQuorum } from "./updates.ts";
 
 async function start(count: number) {
   const lines: (LogFields & { level: string; message: string })[] = [];
@@ -75,11 +76,37 @@ test("a change that Raft finds impossible is explained, changes nothing, and can
   expect(urlsAt(leader)).toHaveLength(2);
 });
 
-test("the URL of a pending voter can be corrected, but a single voter cannot get one at which it does not answer", async () => {
+test.each([
+  [0, 0, true],
+  [1, 0, false],
+  [2, 0, true],
+  [2, 1, false],
+  [4, 1, true],
+  [4, 2, false],
+])(
+  "with %i other voters, of which %i are silent, a voter may get a URL without an answer: %s",
+  (otherVoters, silent, may) => {
+    expect(keepsQuorum({ otherVoters, silent })).toBe(may);
+  },
+);
+
+test("the only member can get a URL at which nothing listens, and can undo that after a restart", async () => {
+  const { cluster, leader } = await start(1);
+  await cluster.settle(leader.changes.update(leader.id, ["http://nowhere:1"]));
+  cluster.kill("m1");
+  const again = await cluster.boot("m1");
+  await cluster.settle(again.whenReady());
+  expect(urlsAt(again)).toEqual(["http://nowhere:1"]);
+  await cluster.settle(again.changes.update(again.id, ["http://m1:2380"]));
+  expect(urlsAt(again)).toEqual(["http://m1:2380"]);
+});
+
+test("the URLs of a pending voter and of the only voter next to it can be changed", async () => {
   const { cluster, leader } = await start(1);
   const { id } = await cluster.settle(leader.changes.add(["http://typo:1"], false));
   await cluster.settle(leader.changes.update(id, ["http://m2:2380"]));
-  await expect(cluster.settle(leader.changes.update(leader.id, ["http://typo:1"]))).rejects.toThrow("unhealthy");
+  await cluster.settle(leader.changes.update(leader.id, ["http://new:1"]));
+  expect(urlsAt(leader).sort()).toEqual(["http://m2:2380", "http://new:1"]);
 });
 
 test("an ordinary restart, and one after a removal, give no warning about the flags", async () => {

@@ -58,6 +58,14 @@ export async function silentVoters(context: MemberContext): Promise<{ ids: Membe
   };
 }
 
+/**
+ * Tells whether the cluster can spare a voter that does not answer. The only voter needs no peer URL for its quorum, so
+ * it can always undo the update.
+ */
+export function keepsQuorum({ otherVoters, silent }: { otherVoters: number; silent: number }): boolean {
+  return otherVoters === 0 || otherVoters - silent >= quorumOf(otherVoters + 1);
+}
+
 export async function judgeUpdate(
   context: MemberContext,
   id: MemberId,
@@ -80,10 +88,10 @@ export async function judgeUpdate(
   const [target] = await silenceOf({ ...current, peerUrls });
   if (target === undefined) return { kind: "answers" };
   const silent = (await asked).flat();
-  if (!current.isLearner && others.length - silent.length < quorumOf(others.length + 1)) {
+  if (!current.isLearner && !keepsQuorum({ otherVoters: others.length, silent: silent.length })) {
     return { kind: "refused", judgedFor, refusal: takesQuorum(context, target, silent, others.length + 1) };
   }
-  const warning = `${silenceText(target)}; start it there before you restart another member, or run ${update(context, current)} to go back`;
+  const warning = `${silenceText(target)}; start it there before you add or restart another member, or run ${update(context, current)} to go back`;
   return { kind: "tolerable", judgedFor, warning };
 }
 
@@ -108,7 +116,7 @@ function takesQuorum(context: MemberContext, target: Silent, others: readonly Si
   const need = quorumOf(voterCount);
   const have = voterCount - 1 - others.length;
   const shown = [target, ...others.slice(0, shownSilentMax)];
-  // With one or two voters, the cluster cannot spare the member that moves.
+  // With two voters, the cluster cannot spare the member that moves.
   const repair = others[0] !== undefined && voterCount > 2 ? repairOf(context, others[0]) : "";
   const tls = member.peerUrls.some((url) => /^(https|unixs):/.test(url))
     ? " For TLS, every member needs --peer-cert-file, --peer-key-file and --peer-trusted-ca-file before."
