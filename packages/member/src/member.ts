@@ -18,7 +18,7 @@ import { memberJson, type Outcome, reportedVersion, type Requester, type StateMa
 import { WatchHub } from "@quorate/watch";
 import type { AttributePublisher } from "./membership/attribute-publisher.ts";
 import type { MembershipChanges } from "./membership/changes.ts";
-import { isPendingVoter } from "./membership/pending-voters.ts";
+import { isPendingVoter, listedForPeers } from "./membership/pending-voters.ts";
 import type { Storage } from "./data-dir/index.ts";
 import type { EarlyElection } from "./elections/early-election.ts";
 import type { FeatureCheck } from "./membership/feature-check.ts";
@@ -356,7 +356,7 @@ export class Member {
 
   /** The body of `GET /members`. */
   membersJson(): string {
-    const members = this.machine.membership.list();
+    const members = listedForPeers(this.machine);
     return `${members.length === 0 ? "null" : `[${members.map(memberJson).join(",")}]`}\n`;
   }
 

@@ -11,7 +11,14 @@
  */
 import { emptyBytes, hexId, type MemberId } from "@quorate/base";
 import { ConfChangeTransition, ConfChangeType, type ConfChangeV2 } from "@quorate/raft";
-import { changeContext, marksIn, type MemberRecord, parseMemberJson, withMarks } from "./member-record.ts";
+import {
+  changeContext,
+  type ChangeMarks,
+  marksIn,
+  type MemberRecord,
+  parseMemberJson,
+  withMarks,
+} from "./member-record.ts";
 
 export interface VoterChanges {
   readonly promoted: readonly MemberId[];
@@ -20,8 +27,8 @@ export interface VoterChanges {
 }
 
 export type JointChange =
-  /** A learner above `--max-learners`. */
-  | { readonly kind: "learner"; readonly member: MemberRecord }
+  /** A learner above `--max-learners`. A pending voter has the marks of the request that has added it. */
+  | { readonly kind: "learner"; readonly member: MemberRecord; readonly pending?: ChangeMarks }
   | ({ readonly kind: "enter" } & VoterChanges)
   /** After a forced leave, the voters of both halves stay voters. `--force-new-cluster` then removes them one by one. */
   | { readonly kind: "leave"; readonly isForced: boolean };
@@ -34,7 +41,11 @@ const types = {
 
 /** @param requestId makes the entry unique, which the lineage of the log relies on. */
 export function toRaftChange(change: JointChange, requestId: bigint = 0n): ConfChangeV2 {
-  const marks = { requestId: hexId(requestId), ...(change.kind === "leave" && { isForced: change.isForced }) };
+  const marks = {
+    ...(change.kind === "learner" && change.pending),
+    requestId: hexId(requestId),
+    ...(change.kind === "leave" && { isForced: change.isForced }),
+  };
   const context = withMarks(change.kind === "learner" ? changeContext(change.member) : emptyBytes, marks);
   const { auto, jointExplicit } = ConfChangeTransition;
   switch (change.kind) {
@@ -69,9 +80,10 @@ export function toJointChange({ transition, changes, context }: ConfChangeV2): J
   if (transition !== ConfChangeTransition.auto || second !== undefined) return undefined;
   if (first === undefined) return { kind: "leave", isForced: marksIn(context).isForced === true };
   try {
-    const { record } = parseMemberJson(context);
+    const { record, marks } = parseMemberJson(context);
     const isLearner = first.type === ConfChangeType.addLearnerNode && record.id === first.nodeId;
-    return isLearner ? { kind: "learner", member: { ...record, isLearner } } : undefined;
+    if (!isLearner) return undefined;
+    return { kind: "learner", member: { ...record, isLearner }, ...(marks?.isPending === true && { pending: marks }) };
   } catch {
     return undefined;
   }

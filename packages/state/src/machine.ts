@@ -356,6 +356,9 @@ export class StateMachine {
   applyJoint(index: LogIndex, term: Term, change: JointChange): MembershipEffect[] {
     const effects = this.membership.applyJoint(change);
     for (const effect of effects) this.#updateOwnRows(effect, index);
+    if (change.kind === "learner" && change.pending !== undefined) {
+      this.own.put(memberKey(pendingKind, change.member.id), "voter", index);
+    }
     this.appliedState.setConfState(this.membership.confState());
     this.appliedState.advance(index, term);
     return effects;

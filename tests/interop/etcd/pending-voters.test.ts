@@ -28,6 +28,31 @@ describe.skipIf(!haveCtl).each(etcds.filter((name) => name >= "etcd-3.6"))("%s a
     await etcdctl([second], "put", "after", "its start");
     expect((await hashes(cluster.members)).distinct).toHaveLength(1);
   });
+
+  test(`${etcd} joins as a pending voter although a learner has the only place`, async () => {
+    const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1 });
+    const [first] = cluster.members as [ServerMember];
+    const learner = await cluster.join();
+    await learner.startJoining([first.clientUrl], "--learner").waitForOutput(/join: .*succeeded/);
+    const third = await cluster.join("m3", etcd);
+    await etcdctl([first], "member", "add", "m3", `--peer-urls=${third.peerUrl}`);
+    await etcdctl([first], "put", "before", "its start");
+    third.start();
+    await expect.poll(() => rolesAt(first), { timeout: 20_000, interval: 200 }).not.toContain("pending");
+    await third.ready();
+    await etcdctl([first], "put", "after", "its start");
+    expect((await hashes([first, third])).distinct).toHaveLength(1);
+  });
+
+  test(`next to a learner with ${etcd}, a single voter refuses an addition, and names the holder of the place`, async () => {
+    const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1 });
+    const [first] = cluster.members as [ServerMember];
+    const learner = await cluster.join("m2", etcd);
+    await etcdctl([first], "member", "add", "m2", "--learner", `--peer-urls=${learner.peerUrl}`);
+    await learner.start().waitForOutput(/ready to serve client requests/);
+    const add = `member add m3 --peer-urls=http://127.0.0.1:${await freePort()}`;
+    await refused(first, add, /not enough started members[^]*cluster would stop[^]*\(m2\) holds one/);
+  });
 });
 
 describe.skipIf(!haveCtl).each(etcds)("%s as a voter", (etcd) => {

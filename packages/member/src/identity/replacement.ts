@@ -125,7 +125,7 @@ export class Replacement {
     return this.#requests.proposeOwn([{ key: replacingKey(applicant), value: role }]);
   }
 
-  /** Next to members of etcd, or to another learner, the addition is immediate. */
+  /** Next to members of etcd or of an earlier release, the addition can be immediate. */
   async #add(applicant: Applicant): Promise<MemberRecord> {
     const isLearner = this.#promisedRole(applicant) === "learner";
     if (!isLearner && this.#changes.whyNoPending() === undefined)

@@ -1,20 +1,75 @@
 /** Decides whether a new voter starts as a pending voter, or votes at once as in etcd. */
 import { quorumOf } from "@quorate/api";
 import { type MemberId, noMember } from "@quorate/base";
+import { type ConfChange, ConfChangeType, type ConfChangeV2 } from "@quorate/raft";
+import { toRaftChange } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { memberIdFor } from "../requests/ids.ts";
 import { command, idsOf, labels, type Refusal } from "./advice.ts";
 import { noLearnerPlace } from "./change-refusals.ts";
-import { removedMembersMax } from "./membership-entries.ts";
-import { supports } from "./profiles.ts";
+import { removedMembersMax, toMembershipChange } from "./membership-entries.ts";
+import { isPendingVoter } from "./pending-voters.ts";
+import { provesLater, supports } from "./profiles.ts";
 import { adviceForMissing, isReachable, type ReconfigurationView, viewOf, voters } from "./reconfiguration.ts";
+
+/** Limits the additions above `--max-learners`. The leader keeps calling each member that does not run. */
+const pendingVotersMax = 16;
+
+export interface PlaceFacts {
+  /** Pending voters count too. */
+  readonly learners: number;
+  readonly learnersMax: number;
+  readonly pendingVoters: number;
+  /** Whether every member can apply an addition above `learnersMax`. */
+  readonly allSupportExtra: boolean;
+}
+
+/**
+ * Where a new pending voter can wait for its vote.
+ *
+ * - `free`: in the place of a learner. Every server applies this entry.
+ * - `extra`: above `--max-learners`. This needs a joint entry.
+ * - `none`: nowhere, because a member runs etcd or an earlier release.
+ * - `crowded`: nowhere, because too many members wait already.
+ */
+export type Place = "free" | "extra" | "none" | "crowded";
+
+export function decidePlace({ learners, learnersMax, pendingVoters, allSupportExtra }: PlaceFacts): Place {
+  if (learners < learnersMax) return "free";
+  if (!allSupportExtra) return "none";
+  return pendingVoters < pendingVotersMax ? "extra" : "crowded";
+}
+
+/** @param leaving a member that will be removed before the addition. */
+export function placeOf(context: MemberContext, leaving: MemberId = noMember): Place {
+  const members = context.membership.list().filter(({ id }) => id !== leaving);
+  return decidePlace({
+    learners: members.filter(({ isLearner }) => isLearner).length,
+    learnersMax: context.options.learnersMax,
+    pendingVoters: members.filter(({ id }) => isPendingVoter(context.storage.machine, id)).length,
+    allSupportExtra: members.every((one) => provesLater(context, one) || supports(context, one.id, "extra-voters")),
+  });
+}
+
+/**
+ * Returns the joint entry that a leader appends for a pending voter without a free place. If the result is undefined, the
+ * change stays as it is, and all members judge it by etcd's rules.
+ */
+export function asExtraVoter(context: MemberContext, change: ConfChange): ConfChangeV2 | undefined {
+  if (context.node.role !== "leader" || change.type !== ConfChangeType.addLearnerNode) return undefined;
+  const parsed = toMembershipChange(0, change);
+  const { member } = parsed;
+  if (member?.marks?.isPending !== true || placeOf(context) !== "extra") return undefined;
+  if (context.membership.validate(parsed) !== "tooManyLearners") return undefined;
+  return toRaftChange({ kind: "learner", member: member.record, pending: member.marks }, change.id);
+}
 
 /** Returns why no pending voter can be added. @param leaving a member that will be removed before. */
 export function checkPending(context: MemberContext, leaving: MemberId = noMember): Refusal | undefined {
   const all = viewOf(context);
   const view = { ...all, members: all.members.filter(({ id }) => id !== leaving) };
-  const { learnersMax } = context.options;
-  if (view.members.filter(({ isLearner }) => isLearner).length >= learnersMax) return noLearnerPlace(view, learnersMax);
+  const place = placeOf(context, leaving);
+  if (place === "none" || place === "crowded") return noLearnerPlace(view, context.options.learnersMax);
   const lacking = voters(view.members).filter(({ id }) => !supports(context, id, "pending-voters"));
   if (lacking.length === 0) return undefined;
   return {

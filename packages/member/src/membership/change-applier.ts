@@ -1,5 +1,5 @@
 import type { KvErrorCode } from "@quorate/api";
-import { emptyBytes, hexId, type LogFields, LogLimit } from "@quorate/base";
+import { emptyBytes, hexId, type LogFields, LogLimit, parseHexId } from "@quorate/base";
 import { ConfChangeType, decodeConfChangeV2, type Entry, EntryType } from "@quorate/raft";
 import { marksIn, type MembershipEffect, type StateMachine, toJointChange } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
@@ -66,7 +66,14 @@ export class ChangeApplier {
         node.applyConfChange({ id: 0n, type: ConfChangeType.addNode, nodeId, context: emptyBytes });
       }
     }
-    return machine.applyJoint(entry.index, entry.term, change);
+    const before = recordedMembers(machine);
+    const effects = machine.applyJoint(entry.index, entry.term, change);
+    if (change.kind === "learner" && change.pending !== undefined) {
+      const marks = change.pending;
+      this.#waiters.take(parseHexId(String(marks.requestId)) ?? 0n)?.settle({ refused: undefined });
+      for (const effect of effects) recordChange(machine, entry.index, { effect, marks, before });
+    }
+    return effects;
   }
 
   /** Advances the state without the change of members in `entry`. */

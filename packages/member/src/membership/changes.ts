@@ -5,7 +5,14 @@ import { changeContext, type MemberRecord, parseVersion } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";
 import type { Requests } from "../requests/requests.ts";
-import { checkKeepsQuorum, checkPending, checkRemovedCount, marginAfterAddition, newMemberId } from "./additions.ts";
+import {
+  checkKeepsQuorum,
+  checkPending,
+  checkRemovedCount,
+  marginAfterAddition,
+  newMemberId,
+  placeOf,
+} from "./additions.ts";
 import type { Refusal } from "./advice.ts";
 import { type ChangeQueue, type ChangeSignal, changesMax } from "./change-queue.ts";
 import {
@@ -100,7 +107,7 @@ export class MembershipChanges {
   async #addLearner(peerUrls: readonly string[], signal: Signal | undefined): Promise<MemberRecord> {
     const check = (): Refusal | undefined => this.#checkAdd(true);
     refuse(check());
-    if (this.#isPromotionNear() && this.whyNoPending()?.code === "tooManyLearners") await this.#catchUp(signal);
+    if (this.#isPromotionNear() && placeOf(this.#context) !== "free") await this.#catchUp(signal);
     return await this.#add(peerUrls, "learner", check, signal);
   }
 
@@ -109,11 +116,13 @@ export class MembershipChanges {
     const checkConnected = (): Refusal | undefined => this.#checkAdd(false, Number.POSITIVE_INFINITY);
     const isTaken = (): boolean => urlHolder(this.#context.membership.list(), peerUrls) !== undefined;
     refuse(checkConnected());
-    if (!isTaken() && this.whyNoPending() !== undefined) await this.#catchUp(signal);
+    const isPlain = placeOf(this.#context) === "free" && this.whyNoPending() === undefined;
+    if (!isTaken() && !isPlain) await this.#catchUp(signal);
     // The members refuse a URL that is taken when they apply the entry, and with etcd's error.
     if (isTaken()) refuse(this.#checkAdd(false));
     const obstacle = this.whyNoPending();
     if (obstacle === undefined || isTaken()) return await this.#add(peerUrls, "pending-voter", checkConnected, signal);
+    if (placeOf(this.#context) === "crowded") refuse(obstacle);
     const { ids: silent, judgedFor } = await this.#counted(() => silentVoters(this.#context));
     const check = (): Refusal | undefined =>
       this.#checkAdd(false) ??

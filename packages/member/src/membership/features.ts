@@ -9,7 +9,7 @@ import { invariant } from "@quorate/base";
 import { compareMinor, RequestKind, type StateMachine, type Version } from "@quorate/state";
 
 /** Members announce these names to each other. Never change the meaning of one. */
-export type Feature = "auth" | "downgrade" | "large-entries" | "operations" | "pending-voters";
+export type Feature = "auth" | "downgrade" | "extra-voters" | "large-entries" | "operations" | "pending-voters";
 
 interface FeatureRule {
   /** For the text of a refusal. */
@@ -43,6 +43,11 @@ export const features: Readonly<Record<Feature, FeatureRule>> = {
   },
   // Only the leader proposes these entries. It checks the cards of the members instead of asking them.
   operations: { description: "joint changes of members", isImpliedBy: () => false, isInUse: () => false },
+  "extra-voters": {
+    description: "pending voters above --max-learners",
+    isImpliedBy: () => false,
+    isInUse: () => false,
+  },
   // Every server applies these entries, but only one with this feature promotes the new member by itself.
   "pending-voters": { description: "pending voters", isImpliedBy: () => false, isInUse: () => false },
 };

@@ -3,6 +3,7 @@ import { type ConfChange, ConfChangeType, type Entry, EntryType } from "@quorate
 import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";
 import type { Requests } from "../requests/requests.ts";
+import { asExtraVoter } from "./additions.ts";
 import type { Refusal } from "./advice.ts";
 import type { ChangeQueue } from "./change-queue.ts";
 import { leaderRefusalRow } from "./leader-refusals.ts";
@@ -35,7 +36,7 @@ export class ForwardedChanges {
   }
 
   /**
-   * Tells whether the leader may append a proposal.
+   * Tells whether the leader may append a proposal as it is.
    *
    * Its sender has checked the change, but may not know the last one yet. Two changes that are safe on their own can
    * together take away the quorum.
@@ -52,13 +53,22 @@ export class ForwardedChanges {
     const refusal = this.#check(change);
     if (refusal === undefined) {
       this.#handOverBefore(change);
-      return true;
+      return !this.#maybeAppendAsExtra(change);
     }
     this.#log.log("warn", "ignored a change of members that another member has proposed", {
       reason: refusal.explanation,
     });
     this.#report(sender, change.id, refusal);
     return false;
+  }
+
+  /** Only the leader writes joint entries. So it converts the addition of a pending voter that has no free place. */
+  #maybeAppendAsExtra(change: ConfChange): boolean {
+    const extra = asExtraVoter(this.#context, change);
+    if (extra === undefined) return false;
+    this.#context.node.proposeConfChange(extra);
+    this.#context.schedule();
+    return true;
   }
 
   /** A member of etcd does not move the leader before it proposes its removal. The proposal waits for the next leader. */

@@ -1,9 +1,14 @@
 import type { LogIndex, MemberId } from "@quorate/base";
-import { EntryType, type Entry, type Message } from "@quorate/raft";
+import { decodeConfChangeV2, EntryType, type Entry, type Message } from "@quorate/raft";
+import { marksIn } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
+import type { Feature } from "./features.ts";
 import { supports } from "./profiles.ts";
 
 const isJointEntry = ({ type }: Entry): boolean => type === EntryType.confChangeV2;
+
+const featureOf = ({ data }: Entry): Feature =>
+  marksIn(decodeConfChangeV2(data).context).isPending === true ? "extra-voters" : "operations";
 
 /**
  * Keeps joint entries and joint snapshots from members that have not proved that they can apply them (ADR 13). etcd would
@@ -43,7 +48,7 @@ export class JointGuard {
   }
 
   allows({ to, entries }: Message): boolean {
-    return !entries.some(isJointEntry) || supports(this.#context, to, "operations");
+    return entries.every((entry) => !isJointEntry(entry) || supports(this.#context, to, featureOf(entry)));
   }
 
   allowsSnapshot(to: MemberId): boolean {

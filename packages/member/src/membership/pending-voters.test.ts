@@ -1,11 +1,12 @@
 import type { KvError } from "@quorate/api";
 import { hexId, type LogFields, type MemberId } from "@quorate/base";
 import { memberKey, profileKind } from "@quorate/state";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../options.ts";
 import { Node, TestCluster } from "../testing/cluster.ts";
-import { isPendingVoter } from "./pending-voters.ts";
+import { decidePlace } from "./additions.ts";
+import { isPendingVoter, listedForPeers } from "./pending-voters.ts";
 
 async function start(count: number, overrides: Partial<MemberOptions> = {}) {
   const lines: (LogFields & { message: string })[] = [];
@@ -35,6 +36,81 @@ function dropProfile(cluster: TestCluster, id: MemberId): void {
     if (other !== id) machine.own.put(memberKey(profileKind, id), "", Number.MAX_SAFE_INTEGER);
   }
 }
+
+/** Lets `at` see the card of a release that cannot add pending voters above `--max-learners`. */
+function showEarlierRelease({ identity }: Member, id: MemberId): void {
+  const peer = identity.peer.bind(identity);
+  vi.spyOn(identity, "peer").mockImplementation((asked) => {
+    const state = peer(asked);
+    if (asked === id && state.card !== undefined)
+      Object.assign(state.card, { features: ["operations", "pending-voters"] });
+    return state;
+  });
+}
+
+test.each([
+  [0, 1, 0, false, "free"],
+  [20, 21, 20, true, "free"],
+  [1, 1, 0, false, "none"],
+  [1, 1, 0, true, "extra"],
+  [0, 0, 0, true, "extra"],
+  [16, 1, 15, true, "extra"],
+  [16, 1, 16, true, "crowded"],
+])(
+  "with %i of %i learners, %i pending voters and full support %s, the place of a pending voter is %s",
+  (learners, learnersMax, pendingVoters, allSupportExtra, place) => {
+    expect(decidePlace({ learners, learnersMax, pendingVoters, allSupportExtra })).toBe(place);
+  },
+);
+
+test.each(["leader", "follower"])(
+  "next to a learner, a voter that the %s adds is pending at all members, also after their restart",
+  async (role) => {
+    const { cluster, leader, add } = await start(3);
+    cluster.nodes.set("m4", new Node("m4"));
+    await cluster.settle(leader.changes.add(["http://m4:2380"], true));
+    await cluster.settle((await cluster.boot("m4", "existing")).whenReady());
+    const id = await add("m5", role === "leader" ? leader : cluster.up().find((member) => member !== leader));
+    expect(listedForPeers(leader.machine).filter(({ isLearner }) => isLearner)).toMatchObject([{ name: "m4" }]);
+    const names = ["m1", "m2", "m3", "m4"];
+    for (const name of names) cluster.kill(name);
+    for (const name of names) await cluster.boot(name);
+    await cluster.clock.advance(6000);
+    for (const member of cluster.up()) {
+      expect([votersAt(member), isPendingVoter(member.machine, id)]).toEqual([3, true]);
+      const history = await cluster.settle(member.operations.history());
+      expect(history.at(-1)?.plan?.edits).toMatchObject([{ action: "add", id }]);
+    }
+    const fifth = await cluster.boot("m5", "existing");
+    await cluster.settle(fifth.whenReady());
+    expect(votersAt(fifth)).toBe(4);
+  },
+);
+
+test("simultaneous additions leave the quorum as it is, and the 17th pending voter is refused", async () => {
+  const { cluster, leader } = await start(3);
+  const additions = cluster
+    .up()
+    .flatMap(({ changes, id }) => [1, 2, 3, 4, 5].map((port) => changes.add([`http://at-${id}:${port}`], false)));
+  await cluster.settle(Promise.all(additions), 60_000);
+  await cluster.settle(leader.changes.add(["http://last:1"], false));
+  await expect(cluster.settle(leader.changes.add(["http://last:2"], false))).rejects.toThrow("too many learner");
+  expect([votersAt(leader), leader.machine.membership.list().length]).toEqual([3, 19]);
+});
+
+test("a member that returns with an earlier release gets a snapshot instead of the entry of an extra pending voter", async () => {
+  const { cluster, leader, lines, add } = await start(5);
+  const away = cluster.up().find((member) => member !== leader) as Member;
+  const name = cluster.nameOf(away);
+  await add("m6");
+  cluster.kill(name);
+  const id = await add("m7");
+  showEarlierRelease(leader, away.id);
+  const back = await cluster.boot(name);
+  await cluster.settle(back.whenReady());
+  expect(isPendingVoter(back.machine, id)).toBe(true);
+  expect(lines.map(({ message }) => message)).toContain("applied snapshot");
+});
 
 test("a single member keeps writing after an addition with a wrong URL, and a removal undoes the addition", async () => {
   const { cluster, leader, lines } = await start(1);
@@ -127,27 +203,34 @@ test("a learner is never promoted by itself", async () => {
   expect(votersAt(leader)).toBe(1);
 });
 
-test("an addition that would take the quorum is refused, and names the member that holds the place", async () => {
-  const { cluster, leader, refusalOf } = await start(1);
+test("next to an earlier release, an addition that would take the quorum is refused, and names the member that holds the place", async () => {
+  const { cluster, leader, refusalOf } = await start(1, { learnersMax: 2 });
+  cluster.nodes.set("m2", new Node("m2"));
+  const old = await cluster.settle(leader.changes.add(["http://m2:2380"], true));
+  await cluster.settle((await cluster.boot("m2", "existing")).whenReady());
+  showEarlierRelease(leader, old.id);
   const both = Promise.allSettled(["http://a:1", "http://b:1"].map((url) => leader.changes.add([url], false)));
   expect(await cluster.settle(both)).toMatchObject([{ status: "fulfilled" }, { reason: { code: "notEnoughStarted" } }]);
-  const holder = leader.machine.membership.list().find(({ isLearner }) => isLearner)?.id as MemberId;
+  const holder = leader.machine.membership.list().find(({ name }) => name === "")?.id as MemberId;
   expect(await refusalOf(leader.changes.add(["http://b:1"], false))).toMatchObject({
     code: "notEnoughStarted",
     reason: "ADDITION_TAKES_QUORUM",
     explanation: expect.stringContaining(`member remove ${hexId(holder)}\``),
-    details: { holders: hexId(holder), needed: "2", available: "1" },
+    details: { holders: expect.stringContaining(hexId(holder)), needed: "2", available: "1" },
   });
+  expect(leader.changes.whyNoPending()?.code).toBe("tooManyLearners");
+  expect(leader.changes.whyNoPending(holder)).toBeUndefined();
   expect(await refusalOf(leader.changes.add(["http://a:1"], false))).toMatchObject({
     explanation: expect.stringContaining("was added, but has not started"),
   });
   await cluster.settle(cluster.put(leader, "a", "1"));
 });
 
-test("without a free place, or with a voter that lacks support, the addition is immediate and the log says what it costs", async () => {
+test("with a voter that lacks support for pending voters, or for extra ones, the addition is immediate and the log says what it costs", async () => {
   for (const obstacle of ["No place for a learner", "have not shown that they support"]) {
     const { cluster, leader, lines, add, refusalOf } = await start(3);
     const other = cluster.up().find((member) => member !== leader) as Member;
+    showEarlierRelease(leader, other.id);
     if (obstacle.startsWith("No")) await cluster.settle(leader.changes.add(["http://learner:1"], true));
     else dropProfile(cluster, other.id);
     expect((await refusalOf(leader.changes.addPending(["http://m4:2380"])))?.explanation).toContain(obstacle);
@@ -164,6 +247,7 @@ test("an immediate addition does not count a voter that is connected, but does n
   const { cluster, leader, refusalOf } = await start(3);
   const other = cluster.up().find((member) => member !== leader) as Member;
   await cluster.settle(leader.changes.add(["http://learner:1"], true));
+  showEarlierRelease(leader, other.id);
   await cluster.settle(leader.changes.recordUrls(other.id, ["http://typo:1"]));
   await cluster.clock.advance(6000);
   expect(await refusalOf(leader.changes.add(["http://m4:2380"], false))).toMatchObject({
@@ -180,8 +264,7 @@ test("the policy immediate adds a voter as etcd does, but addPending ignores the
   const { cluster, leader, add } = await start(1, { memberAddPolicy: "immediate" });
   const { id } = await cluster.settle(leader.changes.addPending(["http://other:1"]));
   expect(isPendingVoter(leader.machine, id)).toBe(true);
-  expect(leader.changes.whyNoPending()?.code).toBe("tooManyLearners");
-  expect(leader.changes.whyNoPending(id)).toBeUndefined();
+  expect(leader.changes.whyNoPending()).toBeUndefined();
   await add("m2");
   expect(votersAt(leader)).toBe(2);
 });

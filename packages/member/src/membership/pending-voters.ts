@@ -7,7 +7,7 @@
  * ```
  *
  * The entry of the addition carries the mark, so a member is never added without it. To etcd and to earlier releases, a
- * pending voter is an ordinary learner.
+ * pending voter is an ordinary learner. Above `--max-learners`, the entry is a joint one (`additions.ts`).
  */
 import type { MemberId } from "@quorate/base";
 import { type MemberRecord, memberKey, pendingKind, type StateMachine } from "@quorate/state";
@@ -21,4 +21,11 @@ export function isPendingVoter({ membership, own }: Machine, id: MemberId): bool
 /** Returns a member as etcd's API shows it: a pending voter is the voter that the caller asked for. */
 export function asRequested(machine: Machine, member: MemberRecord): MemberRecord {
   return isPendingVoter(machine, member.id) ? { ...member, isLearner: false } : member;
+}
+
+/** Returns the members for the peer port. A new member of etcd does not start if it sees more than `--max-learners`. */
+export function listedForPeers(machine: Machine): MemberRecord[] {
+  const members = machine.membership.list();
+  const fits = members.filter(({ isLearner }) => isLearner).length <= machine.membership.learnersMax;
+  return fits ? members : members.map((member) => asRequested(machine, member));
 }

@@ -39,7 +39,13 @@ export function supports(context: MemberContext, id: MemberId, feature: Feature)
   if (id === context.localId) return true;
   const { standing, card } = context.identity.peer(id);
   if (standing === "foreign") return false;
-  // A member that has not published yet proves this feature with its card. Older cards list no features.
-  if (feature === "operations" && card !== undefined) return card.features?.includes(feature) === true;
+  // A member that has not published yet proves the features of joint entries with its card. Older cards list no features.
+  const isJoint = feature === "operations" || feature === "extra-voters";
+  if (isJoint && card !== undefined) return card.features?.includes(feature) === true;
   return profileOf(context.storage.machine, id)?.features.includes(feature) === true;
+}
+
+/** Tells whether a member has never run. It proves its features before it receives a joint entry. */
+export function provesLater({ identity }: MemberContext, { id, name }: { id: MemberId; name: string }): boolean {
+  return name === "" && identity.peer(id).standing === "unknown";
 }
