@@ -9,7 +9,7 @@
  * A member whose peer URL a new one takes is removed before that addition. Edits that are done already give no steps. So
  * the first step is always the next one, and an executor needs no memory.
  */
-import { type MemberId, noMember } from "@quorate/base";
+import { invariant, type MemberId, noMember } from "@quorate/base";
 import { halvesOf } from "../cluster-status.ts";
 import type { PlanStep } from "../gen/quorate.gen.ts";
 import { hasQuorum, toleranceOf } from "../tolerance.ts";
@@ -70,12 +70,18 @@ class Planner {
     this.#additions = edits.filter((edit) => isAddition(edit) && !members.some(({ id }) => id === edit.id));
   }
 
+  get #isJoint(): boolean {
+    return this.#pieces.some(({ half }) => half !== "");
+  }
+
   #newName(edit: KnownEdit): string {
     const isReused = this.#edits.some((other) => other !== edit && other.member === edit.member);
     return isReused ? `${edit.member} (new)` : edit.member;
   }
 
   #note(action: StepAction, description: string, about: readonly Piece[]): void {
+    const mayBeJoint = action === "enter-joint" || action === "move-leader";
+    invariant(mayBeJoint || !this.#isJoint, "a plan changes members inside a joint configuration", () => ({ action }));
     const state = stateOf(this.#pieces);
     this.steps.push({
       ...state,
@@ -120,13 +126,20 @@ class Planner {
   }
 
   #remove(piece: Piece): void {
+    invariant(isRemoved(piece), "a plan removes a member that no edit removes", () => ({ id: piece.id }));
     this.#moveLeaderFrom([piece]);
     this.#pieces = this.#pieces.filter((other) => other !== piece);
     this.#note("remove", `remove ${nameOrId(piece)}`, [piece]);
   }
 
+  #giveVote(piece: Piece, half: "incoming" | ""): void {
+    invariant(gainsVote(piece), "a plan gives a vote that no edit asks for", () => ({ id: piece.id }));
+    invariant(this.#caughtUp.has(piece), "a plan gives a vote before the catch-up", () => ({ id: piece.id }));
+    Object.assign(piece, { role: "voter", half });
+  }
+
   #promote(piece: Piece): void {
-    piece.role = "voter";
+    this.#giveVote(piece, "");
     this.#note("promote", `give ${nameOrId(piece)} a vote`, [piece]);
   }
 
@@ -146,7 +159,7 @@ class Planner {
     // A running member needs the joint configuration also alone, because it sends its clients away meanwhile.
     if (second === undefined && isRemoved(first) && !first.isHealthy) return this.#remove(first);
     this.#moveLeaderFrom(losing);
-    for (const piece of gaining) Object.assign(piece, { role: "voter", half: "incoming" });
+    for (const piece of gaining) this.#giveVote(piece, "incoming");
     for (const piece of losing) piece.half = "outgoing";
     this.#note("enter-joint", "enter the joint configuration", [...gaining, ...losing]);
     this.#leaveJoint();
@@ -167,7 +180,7 @@ class Planner {
   }
 
   jointly(): void {
-    if (this.#pieces.some(({ half }) => half !== "")) this.#leaveJoint();
+    if (this.#isJoint) this.#leaveJoint();
     for (const edit of this.#additions) this.#freeUrlsOf(edit);
     for (const edit of this.#additions) this.#add(edit);
     this.#catchUp([...this.#pieces.filter(gainsVote), ...this.#newLearners()]);
@@ -177,7 +190,7 @@ class Planner {
 
   /** etcd has one place for a learner, and adds none while a voter is down. */
   singly(): void {
-    if (this.#pieces.some(({ half }) => half !== "")) this.#leaveJoint();
+    if (this.#isJoint) this.#leaveJoint();
     this.#removeLearners();
     for (const piece of this.#pieces.filter((one) => isRemoved(one) && !one.isHealthy)) this.#remove(piece);
     const voters = this.#additions.filter(({ action }) => action === "add");
@@ -192,6 +205,15 @@ class Planner {
     }
     for (const edit of this.#additions) if (edit.action === "add-learner") this.#add(edit);
     this.#catchUp(this.#newLearners());
+  }
+
+  /** Asserts that the steps lead to the wanted members. */
+  verify(): void {
+    invariant(!this.#isJoint, "a plan ends in a joint configuration");
+    invariant(!this.#pieces.some(gainsVote), "a plan leaves out a promotion");
+    invariant(!this.#pieces.some(isRemoved), "a plan leaves out a removal");
+    const isAdded = (addition: KnownEdit): boolean => this.#pieces.some(({ edit }) => edit === addition);
+    invariant(this.#additions.every(isAdded), "a plan leaves out an addition");
   }
 
   /** Of equally safe changes, promotions come first, and the leader goes last. */
@@ -211,6 +233,7 @@ export function stepsFor(layout: Layout, edits: readonly KnownEdit[]): Step[] {
   const planner = new Planner(layout, edits);
   if (layout.isSingleSteps) planner.singly();
   else planner.jointly();
+  planner.verify();
   return planner.steps;
 }
 

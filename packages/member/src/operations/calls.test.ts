@@ -373,7 +373,9 @@ describe("calls about operations", () => {
       ].map((text) => expect.stringMatching(text)),
     );
     member.peer("m2", { program: "quorate" });
+    follow("m1");
     member.begin(swap);
+    follow("m2");
     member.peer("m2", { program: "etcd" });
     expect([(await operations.get("op")).waitingFor, member.posts]).toEqual([
       "this member does not reach a leader",

@@ -20,7 +20,7 @@ import {
   stepsFor,
   survivesLess,
 } from "@quorate/api";
-import { type MemberId, noMember, RepeatFilter } from "@quorate/base";
+import { invariant, type MemberId, noMember, RepeatFilter } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";
 import { profileOf, supports } from "../membership/profiles.ts";
@@ -230,13 +230,14 @@ export class OperationDriver {
     }
   }
 
-  #take({ action, edits, description }: Step, all: readonly KnownEdit[]): void {
+  #take({ action, edits, description, keepsQuorum }: Step, all: readonly KnownEdit[]): void {
     const { logger, membership, options } = this.#context;
     const idsOf = (...actions: EditAction[]): MemberId[] =>
       edits.flatMap((edit) => (actions.includes(edit.action) ? edit.id : []));
     const [edit] = edits;
     if (action === "move-leader") return this.#moveLeader(all);
-    if (edit === undefined) return;
+    invariant(edit !== undefined, "a step serves no edit", () => ({ description }));
+    invariant(keepsQuorum || action === "add-learner", "a step takes the quorum away", () => ({ description }));
     logger.log("info", "a change of members takes a step", { step: description });
     switch (action) {
       case "add-learner": {
@@ -263,6 +264,8 @@ export class OperationDriver {
 
   /** Lets an operation remove its learners, and then end. Call this only if `mayDecide`. */
   end(operation: KnownOperation, ending: Ending, reason: string): void {
+    invariant(operation.ending === "", "an operation gets a second ending", () => ({ id: operation.id }));
+    invariant(this.#context.membership.joint === undefined, "an operation is given up during its joint change");
     this.#log.store({ ...operation, ending, reason });
     this.#isAppending = true;
   }
@@ -270,6 +273,9 @@ export class OperationDriver {
   /** This entry follows the last change, so its commit proves that the final configuration is in force. */
   #finish(operation: KnownOperation, plan: Plan, state: "succeeded" | Ending): void {
     const { clock, logger } = this.#context;
+    invariant(this.#context.membership.joint === undefined, "an operation ends in a joint configuration");
+    const isTidy = state === "succeeded" || ownLearners(this.#context, operation).length === 0;
+    invariant(isTidy, "an operation leaves its learners behind", () => ({ id: operation.id, state }));
     const after = stateOf(layoutOf(this.#context, this.#readiness, []).members);
     const endedAtMs = Math.max(0, Math.floor(clock.wallMs()));
     this.#log.store({

@@ -1,4 +1,4 @@
-import { emptyBytes, type LogIndex, type MemberId, type Term } from "@quorate/base";
+import { emptyBytes, invariant, type LogIndex, type MemberId, type Term } from "@quorate/base";
 import type { KnownOperation } from "@quorate/api";
 import { type ConfChange, ConfChangeType, type ConfChangeV2 } from "@quorate/raft";
 import {
@@ -50,6 +50,7 @@ export class LeaderLog {
 
   store(operation: KnownOperation, more: readonly OwnRow[] = []): void {
     const { node, storage } = this.#context;
+    invariant(this.isSettled, "an operation is stored before the last decision is applied");
     node.propose([this.#requests.ownEntry([operationRow(storage.machine.own, operation), ...more])]);
     this.#onAppended();
   }
@@ -61,16 +62,22 @@ export class LeaderLog {
   }
 
   promote(id: MemberId): void {
+    invariant(this.#context.membership.get(id)?.isLearner === true, "a step promotes no learner", () => ({ id }));
     const context = changeContext({ id, peerUrls: [], isLearner: true, name: "", clientUrls: [] }, true);
     this.#changeOne(ConfChangeType.addNode, id, context);
   }
 
   remove(id: MemberId): void {
+    invariant(this.#context.membership.get(id) !== undefined, "a step removes no member", () => ({ id }));
+    invariant(id !== this.#context.localId, "a step removes the leader before it has handed over");
     this.#changeOne(ConfChangeType.removeNode, id, emptyBytes);
   }
 
   changeJointly(change: JointChange): void {
-    const { ids } = this.#context;
+    const { ids, membership } = this.#context;
+    // An update can have taken the URL of a new learner. The members then refuse the entry.
+    const fits = change.kind === "learner" || membership.allowsJoint(change);
+    invariant(fits, "a joint change does not fit the members", () => ({ kind: change.kind }));
     this.#change(toRaftChange(change, ids.whole(ids.nextSerial())));
   }
 
@@ -81,6 +88,7 @@ export class LeaderLog {
 
   /** While another change is not applied, Raft appends an empty entry instead. The caller then decides again. */
   #change(change: ConfChange | ConfChangeV2): void {
+    invariant(this.isSettled, "a step is taken before the last decision is applied");
     this.#context.node.proposeConfChange(change);
     this.#onAppended();
   }
