@@ -1,4 +1,4 @@
-import { rmSync } from "node:fs";
+import { readdirSync, rmSync } from "node:fs";
 import { Certificates } from "@quorate/platform/testing";
 import { afterEach, describe, expect, test } from "vitest";
 import {
@@ -163,6 +163,53 @@ describe("operations with real processes", () => {
       .startJoining(endpoints, "--replace=m1", ...tls("peer-"))
       .waitForOutput(/Operation \w+ succeeded. The voters are m2\./);
     expect((await m1.process.waitForExit()).code).toBe(80);
+  });
+
+  test("the member of a cancelled addition stays out, and joins with the same line when the addition is repeated", async () => {
+    const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1, flags: quickElections });
+    const [m1, m2, m3] = [cluster.members[0] as ServerMember, await cluster.join(), await cluster.join()];
+    const apply = `member apply --add m2=${m2.peerUrl} --add m3=${m3.peerUrl} --yes --no-wait`;
+    await accepted(m1, apply);
+    await m2.startJoining([m1.clientUrl]).waitForOutput(/ready to serve client requests/);
+    await accepted(m1, "member cancel");
+    expect((await m2.process.waitForExit()).code).toBe(80);
+    expect((await m2.start().waitForExit()).code).toBe(80);
+    expect(m2.process.output).toContain(`member apply --add m2=${m2.peerUrl}`);
+    await accepted(m1, apply);
+    m2.start();
+    m3.startJoining([m1.clientUrl]);
+    await expectMembers(m1, "m1 m2 m3");
+    expect(readdirSync(m2.dataDir).sort().join()).toMatch(/^member,member\.aside-\w+$/);
+  });
+
+  test("after a wipe, an old --replace does not remove a later member of that name", async () => {
+    const cluster = await ServerCluster.start(scope, { program: "quorate", members: 2 });
+    const [m1] = cluster.members as Three;
+    const [second, third] = [await cluster.join(), await cluster.join()];
+    for (const machine of [second, third]) {
+      await machine.startJoining([m1.clientUrl], "--name=m2", "--replace=m2").waitForOutput(/join: .*succeeded/);
+    }
+    expect((await second.process.waitForExit()).code).toBe(80);
+    rmSync(second.dataDir, { recursive: true });
+    second.start();
+    await failsToJoin(second, /has replaced m2 before.*write --replace [\da-f]+/);
+    await expectMembers(third, "m1 m2");
+  });
+
+  test("a join line with data starts although it has no route to its contact", async () => {
+    const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1, flags: quickElections });
+    const [m1, m2] = [cluster.members[0] as ServerMember, await cluster.join()];
+    m2.flags = m2.flags.filter((flag) => !flag.includes("peer-urls"));
+    m2.flags.push(`--listen-peer-urls=${m2.peerUrl.replace("127.0.0.1", "0.0.0.0")}`);
+    // Like a host name that is gone, a socket file tells nothing about the address of this machine.
+    const gone = `unix://${scope.dir("gone")}/socket`;
+    m2.startJoining([gone]);
+    await failsToJoin(m2, /cannot tell at which address/);
+    await m2.startJoining([gone, m1.clientUrl]).waitForOutput(/ready to serve client requests/);
+    await m2.kill();
+    m2.startJoining([gone]);
+    await expectMembers(m2, "m1 m2");
+    expect(m2.process.output).toContain(`"initial-advertise-peer-urls":["${m2.peerUrl}"]`);
   });
 
   test("machines join at the same moment, a wrong peer URL changes nothing, and a wiped member replaces itself", async () => {

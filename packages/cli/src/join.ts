@@ -1,8 +1,8 @@
 /** The command `quorate join`. */
 import { cleanSetting, settingItems } from "@quorate/base";
-import { type Endpoint, EndpointError, parseEndpoint, type User } from "@quorate/client";
+import { EndpointError, parseEndpoint, type User } from "@quorate/client";
 import { runServer } from "@quorate/server";
-import { ClusterJoiner, completeFlags, type JoinWish, localAddressTo } from "@quorate/server/join";
+import { joiningOf, type JoinWish } from "@quorate/server/join";
 import { warnOfStrayCharacters } from "./pflag.ts";
 
 const usage = `Usage: quorate join CLIENT_URL[,CLIENT_URL...] --name NAME [--replace OLD] [--learner] [--user NAME:PASSWORD] [flags]
@@ -29,7 +29,6 @@ For an https CLIENT_URL, it trusts --trusted-ca-file, and shows --client-cert-fi
 class JoinUsageError extends Error {}
 
 interface JoinLine extends JoinWish {
-  readonly first: Endpoint;
   /** The flags of the server. */
   readonly rest: readonly string[];
 }
@@ -74,7 +73,7 @@ function parseLine(
       replace = old;
     }
   }
-  return { endpoints, first, replace, isLearner, user: parseUser(user), rest };
+  return { endpoints, replace, isLearner, user: parseUser(user), rest };
 }
 
 /** @param args the arguments after `join`. Returns the exit code. */
@@ -91,11 +90,6 @@ export async function runJoin(args: readonly string[]): Promise<number> {
     process.stderr.write(`${error.message}\n\n${usage}`);
     return 2;
   }
-  const hasPeerUrl = line.rest.some((arg) => /^--?initial-advertise-peer-urls/.test(arg));
-  const localAddress = hasPeerUrl ? undefined : await localAddressTo(line.first);
   const { QUORATE_REPLACE: _replace, QUORATE_LEARNER: _learner, QUORATE_USER: _user, ...variables } = process.env;
-  return await runServer(line.rest, variables, {
-    completeFlags: (flags) => completeFlags(flags, localAddress, line.first.tls),
-    joiner: (parts) => new ClusterJoiner(line, parts),
-  });
+  return await runServer(line.rest, variables, joiningOf(line, line.rest));
 }

@@ -1,12 +1,19 @@
 import { InputError } from "@quorate/client";
-import { type CompleteFlags, readCommand, type ServerCommand } from "@quorate/server";
+import { type CompleteFlags, type Joining, readCommand, type ServerCommand } from "@quorate/server";
+
+type Serve = Extract<ServerCommand, { kind: "serve" }>;
 
 /** Reads flags, and no variables of the environment. @throws InputError */
-export function configure(
-  args: readonly string[],
-  completeFlags?: CompleteFlags,
-): Extract<ServerCommand, { kind: "serve" }> {
-  const command = readCommand(args, { completeFlags });
+export function configure(args: readonly string[], completeFlags?: CompleteFlags): Serve {
+  return toServe(readCommand(args, { completeFlags }));
+}
+
+/** Does the same with the defaults of `quorate join`. */
+export async function configureJoin(args: readonly string[], joining: Joining): Promise<Serve> {
+  return toServe(await joining.readCommand((completeFlags) => readCommand(args, { completeFlags })));
+}
+
+function toServe(command: ServerCommand): Serve {
   if (command.kind === "serve") return command;
   if (command.kind !== "refused") throw new InputError(`--${command.kind} starts no member`);
   throw new InputError(

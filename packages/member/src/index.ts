@@ -21,7 +21,9 @@ export {
   type RestoreOptions,
   type RestorePorts,
   verifyBackup,
+  setAside,
   Storage,
+  storedPeerUrls,
   toBootError,
 } from "./data-dir/index.ts";
 export { ownFeatures } from "./membership/features.ts";

@@ -2,7 +2,8 @@
 import type { Logger } from "@quorate/base";
 import type { Joiner } from "@quorate/member";
 import type { Listening } from "@quorate/peer";
-import type { CompleteFlags, ServerConfig } from "./flags/index.ts";
+import type { CompleteFlags, ServerCommand, ServerConfig } from "./flags/index.ts";
+import type { RemovedMember } from "./join/decisions.ts";
 
 /** What the server offers before its member exists. */
 export interface JoinParts {
@@ -14,7 +15,13 @@ export interface JoinParts {
   whyUnreachable(token: string): Promise<string>;
 }
 
+export interface ServerJoiner extends Joiner {
+  /** Tells whether the cluster that has removed this member waits for this machine again. False if it does not answer. */
+  isAddedAgain(clusterId: bigint, removed: RemovedMember): Promise<boolean>;
+}
+
 export interface Joining {
-  readonly completeFlags: CompleteFlags;
-  joiner(parts: JoinParts): Joiner;
+  /** Reads the settings with the defaults of `quorate join`. It may call `read` several times. */
+  readCommand(read: (completeFlags: CompleteFlags) => ServerCommand): Promise<ServerCommand>;
+  joiner(parts: JoinParts): ServerJoiner;
 }

@@ -1,7 +1,13 @@
 import { errorText, hideSecrets } from "@quorate/base";
 import { BootError, type StopReason } from "@quorate/member";
 import { LogOutputs, NodeDisk, notifyReady, tuneV8, ZapLogger } from "@quorate/platform";
-import { type FlagProblem, type ServerConfig, versionText } from "./flags/index.ts";
+import {
+  type CompleteFlags,
+  type FlagProblem,
+  type ServerCommand,
+  type ServerConfig,
+  versionText,
+} from "./flags/index.ts";
 import type { Joining } from "./joining.ts";
 import { hasLog } from "./member-options.ts";
 import { readCommand, systemText } from "./read-command.ts";
@@ -20,7 +26,9 @@ export async function runServer(args: readonly string[], env: Environment, joini
   // The YAML library takes time to load, so it is loaded only when needed.
   const namesFile = [...Object.keys(env), ...args].some((word) => /config.file/i.test(word));
   const parseYaml = namesFile ? (await import("./flags/yaml.ts")).parseYaml : undefined;
-  const command = readCommand(args, { variables: env, parseYaml, completeFlags: joining?.completeFlags });
+  const read = (completeFlags?: CompleteFlags): ServerCommand =>
+    readCommand(args, { variables: env, parseYaml, completeFlags });
+  const command = joining === undefined ? read() : await joining.readCommand(read);
   switch (command.kind) {
     case "version":
       process.stdout.write(

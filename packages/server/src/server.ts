@@ -4,6 +4,7 @@ import {
   Member,
   type MemberOptions,
   type MemberPorts,
+  setAside,
   type StopReason,
   Storage,
   whyUnreachable,
@@ -28,6 +29,7 @@ import { createDirectory } from "./directory.ts";
 import { etcdVersion, type ServerConfig } from "./flags/index.ts";
 import { Gateway } from "./gateway/gateway.ts";
 import { Router } from "./http/router.ts";
+import type { ServerJoiner } from "./joining.ts";
 import { checkAddresses } from "./listen-addresses.ts";
 import { localAddress, logLocalAddress } from "./local-address.ts";
 import { hasLog, memberOptions } from "./member-options.ts";
@@ -91,6 +93,7 @@ export class QuorateServer {
   readonly #gateway: Gateway | undefined;
   readonly #passwords: Passwords;
   #upkeep: Repeated | undefined;
+  #hasServed = false;
   #isRetired = false;
   #peerPort: number | undefined;
   #closing: Promise<void> | undefined;
@@ -289,11 +292,17 @@ export class QuorateServer {
       await storage.close();
       throw error;
     }
-    const server = new QuorateServer(
+    const server: QuorateServer = new QuorateServer(
       config,
       logger,
       { options, ports, storage, tls, dial, metrics, jwt, around },
-      onStop,
+      (reason) => {
+        if (reason.kind !== "removed" || joiner === undefined) return onStop(reason);
+        server.#prepareReturn(joiner, ports.disk).then(
+          (returns) => onStop(returns ? { kind: "rejoin" } : reason),
+          (error: unknown) => onStop({ kind: "fatal", error }),
+        );
+      },
     );
     try {
       await server.#listenToPeers();
@@ -308,6 +317,22 @@ export class QuorateServer {
     server.member.start();
     server.#upkeep = startUpkeep(server.member, config, { clock, logger, dial });
     return server;
+  }
+
+  /** Sets the files of a removed member aside if the cluster waits for this machine again. Tells whether it has done so. */
+  async #prepareReturn(joiner: ServerJoiner, disk: Disk): Promise<boolean> {
+    const { id, clusterId, options } = this.member;
+    const isAdded = await joiner.isAddedAgain(clusterId, { id, hasServed: this.#hasServed });
+    if (!isAdded || this.#closing !== undefined) return false;
+    await this.close();
+    const obstacle = await setAside(disk, options, hexId(id));
+    const outcome =
+      obstacle === undefined ? "its old files were set aside" : `it cannot set its old files aside: ${obstacle}`;
+    this.#logger.log("warn", `join: this member was removed and added again; ${outcome}`, {
+      "removed-member-id": hexId(id),
+      "data-dir": options.dataDir,
+    });
+    return obstacle === undefined;
   }
 
   async #listenToPeers(): Promise<void> {
@@ -352,6 +377,7 @@ export class QuorateServer {
     });
     if (isOver()) return;
     this.#status.refresh();
+    this.#hasServed = true;
     await this.#listeners.open();
   }
 

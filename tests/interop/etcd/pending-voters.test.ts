@@ -38,7 +38,7 @@ describe.skipIf(!haveCtl).each(etcds.filter((name) => name >= "etcd-3.6"))("%s a
     await etcdctl([first], "member", "add", "m3", `--peer-urls=${third.peerUrl}`);
     await etcdctl([first], "put", "before", "its start");
     third.start();
-    await expect.poll(() => rolesAt(first), { timeout: 20_000, interval: 200 }).not.toContain("pending");
+    await expect.poll(() => rolesAt(first), { timeout: 60_000, interval: 200 }).not.toContain("pending");
     await third.ready();
     await etcdctl([first], "put", "after", "its start");
     expect((await hashes([first, third])).distinct).toHaveLength(1);

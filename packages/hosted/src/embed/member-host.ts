@@ -7,8 +7,8 @@ import { EndpointError, InputError, parseEndpoint, type TlsOptions } from "@quor
 import type { StopReason as MemberStop } from "@quorate/member";
 import { ZapLogger } from "@quorate/platform";
 import { type Joining, QuorateServer, type ServerConfig, startPasswordThread } from "@quorate/server";
-import { ClusterJoiner, completeFlags, listenAsAdvertised, localAddressTo, tlsOf } from "@quorate/server/join";
-import { configure } from "../configure.ts";
+import { joiningOf, listenAsAdvertised, tlsOf } from "@quorate/server/join";
+import { configure, configureJoin } from "../configure.ts";
 import type { MemberPlan, StopReason } from "./settings.ts";
 
 export interface StartedMember {
@@ -39,14 +39,9 @@ async function withFreePort(url: string): Promise<string> {
   return `${url.slice(0, -1)}${port}`;
 }
 
-async function joiningOf(join: NonNullable<MemberPlan["join"]>): Promise<Joining> {
+function toJoining(join: NonNullable<MemberPlan["join"]>, flags: readonly string[]): Joining {
   try {
-    const [first] = join.endpoints.map((url) => parseEndpoint(url));
-    const localAddress = first && (await localAddressTo(first));
-    return {
-      completeFlags: (flags) => completeFlags(flags, localAddress, first?.tls === true),
-      joiner: (parts) => new ClusterJoiner({ ...join, isLearner: false }, parts),
-    };
+    return joiningOf({ ...join, isLearner: false }, flags);
   } catch (error) {
     throw error instanceof EndpointError ? new InputError(`join: ${error.message}`) : error;
   }
@@ -90,9 +85,10 @@ export class MemberHost {
     const clients = await Promise.all(
       (plan.clients.length > 0 ? plan.clients : ["http://127.0.0.1:0"]).map(withFreePort),
     );
-    const joining = plan.join && (await joiningOf(plan.join));
+    const joining = plan.join && toJoining(plan.join, plan.flags);
     const flags = [`--advertise-client-urls=${clients.join()}`, ...plan.flags];
-    const { config, notices } = configure(flags, joining?.completeFlags ?? listenAsAdvertised);
+    const { config, notices } =
+      joining === undefined ? configure(flags, listenAsAdvertised) : await configureJoin(flags, joining);
     const output = { write: plan.hasLog ? this.#log : (): void => undefined, close: (): void => undefined };
     const logger = new ZapLogger(
       output,

@@ -9,6 +9,8 @@ export {
   type RestorePorts,
   verifyBackup,
 } from "./restore.ts";
+export { setAside } from "./setting-aside.ts";
+export { storedPeerUrls } from "./stored-urls.ts";
 export { toBootError } from "./opening.ts";
 export { defragmentFile, hashOfFile, MigrationError, migrateStorage, type OfflinePorts } from "./offline.ts";
 export {

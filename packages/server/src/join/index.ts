@@ -1,3 +1,4 @@
 // An entry of its own, so that a member that does not join loads no client.
-export { completeFlags, listenAsAdvertised, localAddressTo } from "./addresses.ts";
-export { ClusterJoiner, type JoinWish, tlsOf } from "./joiner.ts";
+export { listenAsAdvertised } from "./addresses.ts";
+export { joiningOf } from "./join-line.ts";
+export { type JoinWish, tlsOf } from "./joiner.ts";

@@ -22,13 +22,15 @@ import {
   type Edit,
   isTemporary,
   isUnsupported,
+  type RequestOptions,
   type TlsOptions,
   type User,
 } from "@quorate/client";
 import { BootError, type Joiner, type RemoteMember, unreachable } from "@quorate/member";
 import { pemText, readBytes } from "@quorate/platform";
 import type { ServerConfig } from "../flags/index.ts";
-import type { JoinParts } from "../joining.ts";
+import type { JoinParts, ServerJoiner } from "../joining.ts";
+import { isAddedAgain, type JoinFacts, laterNamesake, type RemovedMember, sharesUrl } from "./decisions.ts";
 
 export interface JoinWish {
   readonly endpoints: readonly string[];
@@ -45,6 +47,8 @@ const pollMs = 20;
 const pollsMax = 10;
 /** A cluster that has answered once may be without a leader for this time. */
 const patienceMs = 30_000;
+/** A member that is removed while it serves waits only this long for its contacts, which may be gone. */
+const leavingMs = 1000;
 
 /** Returns the TLS options with which a member is a client of its own cluster. */
 export function tlsOf({ clientTls }: ServerConfig, endpoints: readonly string[]): TlsOptions | undefined {
@@ -72,7 +76,7 @@ const isOthersTurn = (error: unknown): error is KvError =>
   error instanceof KvError &&
   (error.code === "operationRunning" || error.code === "tooManyLearners" || error.reason === "MEMBERS_CHANGED");
 
-export class ClusterJoiner implements Joiner {
+export class ClusterJoiner implements ServerJoiner {
   readonly #wish: JoinWish;
   readonly #parts: JoinParts;
   readonly #peerUrls: readonly string[];
@@ -96,6 +100,36 @@ export class ClusterJoiner implements Joiner {
     } finally {
       await client.close();
     }
+  }
+
+  async #readFacts(
+    client: Client,
+    options?: RequestOptions,
+  ): Promise<Omit<JoinFacts, "members"> & ClusterStatusResponse> {
+    const history = await client.membership.history(options).catch((error: unknown) => {
+      if (isUnsupported(error)) return [];
+      throw error;
+    });
+    const status = await client.clusterStatus(options);
+    return { ...status, history, name: this.#parts.config.name, peerUrls: this.#peerUrls };
+  }
+
+  async isAddedAgain(clusterId: bigint, removed: RemovedMember): Promise<boolean> {
+    const { config, logger } = this.#parts;
+    let client: Client | undefined;
+    try {
+      client = this.#connect();
+      const facts = await this.#readFacts(client, removed.hasServed ? { timeoutMs: leavingMs } : {});
+      if (facts.header?.clusterId === clusterId && isAddedAgain(facts, removed)) return true;
+    } catch (error) {
+      logger.log("info", "join: cannot ask whether this member was added again", { error: errorText(error) });
+    } finally {
+      await client?.close();
+    }
+    logger.log("warn", `join: ${config.name} was removed, and stays out`, {
+      advice: `to add it again, run \`quoratectl member apply ${this.#editsText(undefined)} --no-wait\`, and then this line again`,
+    });
+    return false;
   }
 
   async admit(): Promise<Admission> {
@@ -129,10 +163,15 @@ export class ClusterJoiner implements Joiner {
       return `Choose another ${flag}. If this machine takes the place of that member, add --replace ${details["member"] ?? "NAME"}.`;
     }
     if (reason !== "LOWERS_TOLERANCE") return undefined;
-    const edits = this.#edits(this.#wish.replace, undefined).map((edit) =>
-      editText({ id: 0n as MemberId, zone: "", ...edit, peerUrls: "peerUrls" in edit ? [...edit.peerUrls] : [] }),
-    );
-    return `Check --zone. To go on anyway, run \`quoratectl member apply ${edits.join(" ")} --allow-lower-tolerance --no-wait\`, and then this line again.`;
+    return `Check --zone. To go on anyway, run \`quoratectl member apply ${this.#editsText(this.#wish.replace)} --allow-lower-tolerance --no-wait\`, and then this line again.`;
+  }
+
+  #editsText(replace: string | undefined): string {
+    return this.#edits(replace, undefined)
+      .map((edit) =>
+        editText({ id: 0n as MemberId, zone: "", ...edit, peerUrls: "peerUrls" in edit ? [...edit.peerUrls] : [] }),
+      )
+      .join(" ");
   }
 
   async #proveReachable(client: Client): Promise<void> {
@@ -172,8 +211,8 @@ export class ClusterJoiner implements Joiner {
     }
   }
 
-  #isHere({ peerUrls }: { readonly peerUrls: readonly string[] }): boolean {
-    return peerUrls.some((url) => this.#peerUrls.includes(url));
+  #isHere(other: { readonly peerUrls: readonly string[] }): boolean {
+    return sharesUrl(other, { peerUrls: this.#peerUrls });
   }
 
   /** @param awaited a learner that was added for this machine, and has never run. */
@@ -190,16 +229,14 @@ export class ClusterJoiner implements Joiner {
 
   async #attempt(client: Client): Promise<Admission> {
     const { config, logger } = this.#parts;
-    const history = await client.membership.history().catch((error: unknown) => {
-      if (isUnsupported(error)) return [];
-      throw error;
-    });
-    const running = history.find((operation) => isRunning(operation) && operation.ending === "");
+    const facts = await this.#readFacts(client);
+    const { history, members } = facts;
+    const running = history.find(isRunning);
+    // It may be about to remove a learner with the URL of this machine.
+    if (running !== undefined && running.ending !== "") throw new KvError("operationRunning");
     const named = running?.plan?.edits.find(
       (edit) => isAddition(edit) && (edit.member === config.name || this.#isHere(edit)),
     );
-    const status = await client.clusterStatus();
-    const { members } = status;
     const hasRun = (id: MemberId): boolean =>
       members.some((member) => member.id === id && member.clientUrls.length > 0);
     if (running !== undefined && named !== undefined && !hasRun(named.id)) {
@@ -218,14 +255,27 @@ export class ClusterJoiner implements Joiner {
           "warn",
           `join: this member was added already, so --replace has no effect; remove ${replace} when this one is healthy`,
         );
-      return admissionOf(status, awaited.id);
+      return admissionOf(facts, awaited.id);
     }
+    if (replace !== undefined) this.#checkReplace(facts, replace, awaited === undefined ? here : undefined);
     const request = {
       edits,
       requestedBy: `quorate join of ${config.name}`,
       allowLowerTolerance: replace === undefined,
     };
     return await this.#whenAdded(client, client.membership.change(request), awaited?.id);
+  }
+
+  /** @param own the member that has run on this machine, if the cluster still has it. */
+  #checkReplace(facts: JoinFacts, replace: string, own: MemberHealth | undefined): void {
+    const namesake = laterNamesake(facts, replace);
+    if (namesake === undefined) return;
+    const advice =
+      own === undefined
+        ? `To join as a further member, remove --replace. To replace that member too, write --replace ${hexId(namesake)}.`
+        : `To replace the member whose data this machine has lost, write --replace ${hexId(own.id)}.`;
+    const explanation = `This machine has replaced ${replace} before, and a later member has that name now. Nothing was changed. ${advice}`;
+    throw new KvError("changeRefused", { explanation });
   }
 
   #checkNamed({ member, peerUrls, zone }: MemberEdit, { id }: Operation): void {

@@ -1,0 +1,31 @@
+/** Makes room for a new member in a data directory, and keeps the files of the old one. */
+import type { Disk } from "@quorate/base";
+import type { MemberOptions } from "../options.ts";
+
+const mark = ".aside-";
+/** Each one can be as large as the database. */
+const asideMax = 2;
+
+/**
+ * Renames `member` to `member.aside-LABEL`, and a separate log directory likewise. The member must have stopped. After a
+ * crash between the two, a start is refused, because the database has no log.
+ *
+ * @returns why nothing was renamed, or undefined. @throws DiskError
+ */
+export async function setAside(
+  disk: Disk,
+  { dataDir, walDir }: Pick<MemberOptions, "dataDir" | "walDir">,
+  label: string,
+): Promise<string | undefined> {
+  const paths = [...(walDir === undefined ? [] : [walDir]), `${dataDir}/member`];
+  const earlier = disk.list(dataDir).filter((name) => name.startsWith(`member${mark}`));
+  if (earlier.length >= asideMax)
+    return `${dataDir} holds ${earlier.sort().join(" and ")} already; move one of them away`;
+  const taken = paths.map((path) => path + mark + label).find((path) => disk.info(path) !== undefined);
+  if (taken !== undefined) return `${taken} exists already; move it away`;
+  for (const path of paths) {
+    disk.rename(path, path + mark + label);
+    await disk.syncDirectory(path.includes("/") ? path.slice(0, path.lastIndexOf("/")) || "/" : ".");
+  }
+  return undefined;
+}

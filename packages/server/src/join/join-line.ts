@@ -1,0 +1,51 @@
+/** Connects the line of `quorate join` with the start of a server. */
+import { silentLogger } from "@quorate/base";
+import { type Endpoint, parseEndpoint } from "@quorate/client";
+import { storedPeerUrls } from "@quorate/member";
+import { NodeClock, NodeDisk } from "@quorate/platform";
+import type { ServerCommand, ServerConfig } from "../flags/index.ts";
+import type { Joining } from "../joining.ts";
+import { completeFlags, localAddressTo } from "./addresses.ts";
+import { ClusterJoiner, type JoinWish } from "./joiner.ts";
+
+/** Returns undefined if the directory is empty or cannot be read. */
+async function storedHost({ dataDir, walDir }: ServerConfig): Promise<string | undefined> {
+  const ports = { disk: new NodeDisk(), clock: new NodeClock(), logger: silentLogger };
+  try {
+    const urls = await storedPeerUrls(dataDir, walDir || `${dataDir}/member/wal`, ports);
+    return urls.map((url) => parseEndpoint(url)).find(({ unix }) => !unix)?.host;
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * The address of this machine is that of its route to the first contact. If that contact is gone, it is the one in the data
+ * directory, or else that of the route to another contact.
+ */
+async function readWithAddress(
+  [first, ...others]: readonly Endpoint[],
+  read: (address: string | undefined) => ServerCommand,
+): Promise<ServerCommand> {
+  let address = first && (await localAddressTo(first));
+  const command = read(address);
+  if (address !== undefined || command.kind !== "refused") return command;
+  // Any address will do to learn the data directory from the flags.
+  const draft = read("127.0.0.1");
+  if (draft.kind !== "serve") return draft;
+  address = await storedHost(draft.config);
+  for (const contact of others) address ??= await localAddressTo(contact);
+  return read(address);
+}
+
+/** @param args the flags of the server. @throws EndpointError */
+export function joiningOf(wish: JoinWish, args: readonly string[]): Joining {
+  const contacts = wish.endpoints.map((url) => parseEndpoint(url));
+  const isTls = contacts[0]?.tls === true;
+  const hasPeerUrl = args.some((arg) => /^--?initial-advertise-peer-urls/.test(arg));
+  return {
+    readCommand: (read) =>
+      readWithAddress(hasPeerUrl ? [] : contacts, (address) => read((flags) => completeFlags(flags, address, isTls))),
+    joiner: (parts) => new ClusterJoiner(wish, parts),
+  };
+}
