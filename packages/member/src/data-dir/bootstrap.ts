@@ -161,7 +161,12 @@ interface FoundCluster {
 async function askMember(urls: readonly string[], options: MemberOptions, ports: MemberPorts): Promise<FoundCluster> {
   const remote = await ports.directory.members(urls, 10_000);
   if (remote.members.length === 0) throw new Error("failed to get raft cluster member(s) from the given URLs");
-  return { remote, self: await matchMembers(options, ports, remote) };
+  // The list of a member's first start is outdated by the time that it loses its data.
+  const former = remote.members.find(
+    ({ name, peerUrls, clientUrls }) =>
+      name === options.name && clientUrls.length > 0 && peerUrls.join() === options.advertisePeerUrls.join(),
+  );
+  return { remote, self: former ?? (await matchMembers(options, ports, remote)) };
 }
 
 /** After the first usable response, the other members have this time to answer. */

@@ -63,6 +63,7 @@ async function started(record: Partial<DiskRecord> = {}, options: object = {}, v
     isRunning: true,
     urls: new Map(peers.map(({ id }) => [id, []])),
     all: () => peers,
+    urlsOf: () => [],
     want: (id: MemberId) => seen.wanted.push(id),
   };
   const link = {

@@ -246,11 +246,13 @@ export class OwnFence {
 
   /** Returns the members whose own machine has started without their data. */
   #lost(): MemberId[] {
-    const lost = this.#handshakes.all().filter(({ id, card, conflict, hasStartedEmpty }) => {
-      const isAtItsUrl = card?.peerUrls.some((url) => this.#handshakes.urlsOf(id).includes(url)) === true;
-      return hasStartedEmpty || (conflict?.isOtherDiskLost === true && isAtItsUrl);
-    });
-    return lost.map(({ id }) => id);
+    const peers = this.#handshakes.all();
+    const otherDisks = peers.filter(
+      ({ conflict }) => conflict?.isOtherDiskLost === true || conflict?.isOtherCluster === true,
+    );
+    const theirUrls = otherDisks.flatMap(({ card }) => card?.peerUrls ?? []);
+    const isTaken = (id: MemberId): boolean => this.#handshakes.urlsOf(id).some((url) => theirUrls.includes(url));
+    return peers.filter(({ id, hasStartedEmpty }) => hasStartedEmpty || isTaken(id)).map(({ id }) => id);
   }
 
   /** Members of etcd cannot report. If they need this copy for a quorum, it votes as one of them would. */

@@ -127,9 +127,10 @@ export class Judge {
     for (const machine of clusters.flat()) machine.past = { ...machine.past, kind: "original", heardOf: [] };
   }
 
-  /** Tells whether the cluster must serve without help: it has one history, and most members have a directory of it. */
+  /** Tells whether the cluster must serve without help: it has one history, and no disk is lost, or most are untouched. */
   get isHarmless(): boolean {
-    const { members } = this.#site;
-    return !this.hasForked && members.filter(({ past }) => past.kind === "original").length * 2 > members.length;
+    const kinds = this.#site.members.map(({ past }) => past.kind);
+    const isNoneLost = kinds.every((kind) => kind === "original" || kind === "copied");
+    return !this.hasForked && (isNoneLost || kinds.filter((kind) => kind === "original").length * 2 > kinds.length);
   }
 }

@@ -5,8 +5,8 @@ import type { DiskImage } from "../machine/node-state.ts";
 
 /** What the story has done to a data directory. The judge uses this, and never the opinion of a member. */
 export interface Past {
-  /** `original` includes each copy that a member can notice. */
-  readonly kind: "original" | "emptied" | "restored" | "rolled-back";
+  /** A member cannot notice that it is `rolled-back`. Each directory is `original` again when it has served. */
+  readonly kind: "original" | "copied" | "emptied" | "restored" | "rolled-back";
   /** The keys of the acknowledged writes that it holds. */
   readonly writes: readonly string[];
   /** The writes of the members that ran while a process on this directory could call them. */

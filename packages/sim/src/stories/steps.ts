@@ -2,7 +2,7 @@
 import { restoredFiles } from "../faults/backups.ts";
 import type { CopyKind } from "../disk/disk.ts";
 import type { Judge } from "./judge.ts";
-import { type Machine, newPast } from "./machine.ts";
+import { type Machine, newPast, type Past } from "./machine.ts";
 import { addMember, command, idAt, listOf, removeMember } from "./operator.ts";
 import type { Site } from "./site.ts";
 import type { Step, StepKind } from "./story.ts";
@@ -34,6 +34,8 @@ function startMembers({ site, step }: StepContext): true {
   for (const machine of site.members) if (machine.name !== step.away) machine.turnOn();
   return true;
 }
+
+const copyOf = (past: Past): Past => (past.kind === "original" ? { ...past, kind: "copied" } : past);
 
 function keepOnly({ site, machine }: StepContext): void {
   for (const one of site.machines) {
@@ -72,7 +74,7 @@ async function move(context: StepContext): Promise<boolean> {
   successor.initialCluster = { state, cluster: new Map(cluster).set(machine.memberName, [successor.url]) };
   Object.assign(successor.overrides, { name: machine.memberName, advertisePeerUrls: [successor.url] });
   successor.disk.restore(machine.disk.image(), "files");
-  successor.past = machine.past;
+  successor.past = copyOf(machine.past);
   machine.successor = successor;
   machine.isAbandoned = true;
   startMembers(context);
@@ -96,7 +98,8 @@ const returnCopy =
     await machine.shutDown();
     machine.disk.restore(copy.image.files, kind);
     machine.nextStart = { ...flags };
-    machine.past = kind === "blocks" && flags.restored !== true ? { ...copy.past, kind: "rolled-back" } : copy.past;
+    machine.past =
+      kind === "blocks" && flags.restored !== true ? { ...copy.past, kind: "rolled-back" } : copyOf(copy.past);
     return startMembers(context);
   };
 
