@@ -92,6 +92,29 @@ export class SegmentReader {
     return "record";
   }
 
+  /**
+   * Moves past the next frame from `offset` on that has a valid header. Its data is not used, but its checksum lets
+   * `next` verify the record after it.
+   *
+   * @returns false if there is no such frame.
+   */
+  skipDamage(): boolean {
+    for (let offset = this.offset; offset + 8 < this.#size; offset += 8) {
+      const field = this.#load(offset, 8);
+      const size = word(this.#chunk, field);
+      const padding = (8 - (size % 8)) % 8;
+      const end = offset + 8 + size + padding;
+      if (size === 0 || end > this.#size) continue;
+      if (word(this.#chunk, field + 4) !== (padding === 0 ? 0 : (0x80 | padding) * 2 ** 24)) continue;
+      const at = this.#load(offset, end - offset) + 8;
+      if (this.#parse(at, at + size) !== at + size) continue;
+      this.crc = this.#recordCrc;
+      this.#next = end;
+      return true;
+    }
+    return false;
+  }
+
   /** Decodes and checks a record. Returns what is wrong, or an empty string. */
   #check(at: number, size: number, padding: number): string {
     const end = this.#parse(at, at + size);

@@ -113,6 +113,19 @@ export class Snapshotter {
     return undefined;
   }
 
+  /** Tells whether `load` could use the snapshot at this position. Unlike `load`, it renames no damaged file. */
+  hasWhole(at: LogPosition): boolean {
+    const path = `${this.directory}/${snapshotFileName(at)}`;
+    if (this.#disk.info(path) === undefined) return false;
+    try {
+      decodeSnapshotFile(readAll(this.#disk, path), path);
+      return true;
+    } catch (error) {
+      if (error instanceof CorruptError) return false;
+      throw error;
+    }
+  }
+
   /** Reads one file. Returns undefined if it is damaged. */
   #read(name: string): Snapshot | undefined {
     const path = `${this.directory}/${name}`;
