@@ -136,8 +136,15 @@ async function take(
     return command.includes("restart") ? await startWith() : "";
   }
   if (command === undefined) {
-    const flag = /^Start it (?:once )?with (--rejoin|--force-new-cluster)/.exec(text)?.[1];
-    if (flag !== undefined) return await startWith(flag);
+    const flags = /^Start it (?:once )?with (--[a-z-]+(?: --[a-z-]+)?)/.exec(text)?.[1];
+    if (flags !== undefined) return await startWith(...flags.split(" "));
+    if (text.startsWith("Run its printed command")) {
+      const own = printed.split("\n").find((line) => line.endsWith(`--name ${on}`));
+      await take({ text, command: `${own} --data-dir ${member?.dataDir}` }, cluster, cwd, printed);
+    } else if (text === "Start the members as usual.") {
+      cluster.startAll();
+      await cluster.ready();
+    }
     if (!text.includes("settings that this has printed")) return "";
     return await startWith(
       `--initial-cluster=${/ETCD_INITIAL_CLUSTER="(.*)"/.exec(printed)?.[1]}`,
@@ -165,6 +172,7 @@ export async function follow(
   let printed = "";
   for (const step of steps) {
     expect(step.command ?? "").not.toMatch(/\brm\b/);
-    if (step.onlyIf === undefined || step.onlyIf === condition) printed = await take(step, cluster, cwd, printed);
+    if (step.onlyIf === undefined || step.onlyIf === condition)
+      printed = (await take(step, cluster, cwd, printed)) || printed;
   }
 }

@@ -124,9 +124,10 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
 
     const [status = "", newest = "", force = "", add = ""] = blocksOf(page);
     await expect.poll(() => machines.run(status), { timeout: 20_000 }).toMatch(/no quorum.*m2/is);
-    expect(await machines.run(newest)).toMatch(/ entry term=\d+ index=\d+ /);
+    expect(await machines.run(newest)).toMatch(/rank 1: m1 .* last entry \d+ of term \d+/);
     await machines.run(force);
     await machines.healthy(["m1"]);
+    expect(await machines.run("quoratectl get a --rev 2 2>&1 || true")).toContain("has been compacted");
 
     await machines.run(start, "m3");
     expect((await machines.process("m3").waitForExit()).code).toBe(80);

@@ -4,6 +4,9 @@ import { ctlAdvice, memberText } from "./advice.ts";
 import { halvesOf } from "./cluster-status.ts";
 import type { Explained } from "./errors.ts";
 import type { MemberHealth } from "./gen/quorate.gen.ts";
+import { lastResortText } from "./remedy/remedy-text.ts";
+import { remedyFor } from "./remedy/remedy.ts";
+import { statusHolders } from "./remedy/status-holders.ts";
 import { quorumOf } from "./tolerance.ts";
 
 /** Tells whether the vote of a member is missing. A member that is behind, or restarts often, still votes. */
@@ -48,8 +51,7 @@ export function explainQuorum(
       ? []
       : [`Start ${startable.length > needed ? `${needed} of ` : ""}${names}, or repair the network.`]),
     `${ctlAdvice(endpoints, "member", "status")} shows who is back.`,
-    "Only if they are lost for good: stop all members, keep a copy of each data directory, and start the one with the " +
-      "newest data once with `--force-new-cluster`.",
+    `Only if they are lost for good: ${lastResortText(remedyFor(statusHolders(members)), ({ row }) => memberText(row))}.`,
   ];
   const idsOf = (some: readonly MemberHealth[]): string => some.map(({ id }) => hexId(id)).join();
   return {

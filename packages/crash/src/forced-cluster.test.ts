@@ -33,23 +33,30 @@ async function goOnAlone(disk: RecordingDisk, options: MemberOptions): Promise<{
   const members = machine.membership.list();
   expect(members.map(({ id, isLearner }) => [id, isLearner])).toEqual([[storage.memberId, false]]);
   const keys = machine.store.countOf(new Uint8Array([0]), new Uint8Array([0]));
+  if (options.jumpRevision === true) {
+    expect(machine.store.compactRevision).toBeGreaterThan(1e9);
+    expect(machine.store.revision).toBe(machine.store.compactRevision);
+    // A member that joins must get the raised revision with a snapshot, so the log must begin after the jump.
+    expect(storage.initial.entries.filter(({ data }) => Buffer.from(data).includes("revision-jump"))).toEqual([]);
+  }
   await clock.finish(member.stop());
   return { members: members.length, keys };
 }
 
 describe.each([
-  ["a stopped member", stoppedBaseline],
-  ["a killed member with unapplied entries", longTailBaseline],
-])("--force-new-cluster on %s", (_what, baseline) => {
+  ["a stopped member", stoppedBaseline, lonely],
+  ["a killed member with unapplied entries", longTailBaseline, lonely],
+  ["a killed member, with --jump-revision", longTailBaseline, { ...lonely, jumpRevision: true }],
+])("--force-new-cluster on %s", (_what, baseline, options) => {
   test("D25 a crash at any disk operation loses no key, and a second start with the flag completes the work", async () => {
     const { image: base } = await baseline();
     const disk = new RecordingDisk(base.fork());
-    const { keys } = await goOnAlone(disk, lonely);
+    const { keys } = await goOnAlone(disk, options);
     expect(keys).toBeGreaterThan(10);
     const points = new CrashPoints(base, disk.journal);
     const seen = new Set<string>();
     const restart = async (image: DiskImage, where: string): Promise<void> => {
-      const found = await goOnAlone(new RecordingDisk(image, { record: false }), lonely);
+      const found = await goOnAlone(new RecordingDisk(image, { record: false }), options);
       expect(found, where).toEqual({ members: 1, keys });
     };
     do {

@@ -42,9 +42,15 @@ function clusterFindings(c: Case): Finding[] {
   );
   const groups = byId.length > 1 ? byId : twinsIn(own);
   if (groups === undefined) return [];
+  const [written, ...alsoWritten] = groups.filter((views) =>
+    views.some(({ status }) => status?.header?.revision !== 1),
+  );
   const steps = [
     {
-      text: "Decide which cluster is meant, and give clients only its endpoints. Clients may have written to each one.",
+      text:
+        written !== undefined && alsoWritten.length === 0
+          ? `Only the cluster at ${textsOf(written)} has keys. Keep its data in place, and give clients only its endpoints.`
+          : "Decide which cluster is meant, and give clients only its endpoints. Clients may have written to each one.",
     },
     ...groups.flatMap(([view], at) => (view === undefined ? [] : [backupOf(c, view, at)])),
     {
@@ -193,6 +199,10 @@ const isNear = ({ view, peers }: Patient): boolean =>
 /** While the endpoints belong to several clusters, other findings about them would mislead. */
 export function agreementFindings(c: Case): { readonly findings: Finding[]; readonly isOneCluster: boolean } {
   const clusters = clusterFindings(c);
-  if (clusters.some(({ code }) => code === "split-cluster")) return { findings: clusters, isOneCluster: false };
+  const { given, own, members } = c.look;
+  // One cluster counts a member of the other one as its own, and would advise replacing it.
+  const isClaimed = given.some((view) => !own.includes(view) && members.some(({ id }) => id === view.id));
+  if (clusters.some(({ code }) => code === "split-cluster" || isClaimed))
+    return { findings: clusters, isOneCluster: false };
   return { findings: [...clusters, ...listFindings(c), ...dataFindings(c), ...addressFindings(c)], isOneCluster: true };
 }

@@ -4,7 +4,7 @@ import { hexId } from "@quorate/base";
 import type { Step } from "./finding.ts";
 import type { Look, Patient } from "./look.ts";
 import type { View } from "./prober.ts";
-import { type Machine, moveAway, service } from "./recovery.ts";
+import { type Machine, moveAway, rejoinStep, service } from "./recovery.ts";
 
 /** Returns the start of a command for these endpoints, with the options of the user. */
 export type CommandStart = (endpoints: readonly string[]) => string;
@@ -66,10 +66,9 @@ export class Case {
   replacement(member: Patient): Step[] {
     const machine = this.machine(member);
     const on = machine.name;
-    const stop = [{ text: "Stop it.", command: service(machine, "stop"), on }, moveAway(machine)];
+    const stop = [{ text: "Stop it.", command: service(machine, "stop"), on }, ...moveAway(machine)];
     const canRejoin = this.look.members.some((other) => other !== member && !other.isForeign);
-    if (!member.isForeign && canRejoin)
-      return [...stop, { text: "Start it with --rejoin. It replaces itself, and gets the data of the others.", on }];
+    if (!member.isForeign && canRejoin) return [...stop, rejoinStep(machine)];
     return [
       ...stop,
       { text: "Remove its old identity.", command: this.ctl(["member", "remove", hexId(member.id)], member) },

@@ -17,15 +17,32 @@ const records = (count) => Array.from({ length: count }, (_, at) => record(at + 
 /** The directory /dN of the member mN, in a cluster of three that stopped at entry 100 of term 2. */
 function dir(n, { term = 2, index = 100, commit = 90, entries = {}, clusterId = 0xc1n, db = {}, ...more } = {}) {
   const known = new Map(Object.entries(entries).map(([at, entry]) => [Number(at), entry]));
-  const stored = { index: 80, revision: 50, members: records(3), removed: [], alarms: [], bytes: mib, usedBytes: mib };
-  return {
-    path: `/d${n}`,
+  const stored = {
+    index: 80,
+    term: 2,
+    revision: 50,
+    members: records(3),
+    removed: [],
+    alarms: [],
+    bytes: mib,
+    usedBytes: mib,
+  };
+  const { path = `/d${n}`, hasIdentity = true, isFenced = false, copy } = more;
+  const { members } = { ...stored, ...db };
+  const one = {
+    path,
+    databasePath: `${path}/member/snap/db`,
+    walDir: `${path}/member/wal`,
     log: { memberId: record(n).id, clusterId, last: { term, index }, commit, entries: known },
     database: { ...stored, ...db },
-    hasIdentity: true,
-    isFenced: false,
+    identity: hasIdentity ? { disk: { name: path, generation: 0 }, peers: {}, copy, loss: { isFenced } } : undefined,
+    members,
+    voters: [members.filter(({ isLearner }) => !isLearner).map(({ id }) => id)],
+    hasWrites: true,
     ...more,
   };
+  const [log, database] = [one.log, one.database].map((part) => (part.problem ? undefined : part));
+  return log && database && database.index <= index ? one : { ...one, remains: { log, database } };
 }
 
 function reportOf(directories) {
@@ -103,8 +120,8 @@ test.each([
     [...forced, ...adding(2, undefined, "CLIENT_URL")],
   ],
   [
-    "a member that its database does not list is named by its ID",
-    [dir(1, { db: { members: [record(2)] } })],
+    "a member without a name is named by its ID",
+    [dir(1, { db: { members: [record(1, { name: "", clientUrls: [] }), record(2)] } })],
     ["Keep…", `on a1: ${keepCopy("/d1")}`, "on a1: Start it once…", ...adding(2, undefined, "CLIENT_URL")],
   ],
   [
@@ -113,7 +130,30 @@ test.each([
     ofOne.toSpliced(1, 0, "Use Quorate for the forced start. etcd would drop the last 1 entries…"),
   ],
   ["etcd's log that is committed to its end needs no other program", [dir(1, { ...etcd, commit: 100 })], ofOne],
-  ["a directory that the cluster has replaced is no survivor", [dir(1), dir(2, { isFenced: true, index: 200 })], ofOne],
+  [
+    "a directory that the cluster has replaced completes no quorum",
+    [dir(1), dir(2, { isFenced: true })],
+    [...forced, ...adding(2, "/d2"), ...adding(3)],
+  ],
+  [
+    "a copy that completes a quorum is trusted, and a replaced directory rejoins",
+    [dir(1), dir(2, { copy: "copied", index: 148 }), dir(3, { isFenced: true })],
+    [
+      "Keep the other machines off…",
+      "on m1: Start it as usual.",
+      "on m2: Start it once with --trust-copy…",
+      `on m3: ${moveAway("/d3")}`,
+      "on m3: Start it with --rejoin…",
+    ],
+  ],
+  [
+    "the members of an empty cluster join the single member that has data",
+    [
+      dir(1, { db: { members: records(1) } }),
+      ...[2, 3].map((n) => dir(n, { clusterId: 0xc2n, index: 200, hasWrites: false })),
+    ],
+    ["Go on with /d1.…", ...adding(2, "/d2"), ...adding(3, "/d3")],
+  ],
   [
     "the directory of a removed member is no survivor",
     [dir(1, { db: { removed: [0xa4n] } }), dir(4, { index: 200 })],
@@ -141,9 +181,7 @@ const [log, database] = ["log", "database"].map((part) => (problem) => unreadabl
 const mount = "Check the path, and that its volumes are mounted…";
 const rejoin = "if the others have a quorum: Move it away and keep it…";
 const keep = [keepCopy("/d1"), rejoin];
-const fromBackup = "if no member has a whole directory: Restore the newest backup…";
-const fromDatabase =
-  "if no member has a whole directory: $ quorateutl snapshot restore /d1/member/snap/db --skip-hash-check --cluster NAME=PEER_URL";
+const recover = "Take the steps at the end of this report.";
 
 test.each([
   [
@@ -164,19 +202,15 @@ test.each([
   [
     "no log",
     log("missing"),
-    { name: "critical log-missing /d1", title: "the log in /d1 is missing", steps: [mount, ...keep, fromDatabase] },
+    { name: "critical log-missing /d1", title: "the log in /d1 is missing", steps: [mount, ...keep] },
   ],
-  [
-    "a damaged log",
-    log("damaged"),
-    { name: "critical log-damaged /d1", evidence: ["log: damaged"], steps: [...keep, fromDatabase] },
-  ],
-  ["no database", database("missing"), { name: "critical database-missing /d1", steps: [mount, ...keep, fromBackup] }],
-  ["a damaged database", database("damaged"), { name: "critical database-damaged /d1", steps: [...keep, fromBackup] }],
+  ["a damaged log", log("damaged"), { name: "critical log-damaged /d1", evidence: ["log: damaged"], steps: keep }],
+  ["no database", database("missing"), { name: "critical database-missing /d1", steps: [mount, ...keep] }],
+  ["a damaged database", database("damaged"), { name: "critical database-damaged /d1", steps: keep }],
   [
     "a damaged database and no log",
     { ...database("damaged"), ...log("missing") },
-    { name: "critical database-damaged /d1", steps: [mount, ...keep, fromBackup] },
+    { name: "critical database-damaged /d1", steps: [mount, ...keep] },
   ],
   [
     "a database that is one entry ahead of the log",
@@ -184,22 +218,53 @@ test.each([
     {
       name: "critical log-truncated /d1",
       evidence: ["the database has entry 101, but the log ends at 100"],
-      steps: [...keep, fromDatabase],
+      steps: keep,
     },
   ],
 ])("a directory with %s is named, and cannot start a member", (_, facts, finding) => {
-  const report = reportOf([dir(1, facts), dir(2), dir(3)]);
+  const report = reportOf([dir(1, facts), dir(2, { index: 101 }), dir(3)]);
   expectFindings(report.findings, [finding]);
   expect(report.summary).toBe("2 of 3 directories can start a member.");
-  expectDetails(report.recovery, { evidence: ["rank 1: m2…", "rank 2: m3…"] });
+  expect(report.recovery.steps[0].text).toContain("2 of 3 voters, which is a quorum");
 });
 
-test("a report without a whole directory has no recovery", () => {
-  expect(reportOf([dir(1, log("damaged"))])).toStrictEqual({
-    summary: "0 of 1 directory can start a member.",
-    findings: [expect.anything()],
-    unchecked: [],
+const alone = { members: records(1) };
+const entriesFrom = (first) => Object.fromEntries(Array.from({ length: 101 - first }, (_, at) => [first + at, [2, 0]]));
+
+test.each([
+  ["a damaged log", { ...log("damaged"), db: alone }, "--database /d1/member/snap/db"],
+  ["a truncated log", { db: { ...alone, index: 101 } }, "--database /d1/member/snap/db"],
+  [
+    "a whole log and a damaged database",
+    { ...database("damaged"), db: alone, entries: entriesFrom(1) },
+    "--wal-dir /d1/member/wal",
+  ],
+])("the only member with %s is rebuilt, and never told to rejoin", (_, facts, options) => {
+  const { findings, recovery, summary } = reportOf([dir(1, facts)]);
+  expect(summary).toBe("0 of 1 directory can start a member.");
+  expectDetails(findings[0], { steps: [keepCopy("/d1"), recover] });
+  const restore = "$ quorateutl snapshot restore salvaged.db --cluster m1=http://m1:2380";
+  expectDetails(recovery, {
+    steps: [
+      `$ quorateutl salvage salvaged.db ${options}`,
+      restore,
+      `on m1: ${moveAway("/d1")}`,
+      "on m1: Run its printed…",
+      "Start the members as usual.",
+    ],
   });
+});
+
+test.each([
+  ["the database of another member", [dir(2, { index: 90 })], "/d2/member/snap/db"],
+  ["a backup", [], "BACKUP"],
+])("a log without its beginning and its database is applied to %s", (_, others, base) => {
+  const { steps } = reportOf([dir(1, { ...database("damaged"), entries: entriesFrom(81) }), ...others]).recovery;
+  expect(steps[0].command).toBe(`quorateutl salvage salvaged.db --database ${base} --wal-dir /d1/member/wal`);
+});
+
+test("nothing is forced while a directory cannot be examined", () => {
+  expect(reportOf([dir(1), dir(2, database("in-use"))]).recovery).toBeUndefined();
 });
 
 const alarms = (...types) => ({ db: { alarms: types.map((alarm, at) => ({ memberId: BigInt(at), alarm })) } });
@@ -221,7 +286,13 @@ test.each([
   [
     "a fenced member returns as a new one",
     [dir(1, { isFenced: true })],
-    [{ name: "warning member-fenced /d1", title: "m1 is fenced", steps: [rejoin] }],
+    [
+      {
+        name: "warning member-fenced /d1",
+        title: "m1 is fenced",
+        steps: [rejoin, `if no other members have a quorum: ${recover}`],
+      },
+    ],
   ],
   [
     "each type of alarm is named once, before the warnings",
@@ -278,7 +349,7 @@ const choose = "Keep all directories. Decide which data is meant…";
 const fork = (...evidence) => ({
   name: "critical split-cluster",
   evidence,
-  steps: [choose, "Run doctor again with the directories of that history."],
+  steps: [choose, "if the data in…", "if the data in…"],
 });
 
 test.each([
@@ -289,7 +360,11 @@ test.each([
       name: "critical different-clusters",
       title: "the directories belong to 2 clusters",
       evidence: ["/d1, /d2: cluster c1, revision 50", "/other: cluster c2, revision 9"],
-      steps: [choose, "Run doctor again with the directories of that cluster."],
+      steps: [
+        choose,
+        "if the data in /d1, /d2 is meant: $ quorateutl doctor /d1 /d2",
+        "if the data in /other is meant: $ quorateutl doctor /other",
+      ],
     },
   ],
   [

@@ -1,24 +1,20 @@
 /** Finds what is wrong with the directories of stopped members, and ranks them by what they hold. */
-import { AlarmType, quorumOf, shellWord } from "@quorate/api";
+import { AlarmType, ranked, type Remedy, remedyFor, shellWord } from "@quorate/api";
 import { hexId } from "@quorate/base";
-import type { DatabaseFacts, DirectoryInspection, LogFacts, Unreadable } from "@quorate/member";
 import {
-  bySeverity,
-  counted,
-  critical,
-  type Finding,
-  groupsOf,
-  type Report,
-  sizeText,
-  type Step,
-  warning,
-} from "./finding.ts";
-import { continueFrom, keepCopy, type Machine } from "./recovery.ts";
+  clusterIdOf,
+  type DatabaseFacts,
+  forkOf,
+  holdersOf,
+  isUnreadable,
+  type LogFacts,
+  partsOf,
+  type Unreadable,
+} from "@quorate/member";
+import { choiceSteps, type Directory, type Held, nameOf, recoveryOf } from "./directory-recovery.ts";
+import { bySeverity, critical, type Finding, groupsOf, type Report, sizeText, type Step, warning } from "./finding.ts";
+import { keepCopy } from "./recovery.ts";
 import { isWasteful } from "./space-rules.ts";
-
-export interface Directory extends DirectoryInspection {
-  readonly path: string;
-}
 
 /** A directory whose member could start. */
 export interface Whole extends Directory {
@@ -29,28 +25,16 @@ export interface Whole extends Directory {
 /** A hash of the keys at a revision that all whole directories have. */
 export type Hashes = ReadonlyMap<Directory, { readonly hash: number; readonly compactRevision: number }>;
 
-const isUnreadable = (part: object): part is Unreadable => "problem" in part;
+export const isWhole = (one: Directory): one is Whole => one.remains === undefined;
 
-export const isWhole = (one: Directory): one is Whole =>
-  !isUnreadable(one.log) && !isUnreadable(one.database) && one.database.index <= one.log.last.index;
-
-const recordOf = ({ log, database }: Whole): DatabaseFacts["members"][number] | undefined =>
-  database.members.find(({ id }) => id === log.memberId);
-const nameOf = (one: Whole): string => recordOf(one)?.name || hexId(one.log.memberId);
 const pathsOf = (group: readonly Directory[]): string => group.map(({ path }) => path).join(", ");
-const machineOf = (one: Whole): Machine => ({
-  name: nameOf(one),
-  isEtcd: !one.hasIdentity,
-  peerUrls: recordOf(one)?.peerUrls ?? [],
-  dataDir: one.path,
-});
 
 const rejoin: Step = {
   text: "Move it away and keep it, and let the member return as a new one: with --rejoin, or with `member remove` and `member add`.",
   onlyIf: "the others have a quorum",
 };
 
-function damageOf(one: Directory): Finding {
+function damageOf(one: Directory, wayBack: readonly Step[]): Finding {
   const { path, log, database } = one;
   const parts = [database, log].filter(isUnreadable);
   const evidence = parts.map(({ text }) => text);
@@ -84,18 +68,11 @@ function damageOf(one: Directory): Finding {
       ],
     });
   }
-  const copy = keepCopy({ name: path, isEtcd: !one.hasIdentity, peerUrls: [], dataDir: path });
-  const lastResort = isUnreadable(database)
-    ? { text: "Restore the newest backup. Writes after it are lost." }
-    : {
-        text: `Restore a cluster from this database, which has revision ${database.revision}. Later writes are lost.`,
-        command: `quorateutl snapshot restore ${shellWord(`${path}/member/snap/db`)} --skip-hash-check --cluster NAME=PEER_URL`,
-      };
+  const copy = keepCopy({ name: path, isEtcd: false, peerUrls: [], dataDir: path });
   const steps = [
     ...(has("missing") ? [mount] : []),
-    { text: copy.text, command: copy.command ?? "" },
-    rejoin,
-    { ...lastResort, onlyIf: "no member has a whole directory" },
+    ...copy.map(({ text, command = "" }) => ({ text, command })),
+    ...wayBack,
   ];
   if (!isUnreadable(log) && !isUnreadable(database)) {
     const ahead = [`the database has entry ${database.index}, but the log ends at ${log.last.index}`];
@@ -106,29 +83,24 @@ function damageOf(one: Directory): Finding {
   return critical(`${part}-${problem}`, path, { title: `the ${part} in ${path} is ${problem}`, evidence, steps });
 }
 
-/** @param all the directories of the same cluster. */
-const isRemoved = ({ log }: Whole, all: readonly Whole[]): boolean =>
-  all.some(({ database }) => database.removed.includes(log.memberId));
-
-function stateFindings(one: Whole, all: readonly Whole[]): Finding[] {
-  const { path, database } = one;
+function stateFindings(one: Held, { path, log, database }: Whole, wayBack: readonly Step[]): Finding[] {
   const findings: Finding[] = [];
-  if (isRemoved(one, all)) {
+  if (one.condition === "removed") {
     const steps = [{ text: "Do not start it. To use the machine again, run `quorate join` with an empty directory." }];
     findings.push(
       warning("member-removed", path, {
         title: `${nameOf(one)} was removed from its cluster`,
-        evidence: [`its ID ${hexId(one.log.memberId)} is recorded as removed`],
+        evidence: [`its ID ${hexId(log.memberId)} is recorded as removed`],
         steps,
       }),
     );
   }
-  if (one.isFenced) {
+  if (one.condition === "replaced") {
     findings.push(
       warning("member-fenced", path, {
         title: `${nameOf(one)} is fenced`,
         evidence: ["the cluster knows another disk for this member"],
-        steps: [rejoin],
+        steps: wayBack,
       }),
     );
   }
@@ -158,45 +130,47 @@ function stateFindings(one: Whole, all: readonly Whole[]): Finding[] {
   return findings;
 }
 
-/** In one history, a term has one entry at an index, and committed entries are equal. */
-function forkOf(a: Whole, b: Whole): string | undefined {
-  const committed = Math.min(a.log.commit, b.log.commit);
-  for (const [index, [term, sum]] of a.log.entries) {
-    const [otherTerm, otherSum] = b.log.entries.get(index) ?? [term, sum];
-    // Each member writes the first entries by itself, and versions encode them differently.
-    const isForked = term === otherTerm ? term > 1 && sum !== otherSum : index <= committed;
-    if (isForked) return `${a.path} and ${b.path} have different entries at index ${index}`;
-  }
-  return undefined;
-}
+const choose: Step = {
+  text: "Keep all directories. Decide which data is meant, and never start the others with the same peer URLs.",
+};
 
-function comparisonFindings(all: readonly Whole[], hashes: Hashes): Finding[] {
-  const choose = {
-    text: "Keep all directories. Decide which data is meant, and never start the others with the same peer URLs.",
-  };
-  const clusters = groupsOf(all, ({ log }) => log.clusterId);
+function historyFindings(holders: readonly Held[], remedy: Remedy<Held>): Finding[] {
+  const all = holders.filter(({ condition }) => condition !== "empty").map(({ directory }) => directory);
+  const written = all.filter(({ hasWrites }) => hasWrites);
+  const which = written.length === 0 ? "None of them has a write" : `All writes are in ${pathsOf(written)}`;
+  const steps =
+    remedy.kind === "choose"
+      ? [choose, ...choiceSteps(remedy.histories)]
+      : [{ text: `${which}. Take the steps at the end of this report.` }];
+  const idOf = (one: Directory): bigint | undefined => clusterIdOf(partsOf(one));
+  const clusters = groupsOf(
+    all.filter((one) => idOf(one) !== undefined),
+    idOf,
+  );
   if (clusters.length > 1) {
     const evidence = clusters.map(
-      (group) => `${pathsOf(group)}: cluster ${hexId(group[0].log.clusterId)}, revision ${group[0].database.revision}`,
+      (group) =>
+        `${pathsOf(group)}: cluster ${hexId(idOf(group[0]) ?? 0n)}, revision ${partsOf(group[0]).database?.revision ?? "unknown"}`,
     );
     return [
       critical("different-clusters", "", {
         title: `the directories belong to ${clusters.length} clusters`,
         evidence,
-        steps: [choose, { text: "Run doctor again with the directories of that cluster." }],
+        steps,
       }),
     ];
   }
-  const forks = all.flatMap((a, at) => all.slice(at + 1).flatMap((b) => forkOf(a, b) ?? []));
-  if (forks.length > 0) {
-    return [
-      critical("split-cluster", "", {
-        title: "the directories have the same cluster ID, but different histories",
-        evidence: forks,
-        steps: [choose, { text: "Run doctor again with the directories of that history." }],
-      }),
-    ];
-  }
+  const evidence = all.flatMap((a, at) =>
+    all.slice(at + 1).flatMap((b) => {
+      const index = forkOf(partsOf(a), partsOf(b));
+      return index === undefined ? [] : `${a.path} and ${b.path} have different entries at index ${index}`;
+    }),
+  );
+  const title = "the directories have the same cluster ID, but different histories";
+  return evidence.length === 0 ? [] : [critical("split-cluster", "", { title, evidence, steps })];
+}
+
+function dataFindings(all: readonly Whole[], hashes: Hashes): Finding[] {
   const [comparable = []] = groupsOf(
     all.filter((one) => hashes.has(one)),
     (one) => hashes.get(one)?.compactRevision,
@@ -213,79 +187,47 @@ function comparisonFindings(all: readonly Whole[], hashes: Hashes): Finding[] {
   ];
 }
 
-function recoveryOf(ranked: readonly Whole[]): NonNullable<Report["recovery"]> | undefined {
-  const [best] = ranked;
-  if (best === undefined) return undefined;
-  const evidence = ranked.map((one, at) => {
-    const { last, commit } = one.log;
-    const role = recordOf(one)?.isLearner === true ? ", a learner" : "";
-    return `rank ${at + 1}: ${nameOf(one)}${role} in ${one.path}: last entry ${last.index} of term ${last.term}, committed ${commit}, revision ${one.database.revision} or later`;
-  });
-  const voters = best.database.members.filter(({ isLearner }) => !isLearner);
-  const present = voters.filter(({ id }) => ranked.some(({ log }) => log.memberId === id)).length;
-  if (present >= quorumOf(voters.length)) {
-    return {
-      evidence,
-      steps: [
-        {
-          text: `These are ${present} of ${counted(voters.length, "voter")}, which is a quorum. Start them as usual; nothing is lost.`,
-        },
-      ],
-    };
-  }
-  const machine = machineOf(best);
-  const others = voters
-    .filter(({ id, name }) => id !== best.log.memberId && name !== "")
-    .map(({ id, name, peerUrls }): Machine => {
-      return { name, peerUrls, isEtcd: machine.isEtcd, dataDir: ranked.find(({ log }) => log.memberId === id)?.path };
-    });
-  const endpoints = recordOf(best)?.clientUrls.join() || "CLIENT_URL";
-  const ctl = (...words: string[]): string =>
-    ["quoratectl", "--endpoints", endpoints, ...words].map(shellWord).join(" ");
-  const doubtful = best.log.last.index - best.log.commit;
-  const dropped = {
-    text: `Use Quorate for the forced start. etcd would drop the last ${doubtful} entries, which may have been acknowledged.`,
-  };
-  return {
-    evidence,
-    steps: [
-      {
-        text: `Keep the other machines off. Writes that only they had are lost. Continue from ${machine.name}, which holds the most.`,
-      },
-      ...(machine.isEtcd && doubtful > 0 ? [dropped] : []),
-      ...continueFrom(machine, others, ctl),
-    ],
-  };
-}
-
-export function directoryReport(directories: readonly Directory[], hashes: Hashes): Report {
-  const whole = directories.filter(isWhole);
-  const comparisons = comparisonFindings(whole, hashes);
-  const ranked = whole
-    .filter((one) => !one.isFenced && !isRemoved(one, whole))
-    .sort(
-      (a, b) =>
-        b.log.last.term - a.log.last.term ||
-        b.log.last.index - a.log.last.index ||
-        b.log.commit - a.log.commit ||
-        Number(recordOf(a)?.isLearner) - Number(recordOf(b)?.isLearner),
-    );
-  const copies = groupsOf(ranked, ({ log }) => log.memberId)
-    .filter((group) => group.length > 1 && comparisons.length === 0)
+function twinFindings(holders: readonly Held[]): Finding[] {
+  const startable = ranked(holders).filter(({ condition }) => condition === "intact" || condition === "copy");
+  return groupsOf(startable, ({ id }) => id)
+    .filter((group) => group.length > 1)
     .map((group) =>
       warning("member-twice", nameOf(group[0]), {
         title: `${group.length} directories belong to ${nameOf(group[0])}`,
-        evidence: group.map(({ path, log }) => `${path} ends at entry ${log.last.index}`),
-        steps: [{ text: `Start only ${group[0].path}. An older copy has forgotten writes and votes.` }],
+        evidence: group.map(({ directory, last }) => `${directory.path} ends at entry ${last.index}`),
+        steps: [{ text: `Start only ${group[0].directory.path}. An older copy has forgotten writes and votes.` }],
       }),
     );
+}
+
+/** A member that cannot start returns as a new one only if others hold the data, or may do so. */
+function wayBackIn({ kind }: Remedy<Held>): Step[] {
+  if (kind === "start") return [rejoin];
+  if (kind === "choose") return [{ text: "Choose a history first." }];
+  const recover = { text: "Take the steps at the end of this report." };
+  const mayHaveOthers = kind === "bring-back" || kind === "restore-backup";
+  return mayHaveOthers ? [rejoin, { ...recover, onlyIf: "no other members have a quorum" }] : [recover];
+}
+
+/** Such a directory may hold more than all others. */
+const isUnseen = ({ log, database }: Directory): boolean =>
+  [log, database].filter(isUnreadable).some(({ problem }) => problem === "in-use" || problem === "no-access");
+
+export function directoryReport(directories: readonly Directory[], hashes: Hashes): Report {
+  const whole = directories.filter(isWhole);
+  const holders = holdersOf(directories.filter((one) => !isUnseen(one)));
+  const remedy = remedyFor(holders);
+  const wayBack = wayBackIn(remedy);
+  const histories = historyFindings(holders, remedy);
+  const data = histories.length === 0 ? dataFindings(whole, hashes) : [];
+  const comparisons = [...histories, ...data];
   const findings = [
-    ...directories.filter((one) => !isWhole(one)).map(damageOf),
-    ...comparisons,
-    ...copies,
-    ...whole.flatMap((one) => stateFindings(one, whole)),
+    ...directories.filter((one) => !isWhole(one)).map((one) => damageOf(one, wayBack)),
+    ...(comparisons.length > 0 ? comparisons : twinFindings(holders)),
+    ...holders.flatMap((one) => (isWhole(one.directory) ? stateFindings(one, one.directory, wayBack) : [])),
   ];
-  const recovery = comparisons.length === 0 ? recoveryOf(ranked) : undefined;
+  const isDecided = data.length === 0 && (remedy.kind === "start" || !directories.some(isUnseen));
+  const recovery = isDecided ? recoveryOf(remedy, holders) : undefined;
   const summary = `${whole.length} of ${directories.length} ${directories.length === 1 ? "directory" : "directories"} can start a member.`;
   return { summary, findings: bySeverity(findings), unchecked: [], ...(recovery && { recovery }) };
 }

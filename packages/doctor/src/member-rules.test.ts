@@ -357,6 +357,37 @@ test.each([
     ],
   ],
   [
+    "a fenced copy is compared too, and trusted instead of a forced start",
+    {
+      all: { ...quorate, ...leaderless },
+      m1: told("healthy", "", { lastTerm: 2, lastIndex: 100 }),
+      m2: told("fenced", "it may be an older copy", { lastTerm: 3, lastIndex: 99 }),
+      m3: down,
+    },
+    [
+      {
+        name: noQuorum,
+        evidence: [
+          "1 of 3…",
+          "missing: m2, m3",
+          "survivor 1: m2 (voter, a copy) holds entry 99 of term 3…",
+          "survivor 2: m1…",
+        ],
+        steps: [
+          "Bring back 1 of m3 with the data…",
+          ...when("they are lost for good", [
+            "Keep those machines off…",
+            "on m2: $ systemctl stop quorate",
+            "on m2: Start it once with --trust-copy…",
+            "When the cluster has a leader…",
+          ]),
+        ],
+      },
+      "warning member-fenced m2",
+      "warning member-dead m3",
+    ],
+  ],
+  [
     "without a survivor that tells its status, nothing is forced",
     { size: 5, all: down, m1: { ...denying, at: urlsOf("m1") } },
     [
@@ -414,3 +445,41 @@ test.each([
   expectDetails(report.findings[0], { evidence: ["…", "missing: …", ...ranks] });
   expect(report.findings[0].steps[1].text).toContain(`Continue from ${survivors[0].slice(0, 2)},`);
 });
+
+const withKeys = told("fenced", "it belongs to another history", { revision: 9 });
+
+test.each([
+  [
+    "it stays in place if the others have none",
+    { all: { ...quorate, health: { revision: 1 } }, m3: withKeys },
+    [
+      noTolerance,
+      { name: "warning member-fenced m3", steps: ["m3 has keys, and the other…", "$ quorateutl doctor DIR…"] },
+    ],
+  ],
+  [
+    "the operator chooses if the others have keys too",
+    { all: { ...quorate, health: { revision: 2 } }, m3: withKeys },
+    [
+      noTolerance,
+      {
+        name: "warning member-fenced m3",
+        steps: [
+          "if that still exists…",
+          "if its data is the one to keep…",
+          ...when("its own writes up to revision 9 can be set aside", ["…", "…", "…"]),
+        ],
+      },
+    ],
+  ],
+  [
+    "it is not replaced in an empty cluster that lists it",
+    { all: { ...quorate, revision: 1 }, m3: { ...withKeys, clusterId: 0xc2n, revision: 9, lists: ["m3"] } },
+    [
+      {
+        name: "critical different-clusters",
+        steps: ["Only the cluster at http://m3:2379 has keys…", "$ ctl…", "$ ctl…", "if they…"],
+      },
+    ],
+  ],
+])("a fenced member with keys: %s", check);

@@ -1,10 +1,11 @@
 /** Finds members that do not work, and what the cluster cannot survive. */
-import { layoutWarnings } from "@quorate/api";
+import { isCopyReason, layoutWarnings, writesAtStake } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { Case } from "./case.ts";
-import { counted, critical, type Finding, type Step, warning } from "./finding.ts";
+import { critical, type Finding, type Step, warning } from "./finding.ts";
 import { hasLeader, type Patient, processesIn, startOf, reachesQuorum } from "./look.ts";
-import { continueFrom, directoryOf, service } from "./recovery.ts";
+import { compareDirectories, lostQuorum } from "./lost-quorum.ts";
+import { service } from "./recovery.ts";
 
 /** So many lost connections to a member, seen by another one that has run no longer than `recentSeconds`, are no plan. */
 const disconnectsMax = 2;
@@ -97,22 +98,40 @@ function isolated(c: Case, member: Patient): Finding {
   });
 }
 
+function fencedSteps(c: Case, member: Patient): readonly Step[] {
+  const { label, reason, revision } = member;
+  if (isCopyReason(reason))
+    return [{ text: "Start the other members. It votes again when enough of them have told it their logs." }];
+  const atStake = writesAtStake(c.look.members, member);
+  if (atStake === "all")
+    return [
+      { text: `${label} has keys, and the other members have none. Keep its data directory in place.` },
+      compareDirectories,
+    ];
+  const old = {
+    text: "Start it with its old data directory.",
+    on: label,
+    onlyIf: "that still exists, for example on a volume that is not mounted",
+  };
+  const replacement = withQuorum(c, c.replacement(member));
+  if (atStake === "none") return [old, ...replacement];
+  const onlyIf = `its own writes up to revision ${revision} can be set aside`;
+  return [
+    old,
+    { ...compareDirectories, onlyIf: "its data is the one to keep" },
+    ...replacement.map((step) => ({ ...step, onlyIf })),
+  ];
+}
+
 function findingOf(c: Case, member: Patient): Finding | undefined {
   const { label, state, view } = member;
   const flapping = flappingEvidence(c, member);
   if (state === "unstarted") return unstarted(c, member);
   if (state === "fenced") {
-    const isCopy = member.reason.includes("older copy");
-    const wait = [{ text: "Start the other members. It votes again when enough of them have told it their logs." }];
-    const old = {
-      text: "Start it with its old data directory.",
-      on: label,
-      onlyIf: "that still exists, for example on a volume that is not mounted",
-    };
     return warning("member-fenced", label, {
       title: `${label} is fenced, so its vote does not count`,
       evidence: [member.reason],
-      steps: isCopy ? wait : [old, ...withQuorum(c, c.replacement(member))],
+      steps: fencedSteps(c, member),
     });
   }
   if (flapping !== undefined) {
@@ -148,63 +167,6 @@ function findingOf(c: Case, member: Patient): Finding | undefined {
       readLog(member, "look for slow disks and a snapshot in progress"),
       { text: "Wait while the lag shrinks. Otherwise give it a faster disk, more CPU or a better network.", on: label },
     ],
-  });
-}
-
-function lostQuorum(c: Case): Finding {
-  const { members, status } = c.look;
-  const voters = members.filter(({ role }) => role === "voter");
-  const missing = voters.filter(({ state }) => state !== "healthy" && state !== "catching-up");
-  const held = ({ view }: Patient): number => view?.status?.raftIndex ?? 0;
-  const survivors = members
-    .filter(({ view, state }) => view?.status !== undefined && state !== "fenced")
-    .sort((a, b) => held(b) - held(a) || Number(b.role === "voter") - Number(a.role === "voter"));
-  const evidence = [
-    `${voters.length - missing.length} of ${counted(voters.length, "voter")} work, and ${status.quorum} are needed`,
-    ...(missing.length === 0 ? [] : [`missing: ${missing.map(({ label }) => label).join(", ")}`]),
-    ...survivors.map(
-      (one, at) =>
-        `survivor ${at + 1}: ${one.label} (${one.role}) holds entry ${held(one)}, revision ${one.view?.status?.header?.revision}`,
-    ),
-  ];
-  const [best] = survivors;
-  const title = "the cluster has no quorum, so it cannot write";
-  if (voters.length - missing.length >= status.quorum) {
-    return critical("no-quorum", "", {
-      title,
-      evidence,
-      steps: [
-        {
-          text: "Enough voters run, but they elect no leader. Open the network between their peer URLs, and read their logs.",
-        },
-      ],
-    });
-  }
-  const back = {
-    text: `Bring back ${status.quorum - voters.length + missing.length} of ${missing.map(({ label }) => label).join(", ")} with the data. Then nothing is lost. Delete no data directory.`,
-  };
-  if (best?.view === undefined) return critical("no-quorum", "", { title, evidence, steps: [back] });
-  const { endpoint } = best.view;
-  const others = members
-    .filter((member) => member !== best && member.name !== "" && member.role === "voter")
-    .map((member) => c.machine(member));
-  const forced = [
-    {
-      text: `Keep those machines off. Writes that only they had are lost. Continue from ${best.label}, which holds the most.`,
-    },
-    ...survivors.map((one) => ({ text: "Stop it.", command: service(c.machine(one), "stop"), on: one.label })),
-    // A running member tells only what it knows to be committed.
-    ...(survivors.length < 2 ? [] : survivors).map((one) => ({
-      text: `Read its last entry. If that of another survivor has a higher term or index than that of ${best.label}, continue from that one.`,
-      command: `quorateutl doctor ${directoryOf(c.machine(one))}`,
-      on: one.label,
-    })),
-    ...continueFrom(c.machine(best), others, (...words) => c.ctlAt(endpoint.text, ...words)),
-  ];
-  return critical("no-quorum", "", {
-    title,
-    evidence,
-    steps: [back, ...forced.map((step) => ({ ...step, onlyIf: "they are lost for good" }))],
   });
 }
 

@@ -1,5 +1,5 @@
 /** The way back after a lost quorum, with the names of the cluster. */
-import { shellWord } from "@quorate/api";
+import { forceFlags, shellWord } from "@quorate/api";
 import type { Step } from "./finding.ts";
 
 export interface Machine {
@@ -8,6 +8,8 @@ export interface Machine {
   readonly peerUrls: readonly string[];
   /** Undefined if it is not known. */
   readonly dataDir: string | undefined;
+  /** A separate directory of the log. */
+  readonly walDir?: string;
 }
 
 export const service = ({ isEtcd }: Machine, verb: string): string =>
@@ -20,44 +22,55 @@ export const directoryOf = ({ dataDir }: Machine): string =>
 const hint = ({ dataDir }: Machine): string =>
   dataDir === undefined ? " First set DATA_DIR to its path, without a slash at the end." : "";
 
-export function moveAway(machine: Machine): Step {
-  const dir = directoryOf(machine);
-  return {
-    text: `Move its data directory away, and keep it.${hint(machine)}`,
-    command: `[ ! -e ${dir} ] || mv ${dir} ${dir}.old-$(date +%s)`,
-    on: machine.name,
-  };
+/** Returns the same step for the data directory, and for a separate directory of the log. */
+function forDirectories(machine: Machine, text: (what: string) => string, command: (dir: string) => string): Step[] {
+  const { name: on, walDir } = machine;
+  const ofData = { text: `${text("its data directory")}${hint(machine)}`, command: command(directoryOf(machine)), on };
+  if (walDir === undefined) return [ofData];
+  return [ofData, { text: text("its --wal-dir"), command: command(directoryOf({ ...machine, dataDir: walDir })), on }];
 }
 
-export function keepCopy(machine: Machine): Step {
-  const dir = directoryOf(machine);
-  return {
-    text: `Keep a copy of its data directory.${hint(machine)}`,
-    command: `cp -a ${dir} ${dir}.copy-$(date +%s)`,
-    on: machine.name,
-  };
-}
+export const moveAway = (machine: Machine): Step[] =>
+  forDirectories(
+    machine,
+    (what) => `Move ${what} away, and keep it.`,
+    (dir) => `[ ! -e ${dir} ] || mv ${dir} ${dir}.old-$(date +%s)`,
+  );
 
-/**
- * Returns the steps that make a new cluster of one stopped member, and add the others again.
- *
- * @param ctl returns a command for the cluster of `best`.
- */
-export function continueFrom(best: Machine, others: readonly Machine[], ctl: (...words: string[]) => string): Step[] {
-  const on = best.name;
-  return [
-    keepCopy(best),
-    {
-      text: "Start it once with --force-new-cluster, which removes all other members. Then take the flag out of its settings.",
-      on,
-    },
-    ...others.flatMap((other) => [
-      moveAway(other),
-      {
-        text: `When all members are healthy, add ${other.name}.`,
-        command: ctl("member", "add", `--peer-urls=${other.peerUrls.join()}`, "--", other.name),
-      },
-      { text: "Start it with the settings that this has printed.", on: other.name },
-    ]),
-  ];
+export const keepCopy = (machine: Machine): Step[] =>
+  forDirectories(
+    machine,
+    (what) => `Keep a copy of ${what}.`,
+    (dir) => `cp -a ${dir} ${dir}.copy-$(date +%s)`,
+  );
+
+export const rejoinStep = ({ name }: Machine): Step => ({
+  text: "Start it with --rejoin. It replaces itself, and gets the data of the others. Its --initial-cluster must list them.",
+  on: name,
+});
+
+export const trustStep = ({ name }: Machine): Step => ({
+  text: "Start it once with --trust-copy, which lets this copy vote. Then take the flag out of its settings.",
+  on: name,
+});
+
+/** Returns a command for the cluster that goes on. */
+type Ctl = (...words: string[]) => string;
+
+/** Returns the steps that add a stopped machine as a new member. */
+export const addAgain = (machine: Machine, ctl: Ctl): Step[] => [
+  ...moveAway(machine),
+  {
+    text: `When all members are healthy, add ${machine.name}.`,
+    command: ctl("member", "add", `--peer-urls=${machine.peerUrls.join()}`, "--", machine.name),
+  },
+  { text: "Start it with the settings that this has printed.", on: machine.name },
+];
+
+/** Returns the steps that make a new cluster of one stopped member, and add the others again. */
+export function continueFrom(best: Machine, others: readonly Machine[], ctl: Ctl): Step[] {
+  const text = best.isEtcd
+    ? "Start it once with --force-new-cluster, which removes all other members. Then take the flag out of its settings. With Quorate, add --jump-revision; with etcd, restart all clients that watch."
+    : `Start it once with ${forceFlags}. This removes all other members, and makes watchers read again. Then take both flags out of its settings.`;
+  return [...keepCopy(best), { text, on: best.name }, ...others.flatMap((other) => addAgain(other, ctl))];
 }

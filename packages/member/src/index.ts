@@ -10,11 +10,10 @@ export {
   migrateStorage,
   type NewCluster,
   newCluster,
-  type DatabaseFacts,
-  type DirectoryInspection,
-  inspectDirectory,
-  type LogFacts,
-  type Unreadable,
+  clockRevision,
+  isRecentRevision,
+  restoredRevisionMax,
+  revisionGap,
   type OfflinePorts,
   restoreBackup,
   RestoreError,
@@ -26,6 +25,18 @@ export {
   storedPeerUrls,
   toBootError,
 } from "./data-dir/index.ts";
+export type { DatabaseFacts } from "./recovery/database-facts.ts";
+export { clusterIdOf, forkOf } from "./recovery/forks.ts";
+export { type DirectoryHolder, holdersOf } from "./recovery/holders.ts";
+export {
+  type DirectoryInspection,
+  inspectDirectory,
+  isUnreadable,
+  type LogFacts,
+  partsOf,
+  type Unreadable,
+} from "./recovery/inspection.ts";
+export { salvageBackup } from "./recovery/salvage.ts";
 export { ownFeatures } from "./membership/features.ts";
 export { clusterIdFor, memberIdFor } from "./requests/ids.ts";
 export { leasePaths } from "./leases/lease-paths.ts";

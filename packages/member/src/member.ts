@@ -198,6 +198,12 @@ export class Member {
     return this.#parts.applier.appliedTerm;
   }
 
+  /** The term of the last entry of the log. */
+  get lastTerm(): number {
+    const { node } = this.#parts.context;
+    return node.termAt(node.lastIndex) ?? 0;
+  }
+
   get committed(): LogIndex {
     return this.#parts.context.node.commit;
   }

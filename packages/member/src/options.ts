@@ -59,6 +59,8 @@ export interface MemberOptions {
   readonly forceNewCluster?: boolean;
   /** With `forceNewCluster`: goes on although the port of another member accepts connections. */
   readonly ignoreOpenPorts?: boolean;
+  /** With `forceNewCluster`: raises the revision, and marks all older ones as compacted. */
+  readonly jumpRevision?: boolean;
   /** The failure domain of this member. Undefined or empty: it is a zone of its own. */
   readonly zone?: string;
   /** Replaces this member by a new one if the cluster knows another disk for it. */

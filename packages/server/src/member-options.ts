@@ -83,6 +83,7 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     downgradeCheckMs: config.downgradeCheckTimeMs,
     serverVersion: etcdVersion,
     forceNewCluster: config.forceNewCluster,
+    jumpRevision: config.jumpRevision,
     ignoreOpenPorts: config.ignoreOpenPorts,
     zone: config.zone,
     rejoin: config.rejoin,

@@ -123,6 +123,9 @@ export interface MemberHealth {
   clientUrls: string[];
   isForeign: boolean;
   half: string;
+  lastTerm: number;
+  lastIndex: number;
+  revision: number;
 }
 
 /** Returns a `MemberHealth` with every field at its default. */
@@ -142,11 +145,17 @@ export function newMemberHealth(): MemberHealth {
     clientUrls: [],
     isForeign: false,
     half: "",
+    lastTerm: 0,
+    lastIndex: 0,
+    revision: 0,
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberHealth(w: Writer, m: Partial<MemberHealth>): void {
+  w.numberField(136, m.revision);
+  w.numberField(128, m.lastIndex);
+  w.numberField(120, m.lastTerm);
   w.stringField(114, m.half);
   w.boolField(104, m.isForeign);
   if (m.clientUrls !== undefined) {
@@ -229,11 +238,20 @@ export function readMemberHealth(r: Reader, end: number): MemberHealth {
       case 114:
         m.half = r.string();
         break;
+      case 120:
+        m.lastTerm = r.uint64();
+        break;
+      case 128:
+        m.lastIndex = r.uint64();
+        break;
+      case 136:
+        m.revision = r.int64();
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17]);
     }
     fields += 1;
-    if (fields > 12) r.countExtraField();
+    if (fields > 15) r.countExtraField();
   }
   r.expectEnd(end);
   return m;

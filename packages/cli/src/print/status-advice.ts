@@ -1,5 +1,15 @@
 /** What `member status` tells an operator to do next. */
-import { type ClusterStatusResponse, layoutWarnings, type MemberHealth, shellWord } from "@quorate/api";
+import {
+  type ClusterStatusResponse,
+  isCopyReason,
+  lastResortText,
+  layoutWarnings,
+  type MemberHealth,
+  remedyFor,
+  shellWord,
+  statusHolders,
+  writesAtStake,
+} from "@quorate/api";
 import { escapeControls, hexId } from "@quorate/base";
 
 /** How the tool was called. Advised commands connect in the same way. */
@@ -20,8 +30,27 @@ function commandStart({ header, members }: ClusterStatusResponse, { endpoints, o
   return escapeControls(["quoratectl", "--endpoints", urls.join(","), ...options].map(shellWord).join(" "));
 }
 
+function stepsForFenced(member: MemberHealth, members: readonly MemberHealth[], hasQuorum: boolean): string[] {
+  if (isCopyReason(member.reason)) {
+    return ["It votes again by itself when enough other voters run. Its log says which ones it waits for."];
+  }
+  const atStake = writesAtStake(members, member);
+  if (atStake === "all") {
+    return [
+      "It has keys, and the other members have none. Keep its data directory in place. `quoratectl doctor` prints the steps.",
+    ];
+  }
+  return [
+    "Its vote does not count. If its old data directory still exists, start it with that one.",
+    `Otherwise${hasQuorum ? "" : ", when the quorum is back,"} move its data directory away, keep it, and start the member with --rejoin.`,
+    ...(atStake === "some"
+      ? [`This sets aside the writes that only it has, up to its revision ${member.revision}.`]
+      : []),
+  ];
+}
+
 /** @param start undefined without a quorum, because then no change of members works. */
-function stepsFor(member: MemberHealth, start: string | undefined): string[] {
+function stepsFor(member: MemberHealth, members: readonly MemberHealth[], start: string | undefined): string[] {
   const change = (verb: string, words: string): string[] =>
     start === undefined ? [] : [`${words}: \`${start} member ${verb} ${hexId(member.id)}\``];
   const urls = escapeControls(member.peerUrls.join(","));
@@ -38,13 +67,7 @@ function stepsFor(member: MemberHealth, start: string | undefined): string[] {
     case "crash-looping":
       return ["Its log says why it stops.", ...change("remove", "If it cannot be repaired")];
     case "fenced":
-      if (member.reason.includes("older copy")) {
-        return ["It votes again by itself when enough other voters run. Its log says which ones it waits for."];
-      }
-      return [
-        "Its vote does not count. If its old data directory still exists, start it with that one.",
-        `Otherwise${start === undefined ? ", when the quorum is back," : ""} move its data directory away, keep it, and start the member with --rejoin.`,
-      ];
+      return stepsForFenced(member, members, start !== undefined);
     case "catching-up":
       return ["Wait. If its lag does not shrink, check its disk and its network."];
     default:
@@ -65,10 +88,13 @@ function withoutQuorum({ members, quorum }: ClusterStatusResponse): string[] {
   if (lacking <= 0) {
     return ["Enough voters run, but they elect no leader. Check the network between their peer URLs, and their logs."];
   }
+  const remedy = remedyFor(statusHolders(members));
+  if (remedy.kind === "start")
+    return ["Enough voters run. The fenced ones vote again when they have heard from the others."];
   return [
     `Next: bring back ${lacking} of the missing voters with ${lacking === 1 ? "its" : "their"} data. Do not delete any data directory.`,
-    "Only if they are lost for good: stop all members, copy their directories, and start the member with the least lag",
-    "with --force-new-cluster. This drops the writes that only the other members have.",
+    `Only if they are lost for good: ${lastResortText(remedy, ({ row }) => nameOf(row))}.`,
+    "This drops the writes that only the lost members have.",
   ];
 }
 
@@ -76,7 +102,7 @@ function withoutQuorum({ members, quorum }: ClusterStatusResponse): string[] {
 export function adviceOn(status: ClusterStatusResponse, invocation: Invocation): string[][] {
   const start = status.hasQuorum ? commandStart(status, invocation) : undefined;
   const ofMembers = status.members.flatMap((member) => {
-    const steps = stepsFor(member, start);
+    const steps = stepsFor(member, status.members, start);
     const what = member.state === "healthy" ? `a ${member.role}` : member.state;
     const reason = member.reason === "" ? "" : `: ${escapeControls(member.reason).replace(/\.$/, "")}`;
     return steps.length === 0 ? [] : [[`${nameOf(member)} is ${what}${reason}.`, ...steps.map((step) => `  ${step}`)]];

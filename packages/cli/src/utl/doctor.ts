@@ -32,7 +32,7 @@ async function hashesOf(directories: readonly Directory[], ports: OfflinePorts):
   const hashes = new Map<Directory, { hash: number; compactRevision: number }>();
   const revision = Math.min(...whole.map(({ database }) => database.revision));
   for (const one of whole.length > 1 ? whole : []) {
-    const hash = await hashOfFile(`${one.path}/member/snap/db`, revision, ports);
+    const hash = await hashOfFile(one.databasePath, revision, ports);
     if (typeof hash === "object") hashes.set(one, hash);
   }
   return hashes;

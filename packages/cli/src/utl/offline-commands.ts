@@ -1,4 +1,4 @@
-/** The commands `doctor`, `hashkv`, `defrag` and `migrate`. Their work is in other files, so that other commands start faster. */
+/** The commands `doctor`, `salvage`, `hashkv`, `defrag` and `migrate`. Their work is in other files, so that other commands start faster. */
 import type { Option } from "../pflag.ts";
 import type { UtlCommand } from "./context.ts";
 
@@ -19,6 +19,26 @@ export const offlineCommands: readonly UtlCommand[] = [
     help: "Checks and compares the directories of stopped members, and tells which one holds the most; changes nothing",
     options: [{ name: "wal-dir", kind: "string", fallback: "", help: "Separate directory of the log" }],
     run: async (c) => await (await import("./doctor.ts")).runDoctor(c),
+  },
+  {
+    path: ["salvage"],
+    usage: "<new-backup>",
+    help: "Makes a backup from the database and the log of a member that cannot start; changes neither",
+    options: [
+      {
+        name: "database",
+        kind: "string",
+        fallback: "",
+        help: "Database of a stopped member, or a backup; default: an empty store",
+      },
+      {
+        name: "wal-dir",
+        kind: "string",
+        fallback: "",
+        help: "Directory of a log that continues it; the log may be damaged",
+      },
+    ],
+    run: async (c) => await (await import("./offline.ts")).runSalvage(c),
   },
   {
     path: ["hashkv"],

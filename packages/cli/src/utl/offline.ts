@@ -1,15 +1,24 @@
-/** Runs `hashkv`, `defrag` and `migrate`. */
+/** Runs `salvage`, `hashkv`, `defrag` and `migrate`. */
+import { createHash } from "node:crypto";
 import { BackendLockedError, NoSpaceError } from "@quorate/backend";
 import { CorruptError, DiskError, silentLogger } from "@quorate/base";
-import { defragmentFile, hashOfFile, MigrationError, migrateStorage, type OfflinePorts } from "@quorate/member";
+import {
+  defragmentFile,
+  hashOfFile,
+  MigrationError,
+  migrateStorage,
+  type OfflinePorts,
+  RestoreError,
+  salvageBackup,
+} from "@quorate/member";
 import { NodeClock } from "@quorate/platform";
-import { parseVersion, type Version } from "@quorate/state";
+import { parseVersion, UnsupportedEntryError, type Version } from "@quorate/state";
 import { WalCorruptError, WalError } from "@quorate/wal";
 import { CommandError, Exit } from "../io.ts";
 import { asciiTable } from "../print/table.ts";
 import { diskText } from "../system-words.ts";
 import { consoleLogger } from "./console-logger.ts";
-import { formOf, requireFile, type UtlContext } from "./context.ts";
+import { formOf, requireFile, soleArgument, type UtlContext } from "./context.ts";
 
 function portsOf(c: UtlContext): OfflinePorts {
   const timeoutMs = c.options.number("timeout");
@@ -26,9 +35,40 @@ function toCommandError(error: unknown): unknown {
     return new CommandError(Exit.error, error.message, "Stop the member that uses it, and try again.");
   }
   if (error instanceof DiskError) return new CommandError(Exit.error, diskText(error));
-  const kinds = [CorruptError, MigrationError, NoSpaceError, WalError, WalCorruptError];
+  const kinds = [
+    CorruptError,
+    MigrationError,
+    NoSpaceError,
+    RestoreError,
+    UnsupportedEntryError,
+    WalError,
+    WalCorruptError,
+  ];
   const isExpected = kinds.some((kind) => error instanceof kind);
   return isExpected ? new CommandError(Exit.error, (error as Error).message) : error;
+}
+
+/** Runs `salvage`. */
+export async function runSalvage(c: UtlContext): Promise<number> {
+  const backupPath = soleArgument(c, "salvage requires exactly one argument: the name of the new backup");
+  const [databasePath, walDir] = ["database", "wal-dir"].map((name) => c.options.string(name) || undefined);
+  if (databasePath === undefined && walDir === undefined) {
+    const advice = "`quorateutl doctor DIR` prints the command for a data directory.";
+    throw new CommandError(Exit.badArgs, "salvage needs --database, --wal-dir or both", advice);
+  }
+  if (databasePath !== undefined) requireFile(c, databasePath);
+  const ports = { ...portsOf(c), logger: silentLogger, sha256: () => createHash("sha256") };
+  const found = await salvageBackup({ databasePath, walDir, backupPath }, ports).catch((error: unknown) => {
+    throw toCommandError(error);
+  });
+  c.io.out(`Saved revision ${found.revision} to ${backupPath}. Entries taken from the log: ${found.replayed}.\n`);
+  if (found.stranded > 0) {
+    c.io.err(
+      `Warning: entry ${found.index + 1} is missing, so ${found.stranded} later entries of the log were not applied. ` +
+        "A newer backup or the database of another member may close the gap; pass it as --database.\n",
+    );
+  }
+  return Exit.success;
 }
 
 /** Runs `hashkv`. */

@@ -9,12 +9,12 @@ import { changedDatabase, databaseOf, TestCluster } from "@quorate/member/testin
 import { afterEach, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { FakeIo } from "../testing/fake-io.ts";
 import { runUtl } from "./main.ts";
-import { clockRevision, isRecent } from "./restore-revision.ts";
 import { shellWord } from "./restore-text.ts";
 
 const url = (port: number): string => `http://127.0.0.1:${port}`;
 const three = `a=${url(1)},b=${url(2)},c=${url(3)}`;
 const nowMs = Date.UTC(2030, 0);
+const revisionNow = 7_888_320_000_000;
 const hourMs = 3_600_000;
 const mayBeTooLow = "this command cannot ensure that the revision rises";
 
@@ -89,7 +89,7 @@ describe("a plan", () => {
     expect(out).toMatch(
       /^backup.db is complete.*Copy the backup to each machine.*Nothing was written.*one restore only/s,
     );
-    expect(out).toContain(`The backup ends at 4, the cluster continues at ${nowMs * 1000}.`);
+    expect(out).toContain(`The backup ends at 4, the cluster continues at ${revisionNow}.`);
     expect(commands.map((words) => words.at(-1))).toEqual(["a", "b", "c"]);
     for (const command of commands) {
       const name = command.at(-1);
@@ -97,7 +97,7 @@ describe("a plan", () => {
       expect([run.code, run.err, identities(run.out)]).toEqual([0, "", identities(out)]);
       expect(run.out).toContain(`Restored member ${name} to ${name}.etcd.\n`);
       expect(run.out).toContain(`Start it with its usual flags and: --name ${name} --data-dir ${name}.etcd\n`);
-      expect((await contentOf(`${name}.etcd`)).revision).toBe(nowMs * 1000);
+      expect((await contentOf(`${name}.etcd`)).revision).toBe(revisionNow);
     }
   });
 
@@ -142,7 +142,7 @@ describe("a plan", () => {
     const { first } = await plan();
     vi.setSystemTime(nowMs + ms);
     expect((await utl(first)).err).toMatch(isOld ? /^Warning: these commands were printed more than an hour/ : /^$/);
-    expect((await contentOf("a.etcd")).revision).toBe(nowMs * 1000);
+    expect((await contentOf("a.etcd")).revision).toBe(revisionNow);
   });
 
   test("a printed command keeps its revision without --bump-revision, and refuses another one", async () => {
@@ -150,10 +150,10 @@ describe("a plan", () => {
     const without = first.toSpliced(first.indexOf("--bump-revision"), 2);
     expect(await utl([...without, "--bump-revision=5"])).toMatchObject({
       code: 128,
-      err: expect.stringContaining(`this command was printed with --bump-revision ${nowMs * 1000 - 4}\n`),
+      err: expect.stringContaining(`this command was printed with --bump-revision ${revisionNow - 4}\n`),
     });
     expect((await utl(without)).code).toBe(0);
-    expect((await contentOf("a.etcd")).revision).toBe(nowMs * 1000);
+    expect((await contentOf("a.etcd")).revision).toBe(revisionNow);
   });
 
   test("a printed command of a version without a revision in its token restores with its --bump-revision", async () => {
@@ -401,23 +401,6 @@ describe("unsuitable backups", () => {
     for (const file of files) expect(() => file.readAt(new Uint8Array(1), 0)).toThrow(DiskError);
   });
 });
-
-const firstMs = Date.UTC(2025, 0);
-test.each([
-  [4, firstMs - 1, undefined],
-  [4, firstMs, firstMs * 1000],
-  [4, nowMs + 0.9, nowMs * 1000],
-  [nowMs * 1000 - 1, nowMs, nowMs * 1000],
-  [nowMs * 1000, nowMs, undefined],
-  [4, 9e12, 9e15],
-  [4, 9e12 + 1, undefined],
-])(
-  "a backup at revision %d that is restored at %d ms gets the revision %s from the clock",
-  (backup, wallMs, revision) => {
-    expect(clockRevision(backup, wallMs)).toBe(revision);
-    if (revision !== undefined) expect(isRecent(revision, wallMs)).toBe(true);
-  },
-);
 
 test.each([
   ["a=http://h:1,b", "a=http://h:1,b"],

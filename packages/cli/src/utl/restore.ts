@@ -5,12 +5,16 @@ import { cleanSetting, CorruptError, DiskError, hexId, invariant, settingItems, 
 import {
   BootError,
   checkDescription,
+  clockRevision,
   inspectBackup,
+  isRecentRevision,
   type NewCluster,
   newCluster,
   restoreBackup,
   RestoreError,
   type RestorePorts,
+  restoredRevisionMax,
+  revisionGap,
   verifyBackup,
 } from "@quorate/member";
 import { sameUrls } from "@quorate/peer";
@@ -21,7 +25,7 @@ import { Progress } from "../progress.ts";
 import { diskText } from "../system-words.ts";
 import { consoleLogger } from "./console-logger.ts";
 import { requireFile, soleArgument, type UtlContext } from "./context.ts";
-import { clockRevision, isRecent, restoredRevisionMax, revisionGap, revisionWarnings } from "./restore-revision.ts";
+import { revisionWarnings } from "./restore-revision.ts";
 import { clusterLines, contentLines, restoreCommand, type RestoreDescription, shellWord } from "./restore-text.ts";
 
 const defaultToken = "etcd-cluster";
@@ -245,7 +249,7 @@ function memberRaise(c: UtlContext, revision: number, wallMs: number): Raise {
       "All members need the same revision. To change it, print new commands.",
     );
   }
-  return { bump, warning: isRecent(revision + bump, wallMs) ? undefined : revisionWarnings.old };
+  return { bump, warning: isRecentRevision(revision + bump, wallMs) ? undefined : revisionWarnings.old };
 }
 
 /** Returns the token of the new cluster, which continues at `revision`. */

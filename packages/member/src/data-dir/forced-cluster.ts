@@ -7,6 +7,7 @@ import { BootError } from "./bootstrap.ts";
 import { isKnownAsLost } from "./identity-file.ts";
 import type { OpenedLog } from "./log-opening.ts";
 import { replayMembership } from "./older-members.ts";
+import { jumpEntry } from "./revision-jump.ts";
 
 /** Time that another member has to answer. */
 const answerMs = 1000;
@@ -16,16 +17,20 @@ const answerMs = 1000;
  * members have joined, the next boot of all machines would remove them again. They could go on as a second cluster.
  */
 const markerIn = (dataDir: string): string => `${dataDir}/member/forced-new-cluster`;
+/** The same for `--jump-revision`, which would compact the history at each start. */
+const jumpMarkerIn = (dataDir: string): string => `${dataDir}/member/jumped-revision`;
 
-async function rememberForcedCluster({ dataDir }: MemberOptions, { disk }: MemberPorts): Promise<void> {
+async function rememberForcedCluster({ dataDir, jumpRevision }: MemberOptions, { disk }: MemberPorts): Promise<void> {
   disk.open(markerIn(dataDir), "create", 0o600).close();
+  if (jumpRevision === true) disk.open(jumpMarkerIn(dataDir), "create", 0o600).close();
   await disk.syncDirectory(`${dataDir}/member`);
 }
 
 /** Called at a start without `--force-new-cluster`. */
 export async function forgetForcedCluster({ dataDir }: MemberOptions, { disk }: MemberPorts): Promise<void> {
-  if (disk.info(markerIn(dataDir)) === undefined) return;
-  disk.remove(markerIn(dataDir));
+  const markers = [jumpMarkerIn(dataDir), markerIn(dataDir)].filter((path) => disk.info(path) !== undefined);
+  if (markers.length === 0) return;
+  for (const path of markers) disk.remove(path);
   await disk.syncDirectory(`${dataDir}/member`);
 }
 
@@ -147,7 +152,10 @@ export async function forceNewCluster(
     );
   }
   const others = members.list().filter(({ id }) => id !== memberId);
-  const changes = changesFor(self, others, members.joint !== undefined);
+  const removals = changesFor(self, others, members.joint !== undefined);
+  const hasJumped = removals.length === 0 && ports.disk.info(jumpMarkerIn(options.dataDir)) !== undefined;
+  const changes =
+    options.jumpRevision === true && !hasJumped ? [jumpEntry(ports.clock.wallMs()), ...removals] : removals;
   if (changes.length === 0) {
     // The process may have ended before it created this file.
     await rememberForcedCluster(options, ports);
@@ -155,13 +163,18 @@ export async function forceNewCluster(
     return opened;
   }
   await checkOthersAreGone(others, opened, options, ports);
-  if (ports.disk.info(markerIn(options.dataDir)) !== undefined) {
+  if (removals.length > 0 && ports.disk.info(markerIn(options.dataDir)) !== undefined) {
     throw new BootError(
       "--force-new-cluster: an earlier start had this flag, and members were added since then. Remove the flag. If most " +
         "members are lost again, start once without the flag, and then with it",
     );
   }
   tellWhatIsLeft(ports, opened, lastWriteMs);
+  if (options.jumpRevision !== true) {
+    ports.logger.log("warn", "revisions of lost writes will be used again, so resumed watches can miss events", {
+      advice: "before you add members, start once more with --force-new-cluster --jump-revision",
+    });
+  }
   const last = opened.entries.at(-1);
   const lastIndex: LogIndex = last?.index ?? snapshot?.metadata.index ?? 0;
   // In a term of their own, these entries cannot be mistaken for those of the old cluster. A torn write can lose the hard

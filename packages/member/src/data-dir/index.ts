@@ -13,10 +13,4 @@ export { setAside } from "./setting-aside.ts";
 export { storedPeerUrls } from "./stored-urls.ts";
 export { toBootError } from "./opening.ts";
 export { defragmentFile, hashOfFile, MigrationError, migrateStorage, type OfflinePorts } from "./offline.ts";
-export {
-  type DatabaseFacts,
-  type DirectoryInspection,
-  inspectDirectory,
-  type LogFacts,
-  type Unreadable,
-} from "./inspection.ts";
+export { clockRevision, isRecentRevision, restoredRevisionMax, revisionGap } from "./clock-revision.ts";

@@ -77,7 +77,7 @@ export function replayMembership(
   const past = new Membership(noTables, learnersMax);
   past.replaceUnlessEqual(members, removed, clusterVersion);
   if (confState !== undefined) past.adoptConfState(confState);
-  for (const entry of entries) replay(past, entry.index, entry);
+  for (const entry of entries) replayChange(past, entry.index, entry);
   return past;
 }
 
@@ -88,7 +88,8 @@ function removesLastVoter(members: Membership, { type, nodeId }: MembershipChang
   return voters.length === 1 && voters[0] === nodeId;
 }
 
-function replay(members: Membership, index: LogIndex, entry: Entry): void {
+/** Applies what an entry changes about the members. */
+export function replayChange(members: Membership, index: LogIndex, entry: Entry): void {
   if (entry.type === EntryType.confChange) {
     const change = parseMembershipChange(index, entry.data);
     if (members.validate(change) === undefined && !removesLastVoter(members, change)) members.apply(change);

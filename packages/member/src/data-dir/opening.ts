@@ -1,3 +1,4 @@
+import { shellWord } from "@quorate/api";
 import { BackendLockedError } from "@quorate/backend";
 import {
   type ClusterId,
@@ -22,6 +23,7 @@ import { forceNewCluster, forgetForcedCluster } from "./forced-cluster.ts";
 import { forgetIdentity, IdentityFile, type Loss, publishedDisk } from "./identity-file.ts";
 import { openOwnState } from "./own-bucket.ts";
 import { unfinishedRestore } from "./restore.ts";
+import { finishJump, unfinishedJump } from "./revision-jump.ts";
 import { createLog, makeDurableDirectory, type OpenedLog, reopenLog } from "./log-opening.ts";
 
 export interface StorageParts {
@@ -45,7 +47,7 @@ export interface StorageParts {
  * Opens log, database and Raft snapshot of a data directory, and checks that they match.
  *
  * @param make creates the storage from its parts. Its `events` then receive the callbacks of the database.
- * @param contacts see `planRejoin`.
+ * @param contacts see `planFirstStart`.
  */
 export async function openStorage<T extends { readonly events: StorageEvents }>(
   options: MemberOptions,
@@ -62,7 +64,7 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
   const hadDatabase = (disk.info(databasePath)?.size ?? 0) > 0;
   if (!hasLog && hadDatabase) {
     throw new BootError(
-      `--data-dir: ${databasePath} exists, but ${walDir} has no log; restore the log, or move the data directory away`,
+      `--data-dir: ${databasePath} exists, but ${walDir} has no log; if the log is on another volume, mount it; otherwise ${damageAdvice(options)}`,
     );
   }
   // With --wal-dir, such a restore has perhaps created the log already.
@@ -86,13 +88,14 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     ? await reopenLog(options, ports, walDir, snapshotter)
     : await createLog(options, ports, walDir, contacts);
   let state: State | undefined;
+  let storage: T | undefined;
   try {
     // From here on, no other process uses the directory.
     await snapshotter.removeTemporary();
-    state = await openState(options, ports, databasePath, () => storage.events);
-    const files = { options, ports, snapshotter, databasePath, events: () => storage.events };
+    state = await openState(options, ports, databasePath, () => storage?.events ?? {});
+    const files = { options, ports, snapshotter, databasePath, events: () => storage?.events ?? {} };
     state = await reconcile(files, opened, state);
-    const { machine } = state;
+    let { machine } = state;
     alignOlderMembers(machine, opened.snapshot, opened.entries, options.learnersMax);
     adoptStoredConfState(opened, machine, logger);
     checkOwner(options, opened, machine);
@@ -101,6 +104,16 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
       opened = await forceNewCluster(options, ports, opened, machine, lastWriteMs);
     } else await forgetForcedCluster(options, ports);
     await restore(state, ports);
+    const jump = unfinishedJump(opened);
+    if (jump !== undefined && machine.appliedState.index <= jump.index) {
+      openOwnState(state, opened.clusterId, initialState(opened, machine).initial);
+      opened = await finishJump(files, opened, state, jump);
+      await state.backend.close();
+      state = await openState(options, ports, databasePath, files.events);
+      ({ machine } = state);
+      adoptStoredConfState(opened, machine, logger);
+      await restore(state, ports);
+    }
     await snapshotter.removeNewer(opened.snapshot?.metadata.index ?? 0);
     const { initial, appliedTerm } = initialState(opened, machine);
     openOwnState(state, opened.clusterId, initial);
@@ -117,7 +130,7 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
       await discardDirectory(options, ports);
       return await openStorage(options, ports, make, loss.contacts);
     }
-    const storage: T = make({
+    storage = make({
       identity,
       ...opened,
       initial,
@@ -163,7 +176,7 @@ async function reconcile(files: DatabaseFiles, opened: OpenedLog, current: State
     if (received === undefined) {
       throw new BootError(
         `database file (${databasePath} index ${current.machine.appliedState.index}) does not match with snapshot ` +
-          `(index ${snapshotIndex}), and no database was received with the snapshot (--data-dir)`,
+          `(index ${snapshotIndex}), and no database was received with the snapshot (--data-dir); ${damageAdvice(files.options)}`,
       );
     }
     state = received;
@@ -172,7 +185,7 @@ async function reconcile(files: DatabaseFiles, opened: OpenedLog, current: State
   if (state.machine.appliedState.index > lastIndex) {
     throw new BootError(
       `database file (${databasePath}) has index ${state.machine.appliedState.index}, but the log ends at ${lastIndex}: ` +
-        "acknowledged entries are lost; move --data-dir away, and start with --rejoin",
+        `acknowledged entries are lost from the log (--data-dir); ${damageAdvice(files.options, state.machine.membership.list().length)}`,
     );
   }
   return state;
@@ -236,6 +249,20 @@ function adoptStoredConfState(
   });
 }
 
+type Directories = Pick<MemberOptions, "dataDir"> & Partial<Pick<MemberOptions, "walDir" | "initialCluster">>;
+
+/**
+ * A start cannot know whether this directory is the last one with the data. Doctor compares it with the others.
+ *
+ * @param members by default those of the flags, because damaged files may not tell them.
+ */
+function damageAdvice({ dataDir, walDir, initialCluster }: Directories, members = initialCluster?.size ?? 1): string {
+  const words = ["quorateutl", "doctor", dataDir, ...(walDir === undefined ? [] : ["--wal-dir", walDir])];
+  const doctor = `keep the directory, and run \`${words.map(shellWord).join(" ")}\`, which tells how to get the data back`;
+  if (members <= 1) return doctor;
+  return `${doctor}; only if the other members have a quorum and hold the data, move --data-dir away, and start with --rejoin`;
+}
+
 /** What an operator can do about a failed file operation, by the code of the operating system. */
 const diskAdvice: Readonly<Record<string, string>> = {
   EACCES: " (permission denied); the user of this process must own all files; change their owner with 'chown -R'",
@@ -245,14 +272,17 @@ const diskAdvice: Readonly<Record<string, string>> = {
 };
 
 /** Converts an expected error of a start to a `BootError` that names the data directory or file. */
-export function toBootError(options: Pick<MemberOptions, "dataDir">, error: unknown): Error {
+export function toBootError(options: Directories, error: unknown): Error {
   if (error instanceof BootError) return error;
   if (error instanceof BackendLockedError || (error instanceof WalError && error.code === "locked")) {
     return new BootError(`--data-dir ${options.dataDir} is in use by another process: ${error.message}`, {
       cause: error,
     });
   }
-  if (error instanceof WalError) return new BootError(`${error.message} (--data-dir)`, { cause: error });
+  if (error instanceof WalError) {
+    const advice = error.code === "exists" || error.code === "closed" ? "" : `; ${damageAdvice(options)}`;
+    return new BootError(`${error.message} (--data-dir)${advice}`, { cause: error });
+  }
   if (error instanceof DiskError) {
     const { operation, path, code } = error;
     const advice = diskAdvice[code] ?? "";
@@ -266,7 +296,7 @@ export function toBootError(options: Pick<MemberOptions, "dataDir">, error: unkn
   if (error instanceof CorruptError) {
     // Errors about rows name only the bucket, not the file.
     const file = error.where.startsWith("bucket ") ? `${options.dataDir}/member/snap/db: ` : "";
-    return new BootError(`${file}${error.message} (--data-dir)`, { cause: error });
+    return new BootError(`${file}${error.message} (--data-dir); ${damageAdvice(options)}`, { cause: error });
   }
   return error instanceof Error ? error : new Error(String(error));
 }

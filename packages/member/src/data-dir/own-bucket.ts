@@ -15,7 +15,7 @@ interface KnownLog extends Pick<InitialState, "snapshotIndex" | "snapshotTerm" |
 const comparedRows = 100;
 
 /** The first write creates the bucket. */
-function ownTableOf({ batch }: Backend): OwnTable {
+export function ownTableOf({ batch }: Backend): OwnTable {
   const name = utf8Encode(ownBucketName);
   return {
     get: (key) => {

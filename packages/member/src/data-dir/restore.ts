@@ -188,7 +188,25 @@ async function restoreTo(directory: string, options: RestoreOptions, ports: Rest
   await disk.syncDirectory(dataDir);
 }
 
-async function copyDatabase(options: RestoreOptions, target: string, ports: RestorePorts): Promise<void> {
+/** Turns the database at `path` into a durable backup. */
+export async function appendChecksum(path: string, ports: RestorePorts): Promise<void> {
+  const hash = ports.sha256();
+  for (const chunk of readDatabase({ backupPath: path, skipChecksum: true }, ports)) hash.update(chunk);
+  const file = ports.disk.open(path, "write");
+  try {
+    file.writeAt(hash.digest(), file.size());
+    await file.sync();
+  } finally {
+    file.close();
+  }
+}
+
+/** Copies a backup without its checksum. */
+export async function copyDatabase(
+  options: Pick<RestoreOptions, "backupPath" | "skipChecksum">,
+  target: string,
+  ports: RestorePorts,
+): Promise<void> {
   const file = ports.disk.open(target, "createNew", 0o600);
   // The disk works while the next part is read and hashed.
   let syncing = Promise.resolve();

@@ -1,11 +1,14 @@
 /** What a member tells its operator about other disks and histories. No advice destroys the last copy of a write. */
+import { forceFlags, isCopyReason, lastResortText, remedyFor, withoutMissing } from "@quorate/api";
 import { hexId, type LogIndex, type MemberId, utf8Decode } from "@quorate/base";
 import { decodeKeyValue, revisionBound } from "@quorate/mvcc";
 import type { CoreContext } from "../core-context.ts";
 import { rowsOf } from "../data-dir/database.ts";
+import { cardHolder } from "../recovery/card-holders.ts";
 import { type Card, isBlank, isEmpty } from "./card.ts";
 import type { Conflict } from "./conflict.ts";
 import { lastCommonRevision } from "./lineage.ts";
+import type { PeerState } from "./peer-state.ts";
 
 /** A member with which this one is in conflict. */
 export interface Opponent {
@@ -52,7 +55,7 @@ export function ownWrites(context: CoreContext, own: Card, other: Card, forkedAt
       : `The other side lacks the writes of the revisions ${common + 1} to ${own.revision}`;
   return (
     `${which}${keysAfter(context, common)}. --data-dir ${dataDir} may be their last copy, so keep it. ` +
-    `'quorateutl snapshot restore --skip-hash-check' makes a cluster of its file member/snap/db.${tail}`
+    `'quorateutl salvage' makes a backup of it.${tail}`
   );
 }
 
@@ -62,6 +65,12 @@ function wayBack({ options }: CoreContext, own: Card): string {
   const first = isEmpty(own) ? "" : `move --data-dir${walDir} away, and `;
   const flags = options.initialCluster.size > 1 ? "--rejoin" : "--rejoin and an --initial-cluster with all members";
   return `${first}start this member with ${flags}`;
+}
+
+/** Tells whether the remedy for two histories goes on with the data of `card`, because only that one has writes. */
+function prevails(card: Card, other: Card): boolean {
+  const remedy = withoutMissing(remedyFor([cardHolder(other, 0), cardHolder(card, 1)]));
+  return "replace" in remedy && remedy.replace.every((replaced) => replaced.card !== card);
 }
 
 function causeOf(own: Card, { card, conflict }: Opponent): string {
@@ -84,7 +93,9 @@ export function goingOnText({ membership }: CoreContext, own: Card, opponents: r
       : "has an empty directory of another cluster";
     return `${names} ${what}. It is fenced: its votes do not count. Start it with its old data directory, or with --rejoin.`;
   }
-  const back = "To bring it into this cluster, move its directory away, and start it with --rejoin.";
+  const back = prevails(card, own)
+    ? "This cluster holds no write, so stop its members, and go on with that data; 'quorateutl doctor' prints the steps."
+    : "To bring it into this cluster, move its directory away, and start it with --rejoin.";
   if (!conflict.isOwnDiskLost)
     return `${names} belongs to ${causeOf(own, { card, conflict })}. It is fenced. ${keep} ${back}`;
   return (
@@ -113,7 +124,7 @@ export function conflictText(context: CoreContext, own: Card, opponents: readonl
         : conflict.isRelated
           ? ""
           : " This directory has started another history.";
-    const again = context.storage.identity.record.loss?.isFenced === true ? "once with --force-new-cluster" : "again";
+    const again = context.storage.identity.record.loss?.isFenced === true ? `once with ${forceFlags}` : "again";
     const other = isEmpty(own)
       ? ""
       : ` If this directory is the one to keep, stop ${names} for good, and start ${again}.`;
@@ -124,26 +135,45 @@ export function conflictText(context: CoreContext, own: Card, opponents: readonl
   }
   if (isEmpty(card)) return goingOnText(context, own, opponents);
   const cause = causeOf(own, opponents[0] as Opponent);
+  const other = prevails(own, card)
+    ? "The other side holds no write."
+    : `To go on with the data of the other side, ${back}.`;
   return (
-    `${names} belongs to ${cause}. ${writes()} To go on with the data of the other side, ${back}. ` +
-    "To go on with this data, stop the other side, start this member once with --force-new-cluster, and add new members."
+    `${names} belongs to ${cause}. ${writes()} ${other} ` +
+    `To go on with this data, stop the other side, start this member once with ${forceFlags}, and add new members.`
   );
 }
 
+/** What this member knows about itself and the others. */
+export interface Sight {
+  readonly own: Card;
+  readonly peers: readonly Pick<PeerState, "card" | "conflict" | "isReachable">[];
+}
+
+/** Says what to do if the members that do not answer are lost. */
+function lastResortIn({ own, peers }: Sight): string {
+  const others = peers.flatMap(({ card, conflict, isReachable }) =>
+    card === undefined || !isReachable ? [] : cardHolder(card, Number(conflict?.forkedAt !== undefined)),
+  );
+  const remedy = remedyFor([cardHolder(own, 0), ...others]);
+  // The cards do not show for which learners a single voter waits.
+  if (remedy.kind === "start" && isCopyReason(own.fence ?? "")) return "restart this member once with --trust-copy";
+  return lastResortText(remedy, ({ card }) => labelOf(card.id, card.name));
+}
+
 /** Says who a cluster without a quorum waits for. */
-export function waitingText(context: CoreContext, missing: readonly MemberId[]): string {
-  const force =
-    "start the member with the newest data once with --force-new-cluster, after you have stopped all others";
-  if (missing.length === 0) return `There is no quorum of intact members. If their data is lost for good, ${force}.`;
-  return `There is no quorum; waiting for ${labelsOf(context, missing)}. If they are lost for good, ${force}.`;
+export function waitingText(context: CoreContext, missing: readonly MemberId[], sight: Sight): string {
+  const last = lastResortIn(sight);
+  if (missing.length === 0) return `There is no quorum of intact members. If their data is lost for good, ${last}.`;
+  return `There is no quorum; waiting for ${labelsOf(context, missing)}. If they are lost for good, ${last}.`;
 }
 
 /** Says what ends the wait of a copy. */
-export const copyWaitText = (): string =>
+export const copyWaitText = (sight: Sight): string =>
   "start these members, because they may hold writes that this copy lacks; if you know that the copy is complete, " +
-  "or accept the loss, start this member once with --trust-copy";
+  `start this member once with --trust-copy; if they are lost for good, ${lastResortIn(sight)}`;
 
 /** Says what to do about a member that votes for nobody, because no voter has the log that it needs. */
-export const belowFloorText = (): string =>
-  "start the missing voters; if only a learner has these entries, stop all members and start that one with " +
-  "--force-new-cluster; if you accept their loss, start this member once with --trust-copy";
+export const belowFloorText = (sight: Sight): string =>
+  `start the missing voters; if they are lost for good, ${lastResortIn(sight)}; ` +
+  "if you accept the loss of these entries, start this member once with --trust-copy";

@@ -145,7 +145,7 @@ export class ConflictHandler {
     const known = this.#rivals(this.#handshakes.all());
     const missing = voters.filter((id) => id !== localId && this.#isMissing(id));
     const hasLeader = isLed || rivals.some(({ card }) => isFenced && card.lead !== noMember);
-    const waiting = hasLeader ? "" : ` ${waitingText(this.#context, missing)}`;
+    const waiting = hasLeader ? "" : ` ${waitingText(this.#context, missing, { own, peers: this.#handshakes.all() })}`;
     for (const opponent of known) {
       const { disk, id } = opponent.card;
       const message = opponent.conflict.isOwnDiskLost

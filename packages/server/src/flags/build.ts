@@ -214,6 +214,7 @@ export function buildConfig(v: FlagValues): ServerConfig {
     bootstrapDefragThresholdMegabytes: v.number("bootstrap-defrag-threshold-megabytes"),
     featureGates: gates(v),
     forceNewCluster: v.bool("force-new-cluster"),
+    jumpRevision: v.bool("jump-revision"),
     ignoreOpenPorts: v.bool("ignore-open-ports"),
     memoryLimitBytes: parseMemoryLimit(v.string("memory-limit")) as number,
     zone: v.string("zone"),

@@ -153,6 +153,7 @@ export interface ServerConfig {
   readonly featureGates: Readonly<Record<FeatureGate, boolean>>;
   readonly unsafeNoFsync: boolean;
   readonly forceNewCluster: boolean;
+  readonly jumpRevision: boolean;
   readonly ignoreOpenPorts: boolean;
   readonly memoryLimitBytes: number;
   /** Empty means that the member is a zone of its own. */

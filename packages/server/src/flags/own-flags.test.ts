@@ -18,6 +18,7 @@ describe("flags for safe membership", () => {
     ["trust-copy", "true", { trustCopy: true }],
     ["addresses-changed", "true", { addressesChanged: true }],
     ["member-add-policy", "immediate", { memberAddPolicy: "immediate" }],
+    ["jump-revision", "true", { jumpRevision: true }],
     ["ignore-open-ports", "true", { ignoreOpenPorts: true }],
   ])("--%s reaches the member from a flag, a variable and a file, also next to a file", (name, value, expected) => {
     const args = ["--force-new-cluster", `--initial-cluster=${cluster}`];
@@ -45,6 +46,7 @@ describe("flags for safe membership", () => {
     [["--member-add-policy=later"], "write learner-first or immediate"],
     [["--memory-limit=384"], "a number without a unit counts bytes"],
     [["--memory-limit=lots"], "write a number and a unit"],
+    [["--jump-revision"], "no effect without --force-new-cluster"],
     [["--ignore-open-ports"], "no effect without --force-new-cluster"],
     [["--restored", "--trust-copy"], "give only --restored"],
     [["--addresses-changed"], "it is not set"],

@@ -41,6 +41,12 @@ export const ownFlags: readonly FlagDefinition[] = [
       { choices: ["learner-first", "immediate"] },
     ],
     [
+      "jump-revision",
+      "bool",
+      "false",
+      "Let --force-new-cluster raise the revision and mark all older ones as compacted, so that no resumed watch misses events.",
+    ],
+    [
       "ignore-open-ports",
       "bool",
       "false",

@@ -41,8 +41,9 @@ export function verifyOwn(v: FlagValues, report: (flag: string, message: string)
   if (zone !== undefined) report("--zone", zone);
   const memory = parseMemoryLimit(v.string("memory-limit"));
   if (typeof memory === "string") report("--memory-limit", memory);
-  if (v.bool("ignore-open-ports") && !v.bool("force-new-cluster")) {
-    report("--ignore-open-ports", "--ignore-open-ports has no effect without --force-new-cluster; leave it out");
+  for (const name of ["ignore-open-ports", "jump-revision"]) {
+    if (!v.bool(name) || v.bool("force-new-cluster")) continue;
+    report(`--${name}`, `--${name} has no effect without --force-new-cluster; leave it out`);
   }
   if (v.bool("restored") && v.bool("trust-copy")) {
     const why = "--restored says that the data directory may lack writes, and --trust-copy says that it lacks none";

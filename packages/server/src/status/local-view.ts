@@ -5,6 +5,7 @@ import {
   halvesOf,
   hasQuorum,
   isAddition,
+  isCopyReason,
   type MemberHealth,
   type MemberRole,
 } from "@quorate/api";
@@ -25,6 +26,7 @@ interface Findings extends Pick<Evidence, "fence" | "silence"> {
   readonly index: LogIndex | undefined;
   readonly zone: string | undefined;
   readonly isForeign: boolean;
+  readonly holds: Pick<MemberHealth, "lastTerm" | "lastIndex" | "revision">;
 }
 
 /** Voters that answer count as a quorum for this many election timeouts without a leader. */
@@ -113,7 +115,10 @@ export class LocalView {
           ),
     );
     // Without a leader, the longest log shows which member is the best one to keep.
-    const indexes = findings.map(({ fence, index }) => (fence === undefined && leader === noMember ? (index ?? 0) : 0));
+    const compared = findings.filter(
+      ({ fence }) => leader === noMember && (fence === undefined || isCopyReason(fence)),
+    );
+    const indexes = compared.map(({ index }) => index ?? 0);
     const commitIndex = Math.max(raft.commit, ...indexes);
     const rows = members.map((one, at) => this.#row(one, findings[at] as Findings, commitIndex));
     const counted = (half: readonly MemberHealth[]) =>
@@ -150,10 +155,11 @@ export class LocalView {
   }
 
   #ofSelf(index: LogIndex, answers: PeerAnswers): Findings {
-    const { id, options, clock, identity } = this.#member;
+    const { id, options, clock, identity, lastTerm, machine } = this.#member;
     this.records.of(id).contactMs = clock.nowMs();
     const fence = identity.fence ?? this.#fenceIn(answers, id);
-    return { fence, silence: undefined, index, zone: options.zone ?? "", isForeign: false };
+    const holds = { lastTerm, lastIndex: index, revision: machine.store.revision };
+    return { fence, silence: undefined, index, zone: options.zone ?? "", isForeign: false, holds };
   }
 
   /** @param progress defined while this member leads. */
@@ -181,7 +187,10 @@ export class LocalView {
     else if (id === leader) index = this.#member.committed;
     else if (typeof answer === "object" && own !== undefined) index = answer.commitIndex - own.lagEntries;
     const fence = this.#fenceOf(id) ?? this.#fenceIn(answers, id);
-    return { fence, silence, index, zone: own?.zone ?? card?.zone, isForeign };
+    // The log of a fenced member does not grow, so its card stays right.
+    const { lastTerm = 0, lastIndex = 0 } = own ?? (fence === undefined ? undefined : card) ?? {};
+    const holds = { lastTerm, lastIndex, revision: own?.revision || (card?.revision ?? 0) };
+    return { fence, silence, index, zone: own?.zone ?? card?.zone, isForeign, holds };
   }
 
   #row(one: KnownMember, found: Findings, commitIndex: LogIndex): MemberHealth {
@@ -218,6 +227,7 @@ export class LocalView {
       peerUrls: [...one.peerUrls],
       clientUrls: [...one.clientUrls],
       isForeign: found.isForeign,
+      ...found.holds,
     };
   }
 }

@@ -1,0 +1,20 @@
+/** A remedy in one sentence, for logs, refusals and the status. Doctor prints it as steps. */
+import type { Holder } from "./holder.ts";
+import type { Remedy } from "./remedy.ts";
+
+/** The flags of a forced start. */
+export const forceFlags = "--force-new-cluster --jump-revision";
+
+/** Returns what to do if no missing voter comes back. */
+export const withoutMissing = <One extends Holder>(
+  remedy: Remedy<One>,
+): Exclude<Remedy<One>, { kind: "bring-back" }> => (remedy.kind === "bring-back" ? remedy.otherwise : remedy);
+
+/** The same in words, without a full stop. A member that does not run may still have files, so doctor must see them. */
+export function lastResortText<One extends Holder>(remedy: Remedy<One>, nameOf: (holder: One) => string): string {
+  const last = withoutMissing(remedy);
+  if (last.kind === "trust-copy") return `restart ${last.trust.map(nameOf).join(" and ")} once with --trust-copy`;
+  const compare = "stop all members, and compare their data directories with `quorateutl doctor`";
+  if (last.kind !== "force") return `${compare}, which prints the steps`;
+  return `${compare}; unless another one holds more, copy that of ${nameOf(last.from)}, and start it once with ${forceFlags}`;
+}

@@ -1,0 +1,54 @@
+/** Turns the status of a running cluster into the facts for `remedyFor`. */
+import { halvesOf } from "../cluster-status.ts";
+import type { MemberHealth } from "../gen/quorate.gen.ts";
+import type { Holder } from "./holder.ts";
+import { remedyFor } from "./remedy.ts";
+
+export interface StatusHolder<Row> extends Holder {
+  readonly row: Row;
+}
+
+/** Tells whether a member with this reason for its fence may be an older copy. Earlier releases tell only the text. */
+export const isCopyReason = (reason: string): boolean => reason.includes("older copy");
+
+/** A fenced member that is no copy has another disk or history. */
+const isStray = ({ state, reason }: MemberHealth): boolean => state === "fenced" && !isCopyReason(reason);
+
+/**
+ * Returns a holder for each member that runs.
+ *
+ * @param positionOf compares the logs if a member does not tell its last entry, as etcd and earlier releases do not.
+ */
+export function statusHolders<Row extends MemberHealth>(
+  rows: readonly Row[],
+  positionOf: (row: Row) => number = ({ lagEntries }) => Number.MAX_SAFE_INTEGER - lagEntries,
+): StatusHolder<Row>[] {
+  const running = rows.filter(({ state }) => state !== "unreachable" && state !== "unstarted");
+  const isExact = running.every((row) => isStray(row) || row.lastTerm > 0);
+  const voters = halvesOf(rows).map((half) => half.map(({ id }) => id));
+  const learners = rows.flatMap(({ id, role }) => (role === "voter" ? [] : id));
+  return running.map((row) => {
+    const ofStray = row.revision > 1 ? "replaced" : "empty";
+    return {
+      row,
+      id: row.id,
+      history: Number(isStray(row)),
+      condition: isStray(row) ? ofStray : row.state === "fenced" ? "copy" : "intact",
+      last: isExact ? { term: row.lastTerm, index: row.lastIndex } : { term: 0, index: positionOf(row) },
+      commit: 0,
+      hasWrites: row.revision !== 1,
+      voters,
+      learners,
+    };
+  });
+}
+
+/**
+ * Tells what the replacement of a fenced member would set aside.
+ *
+ * @returns `all` if only its history has keys, and `some` if the others have keys too.
+ */
+export function writesAtStake(rows: readonly MemberHealth[], member: MemberHealth): "none" | "some" | "all" {
+  if (!isStray(member) || member.revision <= 1) return "none";
+  return remedyFor(statusHolders(rows)).kind === "choose" ? "some" : "all";
+}

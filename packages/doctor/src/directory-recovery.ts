@@ -1,0 +1,207 @@
+/** The remedy for stopped directories, as steps. */
+import { type History, type LastResort, ranked, type Remedy, shellWord } from "@quorate/api";
+import { hexId, type MemberId } from "@quorate/base";
+import { type DirectoryHolder, type DirectoryInspection, partsOf } from "@quorate/member";
+import { counted, type Report, type Step } from "./finding.ts";
+import { addAgain, continueFrom, type Machine, moveAway, rejoinStep, trustStep } from "./recovery.ts";
+
+export interface Directory extends DirectoryInspection {
+  readonly path: string;
+}
+
+export type Held = DirectoryHolder<Directory>;
+type MemberRecord = Directory["members"][number];
+
+const membersOf = ({ sources, directory }: Held): Directory["members"] => (sources.database ?? directory).members;
+const recordIn = (one: Held, id: MemberId | undefined): MemberRecord | undefined =>
+  membersOf(one).find((member) => member.id === id);
+
+export const nameOf = (one: Held): string =>
+  recordIn(one, one.id)?.name || (one.id === undefined ? one.directory.path : hexId(one.id));
+
+/** @param guide a directory that knows the members, because a damaged one may not. */
+function machineOf(one: Held, guide: Held = one): Machine {
+  const { path, walDir, identity } = one.directory;
+  const record = recordIn(guide, one.id) ?? recordIn(one, one.id);
+  return {
+    name: record?.name || nameOf(one),
+    isEtcd: identity === undefined,
+    peerUrls: record?.peerUrls ?? [],
+    dataDir: path,
+    ...(walDir !== `${path}/member/wal` && { walDir }),
+  };
+}
+
+/** Returns the machines of the voters that have ever started. */
+function votersOf(best: Held, all: readonly Held[]): Machine[] {
+  const started = membersOf(best).filter(({ isLearner, name }) => !isLearner && name !== "");
+  return started.map(({ id, name, peerUrls }) => {
+    const own = started.length === 1 && best.id === undefined ? best : [best, ...all].find((one) => one.id === id);
+    return { dataDir: undefined, ...(own && machineOf(own)), name, peerUrls, isEtcd: machineOf(best).isEtcd };
+  });
+}
+
+const ctlOf =
+  (one: Held) =>
+  (...words: string[]): string =>
+    ["quoratectl", "--endpoints", recordIn(one, one.id)?.clientUrls.join() || "CLIENT_URL", ...words]
+      .map(shellWord)
+      .join(" ");
+
+/** Returns the steps that bring the machines of unusable directories into the cluster of `kept`. */
+function replacementSteps(kept: readonly Held[], replace: readonly Held[]): Step[] {
+  const [guide] = kept;
+  if (guide === undefined) return [];
+  const unused = replace.filter(({ id, condition }) => condition !== "removed" && kept.every((one) => one.id !== id));
+  return unused.flatMap((one) => {
+    const machine = machineOf(one, guide);
+    const record = recordIn(guide, one.id);
+    if (record === undefined) return machine.peerUrls.length === 0 ? [] : addAgain(machine, ctlOf(guide));
+    if (!machineOf(guide).isEtcd) return [...moveAway(machine), rejoinStep(machine)];
+    const command = ctlOf(guide)("member", "remove", hexId(record.id));
+    return [{ text: `Remove the old identity of ${machine.name}.`, command }, ...addAgain(machine, ctlOf(guide))];
+  });
+}
+
+function forceSteps(best: Held, all: readonly Held[]): Step[] {
+  const machine = machineOf(best);
+  const doubtful = best.last.index - best.commit;
+  const dropped = {
+    text: `Use Quorate for the forced start. etcd would drop the last ${doubtful} entries, which may have been acknowledged.`,
+  };
+  const others = votersOf(best, all).filter(({ name }) => name !== machine.name);
+  return [
+    {
+      text: `Keep the other machines off. Writes that only they had are lost. Continue from ${machine.name}, which holds the most.`,
+    },
+    ...(machine.isEtcd && doubtful > 0 ? [dropped] : []),
+    ...continueFrom(machine, others, ctlOf(best)),
+  ];
+}
+
+const salvaged = "salvaged.db";
+
+function salvageCommand(databasePath: string | undefined, walDir: string | undefined): string {
+  const option = (name: string, value: string | undefined): string[] => (value === undefined ? [] : [name, value]);
+  return ["quorateutl", "salvage", salvaged, ...option("--database", databasePath), ...option("--wal-dir", walDir)]
+    .map(shellWord)
+    .join(" ");
+}
+
+function restoreSteps(backup: string, machines: readonly Machine[]): Step[] {
+  const cluster = machines.flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`)).join();
+  return [
+    {
+      text: "Print the commands that restore all members from it, and copy the file to their machines.",
+      command: `quorateutl snapshot restore ${backup} --cluster ${shellWord(cluster || "NAME=PEER_URL")}`,
+    },
+    ...machines.flatMap((machine) => [
+      ...moveAway(machine),
+      { text: "Run its printed command, and add its --data-dir, and its --wal-dir if it has one.", on: machine.name },
+    ]),
+    { text: "Start the members as usual." },
+  ];
+}
+
+/** Returns the step for the newest log that no database reaches, if it ends after `index`. */
+function strandedSteps(all: readonly Held[], index: number): Step[] {
+  const endOf = ({ directory }: Held): number => partsOf(directory).log?.last.index ?? 0;
+  const stranded = all.filter((one) => endOf(one) > Math.max(index, one.last.index));
+  return stranded
+    .sort((a, b) => endOf(b) - endOf(a))
+    .slice(0, 1)
+    .map((one) => ({
+      text: `The log in ${one.directory.path} reaches entry ${endOf(one)}, but no database here leads up to it. Apply it to the newest backup. If no entry is missing, restore the cluster from ${salvaged} instead.`,
+      command: salvageCommand("BACKUP", one.directory.walDir),
+      onlyIf: "you have a backup",
+    }));
+}
+
+function lastResortSteps(remedy: LastResort<Held>, all: readonly Held[]): Step[] {
+  if (remedy.kind === "restore-backup") {
+    const take = {
+      text: "These directories yield no data by themselves. Unless another member has its data, take the newest backup. Writes after it are lost.",
+    };
+    return [...strandedSteps(all, 0), take, ...restoreSteps("BACKUP", [])];
+  }
+  if (remedy.kind === "trust-copy") {
+    return [
+      { text: "Keep the other machines off. Writes that only they had are lost." },
+      ...remedy.start.map((one) => ({ text: "Start it as usual.", on: nameOf(one) })),
+      ...remedy.trust.map((one) => trustStep(machineOf(one))),
+      ...replacementSteps([...remedy.trust, ...remedy.start], remedy.replace),
+    ];
+  }
+  const { from } = remedy;
+  const stranded = strandedSteps(
+    all.filter(({ history }) => history === from.history),
+    from.last.index,
+  );
+  if (remedy.kind === "force") return [...stranded, ...forceSteps(from, all)];
+  return [
+    ...stranded,
+    {
+      text: `Keep all members stopped. ${from.directory.path} holds the most, but cannot start. Make a backup of its entries up to ${from.last.index}. Later writes are lost.`,
+      command: salvageCommand(from.sources.database?.databasePath, from.sources.log?.walDir),
+    },
+    ...restoreSteps(salvaged, votersOf(from, all)),
+  ];
+}
+
+function stepsOf(remedy: Exclude<Remedy<Held>, { kind: "choose" }>, all: readonly Held[]): Step[] {
+  if (remedy.kind === "bring-back") {
+    const names = remedy.missing.map((id) => all.map((one) => recordIn(one, id)?.name).find(Boolean) ?? hexId(id));
+    const unseen = `If files of ${names.join(" or ")} are left, even damaged ones, first run doctor again with them too.`;
+    const steps = lastResortSteps(remedy.otherwise, all);
+    const first = steps.find(({ onlyIf }) => onlyIf === undefined);
+    return steps.map((step) => (step === first ? { ...step, text: `${step.text} ${unseen}` } : step));
+  }
+  if (remedy.kind !== "start") return lastResortSteps(remedy, all);
+  const { start, replace } = remedy;
+  const voters = start[0]?.voters[0] ?? [];
+  const present = voters.filter((id) => start.some((one) => one.id === id)).length;
+  const which = replace.length === 0 ? "" : `Go on with ${start.map(({ directory }) => directory.path).join(", ")}. `;
+  const text = `${which}These are ${present} of ${counted(voters.length, "voter")}, which is a quorum. Start them as usual; nothing is lost.`;
+  return [{ text }, ...replacementSteps(start, replace)];
+}
+
+const conditionText = {
+  intact: "",
+  empty: "",
+  copy: ", a copy",
+  replaced: ", fenced",
+  removed: ", removed",
+  damaged: ", damaged",
+};
+
+function rankText(one: Held, at: number): string {
+  const { last, commit, directory, condition, sources } = one;
+  const role = recordIn(one, one.id)?.isLearner === true ? ", a learner" : "";
+  const revision = partsOf(sources.database ?? directory).database?.revision ?? 1;
+  return `rank ${at + 1}: ${nameOf(one)}${role}${conditionText[condition]} in ${directory.path}: last entry ${last.index} of term ${last.term}, committed ${commit}, revision ${revision} or later`;
+}
+
+/** Undefined while the operator must choose a history. */
+export function recoveryOf(remedy: Remedy<Held>, all: readonly Held[]): Report["recovery"] {
+  if (remedy.kind === "choose") return undefined;
+  const written = all.find(({ hasWrites, condition }) => hasWrites && condition !== "empty");
+  const compared = ranked(all.filter(({ history }) => history === (written?.history ?? history)));
+  return { evidence: compared.map(rankText), steps: stepsOf(remedy, all) };
+}
+
+/** Returns one step for each history, with the writes that its choice sets aside. */
+export function choiceSteps(histories: readonly History<Held>[]): Step[] {
+  const pathsOf = ({ holders }: History<Held>): string[] => holders.map(({ directory }) => directory.path);
+  const writesOf = (history: History<Held>): string => {
+    const revisions = history.holders.map(({ directory }) => partsOf(directory).database?.revision ?? 1);
+    return `${pathsOf(history).join(", ")} since the histories parted, up to revision ${Math.max(...revisions)} or later`;
+  };
+  return histories.map((history) => ({
+    text: `Ask for the steps with this history. They set aside the writes in ${histories
+      .filter((other) => other !== history)
+      .map(writesOf)
+      .join(", and in ")}.`,
+    command: ["quorateutl", "doctor", ...pathsOf(history)].map(shellWord).join(" "),
+    onlyIf: `the data in ${pathsOf(history).join(", ")} is meant`,
+  }));
+}

@@ -1,0 +1,106 @@
+/** The remedy for a running cluster without a quorum, as steps. */
+import { ranked, type Remedy, remedyFor, type StatusHolder, statusHolders, withoutMissing } from "@quorate/api";
+import type { Case } from "./case.ts";
+import { counted, critical, type Finding, type Step } from "./finding.ts";
+import type { Patient } from "./look.ts";
+import { continueFrom, directoryOf, service, trustStep } from "./recovery.ts";
+
+type Survivor = StatusHolder<Patient>;
+
+export const compareDirectories: Step = {
+  text: "Stop all members, and compare their data directories. This prints the next steps.",
+  command: "quorateutl doctor DIR…",
+};
+
+const stop = (c: Case, member: Patient): Step => ({
+  text: "Stop it.",
+  command: service(c.machine(member), "stop"),
+  on: member.label,
+});
+
+const giveUp = "Keep those machines off. Writes that only they had are lost.";
+const unlessFiles =
+  "If files of theirs are left, even damaged ones, give all directories to `quorateutl doctor` instead.";
+
+function forceSteps(c: Case, best: Patient, survivors: readonly Patient[]): Step[] {
+  const { members } = c.look;
+  const endpoint = best.view?.endpoint.text ?? best.clientUrls.join();
+  const others = members
+    .filter((member) => member.id !== best.id && member.name !== "" && member.role === "voter")
+    .map((member) => c.machine(member));
+  const fenced = members.filter((member) => member.state === "fenced" && !survivors.includes(member));
+  return [
+    { text: `${giveUp} Continue from ${best.label}, which holds the most. ${unlessFiles}` },
+    ...[...survivors, ...fenced].map((one) => stop(c, one)),
+    // A member of etcd tells only what it knows to be committed.
+    ...(survivors.length < 2 || survivors.every(({ lastTerm }) => lastTerm > 0) ? [] : survivors).map((one) => ({
+      text: `Read its last entry. If that of another survivor has a higher term or index than that of ${best.label}, continue from that one.`,
+      command: `quorateutl doctor ${directoryOf(c.machine(one))}`,
+      on: one.label,
+    })),
+    ...continueFrom(c.machine(best), others, (...words) => c.ctlAt(endpoint, ...words)),
+  ];
+}
+
+function lastResortSteps(c: Case, remedy: Remedy<Survivor>, survivors: readonly Survivor[]): Step[] {
+  const last = withoutMissing(remedy);
+  if (last.kind === "force")
+    return forceSteps(
+      c,
+      last.from.row,
+      survivors.map(({ row }) => row),
+    );
+  if (last.kind !== "trust-copy") return last.kind === "start" || survivors.length === 0 ? [] : [compareDirectories];
+  return [
+    { text: `${giveUp} The running members keep all that they hold. ${unlessFiles}` },
+    ...last.trust.flatMap(({ row }) => [stop(c, row), trustStep(c.machine(row))]),
+    { text: "When the cluster has a leader, run doctor again. It tells how to replace the lost members." },
+  ];
+}
+
+function survivorText({ row, last, condition }: Survivor, at: number): string {
+  const what = condition === "intact" ? "" : condition === "copy" ? ", a copy" : ", another history";
+  const entry = last.term === 0 ? last.index : `${last.index} of term ${last.term}`;
+  return `survivor ${at + 1}: ${row.label} (${row.role}${what}) holds entry ${entry}, revision ${row.view?.status?.header?.revision ?? row.revision}`;
+}
+
+/** A member that is cut off from the others still tells doctor what it holds. */
+function asSeen(member: Patient): Patient {
+  if (member.view?.status === undefined || (member.state !== "unreachable" && member.state !== "unstarted"))
+    return member;
+  return { ...member, state: "healthy", ...member.view.health?.members.find(({ id }) => id === member.id) };
+}
+
+export function lostQuorum(c: Case): Finding {
+  const { members, status } = c.look;
+  const voters = members.filter(({ role }) => role === "voter");
+  const missing = voters.filter(({ state }) => state !== "healthy" && state !== "catching-up");
+  const holders = statusHolders(
+    members.map(asSeen),
+    ({ view, lastIndex }) => lastIndex || (view?.status?.raftIndex ?? 0),
+  ).filter(({ row, condition }) => condition === "empty" || row.view?.status !== undefined || row.lastTerm > 0);
+  const survivors = ranked(holders);
+  const labelsOf = (some: readonly Patient[]): string => some.map(({ label }) => label).join(", ");
+  const evidence = [
+    `${voters.length - missing.length} of ${counted(voters.length, "voter")} work, and ${status.quorum} are needed`,
+    ...(missing.length === 0 ? [] : [`missing: ${labelsOf(missing)}`]),
+    ...survivors.map(survivorText),
+  ];
+  const title = "the cluster has no quorum, so it cannot write";
+  const remedy = remedyFor(holders);
+  const lacking = status.quorum - voters.length + missing.length;
+  if (lacking <= 0 || remedy.kind === "start") {
+    const text =
+      "Enough voters run, but they elect no leader. Open the network between their peer URLs, and read their logs.";
+    return critical("no-quorum", "", { title, evidence, steps: [{ text }] });
+  }
+  const absent = missing.filter(({ id }) => !survivors.some((one) => one.id === id && one.condition === "copy"));
+  const back = {
+    text: `Bring back ${Math.min(lacking, absent.length)} of ${labelsOf(absent)} with the data. Then nothing is lost. Delete no data directory.`,
+  };
+  const otherwise = lastResortSteps(c, remedy, survivors).map((step) => ({
+    ...step,
+    onlyIf: "they are lost for good",
+  }));
+  return critical("no-quorum", "", { title, evidence, steps: [...(absent.length === 0 ? [] : [back]), ...otherwise] });
+}

@@ -1,0 +1,23 @@
+import { expect, test } from "vitest";
+import { TestCluster } from "../testing/cluster.ts";
+import { valueAt } from "../testing/lagging.ts";
+
+test("--jump-revision raises the revision once, until there was a start without --force-new-cluster", async () => {
+  const cluster = await TestCluster.start(3);
+  const node = cluster.node("m1");
+  await cluster.settle(cluster.put(node.running, "k", "v"));
+  for (const name of ["m2", "m3"]) cluster.kill(name);
+  const raises = async (overrides): Promise<boolean> => {
+    const before = node.running.machine.store.revision;
+    await cluster.settle(node.running.stop());
+    node.overrides = overrides;
+    const member = await cluster.boot("m1");
+    await cluster.clock.until(() => member.isLeader);
+    expect(valueAt(member, "k")).toBe("v");
+    return member.machine.store.revision > before;
+  };
+  const jump = { forceNewCluster: true, jumpRevision: true };
+  const raised = [];
+  for (const flags of [{ forceNewCluster: true }, jump, jump, {}, jump]) raised.push(await raises(flags));
+  expect(raised).toEqual([false, true, false, false, true]);
+});

@@ -1,0 +1,70 @@
+import { createHash } from "node:crypto";
+import { silentLogger } from "@quorate/base";
+import { expect, test } from "vitest";
+import { hashOfFile } from "../data-dir/offline.ts";
+import { verifyBackup } from "../data-dir/restore.ts";
+import { TestCluster } from "../testing/cluster.ts";
+import { holdersOf } from "./holders.ts";
+import { inspectDirectory } from "./inspection.ts";
+import { salvageBackup } from "./salvage.ts";
+
+const [database, walDir] = ["/data/member/snap/db", "/data/member/wal"];
+
+function copy(from, to, path) {
+  const file = from.open(database, "read");
+  const bytes = new Uint8Array(file.size());
+  file.readAt(bytes, 0);
+  to.open(path, "create").writeAt(bytes, 0);
+}
+
+/** A stopped member that has run twice. `/old.db` is its database after the first run. */
+async function stopped(secondStart = {}, overrides = {}) {
+  const cluster = await TestCluster.start(1, { overrides });
+  const node = cluster.node("m1");
+  const { disk } = node;
+  const writeAndStop = async (member) => {
+    await cluster.clock.until(() => member.isLeader);
+    for (let at = 0; at < 20; at++) await cluster.settle(cluster.put(member, `k${at % 3}`, "v"));
+    await cluster.settle(member.stop());
+  };
+  await writeAndStop(node.running);
+  copy(disk, disk, "/old.db");
+  node.overrides = secondStart;
+  await writeAndStop(await cluster.boot("m1"));
+  const ports = { disk, clock: cluster.clock, logger: silentLogger, sha256: () => createHash("sha256") };
+  return {
+    disk,
+    ports,
+    hashOf: (path) => cluster.settle(hashOfFile(path, 0, ports)),
+    inspect: () => cluster.settle(inspectDirectory("/data", walDir, ports)),
+    salvage: (options) => cluster.settle(salvageBackup({ walDir, backupPath: "/new.db", ...options }, ports)),
+  };
+}
+
+test.each([
+  ["the whole log", {}, {}],
+  ["an older database and the log", { databasePath: "/old.db" }, {}],
+  ["only the database", { databasePath: database, walDir: undefined }, {}],
+  ["a log with a jump of the revision", {}, { forceNewCluster: true, jumpRevision: true }],
+])("a backup that is salvaged from %s has the keys and revisions of the member", async (_, options, secondStart) => {
+  const { salvage, hashOf, ports } = await stopped(secondStart);
+  expect(await salvage(options)).toMatchObject({ stranded: 0 });
+  verifyBackup("/new.db", ports);
+  expect(await hashOf("/new.db")).toEqual(await hashOf(database));
+});
+
+test("salvage refuses the database of another cluster and an existing target, and writes nothing", async () => {
+  const { salvage, disk } = await stopped();
+  copy((await stopped({}, { initialClusterToken: "other" })).disk, disk, "/other.db");
+  await expect(salvage({ databasePath: "/other.db" })).rejects.toThrow("another cluster");
+  await expect(salvage({ backupPath: "/old.db" })).rejects.toThrow("exists");
+  expect(disk.list("/")).toEqual(["data", "old.db", "other.db"]);
+});
+
+test("a database that is older than the snapshot of its log cannot start, but yields the whole log", async () => {
+  const { inspect, disk } = await stopped({ snapshotCount: 5 });
+  const [before] = holdersOf([await inspect()]);
+  expect(before.condition).toBe("intact");
+  disk.rename("/old.db", database);
+  expect(holdersOf([await inspect()])).toMatchObject([{ condition: "damaged", last: before.last }]);
+});
