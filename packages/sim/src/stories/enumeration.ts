@@ -1,5 +1,5 @@
 /** Lists all stories of a length. Of stories that differ only in the names of equal machines, it lists one. */
-import { type Beginning, beginnings, type Step, type StepKind, type Story } from "./story.ts";
+import { type Beginning, beginnings, damageKinds, type Step, type StepKind, type Story } from "./story.ts";
 
 /** What an operator knows about the machines without looking at them. */
 interface Inventory {
@@ -113,6 +113,31 @@ function inventoryAfter(step: Step, before: Inventory): Inventory {
   };
 }
 
+/** The only member, all members, or those that have the last write while one is away. */
+function damageSteps({ members }: Inventory): Step[] {
+  const away = members.at(-1) ?? "";
+  return damageKinds.flatMap((kind) => [
+    { kind, machines: members },
+    ...(members.length > 1 ? [{ kind, machines: without(members, away), away }] : []),
+  ]);
+}
+
+/** Damage ends a story. It follows only the steps that change how a log begins, or which members it has. */
+function* damageSequences(inventory: Inventory, length: number): Generator<Step[]> {
+  if (length === 1) {
+    const ofOne =
+      inventory.members.length > 1
+        ? damageKinds.map((kind) => ({ kind, machines: inventory.members.slice(0, 1) }))
+        : [];
+    for (const step of [...damageSteps(inventory), ...ofOne]) yield [step];
+  }
+  if (length !== 2) return;
+  for (const step of stepsOf(inventory)) {
+    if (step.away !== undefined || !["grow", "replace", "restore", "force"].includes(step.kind)) continue;
+    for (const last of damageSteps(inventoryAfter(step, inventory))) yield [step, last];
+  }
+}
+
 function* sequences(inventory: Inventory, length: number): Generator<Step[]> {
   if (length === 0) return yield [];
   for (const step of stepsOf(inventory)) {
@@ -125,6 +150,7 @@ const emptyingKinds: readonly StepKind[] = ["wipe", "lengthen"];
 
 export function* allStories(length: number): Generator<Story> {
   for (const beginning of beginnings) {
+    for (const steps of damageSequences(inventoryOf(beginning), length)) yield { beginning, rejoin: true, steps };
     for (const steps of sequences(inventoryOf(beginning), length)) {
       yield { beginning, rejoin: true, steps };
       if (steps.some(({ kind }) => emptyingKinds.includes(kind))) yield { beginning, rejoin: false, steps };

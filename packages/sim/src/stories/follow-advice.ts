@@ -1,7 +1,154 @@
+/** Does what `quorateutl doctor` advises for the directories of all members, and checks that no write is given up. */
+import { type Remedy, remedyFor } from "@quorate/api";
+import {
+  type DirectoryHolder,
+  type DirectoryInspection,
+  holdersOf,
+  inspectDirectory,
+  salvageBackup,
+} from "@quorate/member";
+import { restoredFiles } from "../faults/backups.ts";
+import { check } from "../invariants/violation.ts";
 import type { Judge } from "./judge.ts";
+import { holds, type Machine, newPast } from "./machine.ts";
+import { addMember, idAt, listOf } from "./operator.ts";
 import type { Site } from "./site.ts";
+import { recordMove } from "./steps.ts";
+import { paths, readFile, toolOn, writeFile } from "./tools.ts";
 
-/** Does what Quorate advises for a cluster that does not serve. Returns false if there is no advice to follow. */
-export async function followAdvice(_site: Site, _judge: Judge): Promise<boolean> {
-  return false;
+type Held = DirectoryHolder<DirectoryInspection & { readonly machine: Machine }>;
+
+/** Members refuse a replacement for five seconds after they have connected. */
+const rejoinMs = 15_000;
+
+const machinesOf = (holders: readonly Held[]): Machine[] => holders.map(({ directory }) => directory.machine);
+const writesOf = (holders: readonly Held[]): string[] => machinesOf(holders).flatMap(({ past }) => past.writes);
+
+async function examine(site: Site): Promise<Held[]> {
+  const directories: Held["directory"][] = [];
+  for (const machine of site.members) {
+    directories.push({ machine, ...(await inspectDirectory(paths.data, paths.wal, toolOn(site, machine))) });
+  }
+  const holders = holdersOf(directories);
+  for (const { directory, condition, history, last } of holders) {
+    site.note(
+      `doctor: ${directory.machine.name} is ${condition}, history ${history}, entry ${last.index} of term ${last.term}`,
+    );
+  }
+  return holders;
+}
+
+function start(holders: readonly Held[], flags: Machine["nextStart"] = {}): void {
+  for (const machine of machinesOf(holders)) {
+    machine.nextStart = { ...flags };
+    machine.turnOn();
+  }
+}
+
+async function force(site: Site, from: Held): Promise<void> {
+  const { machine } = from.directory;
+  const attempt = async (flags: Machine["nextStart"]): Promise<void> => {
+    machine.turnOff();
+    start([from], flags);
+    await site.until(() => machine.isUp || !machine.isAlive);
+  };
+  const flags = { forceNewCluster: true, jumpRevision: true };
+  await attempt(flags);
+  if (machine.isUp || !machine.startError.includes("start once without the flag")) return;
+  await attempt({});
+  await attempt(flags);
+}
+
+/** Lets machines return as new members, when the others serve. */
+async function replace(site: Site, holders: readonly Held[]): Promise<void> {
+  await site.settle();
+  for (const moved of site.machines) if (moved.successor !== undefined) await recordMove(site, moved);
+  for (const machine of machinesOf(holders)) {
+    const leader = site.leaders[0]?.member;
+    if (leader === undefined) return;
+    machine.wipe();
+    machine.past = newPast("emptied");
+    machine.nextStart = {};
+    if (idAt(leader, machine) === undefined) await addMember(site, machine);
+    else {
+      machine.initialCluster = { ...machine.initialCluster, cluster: listOf(site.members) };
+      machine.nextStart = { rejoin: true };
+      machine.turnOn();
+      await site.until(() => machine.isReady, rejoinMs);
+    }
+  }
+}
+
+async function salvage(site: Site, { directory, sources: { database, log } }: Held): Promise<Buffer> {
+  const tool = toolOn(site, directory.machine);
+  const [copy, backupPath] = ["/database", "/salvaged.db"];
+  if (database !== undefined) writeFile(tool, copy, readFile(toolOn(site, database.machine), database.databasePath));
+  await salvageBackup({ databasePath: database && copy, walDir: log?.walDir, backupPath }, tool);
+  return readFile(tool, backupPath);
+}
+
+async function restore(site: Site, backup: Buffer): Promise<void> {
+  for (const machine of site.members) {
+    machine.disk.restore((await restoredFiles(site, machine, backup, listOf(site.members))).files, "files");
+    machine.past = newPast("restored");
+    machine.nextStart = {};
+    machine.turnOn();
+  }
+}
+
+async function execute(site: Site, remedy: Remedy<Held>): Promise<void> {
+  site.note(`advice: ${remedy.kind}`);
+  switch (remedy.kind) {
+    case "choose":
+    case "restore-backup":
+      throw new Error(`"${remedy.kind}" needs a decision of the operator`);
+    case "bring-back":
+      return await execute(site, remedy.otherwise);
+    case "rebuild":
+      return await restore(site, await salvage(site, remedy.from));
+    case "force":
+      await force(site, remedy.from);
+      break;
+    case "trust-copy":
+      start(remedy.trust, { trustCopy: true });
+      start(remedy.start);
+      break;
+    case "start":
+      start(remedy.start);
+  }
+  await replace(site, remedy.replace);
+}
+
+/**
+ * Of several histories, the operator chooses the one with the most writes. Only then may a member's write be missing.
+ *
+ * @returns false if no directory yields anything, so that only a backup helps.
+ * @throws Violation
+ */
+export async function followAdvice(site: Site, judge: Judge): Promise<boolean> {
+  for (const machine of site.machines) machine.turnOff();
+  const all = await examine(site);
+  const advised = remedyFor(all);
+  const sizeOf = ({ holders }: { readonly holders: readonly Held[] }): number => new Set(writesOf(holders)).size;
+  const { holders, remedy } =
+    advised.kind === "choose"
+      ? advised.histories.reduce((a, b) => (sizeOf(b) > sizeOf(a) ? b : a))
+      : { holders: all, remedy: advised };
+  const kept = writesOf(holders);
+  judge.giveUp(
+    writesOf(all).filter((key) => !kept.includes(key)),
+    "the advice names it as set aside",
+  );
+  if (remedy.kind === "restore-backup") {
+    check(kept.length === 0, "advice", () => `the advice is a backup, although a directory has ${kept.join(", ")}`);
+    return false;
+  }
+  await execute(site, remedy);
+  await site.settle();
+  for (const { name, member, isReady } of site.members) {
+    check(isReady, "advice", () => `${name} does not serve after the advice "${remedy.kind}"`);
+    const lost = kept.find((key) => member === undefined || !holds(member, key));
+    check(lost === undefined, "advice", () => `${name} lacks the write ${lost} after the advice "${remedy.kind}"`);
+  }
+  return true;
 }

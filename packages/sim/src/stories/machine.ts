@@ -6,7 +6,7 @@ import type { DiskImage } from "../machine/node-state.ts";
 /** What the story has done to a data directory. The judge uses this, and never the opinion of a member. */
 export interface Past {
   /** A member cannot notice that it is `rolled-back`. Each directory is `original` again when it has served. */
-  readonly kind: "original" | "copied" | "emptied" | "restored" | "rolled-back";
+  readonly kind: "original" | "copied" | "emptied" | "restored" | "rolled-back" | "damaged";
   /** The keys of the acknowledged writes that it holds. */
   readonly writes: readonly string[];
   /** The writes of the members that ran while a process on this directory could call them. */

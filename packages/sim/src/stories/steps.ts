@@ -1,11 +1,12 @@
 /** Takes the steps of a story. A machine keeps its first start line, unless a step says otherwise. */
 import { restoredFiles } from "../faults/backups.ts";
 import type { CopyKind } from "../disk/disk.ts";
+import { damage } from "./damage.ts";
 import type { Judge } from "./judge.ts";
 import { type Machine, newPast, type Past } from "./machine.ts";
 import { addMember, command, idAt, listOf, removeMember } from "./operator.ts";
 import type { Site } from "./site.ts";
-import type { Step, StepKind } from "./story.ts";
+import type { DamageKind, Step, StepKind } from "./story.ts";
 
 /** The backup from the beginning of a story. */
 export interface Backup {
@@ -114,9 +115,21 @@ async function restore(context: StepContext): Promise<boolean> {
   return startMembers(context);
 }
 
+const damaging =
+  (kind: DamageKind): Action =>
+  async (context) =>
+    startMembers(context) &&
+    (await damage(kind, context.site, context.judge, context.machines)) &&
+    startMembers(context);
+
 export const actions: Readonly<Record<StepKind, Action>> = {
   wait: async (context) => startMembers(context),
   grow: async (context) => startMembers(context) && (await grow(context.site)),
+  "damage-log": damaging("damage-log"),
+  "cut-log": damaging("cut-log"),
+  "lose-log": damaging("lose-log"),
+  "damage-database": damaging("damage-database"),
+  "lose-database": damaging("lose-database"),
   replace,
   move,
   wipe: async (context) => {

@@ -13,8 +13,11 @@
 export const beginnings = ["one", "three", "grown"] as const;
 export type Beginning = (typeof beginnings)[number];
 
+export const damageKinds = ["damage-log", "cut-log", "lose-log", "damage-database", "lose-database"] as const;
+export type DamageKind = (typeof damageKinds)[number];
+
 /** `steps.ts` says what each of them does. */
-export const stepKinds = [
+const ordinaryKinds = [
   "wait",
   "grow",
   "replace",
@@ -31,7 +34,8 @@ export const stepKinds = [
   "lengthen",
   "restart",
 ] as const;
-export type StepKind = (typeof stepKinds)[number];
+export type StepKind = (typeof ordinaryKinds)[number] | DamageKind;
+const stepKinds: readonly StepKind[] = [...ordinaryKinds, ...damageKinds];
 
 export interface Step {
   readonly kind: StepKind;
