@@ -2,13 +2,18 @@ import { spawnSync } from "node:child_process";
 import { bundleProgram } from "../../scripts/lib/program.mjs";
 import { cleanEnvironment, repositoryRoot } from "../support/index.ts";
 
-const simulator = await bundleProgram("packages/sim/src/bin/sim.ts");
+const programs = {
+  sim: await bundleProgram("packages/sim/src/bin/sim.ts"),
+  stories: await bundleProgram("packages/sim/src/bin/stories.ts"),
+};
 
 /** An error shows this many of the last lines that the simulator printed. */
 const linesMax = 150;
 
 /** How the simulator is started. */
 export interface SimulatorCommand {
+  /** By default `sim`. */
+  readonly program?: keyof typeof programs;
   /** Path of the Node program; by default the one that runs the tests. */
   readonly node?: string;
   /** Options of Node. */
@@ -24,14 +29,24 @@ export interface SimulatorCommand {
  * @returns the lines that it printed.
  * @throws Error with the last of these lines when a seed fails, or when the time is over.
  */
-export function runSimulator({ node = process.execPath, flags = [], args, timeoutMs }: SimulatorCommand): string[] {
-  const { status, error, stdout, stderr } = spawnSync(node, [...flags, "--enable-source-maps", simulator, ...args], {
-    cwd: repositoryRoot,
-    env: cleanEnvironment(),
-    encoding: "utf8",
-    timeout: timeoutMs,
-    maxBuffer: 64 << 20,
-  });
+export function runSimulator({
+  program = "sim",
+  node = process.execPath,
+  flags = [],
+  args,
+  timeoutMs,
+}: SimulatorCommand): string[] {
+  const { status, error, stdout, stderr } = spawnSync(
+    node,
+    [...flags, "--enable-source-maps", programs[program], ...args],
+    {
+      cwd: repositoryRoot,
+      env: cleanEnvironment(),
+      encoding: "utf8",
+      timeout: timeoutMs,
+      maxBuffer: 64 << 20,
+    },
+  );
   const lines = stdout.trim().split("\n");
   if (status === 0) return lines;
   const reason = error?.message ?? `ended with ${status}`;

@@ -5,7 +5,7 @@ import { type Loss, publishedDisk } from "../data-dir/identity-file.ts";
 import { conflictText, goingOnText, waitingText } from "./advice.ts";
 import { type Card, toJson } from "./card.ts";
 import { type Action, decideGivingWay, isInTheWay, type Rival, type Situation } from "./giving-way.ts";
-import { inTheWayText, movedText, stopText } from "./giving-way-text.ts";
+import { inTheWayText, movedText, replacedText, stopText } from "./giving-way-text.ts";
 import type { Handshakes } from "./handshakes.ts";
 import type { OwnCard } from "./own-card.ts";
 import type { PeerState } from "./peer-state.ts";
@@ -46,7 +46,7 @@ export class ConflictHandler {
     this.#listener = listener;
   }
 
-  /** Call this with each card that shows a conflict, or a later copy of this directory. */
+  /** Call this with each card that shows a conflict, or a successor of this directory. */
   review(): void {
     if (this.#isLeaving || !this.#handshakes.isRunning) return;
     const situation = this.#situation();
@@ -58,11 +58,9 @@ export class ConflictHandler {
       case "rejoin":
         return this.rejoin(action.rival.card.peerUrls);
       case "moved":
-        return this.#listener.onStop({
-          kind: "conflict",
-          message: movedText(situation.own, action.witness),
-          isFinal: false,
-        });
+        return this.#end(movedText(situation.own, action.witness), false);
+      case "replaced":
+        return this.#end(replacedText(this.#context, action.witness), true);
       case "stop":
         return this.#stop(situation, action);
     }
@@ -176,6 +174,10 @@ export class ConflictHandler {
     logger.log("warn", message, { "member-id": hexId(id), advice: advice() });
   }
 
+  #end(message: string, isFinal: boolean): void {
+    this.#listener.onStop({ kind: "conflict", message, isFinal });
+  }
+
   #stop({ own, allies, hasLeader }: Situation, action: Extract<Action, { kind: "stop" }>): void {
     const { clusterId, directory, options } = this.#context;
     const [{ card }] = action.rivals;
@@ -183,7 +185,7 @@ export class ConflictHandler {
     // The next start asks the rival before it serves.
     if (isContest) this.#remember(card, {});
     const message = stopText(this.#context, own, action);
-    const stop = (): void => this.#listener.onStop({ kind: "conflict", message, isFinal: action.rule === "removed" });
+    const stop = (): void => this.#end(message, action.rule === "removed");
     if (!isContest || !hasLeader || own.voters.length < 3) return stop();
     // The other members have a quorum without this one, and the rival may not call them.
     this.#isLeaving = true;

@@ -31,6 +31,13 @@ export function movedText({ name }: Card, witness: Card): string {
   );
 }
 
+export function replacedText(context: CoreContext, witness: Card): string {
+  return (
+    `This data directory is an older copy: its cluster has grown since, and ${witness.name} knows that this member was removed. ` +
+    `Start the current directory of this machine instead. If there is none, ${joinText(context)}.`
+  );
+}
+
 export function inTheWayText(context: CoreContext, rival: Rival): string {
   return (
     `${namesOf([rival])} in --initial-cluster has the data of another cluster, so this empty member founds no second one. To add ` +

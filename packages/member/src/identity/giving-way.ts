@@ -39,8 +39,8 @@ export type Action =
   | { readonly kind: "stay" }
   | { readonly kind: "rejoin"; readonly rival: Rival }
   | { readonly kind: "stop"; readonly rule: StopRule; readonly rivals: readonly [Rival, ...Rival[]] }
-  /** A copy of this directory has taken its place, at other URLs. */
-  | { readonly kind: "moved"; readonly witness: Card };
+  /** In its own history, a copy at other URLs has taken its place, or another member has. */
+  | { readonly kind: "moved" | "replaced"; readonly witness: Card };
 
 export interface Verdict {
   readonly action: Action;
@@ -104,7 +104,10 @@ function losesContest(rival: Rival, situation: Situation): boolean {
   if (isAlone(card) && known.claim === "started" && card.about?.standing === "unknown") return false;
   const isAwaited = card.about?.claim === "awaited" && isAlone(own);
   // The only voter needs nobody for a write, so it does not wait until the rival has its quorum.
-  const isUrgent = (hasLeader && hasQuorum(rival, situation)) || hasWon || (isAwaited && card.hasWrites);
+  const isUrgent =
+    ((hasLeader || known.claim === "awaited") && hasQuorum(rival, situation)) ||
+    hasWon ||
+    (isAwaited && card.hasWrites);
   return (areAkin(own, rival) || isAwaited || known.claim === "awaited") && isUrgent && isOutranked(own, rival);
 }
 
@@ -137,6 +140,9 @@ function actionOf(situation: Situation): Action {
   const { own, voters, hasLeader, mayRejoin, mayHaveSuccessor, allies, rivals } = situation;
   const witness = allies.find((card) => knowsOfMove(card, situation));
   if (witness !== undefined) return { kind: "moved", witness };
+  // Other members learn of their removal from the voters that they know.
+  const remover = isAlone(own) ? allies.find(({ about }) => about?.standing === "removed") : undefined;
+  if (remover !== undefined) return { kind: "replaced", witness: remover };
   const host = mayRejoin ? rivals.find((rival) => offersPlace(own, rival)) : undefined;
   if (host !== undefined) return { kind: "rejoin", rival: host };
   const removers = rivals.filter(

@@ -132,6 +132,9 @@ export class Handshakes {
       if (greeting.kind === "foreign") this.#onForeign(peer);
     }
     peer.wasTried = true;
+    // The process there has ignored this card, because it was meant for another ID.
+    if (greeting.kind === "card" && !isItself && !this.urls.has(greeting.card.id) && this.urls.has(id))
+      this.want(greeting.card.id);
     if (this.isRunning) this.#listener.onProgress();
     return greeting;
   }

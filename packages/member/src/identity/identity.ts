@@ -253,7 +253,8 @@ export class Identity {
   #onCard(peer: PeerState, card: Card, report: "no" | "first" | "later"): void {
     if (peer.conflict !== undefined) return this.#onConflict(peer);
     this.#fence.onKnownDisk(card.about?.disk);
-    if (supersedes(card.about?.disk, this.#context.storage.identity.record.disk)) this.#conflicts.review();
+    const isSuperseded = supersedes(card.about?.disk, this.#context.storage.identity.record.disk);
+    if (isSuperseded || card.about?.standing === "removed") this.#conflicts.review();
     if (report !== "no") this.#fence.onReport(card, report === "first", this.#wasBlank);
   }
 

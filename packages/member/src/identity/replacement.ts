@@ -1,4 +1,4 @@
-/** The cluster's side of `--rejoin`: replaces a member whose disk is lost by a new one. `data-dir/rejoin.ts` calls it. */
+/** The cluster's side of `--rejoin`: replaces a member whose disk is lost by a new one. `data-dir/first-start.ts` calls it. */
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";

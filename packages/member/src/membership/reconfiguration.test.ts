@@ -66,6 +66,10 @@ describe("strict checks for a removal", () => {
     expect(checkRemove(view(setup), id(target))?.code).toBe(code);
   });
 
+  test("a dead voter cannot be removed while the cluster needs its return", () => {
+    expect(checkRemove(view({ voters: 3, seconds: [9, 0, 0] }), id(2))?.explanation).toContain("without a quorum");
+  });
+
   test("a learner can always be removed", () => {
     expect(checkRemove(view({ voters: 3, seconds: [9, 0, 0], learners: 1 }), id(4))).toBeUndefined();
   });

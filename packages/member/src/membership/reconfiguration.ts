@@ -148,8 +148,10 @@ export function checkRemove(view: ReconfigurationView, id: MemberId): Refusal | 
   const have = started(remaining).length;
   const need = quorumOf(remaining.length);
   if (have < need) return notEnoughStarted(view, "this removal", have, need, remaining);
-  // An unreachable member adds nothing to the quorum, so its removal cannot make the cluster worse.
-  if (id !== view.local && view.activeSince(id) === 0) return undefined;
+  // An unreachable member adds nothing to the quorum, so the age of the other connections does not matter. But without a
+  // quorum, its removal would wait in the log, and take effect just when the member returns.
+  const hasQuorum = remaining.filter((member) => isReachable(view, member.id)).length >= need;
+  if (id !== view.local && view.activeSince(id) === 0 && hasQuorum) return undefined;
   const connected = remaining.filter((member) => isConnected(view, member.id));
   return connected.length >= need ? undefined : unhealthy(view, "This removal", remaining, need);
 }

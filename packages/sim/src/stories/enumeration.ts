@@ -139,9 +139,9 @@ function* damageSequences(inventory: Inventory, length: number): Generator<Step[
 }
 
 function* sequences(inventory: Inventory, length: number): Generator<Step[]> {
-  if (length === 0) return yield [];
   for (const step of stepsOf(inventory)) {
-    for (const rest of sequences(inventoryAfter(step, inventory), length - 1)) yield [step, ...rest];
+    const rests = length === 1 ? [[]] : sequences(inventoryAfter(step, inventory), length - 1);
+    for (const rest of rests) yield [step, ...rest];
   }
 }
 

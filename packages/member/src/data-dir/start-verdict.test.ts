@@ -1,0 +1,92 @@
+import { expect, test } from "vitest";
+import { decideStart, needsAnswers } from "./start-verdict.ts";
+
+/** This member is m3. Its line would found cluster 100 of the members 1, 2 and 3. */
+const founding = { clusterId: 100n, self: 3n, ids: [1n, 2n, 3n] };
+const ran = (id, url) => ({ id, name: url, peerUrls: [url], clientUrls: ["published"] });
+const listed = (id, url, name = url) => ({ id, name, peerUrls: [url], clientUrls: [] });
+const says = (clusterId, ...members) => ({ cluster: { clusterId, members } });
+const finds = (answer, state, more = {}) => ({ ...answer, finding: { state, id: 3n, ...more } });
+
+const silent = {};
+const joining = says(100n);
+const empty = says(100n, listed(1n, "m1"), listed(3n, "m3"));
+const awaits = says(100n, ran(1n, "m1"), listed(3n, "m3"));
+const knows = says(100n, ran(1n, "m1"), ran(3n, "m3"));
+const alone = says(200n, ran(1n, "m1"));
+const oldToken = says(200n, ran(7n, "m1"), ran(9n, "m3"));
+const led = { hasLeader: true };
+const leads = { hasLeader: true, isLeader: true };
+const rejoin = { rejoin: "on" };
+const warned = { memory: { witnesses: [["m1"]], hasLostData: false } };
+const lost = { memory: { witnesses: [["m1"]], hasLostData: true } };
+
+test.each([
+  ["nobody answers", [silent, silent], {}, "found", ""],
+  ["the others are empty", [empty, empty], {}, "found", ""],
+  ["another empty member has a typo in its list", [says(200n, listed(1n, "m1")), silent], {}, "found", ""],
+  ["its cluster has started without it", [awaits, silent], {}, "found", ""],
+  ["its cluster has started, and one member is a stray", [alone, awaits], {}, "found", ""],
+  ["a listed member runs alone", [alone, empty], {}, "refuse other-cluster", "m1"],
+  [
+    "that member has declined --rejoin",
+    [finds(alone, "absent", leads), empty],
+    { rejoin: "declined" },
+    "refuse other-cluster",
+    "m1",
+  ],
+  ["that member is down at the next start", [silent, empty], warned, "refuse silent-witness", "m1"],
+  ["that member has been emptied", [empty, silent], warned, "found", ""],
+  ["the cluster knows it", [joining, knows], {}, "refuse lost", "m2 lost"],
+  ["a grown cluster knows its URL", [says(200n, ran(1n, "m1"), ran(9n, "m3")), silent], {}, "refuse lost", "m1 lost"],
+  ["member add has given it an ID", [says(100n, listed(9n, "m3", "")), silent], {}, "refuse added", "m1"],
+  ["the cluster of the old token runs", [oldToken, empty], {}, "wait other-token", ""],
+  ["its witness is down", [silent, empty], lost, "refuse silent-witness", "m1 lost"],
+  ["its witness has no list yet", [joining, empty], lost, "refuse silent-witness", "m1 lost"],
+  ["its witness is empty too", [empty, silent], lost, "found", "lost"],
+  ["--rejoin finds nobody", [silent, silent], rejoin, "found", ""],
+  ["--rejoin finds no quorum", [finds(knows, "lost"), silent], rejoin, "wait lost", "m1 lost"],
+  ["--rejoin misses its witness", [silent, empty], { ...rejoin, ...lost }, "wait silent-witness", "m1 lost"],
+  ["--rejoin finds only etcd", [knows, silent], rejoin, "refuse lost", "m1 lost"],
+  [
+    "--rejoin finds a leader",
+    [finds(knows, "lost", led), finds(knows, "lost", leads)],
+    rejoin,
+    "ask-leader m2",
+    "m1 m2 lost",
+  ],
+  [
+    "--rejoin finds a stray leader too",
+    [finds(alone, "absent", leads), finds(knows, "lost", led)],
+    rejoin,
+    "ask-leader m2",
+    "m1 m2 lost",
+  ],
+  [
+    "only a stray has declined --rejoin",
+    [finds(alone, "absent", leads), finds(knows, "lost")],
+    { rejoin: "declined" },
+    "wait lost",
+    "m1 m2 lost",
+  ],
+  [
+    "it was removed after its loss",
+    [finds(says(100n, ran(1n, "m1")), "absent", leads), silent],
+    { ...lost, rejoin: "declined" },
+    "refuse no-place",
+    "lost",
+  ],
+  ["its state is existing", [silent, silent], { ...lost, line: "existing" }, "take-place", "m1 lost"],
+  ["it runs quorate join", [silent, silent], { ...warned, ...rejoin, line: "join" }, "apply", "m1"],
+])("what an empty directory does and remembers if %s", (...[, answers, more, does, remembers]) => {
+  const contacts = answers.map((answer, at) => ({ urls: [`m${at + 1}`], ...answer }));
+  const usual = { line: "new", rejoin: "off", peerUrls: ["m3"], memory: { witnesses: [], hasLostData: false } };
+  const { action, memory } = decideStart({ ...usual, founding, contacts, ...more });
+  expect([action.kind, action.obstacle?.kind ?? action.urls ?? []].flat().join(" ")).toBe(does);
+  expect([...memory.witnesses, ...(memory.hasLostData ? ["lost"] : [])].join(" ")).toBe(remembers);
+});
+
+test("only a start that may found a cluster or rejoin one asks its contacts", () => {
+  const asks = (flag) => ["new", "existing", "join"].filter((line) => needsAnswers({ line, rejoin: flag }));
+  expect([asks("off"), asks("on")]).toEqual([["new"], ["new", "existing"]]);
+});

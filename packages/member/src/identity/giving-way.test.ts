@@ -1,0 +1,119 @@
+import { expect, test } from "vitest";
+import { decideGivingWay, isOutranked } from "./giving-way.ts";
+
+const disk = { name: "d", generation: 0 };
+const card = (id, more = {}) => ({
+  ...{ id, disk, peerUrls: ["here"], voters: [1n, 2n, 3n], lead: 0n, lastTerm: 2 },
+  ...{ revision: 10, hasWrites: true, foundedAt: 0, spans: [], ...more },
+});
+const unwritten = { revision: 1, hasWrites: false };
+const empty = { ...unwritten, lastTerm: 1 };
+const alone = { voters: [1n] };
+const restored = { foundedAt: 1, revision: 5 };
+const restoredAndUsed = { ...restored, spans: [{ term: 2, revision: 4 }] };
+const quorum = { lead: 4n };
+const [more, less] = [{ revision: 20 }, { revision: 3 }];
+
+/** By default, the rival is the voter 2 after a fork, and has no quorum. */
+const rival = ({ id = 2n, about = {}, conflict = {}, known = {}, hasWon = false, ...fields } = {}) => ({
+  card: card(id, { about: { standing: "member", claim: "started", isPublished: true, ...about }, ...fields }),
+  conflict: { forkedAt: 1, ...conflict },
+  known: { standing: "member", claim: "started", ...known },
+  hasWon,
+});
+const unknown = { standing: "unknown", claim: "none", isPublished: false };
+const apart = { isOtherCluster: true };
+const stranger = (fields) => rival({ id: 4n, voters: [1n, 4n, 5n], known: unknown, ...fields });
+const neighbour = (fields) =>
+  stranger({ voters: [9n, 4n, 5n], conflict: apart, about: { ...unknown, claim: "started" }, ...fields });
+const witness = (fields) => rival({ conflict: { forkedAt: undefined, isOwnDiskLost: true }, ...fields });
+const remover = (hasCommonPast) =>
+  rival({ about: { ...unknown, standing: "removed" }, conflict: { isForcedOut: true, hasCommonPast } });
+const single = (fields) =>
+  rival({ voters: [2n], lead: 2n, about: unknown, conflict: apart, known: { claim: "awaited" }, ...fields });
+const founder = (fields) => stranger({ conflict: apart, about: { claim: "awaited", isPublished: false }, ...fields });
+const knowsCopyAt = (url, copyGeneration = 1) => ({
+  allies: [card(2n, { about: { disk: { ...disk, copyGeneration }, peerUrls: [url] } })],
+});
+const knowsRemoval = { allies: [card(2n, { about: { standing: "removed", peerUrls: [] } })] };
+const led = { hasLeader: true };
+const rejoin = { mayRejoin: true };
+
+test.each([
+  ["meets nobody", {}, [], {}, "stay"],
+  ["has moved", {}, [], knowsCopyAt("there"), "moved"],
+  ["has only another URL", {}, [], knowsCopyAt("there", 0), "stay"],
+  ["is an older copy at its own URL", {}, [], knowsCopyAt("here"), "stay"],
+  ["is an older copy before member update", {}, [], { ...knowsCopyAt("there"), storedUrls: ["there"] }, "stay"],
+  ["was alone, and has been removed since", alone, [], knowsRemoval, "replaced"],
+  ["can ask voters about its removal", {}, [], knowsRemoval, "stay"],
+  ["was wiped", empty, [witness()], {}, "stay fenced"],
+  ["was wiped, and both others know it", empty, [witness(), witness({ id: 3n })], {}, "outnumbered fenced"],
+  ["may rejoin, but finds no quorum", empty, [witness(), witness({ id: 3n })], rejoin, "stay fenced"],
+  ["may rejoin a quorum", empty, [witness(quorum)], rejoin, "rejoin fenced"],
+  ["may rejoin under another ID", { ...alone, ...unwritten }, [neighbour(quorum)], rejoin, "rejoin"],
+  ["was forced out", more, [remover(true)], led, "removed"],
+  ["was forced out, but may have a successor", empty, [remover(true)], { ...rejoin, mayHaveSuccessor: true }, "stay"],
+  ["was removed only in the history before a restore", restoredAndUsed, [remover(false)], led, "stay"],
+  ["was removed, and has founded again", unwritten, [remover(false)], led, "removed fenced"],
+  ["is alone and claimed by a quorum", { ...alone, ...more }, [stranger(quorum)], led, "claimed fenced"],
+  ["is alone and claimed by a member with more", alone, [stranger(more)], led, "claimed fenced"],
+  ["is alone and claimed by an older stray", alone, [stranger(less)], led, "stay"],
+  ["is alone and claimed by a stray learner", alone, [stranger({ ...less, ...quorum, id: 6n })], led, "stay"],
+  ["is alone under a new token", { ...alone, ...unwritten }, [neighbour()], led, "claimed"],
+  ["is called because of a typo", alone, [neighbour({ ...quorum, ...more, about: unknown })], led, "stay"],
+  ["was restored alone next to its cluster", { ...alone, ...restored }, [stranger()], led, "claimed"],
+  ["serves a restored backup, and meets a stray", { ...alone, ...restoredAndUsed }, [stranger()], led, "stay"],
+  [
+    "was forced, and the old quorum is ending",
+    { ...alone, foundedAt: 9 },
+    [stranger({ ...quorum, ...more })],
+    { ...led, removed: [5n] },
+    "stay",
+  ],
+  ["has a quorum, and is claimed by a stray", {}, [stranger(more)], led, "stay"],
+  ["is claimed by a higher quorum", {}, [stranger({ ...quorum, ...more })], led, "claimed"],
+  ["is claimed by a lower quorum", {}, [stranger({ ...quorum, ...less })], led, "stay"],
+  ["has the old address of an unrelated cluster", {}, [neighbour({ ...quorum, ...more })], led, "stay"],
+  ["is told of a higher quorum", {}, [stranger({ ...quorum, ...more, about: unknown })], led, "outranked"],
+  [
+    "restarts next to the rival that has won",
+    {},
+    [stranger({ ...more, about: unknown, hasWon: true })],
+    {},
+    "outranked",
+  ],
+  ["claims a member that runs alone", {}, [single({ ...more, known: {} })], led, "stay"],
+  ["would found next to a member with data", empty, [single()], {}, "stay fenced"],
+  ["is late for a cluster with a stray", empty, [single()], { allies: [card(3n)] }, "stay"],
+  ["has founded next to a member with data", unwritten, [single()], led, "outranked fenced"],
+  ["awaits a member that has started alone", {}, [single(unwritten)], led, "stay"],
+  ["is alone with data, and awaited by an empty cluster", alone, [founder({ ...quorum, ...unwritten })], led, "stay"],
+  ["is alone, and awaited by a cluster with data", { ...alone, ...unwritten }, [founder()], led, "outranked fenced"],
+  ["has lost one voter to a fork", {}, [rival()], {}, "stay"],
+  ["has lost two voters to a fork", {}, [rival(), rival({ id: 3n })], {}, "outnumbered"],
+  ["has two empty voters", {}, [rival(empty), rival({ id: 3n, ...empty })], {}, "stay"],
+])("the verdict for a member that %s", (...[, fields, rivals, facts, expected]) => {
+  const own = card(1n, fields);
+  const { action, fencedBy } = decideGivingWay({
+    own,
+    voters: own.voters,
+    storedUrls: ["here"],
+    removed: [],
+    allies: [],
+    rivals,
+    ...facts,
+  });
+  expect(`${action.rule ?? action.kind}${fencedBy === undefined ? "" : " fenced"}`).toBe(expected);
+});
+
+test("both sides rank two histories alike: writes, then intent, then revision, then voters", () => {
+  const marked = { spans: [{ markIndex: 4, mark: 7 }] };
+  const ascending = [unwritten, restored, less, alone, {}, marked, more, restoredAndUsed].map((fields) =>
+    card(1n, fields),
+  );
+  for (const [at, own] of ascending.entries()) {
+    const outranked = ascending.map((other) => isOutranked(own, { card: other, conflict: { forkedAt: 1 } }));
+    expect(outranked).toEqual(ascending.map((_other, i) => i > at));
+  }
+});

@@ -1,0 +1,40 @@
+import { expect, test } from "vitest";
+import { allStories } from "./enumeration.ts";
+import { runStory } from "./run-story.ts";
+import { parseStory, storyText } from "./story.ts";
+
+test.each([
+  ["one; lengthen", /m2 does not start: .*quorate join/],
+  ["one --rejoin; lengthen; restart m2 m3 m1", /does not answer now/],
+  ["one; lengthen without m1", /m2 gives way: m1 .* runs another cluster/],
+  ["grown; roll-back m1 copy-0", /m1, m2, m3 acknowledge w4/],
+  ["grown; roll-back-silently m1 copy-0", /m1 gives way/],
+  ["grown --rejoin; wipe m1; put-back m1 copy-0", /knows that this member was removed/],
+  ["grown; wipe m2", /m2 does not start: .*its data is lost/],
+  ["three; move m1; wait without m2; boot m1 without m3", /m1 gives way: This member has moved/],
+  ["three; wait without m1; overwrite m2 copy-2 without m3", /m2: this member is fenced, and waits/],
+  ["three; put-back m1 copy-1; put-back m1 copy-1", /m1, m2, m3 acknowledge w4/],
+  ["three; wipe m1; replace m2", /unhealthy cluster/],
+])("the story '%s' ends with one cluster that serves, and needs no advice", async (text, line) => {
+  const lines = [];
+  expect(await runStory(parseStory(text), (one) => lines.push(one))).toEqual({ kind: "served" });
+  expect(lines.join("\n")).toMatch(line);
+});
+
+test("the enumeration has each story once, and only one of those that differ in the names of equal machines", () => {
+  const stories = [...allStories(2)];
+  const texts = new Set(stories.map(storyText));
+  expect(texts.size).toBe(stories.length);
+  expect([...texts].slice(0, 500).map(parseStory)).toEqual(stories.slice(0, 500));
+  const has = (...wanted) => wanted.map((text) => texts.has(text));
+  expect(has("three; wipe m1; wipe m1", "three; wipe m1; wipe m2", "grown; wipe m2; grow")).toEqual([true, true, true]);
+  expect(has("three; wipe m2; wipe m2", "three; wipe m1; wipe m3", "grown; wipe m3; grow")).toEqual([
+    false,
+    false,
+    false,
+  ]);
+});
+
+test.each(["two; grow", "one; shrink m1", "one; wipe first"])("the text '%s' is no story", (text) => {
+  expect(() => parseStory(text)).toThrow(SyntaxError);
+});
