@@ -47,9 +47,8 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("additions and their re
     await accepted(first, `member add m2 ${typo}`);
     const second = await cluster.join();
     const add = `member add m2 --peer-urls=${second.peerUrl}`;
+    await follow(await refused(first, add, /not enough started members[^]*cluster would stop[^]*holds one/), "remove");
     await accepted(first, add);
-    expect(await rolesAt(first)).toEqual(["pending-voter", "pending-voter", "voter"]);
-    await follow(await refused(first, `member add m2 ${typo}`, /was added, but has not started/), "remove");
     await refused(first, `member promote ${await idOf(first, second)}`, /has not started.*gets its vote by itself/);
     second.start();
     await second.ready();

@@ -8,18 +8,18 @@ import { memberIdFor } from "../requests/ids.ts";
 import { command, idsOf, labels, type Refusal } from "./advice.ts";
 import { noLearnerPlace } from "./change-refusals.ts";
 import { removedMembersMax, toMembershipChange } from "./membership-entries.ts";
-import { isPendingVoter } from "./pending-voters.ts";
+import { asRequested } from "./pending-voters.ts";
 import { provesLater, supports } from "./profiles.ts";
 import { adviceForMissing, isReachable, type ReconfigurationView, viewOf, voters } from "./reconfiguration.ts";
-
-/** Limits the additions above `--max-learners`. The leader keeps calling each member that does not run. */
-const pendingVotersMax = 16;
 
 export interface PlaceFacts {
   /** Pending voters count too. */
   readonly learners: number;
   readonly learnersMax: number;
-  readonly pendingVoters: number;
+  /** Voters and pending voters that have run. */
+  readonly started: number;
+  /** Those that have not. */
+  readonly unstarted: number;
   /** Whether every member can apply an addition above `learnersMax`. */
   readonly allSupportExtra: boolean;
 }
@@ -30,23 +30,26 @@ export interface PlaceFacts {
  * - `free`: in the place of a learner. Every server applies this entry.
  * - `extra`: above `--max-learners`. This needs a joint entry.
  * - `none`: nowhere, because a member runs etcd or an earlier release.
- * - `crowded`: nowhere, because too many members wait already.
+ * - `crowded`: nowhere, because too many added members have not started. etcd refuses such an addition too.
  */
 export type Place = "free" | "extra" | "none" | "crowded";
 
-export function decidePlace({ learners, learnersMax, pendingVoters, allSupportExtra }: PlaceFacts): Place {
+export function decidePlace({ learners, learnersMax, started, unstarted, allSupportExtra }: PlaceFacts): Place {
   if (learners < learnersMax) return "free";
   if (!allSupportExtra) return "none";
-  return pendingVoters < pendingVotersMax ? "extra" : "crowded";
+  return unstarted === 0 || started >= quorumOf(started + unstarted + 1) ? "extra" : "crowded";
 }
 
 /** @param leaving a member that will be removed before the addition. */
 export function placeOf(context: MemberContext, leaving: MemberId = noMember): Place {
   const members = context.membership.list().filter(({ id }) => id !== leaving);
+  const requested = voters(members.map((member) => asRequested(context.storage.machine, member)));
+  const unstarted = requested.filter(({ name }) => name === "").length;
   return decidePlace({
     learners: members.filter(({ isLearner }) => isLearner).length,
     learnersMax: context.options.learnersMax,
-    pendingVoters: members.filter(({ id }) => isPendingVoter(context.storage.machine, id)).length,
+    started: requested.length - unstarted,
+    unstarted,
     allSupportExtra: members.every((one) => provesLater(context, one) || supports(context, one.id, "extra-voters")),
   });
 }

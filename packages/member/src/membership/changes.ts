@@ -122,7 +122,9 @@ export class MembershipChanges {
     if (isTaken()) refuse(this.#checkAdd(false));
     const obstacle = this.whyNoPending();
     if (obstacle === undefined || isTaken()) return await this.#add(peerUrls, "pending-voter", checkConnected, signal);
-    if (placeOf(this.#context) === "crowded") refuse(obstacle);
+    if (placeOf(this.#context) === "crowded") {
+      refuse(checkKeepsQuorum(viewOf(this.#context), obstacle) ?? { ...obstacle, code: "notEnoughStarted" });
+    }
     const { ids: silent, judgedFor } = await this.#counted(() => silentVoters(this.#context));
     const check = (): Refusal | undefined =>
       this.#checkAdd(false) ??

@@ -49,17 +49,18 @@ function showEarlierRelease({ identity }: Member, id: MemberId): void {
 }
 
 test.each([
-  [0, 1, 0, false, "free"],
-  [20, 21, 20, true, "free"],
-  [1, 1, 0, false, "none"],
-  [1, 1, 0, true, "extra"],
-  [0, 0, 0, true, "extra"],
-  [16, 1, 15, true, "extra"],
-  [16, 1, 16, true, "crowded"],
+  [0, 1, 3, 0, false, "free"],
+  [2, 3, 1, 2, true, "free"],
+  [1, 1, 3, 0, false, "none"],
+  [1, 1, 3, 0, true, "extra"],
+  [0, 0, 1, 0, true, "extra"],
+  [1, 1, 1, 1, true, "crowded"],
+  [1, 1, 3, 1, true, "extra"],
+  [2, 1, 3, 2, true, "crowded"],
 ])(
-  "with %i of %i learners, %i pending voters and full support %s, the place of a pending voter is %s",
-  (learners, learnersMax, pendingVoters, allSupportExtra, place) => {
-    expect(decidePlace({ learners, learnersMax, pendingVoters, allSupportExtra })).toBe(place);
+  "with %i of %i learners, %i started and %i unstarted voters and full support %s, the place of a pending voter is %s",
+  (learners, learnersMax, started, unstarted, allSupportExtra, place) => {
+    expect(decidePlace({ learners, learnersMax, started, unstarted, allSupportExtra })).toBe(place);
   },
 );
 
@@ -87,15 +88,14 @@ test.each(["leader", "follower"])(
   },
 );
 
-test("simultaneous additions leave the quorum as it is, and the 17th pending voter is refused", async () => {
+test("of three simultaneous additions to three voters, two are pending, and one is refused as in etcd", async () => {
   const { cluster, leader } = await start(3);
-  const additions = cluster
-    .up()
-    .flatMap(({ changes, id }) => [1, 2, 3, 4, 5].map((port) => changes.add([`http://at-${id}:${port}`], false)));
-  await cluster.settle(Promise.all(additions), 60_000);
-  await cluster.settle(leader.changes.add(["http://last:1"], false));
-  await expect(cluster.settle(leader.changes.add(["http://last:2"], false))).rejects.toThrow("too many learner");
-  expect([votersAt(leader), leader.machine.membership.list().length]).toEqual([3, 19]);
+  const additions = cluster.up().map(({ changes, id }) => changes.add([`http://at-${id}:1`], false));
+  const results = await cluster.settle(Promise.allSettled(additions), 60_000);
+  expect(results.filter(({ status }) => status === "rejected")).toMatchObject([
+    { reason: { code: "notEnoughStarted" } },
+  ]);
+  expect([votersAt(leader), leader.machine.membership.list().length]).toEqual([3, 5]);
 });
 
 test("a member that returns with an earlier release gets a snapshot instead of the entry of an extra pending voter", async () => {
@@ -264,7 +264,8 @@ test("the policy immediate adds a voter as etcd does, but addPending ignores the
   const { cluster, leader, add } = await start(1, { memberAddPolicy: "immediate" });
   const { id } = await cluster.settle(leader.changes.addPending(["http://other:1"]));
   expect(isPendingVoter(leader.machine, id)).toBe(true);
-  expect(leader.changes.whyNoPending()).toBeUndefined();
+  expect(leader.changes.whyNoPending()?.code).toBe("tooManyLearners");
+  expect(leader.changes.whyNoPending(id)).toBeUndefined();
   await add("m2");
   expect(votersAt(leader)).toBe(2);
 });
