@@ -29,7 +29,11 @@ async function refusal(
 
 async function putMany(member: ServerMember, prefix: string, count: number): Promise<void> {
   const client = new KvClient(member.clientUrl);
-  await Promise.all(Array.from({ length: count }, (_, i) => client.put(`${prefix}${i}`, `value ${i}`)));
+  // The deadline of each put runs from its call, so hundreds at once would demand a rate.
+  for (let from = 0; from < count; from += 25) {
+    const numbers = Array.from({ length: Math.min(25, count - from) }, (_, i) => from + i);
+    await Promise.all(numbers.map((i) => client.put(`${prefix}${i}`, `value ${i}`)));
+  }
   client.close();
 }
 
