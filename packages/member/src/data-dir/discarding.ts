@@ -1,21 +1,13 @@
 /** `--rejoin` discards a directory that the cluster does not know, unless it holds the write of a client. */
-import { type Entry, EntryType } from "@quorate/raft";
-import { parseRaftRequest, RequestKind, type StateMachine } from "@quorate/state";
+import type { Entry } from "@quorate/raft";
+import type { StateMachine } from "@quorate/state";
 import type { MemberOptions, MemberPorts } from "../options.ts";
-
-/** The requests that members write by themselves. */
-const ownKinds: ReadonlySet<number> = new Set([
-  RequestKind.none,
-  RequestKind.v2,
-  RequestKind.range,
-  RequestKind.clusterVersionSet,
-  RequestKind.clusterMemberAttrSet,
-]);
+import { isClientEntry } from "./client-entries.ts";
 
 /** @param unapplied the entries of the log that `machine` does not contain. */
 export function holdsClientWrite({ auth, store, leases }: StateMachine, unapplied: readonly Entry[]): boolean {
   if (store.revision > 1 || leases.size > 0 || auth.revision > 1) return true;
-  return unapplied.some(({ type, data }) => type === EntryType.normal && !ownKinds.has(parseRaftRequest(data).kind));
+  return unapplied.some(isClientEntry);
 }
 
 /** Removes the files of a member. A start after a crash in between finds all of them, or at most the log. */

@@ -5,7 +5,14 @@
 import type { Disk } from "@quorate/base";
 import type { MemberOptions } from "../options.ts";
 import { readCheckedJson, writeCheckedJson } from "./checked-json.ts";
-import type { StartMemory } from "./start-verdict.ts";
+
+/** What an empty directory has learned. It is stored before the member acts on it. */
+export interface StartMemory {
+  /** The peer URLs of the contacts whose last answer has kept this directory from founding a cluster. */
+  readonly witnesses: readonly (readonly string[])[];
+  /** A contact has known another disk for this member. */
+  readonly hasLostData: boolean;
+}
 
 export const startMemoryPath = (dataDir: string): string => `${dataDir}/member/witnesses`;
 

@@ -2,6 +2,7 @@
 import { invariant, type MemberId } from "@quorate/base";
 import type { Finding } from "../identity/rejoin-messages.ts";
 import type { RemoteCluster, RemoteMember } from "../options.ts";
+import type { StartMemory } from "./start-memory.ts";
 
 export type Urls = readonly string[];
 
@@ -12,14 +13,6 @@ export interface Contact {
   readonly cluster: RemoteCluster | undefined;
   /** What it knows about this member. Only `--rejoin` asks, and only Quorate answers. */
   readonly finding: Finding | undefined;
-}
-
-/** What an empty directory has learned. It is stored before the member acts on it. */
-export interface StartMemory {
-  /** The contacts whose last answer has kept this directory from founding a cluster. */
-  readonly witnesses: readonly Urls[];
-  /** A contact has known another disk for this member. */
-  readonly hasLostData: boolean;
 }
 
 export interface StartFacts {

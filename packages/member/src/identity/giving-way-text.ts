@@ -9,9 +9,9 @@ const joinText = ({ options }: CoreContext): string =>
   `move --data-dir away and keep it, and run \`quorate join CLIENT_URL --name ${shellWord(options.name)}\` with a client URL of that cluster`;
 
 export function stopText(context: CoreContext, own: Card, { rule, rivals }: Extract<Action, { kind: "stop" }>): string {
-  const [{ card, conflict, known }] = rivals;
+  const [{ card, conflict }] = rivals;
   const names = namesOf(rivals);
-  if (rule === "outranked" && (known.claim === "awaited" || card.about?.claim !== "started")) {
+  if (rule === "outranked" && card.about?.claim !== "started") {
     return (
       `${names} runs another cluster, at revision ${card.revision}, and both clusters count the same machine as a member. Only one of ` +
       `them may take writes. ${ownWrites(context, own, card, conflict.forkedAt)} To go on with the data of the other side, ` +

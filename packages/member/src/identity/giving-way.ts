@@ -102,13 +102,12 @@ function losesContest(rival: Rival, situation: Situation): boolean {
   if (conflict.forkedAt === undefined || (known.standing === "removed" && conflict.hasCommonPast)) return false;
   // That one stops by the rule about claims.
   if (isAlone(card) && known.claim === "started" && card.about?.standing === "unknown") return false;
+  const awaitsRival = known.claim === "awaited" && card.about?.claim === "none";
   const isAwaited = card.about?.claim === "awaited" && isAlone(own);
   // The only voter needs nobody for a write, so it does not wait until the rival has its quorum.
   const isUrgent =
-    ((hasLeader || known.claim === "awaited") && hasQuorum(rival, situation)) ||
-    hasWon ||
-    (isAwaited && card.hasWrites);
-  return (areAkin(own, rival) || isAwaited || known.claim === "awaited") && isUrgent && isOutranked(own, rival);
+    ((hasLeader || awaitsRival) && hasQuorum(rival, situation)) || hasWon || (isAwaited && card.hasWrites);
+  return (areAkin(own, rival) || isAwaited || awaitsRival) && isUrgent && isOutranked(own, rival);
 }
 
 /** An empty directory is no history. A member that never published may yet be accepted with its new disk. */

@@ -255,6 +255,42 @@ describe("the fence", () => {
     expect(fence.count).toBe(2);
   });
 
+  test("the copy of an only voter listens for two election timeouts, and then supersedes its original", async () => {
+    const { fence, identity, members, review } = await started(copy, {}, [m1]);
+    members.length = 1;
+    await review(1999);
+    expect(fence.isUp).toBe(true);
+    await review(1);
+    expect([fence.isUp, identity.record.disk]).toEqual([false, { ...disks.disk, copyGeneration: 11 }]);
+  });
+
+  test.each([
+    ["one of three has shown that its data is gone", [m3], false],
+    ["two of three have shown that their data is gone", [m2, m3], true],
+  ])("a copy waits for lost members only if the rest is no quorum: %s", async (_what, lost, staysUp) => {
+    const { fence, peers, review } = await started(copy);
+    for (const peer of peers) {
+      if (lost.includes(peer.id)) Object.assign(peer, { hasStartedEmpty: true });
+      else fence.onReport(card(peer.id), true, false);
+    }
+    await review();
+    expect(fence.isUp).toBe(staysUp);
+  });
+
+  test.each([
+    ["a later copy", { copyGeneration: 1 }, {}, true],
+    ["a later copy, with --trust-copy", { copyGeneration: 1 }, { trustCopy: true }, false],
+    ["the same directory", {}, {}, false],
+  ])(
+    "a member is fenced if another directory has superseded it: the others know %s",
+    async (_what, known, options, isUp) => {
+      const { fence, identity, review } = await started({}, options);
+      fence.onKnownDisk({ ...disks.disk, ...known });
+      await review();
+      expect([fence.isUp, identity.record.copy !== undefined]).toEqual([isUp, isUp]);
+    },
+  );
+
   test("a copy asks the leader for a read index twice a heartbeat, and the answer ends its fence", async () => {
     const { fence, clock, identity, seen } = await started(copy);
     const asks = async (afterMs: number, type: MessageType, term: number): Promise<number> => {

@@ -52,7 +52,7 @@ function readRequest(): Request {
 }
 
 async function runAll({ stories, minutes, detail }: Request): Promise<number> {
-  const counts = { served: 0, advised: 0, stuck: 0, failed: 0 };
+  const counts = { served: 0, advised: 0, failed: 0 };
   let done = 0;
   for (const story of stories) {
     if (performance.now() > minutes * 60_000) break;

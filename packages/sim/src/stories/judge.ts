@@ -129,7 +129,10 @@ export class Judge {
 
   /** Tells whether the cluster must serve without help: it has one history, and no disk is lost, or most are untouched. */
   get isHarmless(): boolean {
-    const kinds = this.#site.members.map(({ past }) => past.kind);
+    // The copy of a member that was replaced since is a lost disk too.
+    const kinds = this.#site.members.map(({ past, downReason }) =>
+      downReason === "removed" && past.kind === "copied" ? "emptied" : past.kind,
+    );
     const isNoneLost = kinds.every((kind) => kind === "original" || kind === "copied");
     return !this.hasForked && (isNoneLost || kinds.filter((kind) => kind === "original").length * 2 > kinds.length);
   }

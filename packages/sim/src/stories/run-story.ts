@@ -13,7 +13,7 @@ import { type Step, stepText, type Story, storyText } from "./story.ts";
 
 export type Ending =
   /** `advised`: the cluster was stuck, and serves since the operator has followed the advice. */
-  | { readonly kind: "served" | "advised" | "stuck" }
+  | { readonly kind: "served" | "advised" }
   | { readonly kind: "failed"; readonly rule: string; readonly message: string };
 
 /** Runs one story with production members. */
@@ -35,7 +35,7 @@ class StoryRun {
     for (const [at, step] of this.#story.steps.entries()) {
       if (!(await this.#take(step, backup, at + 2))) break;
     }
-    return await this.#end();
+    return await this.#end(backup);
   }
 
   async #begin(): Promise<Backup> {
@@ -70,7 +70,7 @@ class StoryRun {
     this.#serving = await this.#judge.write();
   }
 
-  async #take(step: Step, backup: Backup, copy: number): Promise<boolean> {
+  async #take(step: Step, backup: Backup, copy?: number): Promise<boolean> {
     const { site } = this;
     site.note(`step: ${stepText(step)}`);
     const machines = step.machines.map((name) => site.machine(name));
@@ -87,7 +87,7 @@ class StoryRun {
     return isTaken;
   }
 
-  async #end(): Promise<Ending> {
+  async #end(backup: Backup): Promise<Ending> {
     const { site } = this;
     site.note("end: all members are on");
     const isComplete = site.members.every((machine) => this.#serving.includes(machine));
@@ -96,8 +96,8 @@ class StoryRun {
     if (this.#serving.length === 0 && this.#judge.isHarmless) await this.#settleAndWrite();
     if (this.#serving.length > 0) return { kind: "served" };
     check(!this.#judge.isHarmless, "stuck", () => "the story is harmless, but no cluster serves");
-    if (!(await followAdvice(site, this.#judge))) return { kind: "stuck" };
-    await this.#settleAndWrite();
+    if (await followAdvice(site, this.#judge)) await this.#settleAndWrite();
+    else await this.#take({ kind: "restore", machines: site.members.map(({ name }) => name) }, backup);
     check(this.#serving.length > 0, "advice", () => "no cluster serves, although the operator has followed the advice");
     return { kind: "advised" };
   }

@@ -96,11 +96,13 @@ const returnCopy =
     const { machine, step } = context;
     const copy = machine.copies.get(step.copy ?? 0);
     if (copy === undefined) return false;
+    // In a story, a member is killed within a second after its newest copy.
+    const leavesNoTrace =
+      kind === "blocks" ? flags.restored !== true : kind === "contents" && machine.downReason === "killed";
     await machine.shutDown();
     machine.disk.restore(copy.image.files, kind);
     machine.nextStart = { ...flags };
-    machine.past =
-      kind === "blocks" && flags.restored !== true ? { ...copy.past, kind: "rolled-back" } : copyOf(copy.past);
+    machine.past = leavesNoTrace ? { ...copy.past, kind: "rolled-back" } : copyOf(copy.past);
     return startMembers(context);
   };
 
