@@ -127,12 +127,14 @@ export class Judge {
     for (const machine of clusters.flat()) machine.past = { ...machine.past, kind: "original", heardOf: [] };
   }
 
-  /** Tells whether the cluster must serve without help: it has one history, and no disk is lost, or most are untouched. */
+  /** Tells whether the cluster must serve without help: it has one history and all writes, and few disks are lost. */
   get isHarmless(): boolean {
     // The copy of a member that was replaced since is a lost disk too.
     const kinds = this.#site.members.map(({ past, downReason }) =>
       downReason === "removed" && past.kind === "copied" ? "emptied" : past.kind,
     );
+    const isHeld = (key: string): boolean => this.#site.members.some(({ past }) => past.writes.includes(key));
+    if (!this.promised.every(isHeld)) return false;
     const isNoneLost = kinds.every((kind) => kind === "original" || kind === "copied");
     return !this.hasForked && (isNoneLost || kinds.filter((kind) => kind === "original").length * 2 > kinds.length);
   }
