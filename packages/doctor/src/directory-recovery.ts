@@ -161,7 +161,9 @@ function stepsOf(remedy: Exclude<Remedy<Held>, { kind: "choose" }>, all: readonl
   const voters = start[0]?.voters[0] ?? [];
   const present = voters.filter((id) => start.some((one) => one.id === id)).length;
   const which = replace.length === 0 ? "" : `Go on with ${start.map(({ directory }) => directory.path).join(", ")}. `;
-  const text = `${which}These are ${present} of ${counted(voters.length, "voter")}, which is a quorum. Start them as usual; nothing is lost.`;
+  const areCopies = start.every(({ condition }) => condition === "copy");
+  const loss = areCopies ? "they are copies, and lack any write after they were made" : "nothing is lost";
+  const text = `${which}These are ${present} of ${counted(voters.length, "voter")}, which is a quorum. Start them as usual; ${loss}.`;
   return [{ text }, ...replacementSteps(start, replace)];
 }
 

@@ -97,6 +97,11 @@ test.each([
   ["all voters are started as usual", [dir(1), dir(2), dir(3)], quorum("3 of 3 voters")],
   ["a bare quorum is started as usual", [dir(1), dir(3)], quorum("2 of 3 voters")],
   ["the only voter is started as usual", [dir(1, { db: { members: records(1) } })], quorum("1 of 1 voter")],
+  [
+    "a copy of the only voter that has met a later member needs to be trusted",
+    [dir(1, { db: { members: records(1) }, identity: { disk: { name: "d" }, peers: { a2: {} }, copy: "copied" } })],
+    ["Keep the other machines off…", "on m1: Start it once with --trust-copy…"],
+  ],
   ["one of three voters is forced, and the others are added again", [dir(1)], ofOne],
   ["two copies of one member are no quorum", [dir(1), dir(1, { path: "/old", index: 95 })], ofOne],
   [

@@ -36,6 +36,7 @@ export interface Holder {
   readonly hasWrites: boolean;
   /** A leader needs a majority of each list. There are several during a change of voters. The newest one is first. */
   readonly voters: readonly (readonly MemberId[])[];
+  /** The other members that it knows. A copy of the only voter waits for them. */
   readonly learners: readonly MemberId[];
 }
 

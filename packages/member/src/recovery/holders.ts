@@ -1,6 +1,6 @@
 /** Turns the inspections of stopped directories into the facts for `remedyFor`. */
 import { compareLogs, type Holder, type HolderCondition, type LogEnd } from "@quorate/api";
-import { hexId, type MemberId } from "@quorate/base";
+import { hexId, type MemberId, parseHexId, toMemberId } from "@quorate/base";
 import { supersedes } from "../data-dir/identity-file.ts";
 import { forkOf } from "./forks.ts";
 import { type DirectoryInspection, isUnreadable, partsOf } from "./inspection.ts";
@@ -61,6 +61,13 @@ function conditionOf(one: DirectoryInspection, id: MemberId, history: readonly D
   return copy !== undefined || known.some((later) => supersedes(later, disk)) ? "copy" : "intact";
 }
 
+/** Returns the members that a directory has met, although its log does not contain them yet. */
+function callersOf(one: DirectoryInspection): MemberId[] {
+  const known = [...one.members.map(({ id }) => id), ...(partsOf(one).database?.removed ?? [])];
+  const met = Object.keys(one.identity?.peers ?? {}).map((hex) => toMemberId(parseHexId(hex) ?? 0n));
+  return met.filter((id) => !known.includes(id));
+}
+
 /** Returns one holder for each directory, in their order. */
 export function holdersOf<Directory extends DirectoryInspection>(
   directories: readonly Directory[],
@@ -84,7 +91,7 @@ export function holdersOf<Directory extends DirectoryInspection>(
       floor: directory.identity?.floor?.log,
       hasWrites: directory.hasWrites,
       voters,
-      learners: members.flatMap((member) => (member.isLearner ? member.id : [])),
+      learners: [...members.flatMap((member) => (member.isLearner ? member.id : [])), ...callersOf(directory)],
     };
   });
 }
