@@ -383,6 +383,11 @@ test.each([
     fork("/d2 and /d3 have different entries at index 90"),
   ],
   [
+    "a later term that lacks a committed entry",
+    [dir(1, { term: 3, index: 85, commit: 84, entries: { 85: [3, 1] } }), dir(2, { entries: { 85: [2, 1] } })],
+    fork("/d1 and /d2 have different entries at index 85"),
+  ],
+  [
     "different hashes",
     [dir(1, { hash: 8 }), dir(2, { hash: 7 }), dir(3, { hash: 7 })],
     { name: "critical data-differs", evidence: ["/d2, /d3: hash 7", "/d1: hash 8"], steps: [choose, rejoin] },

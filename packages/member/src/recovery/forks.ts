@@ -20,7 +20,9 @@ function forkOfEntries({ log }: Parts, other: Parts): LogIndex | undefined {
   // A forced cluster has given up all later entries of this member, and some of them may be acknowledged.
   const isForcedOut = other.database?.own?.forcedOut.some((id) => id === log.memberId) === true;
   const ofOther = Math.max(other.log?.commit ?? 0, other.database?.index ?? 0);
-  const committed = isForcedOut ? ofOther : Math.min(log.commit, ofOther);
+  // The leader of a later term has all entries that were committed before.
+  const isLater = log.last.term > (other.log?.last ?? other.database ?? log.last).term;
+  const committed = isForcedOut || isLater ? ofOther : Math.min(log.commit, ofOther);
   for (const [index, [term, sum]] of log.entries) {
     const otherSum = other.log?.entries.get(index)?.[1] ?? sum;
     // Each member writes the first entries by itself, and versions encode them differently.
