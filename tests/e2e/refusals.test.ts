@@ -231,7 +231,7 @@ describe.skipIf(process.platform === "win32")("refusals of three members", () =>
       return stderr.includes("There is no quorum") ? stderr : undefined;
     });
     await first.stop();
-    first.flags.push(/lost for good: .* `(--[\w-]+)`/.exec(text)?.[1] ?? "");
+    first.flags.push(...(/lost for good: .* `(--[\w -]+)`/.exec(text)?.[1] ?? "").split(" "));
     first.start();
     await first.ready();
     expect(await passes(at(first.clientUrl, "put k v"))).toBe("OK\n");

@@ -16,5 +16,5 @@ export function lastResortText<One extends Holder>(remedy: Remedy<One>, nameOf: 
   if (last.kind === "trust-copy") return `restart ${last.trust.map(nameOf).join(" and ")} once with --trust-copy`;
   const compare = "stop all members, and compare their data directories with `quorateutl doctor`";
   if (last.kind !== "force") return `${compare}, which prints the steps`;
-  return `${compare}; unless another one holds more, copy that of ${nameOf(last.from)}, and start it once with ${forceFlags}`;
+  return `${compare}; unless another one holds more, copy that of ${nameOf(last.from)}, and start it once with \`${forceFlags}\``;
 }
