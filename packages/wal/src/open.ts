@@ -67,7 +67,7 @@ export async function openSegments(
       throw new WalError("snapshot", message);
     }
     const tail = segments[segments.length - 1] as OpenSegment;
-    if (walked.torn !== undefined) await keepBroken(disk, directory, tail);
+    if (walked.torn !== undefined || hasDataAfter(tail.file, walked.end)) await keepBroken(disk, directory, tail);
     if (!wasClosed) {
       // A failed sync covers two segments if the log had just changed to the next one.
       const previous = segments.at(-2);
@@ -90,6 +90,12 @@ export async function openSegments(
 async function lockTail(disk: Disk, { path, file }: OpenSegment): Promise<void> {
   if ((await disk.lock(file)) !== undefined) return;
   throw new WalError("locked", `${path}: another process has locked the file`);
+}
+
+/** Zeros look like the end of the log. If a damaged disk has put them there, more records follow. */
+function hasDataAfter(file: DiskFile, end: number): boolean {
+  const chunk = new Uint8Array(Math.max(0, Math.min(copyChunkBytes, file.size() - end)));
+  return !isZero(chunk, 0, file.readAt(chunk, end));
 }
 
 /** Copies a segment before its repair, so that users can examine it. A full disk must not prevent the start. */

@@ -40,3 +40,10 @@ test("the remains of a log include what a start has cut off as a torn write", as
   await wal.close();
   expect([entries.length, indexesIn(disk)]).toEqual([1, [1, 3, 4, 5]]);
 });
+
+test("the remains of a log include the records after zeros that a start has taken for its end", async () => {
+  const disk = await damaged(five, 2, 0, new Uint8Array(1024));
+  const { wal, entries } = await Wal.open(disk, "/wal", logStart);
+  await wal.close();
+  expect([entries.length, indexesIn(disk)]).toEqual([1, [1, 4, 5]]);
+});
