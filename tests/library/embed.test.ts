@@ -47,6 +47,13 @@ test("the first member resolves after an election timeout without the others, al
   expect(performance.now() - startedMs).toBeLessThan(6000);
 });
 
+test("an empty member founds no cluster next to a listed member that runs alone", async () => {
+  const [first, second] = await settingsOf("a", "b", "c");
+  const member = await start({ ...first, cluster: { a: first.cluster.a } });
+  await member.client().keyspace("").put("a", "1");
+  await expect(startMember(second)).rejects.toThrow(/has the data of another cluster.*is the option join/);
+});
+
 test("a refused join names the option for the user", async () => {
   const { endpoints } = await clusterOfTest({ auth: true });
   const { name, dataDir, cluster } = await alone();

@@ -73,6 +73,7 @@ export function optionsIn(message: string): string {
   const named = Object.entries({ ...optionOfFlag, user: "user" })
     .filter(([flag]) => new RegExp(`--${flag}(?![\\w-])`).test(message))
     .map(([flag, option]) => `--${flag} is the option ${option}`);
+  if (message.includes("`quorate join ")) named.push("quorate join is the option join");
   return named.length === 0 ? "" : ` (in startMember, ${named.join(", and ")})`;
 }
 
