@@ -189,9 +189,14 @@ describe.skipIf(process.platform === "win32")("refusals of three members", () =>
       [first.clientUrl, "member list"],
       [first.clientUrl, "endpoint health -w json"],
     ] as const;
-    const texts = await Promise.all(
-      requests.map(([endpoint, words]) => refusal(at(endpoint, `--command-timeout=3s ${words}`), "Error: ")),
-    );
+    // An explanation arrives 250 ms before the deadline. Ten programs that start at once delay each other by more.
+    const texts: string[] = [];
+    for (let from = 0; from < requests.length; from += 3) {
+      const some = requests
+        .slice(from, from + 3)
+        .map(([endpoint, words]) => at(endpoint, `--command-timeout=3s ${words}`));
+      texts.push(...(await Promise.all(some.map((command) => refusal(command, "Error: ")))));
+    }
     await holder.closed();
     for (const text of [...texts, holder.stderr]) for (const name of names) expect(text).toContain(name);
     const [text = ""] = texts;

@@ -57,9 +57,9 @@ export class CopyWait {
     const longest = cards.reduce((a, b) => (isBehind(endOf(a), endOf(b)) ? b : a));
     const isJoint = newest.isJoint || longest.isJoint;
     const lists = [newest.voters, longest.laterVoters];
-    const isRestQuorum = lists.every((voters) => voters.filter((id) => lost.includes(id)).length * 2 < voters.length);
-    const unneeded = isRestQuorum ? new Set([...excused, ...lost]) : excused;
-    return [...new Set(lists.flatMap((voters) => this.#missing(voters, unneeded, isJoint)))];
+    const unneeded = (voters: readonly MemberId[]): ReadonlySet<MemberId> =>
+      voters.filter((id) => lost.includes(id)).length * 2 < voters.length ? new Set([...excused, ...lost]) : excused;
+    return [...new Set(lists.flatMap((voters) => this.#missing(voters, unneeded(voters), isJoint)))];
   }
 
   /**

@@ -27,8 +27,16 @@ async function refusalAfter(change: (backend: Backend) => void): Promise<unknown
 
 test("a start with a damaged row in the database is refused with the name of the file (D14)", async () => {
   const rows: readonly (readonly [bucket: string, key: string, reason: RegExp])[] = [
-    ["key", "of nineteen bytes..", /^\/data\/member\/snap\/db: bucket key: .* \(--data-dir\)$/],
-    ["members", "0123456789abcdef", /^\/data\/member\/snap\/db: a row cannot be read: SyntaxError.* \(--data-dir\)$/],
+    [
+      "key",
+      "of nineteen bytes..",
+      /^\/data\/member\/snap\/db: bucket key: .* \(--data-dir\); keep .* doctor \/data`.*$/,
+    ],
+    [
+      "members",
+      "0123456789abcdef",
+      /^\/data\/member\/snap\/db: a row cannot be read: SyntaxError.* \(--data-dir\); keep .* doctor \/data`.*$/,
+    ],
   ];
   for (const [bucket, key, reason] of rows) {
     const refusal = await refusalAfter(({ batch }) => batch.put(utf8Encode(bucket), utf8Encode(key), utf8Encode("{")));
@@ -51,7 +59,9 @@ test("a start with a missing log segment is refused with one line that names the
   disk.remove(`/data/member/wal/${segments[1]}`);
   const refusal = await cluster.boot("m1").catch((error: unknown) => error);
   expect(refusal).toBeInstanceOf(BootError);
-  expect((refusal as Error).message).toMatch(/^\/data\/member\/wal: .* 0000000000000001 is missing \(--data-dir\)$/);
+  expect((refusal as Error).message).toMatch(
+    /^\/data\/member\/wal: .* 0000000000000001 is missing \(--data-dir\); keep .* doctor \/data`.*$/,
+  );
 });
 
 test("a start that the disk refuses says what to do for each usual cause (D18, D29)", () => {
