@@ -15,7 +15,15 @@ import {
 } from "./bootstrap.ts";
 import { noMemory, readStartMemory, writeStartMemory } from "./start-memory.ts";
 import { obstacleText } from "./start-text.ts";
-import { type Contact, decideStart, needsAnswers, type Obstacle, type StartFacts, type Urls } from "./start-verdict.ts";
+import {
+  type Contact,
+  decideStart,
+  hasRun,
+  needsAnswers,
+  type Obstacle,
+  type StartFacts,
+  type Urls,
+} from "./start-verdict.ts";
 
 /** Time for an answer that needs no quorum. */
 const answerMs = 1000;
@@ -44,7 +52,12 @@ function joinPlan({ clusterId, members }: RemoteCluster, memberId: MemberId): Bo
 async function askContact(options: MemberOptions, { directory }: MemberPorts, urls: Urls): Promise<Contact> {
   const finding = options.rejoin === true ? await askFinding(directory, urls, applicantOf(options)) : undefined;
   if (finding === "closed") return { urls, cluster: undefined, finding: undefined };
-  return { urls, finding, cluster: await directory.members(urls, answerMs).catch(() => undefined) };
+  const cluster = await directory.members(urls, answerMs).catch(() => undefined);
+  if (cluster?.members.some(hasRun) !== true) return { urls, finding, cluster };
+  const answer = await directory.identity(urls, toJson({ token: { token: options.initialClusterToken } }), answerMs);
+  const hasSameToken =
+    answer.kind === "answer" && Fields.parse(answer.body, (fields) => fields.flag("isSame")) === true;
+  return { urls, finding, cluster, hasSameToken };
 }
 
 async function collectFacts(options: MemberOptions, ports: MemberPorts): Promise<StartFacts> {

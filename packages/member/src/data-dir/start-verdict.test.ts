@@ -41,6 +41,13 @@ test.each([
   ["a grown cluster knows its URL", [says(200n, ran(1n, "m1"), ran(9n, "m3")), silent], {}, "refuse lost", "m1 lost"],
   ["member add has given it an ID", [says(100n, listed(9n, "m3", "")), silent], {}, "refuse added", "m1"],
   ["the cluster of the old token runs", [oldToken, empty], {}, "wait other-token", ""],
+  [
+    "its cluster has replaced all first members",
+    [{ ...oldToken, hasSameToken: true }, empty],
+    {},
+    "refuse lost",
+    "m1 lost",
+  ],
   ["its witness is down", [silent, empty], lost, "refuse silent-witness", "m1 lost"],
   ["its witness has no list yet", [joining, empty], lost, "refuse silent-witness", "m1 lost"],
   ["its witness is empty too", [empty, silent], lost, "found", "lost"],

@@ -13,6 +13,8 @@ export interface Contact {
   readonly cluster: RemoteCluster | undefined;
   /** What it knows about this member. Only `--rejoin` asks, and only Quorate answers. */
   readonly finding: Finding | undefined;
+  /** It says that its start line has the token of this one. Its IDs do not show that once all first members are replaced. */
+  readonly hasSameToken?: boolean;
 }
 
 export interface StartFacts {
@@ -54,7 +56,7 @@ export interface StartVerdict {
   readonly memory: StartMemory;
 }
 
-const hasRun = ({ clientUrls }: RemoteMember): boolean => clientUrls.length > 0;
+export const hasRun = ({ clientUrls }: RemoteMember): boolean => clientUrls.length > 0;
 
 /** A member that is joining has no list yet. */
 const hasAnswered = ({ cluster }: Contact): boolean => (cluster?.members.length ?? 0) > 0;
@@ -71,7 +73,8 @@ function obstacleAt(contact: Contact, { founding, peerUrls, memory }: StartFacts
   );
   const isOwnCluster = cluster.clusterId === founding.clusterId;
   if (self !== undefined && hasRun(self)) {
-    const hasSameToken = isOwnCluster || cluster.members.some(({ id }) => founding.ids.includes(id));
+    const hasSameToken =
+      isOwnCluster || contact.hasSameToken === true || cluster.members.some(({ id }) => founding.ids.includes(id));
     return { kind: hasSameToken ? "lost" : "other-token", contact, id: self.id };
   }
   if (self?.name === "" && self.id !== founding.self) return { kind: "added", contact, id: self.id };

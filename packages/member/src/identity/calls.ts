@@ -65,6 +65,10 @@ const calls: Readonly<Record<string, Call>> = {
   limits:
     (_request, { context }) =>
     () => ({ learnersMax: context.options.learnersMax }),
+  token: (request, { context }) => {
+    const isSame = request.text("token") === context.options.initialClusterToken;
+    return () => ({ isSame });
+  },
   reach: (request, { context }) => {
     const [urls, token] = [checkedPeerUrls(request.texts("urls")), request.text("token")];
     const isOwn = (request.id("clusterId") as bigint) === context.clusterId;

@@ -81,16 +81,17 @@ function hasQuorum({ card }: Rival, { removed, own }: Situation): boolean {
 const areAkin = (own: Card, { card, conflict }: Rival): boolean =>
   !conflict.isOtherCluster || card.about?.standing === "member" || card.voters.some((id) => own.voters.includes(id));
 
-/** Tells whether a history that never contained the rival is wrong about one of the rival's members: this one. */
-const isClaimedBy = ({ card, conflict, known }: Rival): boolean =>
-  known.standing === "unknown" &&
-  card.about?.claim === "started" &&
-  (conflict.isOwnDiskLost || conflict.forkedAt !== undefined);
+/** Tells whether a rival that this member's history never contained counts this member as one of its own that has run. */
+function isClaimedBy(own: Card, { card, conflict, known }: Rival): boolean {
+  // A member that is joining has its ID from a quorum. An older cluster that had its name and URL does not matter.
+  const isMeant = card.about?.claim === "started" && (card.about.standing === "member" || own.voters.includes(own.id));
+  return isMeant && known.standing === "unknown" && (conflict.isOwnDiskLost || conflict.forkedAt !== undefined);
+}
 
 /** Tells whether this member is too weak to resist a rival that counts it as its own, or as removed. */
 function yieldsTo(rival: Rival, situation: Situation): boolean {
-  const { own } = situation;
-  if (!own.hasWrites) return true;
+  const { own, allies } = situation;
+  if (!own.hasWrites) return !allies.some(({ hasWrites }) => hasWrites);
   if (isAlone(own)) return hasQuorum(rival, situation) || isOutranked(own, rival);
   return areAkin(own, rival) && hasQuorum(rival, situation) && isOutranked(own, rival);
 }
@@ -123,7 +124,7 @@ function offersPlace(own: Card, rival: Rival): boolean {
   const isLost = conflict.isOwnDiskLost && card.about?.isPublished === true;
   const isMisplaced =
     isEmpty(own) && !conflict.isOtherCluster && conflict.forkedAt !== undefined && !conflict.isForcedOut;
-  return card.lead !== noMember && (isLost || isMisplaced || isClaimedBy(rival));
+  return card.lead !== noMember && (isLost || isMisplaced || isClaimedBy(own, rival));
 }
 
 function knowsOfMove({ about }: Card, { own, storedUrls }: Situation): boolean {
@@ -154,7 +155,7 @@ function actionOf(situation: Situation): Action {
   return (
     stopFor(
       "claimed",
-      rivals.filter((rival) => isClaimedBy(rival) && yieldsTo(rival, situation)),
+      rivals.filter((rival) => isClaimedBy(own, rival) && yieldsTo(rival, situation)),
     ) ??
     stopFor("outnumbered", !hasLeader && against.length * 2 > voters.length ? against : []) ??
     stopFor("outranked", isEmpty(own) ? [] : rivals.filter((rival) => losesContest(rival, situation))) ?? {
@@ -171,7 +172,7 @@ function isFencedBy(rival: Rival, { own, allies }: Situation, action: Action): b
   const { conflict } = rival;
   const isSameLog = conflict.isRelated && !conflict.isOtherDiskLost;
   if (conflict.isOwnDiskLost && !conflict.isOtherCluster && (isEmpty(own) || isSameLog)) return true;
-  if (isEmpty(own) && isClaimedBy(rival) && areAkin(own, rival)) return true;
+  if (isEmpty(own) && isClaimedBy(own, rival) && areAkin(own, rival)) return true;
   if (isInTheWay(own, rival) && allies.every(isBlank)) return true;
   // Such a directory would serve again as soon as the rival is down.
   const hasLost = action.kind === "stop" && action.rivals.includes(rival) && areAkin(own, rival);

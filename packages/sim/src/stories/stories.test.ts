@@ -10,6 +10,7 @@ test.each([
   ["grown; roll-back m1 copy-0", /m1, m2, m3 acknowledge w4/],
   ["grown; roll-back-silently m1 copy-0", /m1 gives way/],
   ["grown --rejoin; wipe m1; put-back m1 copy-0", /knows that this member was removed/],
+  ["grown; replace m1; lengthen; wipe m2", /m2 does not start: .*has already been bootstrapped/],
   ["grown; wipe m2", /m2 does not start: .*its data is lost/],
   ["three; move m1; wait without m2; boot m1 without m3", /m1 gives way: This member has moved/],
   ["three; wait without m1; overwrite m2 copy-2 without m3", /m2: this member is fenced, and waits/],
