@@ -38,8 +38,12 @@ test.each(["client", "peer"])(
     const open = (): Socket[] => sockets.filter((socket) => !socket.destroyed);
     await waitFor("the end of the refused connections", () => open().length <= 100);
     if (port === "client") expect(member.output).toContain("refused a client connection");
-    for (const socket of open().slice(0, 20)) socket.destroy();
     const endpoints = [client];
+    // A connection that the member has not accepted yet may take a freed place.
+    await waitFor("a free place", () => {
+      for (const socket of open().slice(0, 20)) socket.destroy();
+      return ctlOk(["put", "first", "v"], { program: ownBinary("quoratectl"), endpoints });
+    });
     for (let i = 0; i < 25; i++) await ctlOk(["put", `k${i}`, "v"], { program: ownBinary("quoratectl"), endpoints });
     await ctlOk(["snapshot", "save", join(dir, "backup.db")], { program: ownBinary("quoratectl"), endpoints });
     expect(member.output).not.toContain("EMFILE");

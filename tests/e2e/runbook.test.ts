@@ -99,7 +99,8 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
     await machines.run(restored, "m2");
     await machines.run(start, "m3");
     await machines.expectQuoted(page, "m2", /this member is fenced, and waits for other members/);
-    expect(machines.process("m2").output).toMatch(/started with --restored","awaited":"m1 /);
+    // The first warning may come before m3 runs, and name it too.
+    await machines.process("m2").waitForOutput(/started with --restored","awaited":"m1 /);
     await machines.run(start, "m1");
     await machines.expectQuoted(page, "m2", /this member is no longer fenced/);
     await machines.healthy();

@@ -10,8 +10,11 @@ export interface Failure {
 const fixedMs = 50;
 const fixedBytes = 48 * 1024 * 1024;
 const memoryPerByte = 4096;
-/** An input is too slow only if it is slow each time. Otherwise a garbage collection could cause a finding. */
-const repetitions = 6;
+/**
+ * An input is too slow only if it is slow each time. The CPU time of the process includes the threads that collect garbage
+ * and compile, and these are busy during the first runs of new code.
+ */
+const repetitions = 30;
 
 function usedMemory(): number {
   const { used_heap_size: heap, external_memory: external } = getHeapStatistics();
