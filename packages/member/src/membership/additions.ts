@@ -37,7 +37,8 @@ export type Place = "free" | "extra" | "none" | "crowded";
 export function decidePlace({ learners, learnersMax, started, unstarted, allSupportExtra }: PlaceFacts): Place {
   if (learners < learnersMax) return "free";
   if (!allSupportExtra) return "none";
-  return unstarted === 0 || started >= quorumOf(started + unstarted + 1) ? "extra" : "crowded";
+  // One pending voter does not count against two or more voters, as in version 0.1.0.
+  return unstarted < Math.min(2, started) || started >= quorumOf(started + unstarted + 1) ? "extra" : "crowded";
 }
 
 /** @param leaving a member that will be removed before the addition. */

@@ -55,6 +55,7 @@ test.each([
   [1, 1, 3, 0, true, "extra"],
   [0, 0, 1, 0, true, "extra"],
   [1, 1, 1, 1, true, "crowded"],
+  [1, 1, 2, 1, true, "extra"],
   [1, 1, 3, 1, true, "extra"],
   [2, 1, 3, 2, true, "crowded"],
 ])(
