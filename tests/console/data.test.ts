@@ -29,7 +29,7 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     await see(card(page, "Live changes"), "152 changes");
     await press(card(page, "Keys"), "app/");
     await press(page, markup);
-    await expect.poll(() => page.getByLabel("Value", { exact: true }).inputValue()).toBe(markup);
+    await expect.poll(() => page.getByLabel("Value", { exact: true }).inputValue(), { timeout: 30_000 }).toBe(markup);
     expect(await page.locator("img").count()).toBe(0);
 
     await press(page, "config");
@@ -54,7 +54,7 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     await see(page, "Version 3");
     await inspect(page, `${program}-keys`);
     await press(page, "← Older");
-    await expect.poll(() => value.inputValue()).toBe("other");
+    await expect.poll(() => value.inputValue(), { timeout: 30_000 }).toBe("other");
 
     await press(page, "users/");
     await press(page, "Next →");

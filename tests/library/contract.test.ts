@@ -237,9 +237,9 @@ describe.each(programs)("%s", (program) => {
 
   test("keys end with their session or their time, and a closed session cannot write", async () => {
     const presence = etcd.keyspace("presence/");
-    const session = await etcd.session({ ttlSeconds: 1 });
+    const session = await etcd.session({ ttlSeconds: 2 });
     await presence.put("session", "up", { session });
-    await presence.put("short", "up", { ttlSeconds: 1 });
+    await presence.put("short", "up", { ttlSeconds: 2 });
     await waitFor("the short key to end", async () => (await presence.get("short")) === undefined);
     expect([await presence.keys().toArray(), session.signal.aborted]).toEqual([["session"], false]);
     await session.close();
@@ -418,11 +418,7 @@ describe.each(programs)("%s", (program) => {
   });
 
   test("members reports the status, and replaces the only member", async () => {
-    const own = await ServerCluster.start(scope, {
-      program,
-      members: 1,
-      flags: ["--heartbeat-interval=20", "--election-timeout=200"],
-    });
+    const own = await ServerCluster.start(scope, { program, members: 1 });
     const client = clientOfTest({ endpoints: own.endpoints });
     expect(await client.members.status()).toMatchObject({ hasQuorum: true, members: [{ name: "m1", role: "voter" }] });
     const next = await own.join("m2");

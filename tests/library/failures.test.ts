@@ -154,7 +154,9 @@ test("a lock is taken and released although responses are lost, and leaves no ke
 test("a lock that is released or given up during an outage is free after it", async () => {
   const cluster = await clusterOfTest();
   const etcd = cluster.client({ timeoutMs: 300 });
-  const [holder, waiter] = [await etcd.session({ ttlSeconds: 60 }), await etcd.session({ ttlSeconds: 60 })];
+  // The short timeout is only for the calls during the outage.
+  const options = { ttlSeconds: 60, timeoutMs: 5000 };
+  const [holder, waiter] = [await etcd.session(options), await etcd.session(options)];
   const lock = await holder.lock("l");
   const stop = new AbortController();
   const waiting = errorOf(waiter.lock("l", { signal: stop.signal }));
@@ -165,7 +167,7 @@ test("a lock that is released or given up during an outage is free after it", as
   expect(await waiting).toBeInstanceOf(AbortError);
   await cluster.members[0]?.restart();
   await waitFor("both keys to go", async () => (await etcd.keyspace("l/").count()) === 0);
-  expect(await holder.tryLock("l")).toBeDefined();
+  expect(await holder.tryLock("l", { timeoutMs: 5000 })).toBeDefined();
 });
 
 test("after a compaction during an outage, a watch throws, and a follower reports the difference", async () => {

@@ -79,7 +79,7 @@ test("a member that is cut off or paused gets no writes, and catches up afterwar
   const [there, here] = [one.client({ timeoutMs: 300 }).keyspace(""), two.client().keyspace("")];
   await cluster.partition(["m1"], cluster.members.slice(1));
   await here.put("a", "1");
-  expect((await there.get("a", { serializable: true }))?.value).toBe("0");
+  expect((await there.get("a", { serializable: true, timeoutMs: 5000 }))?.value).toBe("0");
   await expect(there.get("a")).rejects.toThrow("no leader");
   await cluster.heal();
   await one.pause();

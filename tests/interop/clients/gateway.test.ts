@@ -107,6 +107,7 @@ async function replace(cluster: ServerCluster, old: ServerMember): Promise<void>
   const via = cluster.running().find((member) => member !== old) as ServerMember;
   await promote(via, await addMember(cluster, via, old.program, { learner: true }));
   await old.stop();
+  await via.ready();
   await remove(via, old);
 }
 

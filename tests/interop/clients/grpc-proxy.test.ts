@@ -134,6 +134,8 @@ describe("watches through grpc-proxy", () => {
     await waitFor("progress", () => streams.every(({ progress }) => progress === 1));
 
     await cluster.members[0]?.kill();
+    // A write that is forwarded to a dead leader is lost.
+    await cluster.leader();
     await put();
     await expected(2);
     for (const stream of streams) stream.cancel();

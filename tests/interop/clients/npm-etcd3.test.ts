@@ -49,7 +49,8 @@ describe("watchers of npm etcd3", () => {
   test("a watcher of npm etcd3 gets history from a revision", async () => {
     const { header } = await client.put("past").value("1");
     await client.put("past").value("2");
-    const watcher = await client.watch().key("past").startRevision(header.revision).create();
+    // The history can arrive together with the confirmation, so the listeners must be there before.
+    const watcher = client.watch().key("past").startRevision(header.revision).watcher();
     const told = eventsOf(watcher);
     await waitFor("both events", () => told.length === 2);
     expect(told.map((text) => text.split(" ")[1])).toEqual(["past=1", "past=2"]);

@@ -3,7 +3,7 @@
  * and each field of their responses must be the same. DIFF_OURS=etcd-3.6 tests real etcd instead of Quorate.
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { pause, Scope } from "../../support/index.ts";
+import { pause, Scope, waitFor } from "../../support/index.ts";
 import type { Answer } from "./answers.ts";
 import {
   bodyOf,
@@ -109,6 +109,10 @@ describe.skipIf(realVersions.length === 0)("the Election service answers like et
       const answers = await versions.agreed(async (server) => {
         const [first, second] = await startCampaigns(server, "changing", leases);
         const again = new PendingCall(campaign(server, "changing", leases[1], "later"));
+        await waitFor("the new value", async () => {
+          const answer = await server.call("Range", { key: `changing/${leases[1].toString(16)}` });
+          return bodyOf<{ kvs: { value: string }[] }>(answer).kvs[0]?.value === "later";
+        });
         await pause(100);
         expect([second?.settled, again.settled]).toEqual([undefined, undefined]);
         await resign(server, wonBy(await first?.answer));
@@ -151,8 +155,8 @@ describe.skipIf(realVersions.length === 0)("the Election service answers like et
       await versions.run(async (server) => {
         const [first, second] = await startCampaigns(server, "lost", leases);
         await revoke(server, leases[1]);
-        await pause(300);
         const isOurs = server.name === "quorate";
+        await (isOurs ? second?.answer : pause(300));
         expect(second?.settled, server.name).toEqual(isOurs ? sessionExpired("election") : undefined);
         await resign(server, wonBy(await first?.answer));
         expect((await second?.answer)?.code, server.name).toBe(isOurs ? 2 : 0);

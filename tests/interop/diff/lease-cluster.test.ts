@@ -4,6 +4,7 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { ctlOk, pause, realBinary, Scope, type ServerMember, waitFor } from "../../support/index.ts";
+import { waitUntilKnown } from "../etcd/support.ts";
 import type { Answer } from "./answers.ts";
 import { bodyOf, waitForKeys, waitingKeys, newIds, PendingCall } from "./lock-calls.ts";
 import { grant, timeToLive, listLeases, newId, renewals, revoke, unknownId } from "./lease-calls.ts";
@@ -30,7 +31,10 @@ describe.skipIf(realVersions.length === 0 || realBinary(ctl) === undefined)(
     }
 
     beforeAll(async () => {
-      versions = await Versions.start(scope, { members: 2, flags: ["--strict-reconfig-check=false"] });
+      versions = await Versions.start(scope, {
+        members: 2,
+        flags: ["--strict-reconfig-check=false", "--election-timeout=1000"],
+      });
       pairs = new Map(await versions.run(async (server) => [server, await leaderAndFollower(server)] as const));
     });
 
@@ -88,6 +92,8 @@ describe.skipIf(realVersions.length === 0 || realBinary(ctl) === undefined)(
         }
         for (const server of [leader, follower]) {
           await waitFor("the lease to end", async () => (await timeToLive(server, id)).ttl === -1);
+          // That answer came from the leader. A linearizable read waits until this member has caught up.
+          await server.revision();
           const { count } = bodyOf<{ count: number }>(await server.call("Range", { key: "kept", serializable: true }));
           expect(count).toBe(0);
         }
@@ -119,6 +125,7 @@ describe.skipIf(realVersions.length === 0 || realBinary(ctl) === undefined)(
           program: ctl,
           endpoints: cluster.endpoints.slice(0, 2),
         });
+        await waitUntilKnown(learner, cluster.running());
         learner.start();
         await learner.ready();
         const asked = TestServer.withoutIds(scope, cluster, learner);

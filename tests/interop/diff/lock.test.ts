@@ -177,7 +177,8 @@ describe.skipIf(realVersions.length === 0)("the Lock service answers like etcd 3
           const body = { name, lease: leases[1] as number };
           await grantAll(server, leases);
           await lock(server, name, leases[0] as number);
-          const timeoutMs = how === "cancels" ? 15_000 : 400;
+          // The third client must be in the queue before this time is over.
+          const timeoutMs = how === "cancels" ? 15_000 : 2000;
           const stream = server.stream("Lock/Lock");
           const late = how === "cancels" ? stream.end() : server.ask("Lock/Lock", body, timeoutMs);
           if (how === "cancels") stream.send(body);
@@ -201,7 +202,7 @@ describe.skipIf(realVersions.length === 0)("the Lock service answers like etcd 3
       await versions.run(async (server) => {
         const [, second] = await queue(server, "lost", leases);
         await revoke(server, leases[1] as number);
-        await pause(300);
+        await (server.name === "quorate" ? second?.answer : pause(300));
         const early = server.name === "quorate" ? sessionExpired("mutex") : undefined;
         expect(second?.settled, server.name).toEqual(early);
         await unlock(server, `lost/${hex(leases[0] as number)}`);

@@ -4,6 +4,7 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { ctlOk, pause, realBinary, Scope, type ServerMember } from "../../support/index.ts";
+import { waitUntilKnown } from "../etcd/support.ts";
 import { Side } from "./pair.ts";
 import { type WatchAnswer, WatchStream } from "./watch-stream.ts";
 import { realVersions, TestServer, Versions } from "./versions.ts";
@@ -25,18 +26,18 @@ describe.skipIf(realVersions.length === 0 || realBinary("etcdctl-3.7") === undef
       versions = await Versions.start(scope, {
         members: 2,
         progressInterval: "1ms",
-        flags: ["--strict-reconfig-check=false"],
+        flags: ["--strict-reconfig-check=false", "--election-timeout=1000"],
       });
     });
 
     test("an interval of progress notifications below 100 ms counts as 100 ms", async () => {
       const gaps = await versions.run(async (server) => {
+        // The time starts before the stream, because a notification that is read late would shorten it.
+        const startedMs = performance.now();
         const stream = server.open();
         await stream.created({ key: "a", progressNotify: true });
-        await stream.next();
-        const startedMs = performance.now();
-        await stream.take(5);
-        return (performance.now() - startedMs) / 5;
+        await stream.take(10);
+        return (performance.now() - startedMs) / 10;
       });
       for (const gap of gaps) expect(gap).toBeGreaterThan(90);
     });
@@ -61,6 +62,7 @@ describe.skipIf(realVersions.length === 0 || realBinary("etcdctl-3.7") === undef
           program: "etcdctl-3.7",
           endpoints: cluster.endpoints.slice(0, 2),
         });
+        await waitUntilKnown(learner, cluster.running());
         learner.start();
         await learner.ready();
         const stream = new WatchStream(new Side(scope, learner));

@@ -8,7 +8,7 @@ import { chosenSeeds, Dice } from "../diff/generate.ts";
 import { overGrpc } from "../diff/json-calls.ts";
 import { Side } from "../diff/pair.ts";
 import { quickElections } from "./mixed-states.ts";
-import { etcds, quickMemberChanges } from "./support.ts";
+import { etcds, quickMemberChanges, waitUntilKnown } from "./support.ts";
 
 let scope = new Scope();
 afterEach(async () => {
@@ -110,6 +110,7 @@ test.each(etcds)(
 
     const m4 = await cluster.join("m4", etcd);
     await waitFor("the addition", () => clientAs(scope, [m2.clientUrl], root).memberAdd([m4.peerUrl]));
+    await waitUntilKnown(m4, [m1, m2, m3]);
     m4.start();
     await m4.ready();
     await waitFor("the vote of m4", () => expectUsers(m4, ...users).then(() => true));

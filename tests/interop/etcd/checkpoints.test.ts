@@ -8,7 +8,7 @@ import { toLeaseId, toMemberId } from "@quorate/base";
 import { encodeMessage, EntryType, MessageType, newEntry, newMessage } from "@quorate/raft";
 import { encodeRaftRequest, RequestKind } from "@quorate/state";
 import { afterEach, describe, expect, test } from "vitest";
-import { pause, Scope, ServerCluster, type ServerMember, waitFor } from "../../support/index.ts";
+import { Scope, ServerCluster, type ServerMember, waitFor } from "../../support/index.ts";
 import { grant, timeToLive, newId, renewals } from "../diff/lease-calls.ts";
 import { TestServer } from "../diff/versions.ts";
 import { etcds, haveCtl, quickMemberChanges, transferLeadership } from "./support.ts";
@@ -76,6 +76,12 @@ async function runWith(cluster: ServerCluster, program: string, flags: readonly 
   return await TestServer.at(scope, cluster, member);
 }
 
+/** A new leader takes over the leases when it applies its first entry. A linearizable read waits for that. */
+async function makeLeader(server: TestServer): Promise<void> {
+  await transferLeadership(server.cluster, server.side.member);
+  await waitFor("a read at the new leader", () => server.revision());
+}
+
 async function clusterVersion(server: TestServer): Promise<string> {
   const answer = await fetch(`${server.side.member.clientUrl}/version`);
   return ((await answer.json()) as { etcdcluster: string }).etcdcluster;
@@ -110,7 +116,7 @@ describe.skipIf(!haveCtl || etcds.length < 4)("lease checkpoints", () => {
     async (program) => {
       const cluster = await ServerCluster.create(scope, { program, members: 1 });
       const server = await runWith(cluster, program, []);
-      await waitFor("the cluster's version", async () => !/^3\.[0-5]\./.test(await clusterVersion(server)));
+      await waitFor("the cluster's version", async () => /^3\.[6-9]\./.test(await clusterVersion(server)));
       const id = newId();
       await grant(server, id, granted);
       await checkpoint(server, id);
@@ -132,22 +138,20 @@ describe.skipIf(!haveCtl || etcds.length < 4)("lease checkpoints", () => {
       const [ours, theirs] = (await Promise.all(
         cluster.members.map((member) => TestServer.at(scope, cluster, member)),
       )) as [TestServer, TestServer];
-      expect(await clusterVersion(ours)).toBe("3.5.0");
+      await expect.poll(() => clusterVersion(ours), { timeout: 20_000 }).toBe("3.5.0");
       const id = newId();
       await grant(ours, id, granted);
       await transferLeadership(cluster, ours.side.member);
       await checkpoint(ours, id);
       for (const next of [theirs, ours]) {
-        await transferLeadership(cluster, next.side.member);
-        await pause(100);
+        await makeLeader(next);
         expect(await leftOf(ours, id), `${next.name} leads`).toBe("checkpoint");
       }
       await cluster.stop();
       cluster.startAll();
       await cluster.ready();
       for (const next of [theirs, ours, theirs]) {
-        await transferLeadership(cluster, next.side.member);
-        await pause(100);
+        await makeLeader(next);
         expect(await leftOf(theirs, id), `${next.name} leads after the restart`).toBe(persist ? "checkpoint" : "all");
       }
     },

@@ -1,5 +1,5 @@
 /** Leases, locks and elections in clusters with Quorate and several versions of etcd. Each program leads in turn. */
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { pause, Scope, ServerCluster, type ServerMember, waitFor } from "../../support/index.ts";
 import { bodyOf, waitForKeys, waitingKeys, newIds, PendingCall } from "../diff/lock-calls.ts";
 import { grant, timeToLive, listLeases, newId, renewals, revoke, unknownId } from "../diff/lease-calls.ts";
@@ -39,6 +39,7 @@ describe.skipIf(!haveCtl || etcds.length < 4).each(clusters.map((kinds) => ({ ki
 
     const memberOf = (kind: string): ServerMember =>
       cluster.members.find(({ program }) => program === kind) as ServerMember;
+    const serverOf = (member: ServerMember): TestServer => servers[cluster.members.indexOf(member)] as TestServer;
     const countOf = async (server: TestServer, prefix: string): Promise<number> =>
       (await waitingKeys(server, prefix)).length;
     /** Waits until the lease is gone on all members, and compares their keys. */
@@ -101,13 +102,17 @@ describe.skipIf(!haveCtl || etcds.length < 4).each(clusters.map((kinds) => ({ ki
       const [own, older, newer] = kinds as [string, string, string];
       await transferLeadership(cluster, memberOf(newer));
       for (const kind of [own, older, own, newer]) {
+        const [from, to] = [serverOf(await cluster.leader()), serverOf(memberOf(kind))];
         const [short, long] = newIds(2) as [number, number];
         await grant(servers[1] as TestServer, short, 2);
         await grant(servers[2] as TestServer, long, 60);
         await (servers[0] as TestServer).write("Put", { key: "moved/short", lease: short });
         await pause(1000);
         const changedMs = performance.now();
-        await transferLeadership(cluster, memberOf(kind));
+        // The short lease has one second left, which is too little for several starts of etcdctl.
+        const moved = await from.ask("Maintenance/MoveLeader", { targetId: String(to.side.ids["self"]) });
+        expect(moved, kind).toMatchObject({ code: 0 });
+        for (const server of servers) await waitFor("a read under the new leader", () => server.revision());
         expect((await timeToLive(servers[0] as TestServer, long)).ttl, kind).toBeGreaterThanOrEqual(58);
         await waitFor("the short lease to end", async () => (await countOf(servers[0] as TestServer, "moved")) === 0);
         expect(performance.now() - changedMs, kind).toBeGreaterThan(2000);
@@ -187,12 +192,17 @@ describe.skipIf(!haveCtl || etcds.length < 4)("members that join from a snapshot
       const [kept, revoked, short] = newIds(3) as [number, number, number];
       for (const id of [kept, revoked]) await grant(server, id, 600);
       await grant(server, short, 12);
+      // The short lease must last until the new member leads, however long its start takes.
+      const stream = renewals(server);
+      const renewing = setInterval(() => stream.send({ id: short }), 1000);
+      onTestFinished(() => clearInterval(renewing));
       for (const id of [kept, revoked, short]) await server.write("Put", { key: `held/${id}`, lease: id });
       await server.write("Put", { key: "moved", lease: revoked });
       await server.write("Put", { key: "moved", lease: kept });
       await putMany(first, "many/", 400);
       const guest = await addMember(cluster, first, program);
       await transferLeadership(cluster, guest);
+      clearInterval(renewing);
       const asked = await TestServer.at(scope, cluster, guest);
       expect((await timeToLive(asked, kept)).keys.toSorted()).toEqual([`held/${kept}`, "moved"]);
       expect((await revoke(server, revoked)).code).toBe(0);

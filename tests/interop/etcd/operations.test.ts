@@ -10,6 +10,7 @@ import {
   type ServerMember,
   waitFor,
 } from "../../support/index.ts";
+import { waitUntilKnown } from "./support.ts";
 
 let scope = new Scope();
 afterEach(async () => {
@@ -41,6 +42,7 @@ describe.skipIf(versions.some((version) => realBinary(version) === undefined))(
         const m4 = await cluster.join();
         const tool = spawnCtl(scope, old.clientUrl, `member replace ${old.name} m4=${m4.peerUrl} --yes`);
         await tool.waitForOutput(/add m4 as a learner: done/);
+        await waitUntilKnown(m4, [old, staying, dying]);
         m4.start();
         await succeeds(tool);
         expect(tool.output).toMatch(
@@ -107,6 +109,7 @@ describe.skipIf(versions.some((version) => realBinary(version) === undefined))(
         const m5 = await cluster.join("m5", program);
         const tool = spawnCtl(scope, m1.clientUrl, `member replace m4 m5=${m5.peerUrl} --yes`);
         await tool.waitForOutput(/add m5 as a learner: done/);
+        await waitUntilKnown(m5, [m1, m2, m4]);
         startAmong(m5, [m1, m2, m4]);
         await succeeds(tool);
         expect(tool.output).toMatch(/Warning: m5 cannot apply a joint change/);

@@ -10,7 +10,7 @@ import {
   ServerCluster,
   type ServerMember,
 } from "../../support/index.ts";
-import { assignZones, expectAgreement, expectNoFence, quickElections, swapProgram } from "./mixed-states.ts";
+import { assignZones, expectAgreement, expectNoFence, swapProgram } from "./mixed-states.ts";
 import { allKeys, etcdctl, etcds, haveCtl, putMany, shortLog, transferLeadership } from "./support.ts";
 
 let scope = new Scope();
@@ -52,7 +52,7 @@ describe.skipIf(!haveCtl).each(etcds)("Quorate's own state next to %s", (etcd) =
     const cluster = await ServerCluster.create(scope, {
       program: etcd,
       members: ["quorate", "quorate", etcd],
-      flags: [...quickElections, ...shortLog(etcd)],
+      flags: shortLog(etcd),
       token,
     });
     const [m1, m2, m3] = cluster.members as [ServerMember, ServerMember, ServerMember];

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from "vitest";
 import { accepted, refused } from "../../e2e/support/advice.ts";
 import { freePort, Scope, ServerCluster, type ServerMember } from "../../support/index.ts";
-import { etcdctl, etcds, hashes, haveCtl, listed } from "./support.ts";
+import { etcdctl, etcds, hashes, haveCtl, listed, waitUntilKnown } from "./support.ts";
 
 let scope = new Scope();
 afterEach(async () => {
@@ -37,6 +37,7 @@ describe.skipIf(!haveCtl).each(etcds.filter((name) => name >= "etcd-3.6"))("%s a
     const third = await cluster.join("m3", etcd);
     await etcdctl([first], "member", "add", "m3", `--peer-urls=${third.peerUrl}`);
     await etcdctl([first], "put", "before", "its start");
+    await waitUntilKnown(third, [learner]);
     third.start();
     await expect.poll(() => rolesAt(first), { timeout: 60_000, interval: 200 }).not.toContain("pending");
     await third.ready();

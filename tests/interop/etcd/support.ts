@@ -109,6 +109,16 @@ export async function listed(asked: ServerMember, member: ServerMember): Promise
   return lines.find((line) => line.includes(member.peerUrl));
 }
 
+/** Waits until `others` have applied the addition of a member. A new etcd ends if it asks one that has not. */
+export async function waitUntilKnown(member: ServerMember, others: readonly ServerMember[]): Promise<void> {
+  for (const { name, peerUrl } of others) {
+    await waitFor(`${name} to know ${member.name}`, async () => {
+      const response = await fetch(`${peerUrl}/members`, { signal: AbortSignal.timeout(2_000) });
+      return (await response.text()).includes(member.peerUrl);
+    });
+  }
+}
+
 /**
  * Adds a member with `member add`, starts it, and waits until it is ready.
  *
@@ -130,15 +140,20 @@ export async function addMember(
   member.flags = member.flags.map((flag) =>
     flag.startsWith("--initial-cluster=") ? `--initial-cluster=${initial}` : flag,
   );
+  const others = cluster.running().filter((one) => present.includes(one));
+  if (program !== "quorate") await waitUntilKnown(member, others);
   member.start();
   await waitFor(
     `${member.name} (${program}) to be started`,
     async () => {
-      if (member.process.exit !== undefined) throw new Error(member.process.tail());
+      if (member.process.exit !== undefined) throw new Error("its process has ended");
       return (await listed(via, member))?.includes(", started, ");
     },
     { timeoutMs: 30_000, intervalMs: 200 },
-  );
+  ).catch((error: unknown) => {
+    const logs = [member, ...others].map(({ name, process }) => `${name}:\n${process.tail()}`);
+    throw new Error([String(error), ...logs].join("\n"), { cause: error });
+  });
   return member;
 }
 
@@ -165,5 +180,7 @@ export async function replaceMember(cluster: ServerCluster, old: ServerMember): 
   await promote(via, await addMember(cluster, via, old.program, { learner: true }));
   const id = await hexIdOf(old);
   await old.stop();
+  // A leader also stops if its handover takes too long. Then the others need an election.
+  await via.ready();
   await etcdctl([via], "member", "remove", id);
 }
