@@ -131,7 +131,7 @@ describe.each(kinds)("%s", (program) => {
     await Promise.all(lost.map((member) => member.kill()));
     // Otherwise it would get the write from the other survivor.
     await waitFor("the end of the leadership", async () => (await metricOf(ahead, /^etcd_server_has_leader /)) === 0);
-    behind.start();
+    await behind.start().waitForOutput(/serving peer traffic/);
     const report = await doctor(cluster.endpoints);
     const finding = report.find("no-quorum");
     expect(finding.evidence.join("\n")).toMatch(/missing: .*m3, m4\nsurvivor 1: m2 /);

@@ -148,7 +148,7 @@ describe.each(kinds)("%s", (program) => {
     ];
     const plain = [...member.flags, ...tls];
     member.flags = [...plain, `--listen-client-urls=${url}`, `--advertise-client-urls=${url}`];
-    member.start();
+    await member.start().waitForOutput(/serving client traffic/);
     const flags = [
       `--cacert=${files.path("ca.pem")}`,
       `--cert=${files.path("good.pem")}`,
@@ -197,6 +197,7 @@ describe.each(kinds)("one member of %s", (program) => {
     await follow((await doctorOfDirectories(copy)).find("free-space"), cluster);
     expect((await doctorOfDirectories(copy)).names).toEqual([]);
     trio[0].start();
+    await trio[0].ready();
     const report = await doctor(cluster.endpoints);
     expect(report.names).toEqual(["free-space"]);
     await follow(report.find("free-space"), cluster);
@@ -267,7 +268,7 @@ describe.each(kinds)("three members of %s", (program) => {
     const { cluster, trio } = started();
     await trio[2].stop();
     trio[2].flags.push(`--listen-peer-urls=http://127.0.0.1:${await freePort()}`);
-    trio[2].start();
+    await trio[2].start().waitForOutput(/serving peer traffic/);
     const report = await doctor(cluster.endpoints);
     expect(JSON.stringify(report.findings.filter(({ subject }) => subject === "m3"))).toContain(
       `${trio[2].peerUrl}: connect ECONNREFUSED`,

@@ -72,6 +72,8 @@ export interface Started {
 
 export async function startCluster(options: ClusterOptions, scope: Scope = scopeOfTest()): Promise<Started> {
   const cluster = await ServerCluster.start(scope, options);
+  // After a second check, the member that was ready first has also applied what the last one has published.
+  await cluster.ready();
   const etcd = connect({ endpoints: cluster.endpoints, timeoutMs: 20_000 });
   scope.defer(() => etcd.close());
   return { cluster, trio: cluster.members as Trio, etcd };

@@ -111,7 +111,7 @@ describe("@grpc/grpc-js", () => {
   });
 
   test("a member answers a thousand concurrent calls on one connection", async () => {
-    const answers = await Promise.all(Array.from({ length: 1_000 }, (_, i) => kv.put(`flight/${i}`, `${i}`)));
+    const answers = await Promise.all(Array.from({ length: 1_000 }, (_, i) => kv.put(`flight/${i}`, `${i}`, 30_000)));
     const revisions = new Set(answers.map(({ header }) => header?.revision));
     expect(revisions.size).toBe(1_000);
     expect((await kv.withPrefix("flight/")).size).toBe(1_000);

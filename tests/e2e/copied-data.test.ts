@@ -1,7 +1,7 @@
 import { cpSync } from "node:fs";
 import { afterAll, describe, expect, test } from "vitest";
 import { ctlOk, realBinary, Scope, ServerCluster, type ServerMember, serverCommand } from "../support/index.ts";
-import { idOf, listedBy } from "./support/members.ts";
+import { currentListOf, idOf } from "./support/members.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
@@ -26,12 +26,12 @@ async function copyOf(cluster: ServerCluster, original: ServerMember, program = 
  */
 async function expectRefused(cluster: ServerCluster, copy: ServerMember, id: string, url: string): Promise<void> {
   const { endpoints } = cluster;
-  const before = await listedBy(cluster.members[1] as ServerMember);
+  const before = await currentListOf(cluster.members[1] as ServerMember);
   copy.start();
   expect(await copy.process.waitForExit()).toEqual({ code: 1, signal: null });
   expect(copy.process.output).toContain(`member ${id} already runs at ${url}`);
   for (const endpoint of endpoints) await ctlOk(["put", "k", endpoint], { endpoints: [endpoint] });
-  expect(await listedBy(cluster.members[1] as ServerMember)).toEqual(before);
+  expect(await currentListOf(cluster.members[1] as ServerMember)).toEqual(before);
 }
 
 describe.skipIf(realBinary("etcdctl-3.4") === undefined)("a copy of a member's data directory", () => {

@@ -46,6 +46,8 @@ async function withDamage(flags: readonly string[]): Promise<{ cluster: ServerCl
   for (let i = 0; i < 10; i++) await ctlOk(["put", `key${i}`, "good"], { endpoints: cluster.endpoints });
   const leader = await cluster.leader();
   const damaged = cluster.members.find((member) => member !== leader) as ServerMember;
+  // After the read of this check, the follower has applied all keys.
+  await damaged.ready();
   await damaged.stop();
   await damage(damaged, "key5");
   damaged.start();

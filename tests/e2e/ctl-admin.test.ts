@@ -58,7 +58,6 @@ test.skipIf(realBinary("etcd-3.6") === undefined)(
     }
     expect((await ctlAs(undefined, pairs[1][1], "comp", "1")).stdout).toBe("compacted revision 1\n");
   },
-  120_000,
 );
 
 async function pairsOf(client: Client, prefix: string): Promise<string[]> {

@@ -46,10 +46,11 @@ describe.skipIf(tools.some((name) => realBinary(name) === undefined))("quoratect
 
     test.each(
       [
+        // These two come first, because they must run in the first minute of the lease.
         ["timetolive", "LEASE"],
+        ["timetolive", "LEASE", "--hex"],
         ["timetolive", "1234"],
         ["timetolive", "1234", "--keys"],
-        ["timetolive", "LEASE", "--hex"],
         ["list"],
         ["list", "--hex"],
         ["timetolive", "1234", "--keys", "--hex"],

@@ -73,6 +73,8 @@ describe.each(programs)("sessions on %s", (program) => {
     await holder.lock();
     const session = await open(2);
     const waiting = new Mutex(session, "revoked").lock();
+    // It may fail before the revocation is answered, which must not count as an unhandled rejection.
+    waiting.catch(() => undefined);
     await waitFor("two clients in the queue", async () => (await queueLength("revoked")) === 2);
     await client.leaseRevoke(session.leaseId);
     await expect(waiting).rejects.toMatchObject({ name: "SessionLostError" });

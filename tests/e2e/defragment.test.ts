@@ -43,6 +43,8 @@ describe.skipIf(realBinary("etcdctl-3.6") === undefined)("defragmentation", () =
       const text = await ctlOk(["endpoint", "status", "-w", "json"], options);
       return [...text.matchAll(/"dbSize":(\d+)/g)].map(([, size]) => Number(size));
     };
+    // The file of a follower that lags has not reached its size yet.
+    await cluster.ready();
     const before = await sizes();
     const writers = new Writers(endpoints, "w");
     await waitFor("the first writes", () => writers.count > 100 || undefined);

@@ -48,7 +48,6 @@ test.each(["client", "peer"])(
     await ctlOk(["snapshot", "save", join(dir, "backup.db")], { program: ownBinary("quoratectl"), endpoints });
     expect(member.output).not.toContain("EMFILE");
   },
-  60_000,
 );
 
 test("a member does not start if it may open only a few files, and says how to raise the limit", async () => {

@@ -80,5 +80,4 @@ test.skipIf(realBinary("etcd-3.6") === undefined)(
     expect(await refusalOf(namesake)).toContain("discovery: cluster is full");
     expect(m1.process.output).not.toContain("secret");
   },
-  60_000,
 );

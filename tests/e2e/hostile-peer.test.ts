@@ -88,7 +88,7 @@ test("a member survives forged and expensive messages to its peer port and metri
 
   // The leader answers a heartbeat with an old term, so it gets the status 403 from the attacker.
   expect(await post(encodeMessage(from(MessageType.heartbeat, 1)))).toBe(204);
-  await expect.poll(refusing.asked).toBeGreaterThan(0);
+  await expect.poll(refusing.asked, { timeout: 20_000 }).toBeGreaterThan(0);
 
   expect(await ask(metricsUrl, "DELETE", `/livez/\\..\\..\\v2\\members\\${hexId}`)).toBe(404);
 

@@ -11,7 +11,7 @@ import {
   writeUntilCompacted,
 } from "../support/index.ts";
 import { KvClient } from "./support/kv-client.ts";
-import { idOf, listedBy, onceHealthy, printedVariables, startAsPrinted } from "./support/members.ts";
+import { currentListOf, idOf, listedBy, onceHealthy, printedVariables, startAsPrinted } from "./support/members.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
@@ -153,7 +153,9 @@ describe.skipIf(missing)("three members with short logs", () => {
     expect(await ownCount(fourth, "before/")).toBe(500);
     const started = ["m1", "m2", "m3", "m4"].map((name) => `${name} started false`);
     for (const member of cluster.members) {
-      const listed = (await listedBy(member)).map(({ name, status, isLearner }) => `${name} ${status} ${isLearner}`);
+      const listed = (await currentListOf(member)).map(
+        ({ name, status, isLearner }) => `${name} ${status} ${isLearner}`,
+      );
       expect(listed.sort()).toEqual(started);
     }
   });
@@ -169,7 +171,7 @@ describe.skipIf(missing)("three members with short logs", () => {
 
     startAsPrinted(learner, added, flags);
     await learner.process.waitForOutput(/ready to serve client requests/);
-    expect((await listedBy(at)).find((listed) => listed.id === id)).toMatchObject({
+    expect((await currentListOf(at)).find((listed) => listed.id === id)).toMatchObject({
       status: "started",
       isLearner: true,
     });
@@ -189,7 +191,7 @@ describe.skipIf(missing)("three members with short logs", () => {
     );
     expect(await refusal(["member", "promote", id], follower)).toBe("etcdserver: can only promote a learner member");
     expect(await refusal(["member", "promote", id], leader)).toBe("etcdserver: can only promote a learner member");
-    expect((await listedBy(at)).find((listed) => listed.id === id)).toMatchObject({ isLearner: false });
+    expect((await currentListOf(at)).find((listed) => listed.id === id)).toMatchObject({ isLearner: false });
     const got = await waitFor("the promoted member to serve", () =>
       ctlOk(["get", "before/499", "--print-value-only"], { endpoints: [learner.clientUrl] }),
     );
@@ -202,14 +204,19 @@ describe.skipIf(missing)("three members with short logs", () => {
     const other = member.peerUrl.replace("127.0.0.1", "localhost");
     const v2 = await ctlOk(["member", "update", id, other], { endpoints: [at.clientUrl], api: 2 });
     expect(v2).toBe(`Updated member with ID ${id} in cluster\n`);
-    expect((await listedBy(member)).find((listed) => listed.id === id)).toMatchObject({ peerUrls: other, name: "m2" });
+    expect((await currentListOf(member)).find((listed) => listed.id === id)).toMatchObject({
+      peerUrls: other,
+      name: "m2",
+    });
     await putMany(member, "updated/", 20);
     expect(await refusal(["member", "update", id, `--peer-urls=${at.peerUrl}`], at)).toBe(
       "etcdserver: Peer URLs already exists",
     );
     const v3 = await ctlOk(["member", "update", id, `--peer-urls=${member.peerUrl}`], { endpoints: [at.clientUrl] });
     expect(v3).toMatch(new RegExp(`^Member +${id} updated in cluster +[0-9a-f]+\n$`));
-    expect((await listedBy(member)).find((listed) => listed.id === id)).toMatchObject({ peerUrls: member.peerUrl });
+    expect((await currentListOf(member)).find((listed) => listed.id === id)).toMatchObject({
+      peerUrls: member.peerUrl,
+    });
     await putMany(member, "updated/", 20);
     expect(await ownCount(member, "updated/")).toBe(20);
   });
@@ -269,6 +276,8 @@ describe.skipIf(missing)("three members with short logs", () => {
     expect(printedVariables(added)).toMatchObject({ ETCD_NAME: "m7", ETCD_INITIAL_CLUSTER_STATE: "existing" });
     startAsPrinted(fresh, added, flags);
     await fresh.ready();
+    // The contacted member must have applied the client URL of the new one.
+    await at.ready();
     const list = await ctlOk(["member", "list"], { endpoints: [fresh.clientUrl], api: 2 });
     const leaders = list.split("\n").filter((line) => line.endsWith("isLeader=true"));
     expect(leaders).toHaveLength(1);
@@ -296,6 +305,8 @@ describe.skipIf(missing)("three members with short logs", () => {
     const dead = cluster.members.find((member) => member !== at) as ServerMember;
     const alive = cluster.members.find((member) => member !== at && member !== dead) as ServerMember;
     await dead.kill();
+    // The dead member may have been the leader.
+    await Promise.all([at.ready(), alive.ready()]);
     expect(await refusal(["member", "add", "m8", "--peer-urls=http://127.0.0.1:1"], at)).toBe(
       "etcdserver: unhealthy cluster",
     );

@@ -64,6 +64,8 @@ async function pageOf(program: string): Promise<ReadonlyMap<string, Family>> {
     return /Member +([0-9a-f]+) added/.exec(stdout)?.[1];
   });
   expect((await ctl(["member", "promote", learner], options)).stderr).toContain("in sync with leader");
+  // A new etcd ends if the member that it asks has not applied the addition yet.
+  await Promise.all(cluster.running().map((member) => member.ready()));
   joining.start();
   await waitFor(
     "the learner to be promoted",

@@ -234,6 +234,8 @@ describe("operations with real processes", () => {
     await failsToJoin(m3, /m3 .* is at .* already.*add --replace/);
     m3.startJoining([m4.clientUrl], "--replace=m3");
     await m3.ready();
+    // The next operation is refused while the replacement still runs.
+    await expectMembers(m1, "m1 m2 m3 m4:learner");
     expect(await accepted(m3, "get k --print-value-only")).toBe("v\n");
     const client = clientOf(scope, [m1, m2]);
     await client.put({ key });

@@ -14,7 +14,7 @@ import {
   type ServerMember,
   waitFor,
 } from "../support/index.ts";
-import { listedBy } from "./support/members.ts";
+import { currentListOf } from "./support/members.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
@@ -440,7 +440,7 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("a server configured wi
     cluster.startAll();
     await cluster.ready();
     for (const member of cluster.members) {
-      const listed = (await listedBy(member)).map(({ name, status, peerUrls }) => `${name} ${status} ${peerUrls}`);
+      const listed = (await currentListOf(member)).map(({ name, status, peerUrls }) => `${name} ${status} ${peerUrls}`);
       expect(listed.sort()).toEqual(cluster.members.map(({ name, peerUrl }) => `${name} started ${peerUrl}`));
     }
     await cluster.stop();

@@ -179,9 +179,13 @@ describe.skipIf(!haveCtl)("TLS for clients", () => {
     const members = start(await plan(["m1"], () => ownBinary("quorate")), strict("list.der"));
     await untilWritable(members, certificateFlags("valid"));
     const run = (flags: readonly string[]): ReturnType<typeof runProgram> =>
-      runProgram(ownBinary("quoratectl"), [`--endpoints=${members[0]?.clientUrl}`, "--command-timeout=1s", ...flags]);
+      runProgram(ownBinary("quoratectl"), [`--endpoints=${members[0]?.clientUrl}`, ...flags]);
     expect(await run([...certificateFlags("second-name"), "get", "m1"])).toMatchObject({ code: 0, stdout: "m1\nx\n" });
-    const bare = await run([`--cacert=${certificates.path("ca.pem")}`, "get", "m1"]);
+    // The deadline may pass before the first handshake has ended.
+    const bare = await waitFor("the end of a handshake", async () => {
+      const outcome = await run([`--cacert=${certificates.path("ca.pem")}`, "--command-timeout=1s", "get", "m1"]);
+      return (outcome.code !== 1 || outcome.stderr.includes("tls: ")) && outcome;
+    });
     expect(bare.code).toBe(1);
     expect(bare.stderr).toMatch(/: tls: \S+ alert certificate required"$/m);
   });
@@ -194,11 +198,15 @@ describe.skipIf(!haveCtl)("TLS for clients", () => {
     const [watch] = await openWatches(connectTo(scope, clientUrl, { tls: { rejectUnauthorized: false } }), [
       { key: "k" },
     ]);
+    // The first revision is not fixed, because a write that timed out during the start may have been applied.
+    const revisions: number[] = [];
     for (const input of ["small", "x".repeat(1_200_000), "small", "x".repeat(1_200_000)]) {
-      await ctlOk([...flags, "put", "k"], { endpoints: [clientUrl], program: "etcdctl-3.6", input });
+      const options = { endpoints: [clientUrl], program: "etcdctl-3.6", input };
+      const said = await ctlOk([...flags, "put", "k", "-w", "json"], options);
+      revisions.push(Number(/"revision":(\d+)/.exec(said)?.[1]));
     }
     await waitFor("all events", () => watch?.revisions.length === 4);
-    expect(watch?.revisions).toEqual([3, 4, 5, 6]);
+    expect(watch?.revisions).toEqual(revisions);
   });
 
   test("one port serves clients with and without TLS", async () => {

@@ -16,8 +16,15 @@ export async function startThree(scope: Scope, flags: readonly string[] = []) {
 export const at = (member: ServerMember) => ({ endpoints: [member.clientUrl] });
 
 /** Writes a key whose value is its name. An election may be running. */
-export const put = (member: ServerMember, key: string) =>
-  waitFor(`${member.name} to write ${key}`, () => ctlOk(["put", key, key, "--command-timeout=1s"], at(member)));
+export async function put(member: ServerMember, key: string): Promise<void> {
+  const run = (...words: string[]): Promise<string> => ctlOk([...words, "--command-timeout=1s"], at(member));
+  let attempts = 0;
+  await waitFor(`${member.name} to write ${key}`, async () => {
+    // An attempt that timed out may have been applied, and the tests count revisions.
+    const isWritten = attempts++ > 0 && (await run("get", key)) !== "";
+    return isWritten || (await run("put", key, key));
+  });
+}
 
 export async function valueAt(member: ServerMember, key: string): Promise<string> {
   const read = async () => [await ctlOk(["get", key, "--print-value-only", "--command-timeout=1s"], at(member))];

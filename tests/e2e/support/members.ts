@@ -29,6 +29,13 @@ export async function listedBy(member: ServerMember): Promise<ListedMember[]> {
     });
 }
 
+/** Like {@link listedBy}, but with all changes that other members have acknowledged. */
+export async function currentListOf(member: ServerMember): Promise<ListedMember[]> {
+  // The health check makes a linearizable read, and `member list` of etcdctl 3.4 does not.
+  await member.ready();
+  return await listedBy(member);
+}
+
 /** Returns the ID of a member, as `contact` lists it. */
 export async function idOf(contact: ServerMember, member: ServerMember): Promise<string> {
   const found = (await listedBy(contact)).find(
