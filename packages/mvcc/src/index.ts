@@ -17,6 +17,7 @@ export {
   writeVarint,
 } from "./key-value.ts";
 export { keyWork } from "./key-arena.ts";
+export { storedCompactRevision } from "./meta-keys.ts";
 export type { MetaStore, RowStore, RowVisitor } from "./ports.ts";
 export type { RangeCompacted, RangeCursor, RangeSlice } from "./range-cursor.ts";
 export {

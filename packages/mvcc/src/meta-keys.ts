@@ -16,6 +16,10 @@ export function readMark(meta: Pick<MetaStore, "get">, name: Uint8Array): number
   return mainOf(value);
 }
 
+/** Returns the revision of the last compaction, whether it has ended or not. It is −1 if there was none. */
+export const storedCompactRevision = (meta: Pick<MetaStore, "get">): number =>
+  Math.max(readMark(meta, finishedCompact), readMark(meta, scheduledCompact));
+
 /** Writes one of the two revisions. */
 export function writeMark(meta: MetaStore, name: Uint8Array, revision: number): void {
   meta.put(name, revisionKey(revision, 0, false));

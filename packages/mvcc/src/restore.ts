@@ -1,7 +1,7 @@
 import { CorruptError, emptyBytes, type Steps } from "@quorate/base";
 import type { KeyIndex } from "./key-index.ts";
 import { noLease, RowReader } from "./key-value.ts";
-import { finishedCompact, readMark, scheduledCompact } from "./meta-keys.ts";
+import { storedCompactRevision } from "./meta-keys.ts";
 import type { MetaStore, RowStore } from "./ports.ts";
 import { checkRevisionKey, isTombstoneKey, mainOf, revisionKey, subOf } from "./revision.ts";
 import { type LeasedKey, SlotLeases } from "./slot-leases.ts";
@@ -38,7 +38,7 @@ const counterMax = 2 ** 52;
 export function* checkRows(rows: Pick<RowStore, "range">, meta: Pick<MetaStore, "get">): Steps<number> {
   const reader = new RowReader();
   let from: Uint8Array = emptyBytes;
-  const compacted = Math.max(readMark(meta, finishedCompact), readMark(meta, scheduledCompact));
+  const compacted = storedCompactRevision(meta);
   let revision = 1;
   let sub = 0;
   let highest = compacted;

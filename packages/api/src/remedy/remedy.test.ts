@@ -72,6 +72,11 @@ test.each([
   ],
   ["a learner and a voter with equal logs", "1 of 23, or force 1, replace 4", among(three, [m(4), m(1)], ids(4))],
   ["a quorum of only one half", "1 of 345, or force 1, replace 2", among([ids(1, 4, 5), ids(1, 2, 3)], [m(1), m(2)])],
+  [
+    "only replaced disks without writes",
+    "restore-backup",
+    [1, 2, 3].map((id) => m(id, "replaced", 3, { hasWrites: false })),
+  ],
   ["a replaced disk with the newest log", "force 2, replace 1", among(two, [m(1), m(2, "replaced", 101)])],
   ["a removed member with uncommitted entries", "1 of 23, or force 1, replace 4", [m(1), m(4, "removed", 101)]],
   ["only a removed member", "2 of 123, or rebuild 4", [m(4, "removed")]],

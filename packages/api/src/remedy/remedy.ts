@@ -10,6 +10,7 @@
  * | elect a leader with the newest log by themselves | `start` |
  * | lack voters that may come back | `bring-back`, and otherwise one of the next rows |
  * | elect such a leader if copies vote | `trust-copy` |
+ * | have the newest log on a disk without writes that replaces a lost one | `restore-backup` |
  * | have the newest log in a directory that starts | `force` |
  * | have it in a directory that does not start | `rebuild` |
  */
@@ -78,6 +79,13 @@ function copiesToTrust<One extends Holder>(best: One, sure: readonly One[], copi
   return undefined;
 }
 
+function newClusterFrom<One extends Holder>(from: One, isMember: boolean, replace: readonly One[]): LastResort<One> {
+  // This directory has only taken the place of lost data, so it refuses a forced start.
+  if (from.condition === "replaced" && !from.hasWrites) return { kind: "restore-backup" };
+  const canForce = from.condition !== "damaged" && from.condition !== "removed" && isMember;
+  return canForce ? { kind: "force", from, replace } : { kind: "rebuild", from };
+}
+
 /** @param own the ranked holders of one history. */
 function remedyWithin<One extends Holder>(own: readonly One[], all: readonly One[]): Remedy<One> {
   const [best] = own;
@@ -102,13 +110,10 @@ function remedyWithin<One extends Holder>(own: readonly One[], all: readonly One
 
   const copies = voters.filter((one) => !sure.includes(one) && !hasOtherVoters(one, best));
   const trust = canElect ? copiesToTrust(best, sure, copies) : undefined;
-  const canForce = best.condition !== "damaged" && best.condition !== "removed" && isMember(best);
   const otherwise: LastResort<One> =
-    trust !== undefined
-      ? { ...asUsual, kind: "trust-copy", trust, start: members.filter((one) => !trust.includes(one)) }
-      : canForce
-        ? { kind: "force", from: best, replace: without([best]) }
-        : { kind: "rebuild", from: best };
+    trust === undefined
+      ? newClusterFrom(best, isMember(best), without([best]))
+      : { ...asUsual, kind: "trust-copy", trust, start: members.filter((one) => !trust.includes(one)) };
   const missing = votersOf(best).filter((id) => !has(all, id));
   // Each directory without an ID, or with that of another history, stands on the machine of a missing voter.
   const unknown = all.filter((one) => one.id === undefined || (one.history !== best.history && !isMember(one)));

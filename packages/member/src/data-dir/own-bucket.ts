@@ -1,6 +1,7 @@
 /** Connects the state that etcd does not have to its bucket. */
 import type { Backend } from "@quorate/backend";
 import { type ClusterId, crc32cUpdate, emptyBytes, utf8Encode } from "@quorate/base";
+import type { MvccStore } from "@quorate/mvcc";
 import type { InitialState } from "@quorate/raft";
 import { Lineage, ownBucketName, type OwnTable, type Span } from "@quorate/state";
 import type { State } from "./database.ts";
@@ -30,14 +31,18 @@ export function ownTableOf({ batch }: Backend): OwnTable {
  * Returns a checksum of a restored backup, and 0 if it has no content. It is computed from the database, because etcd's
  * tools restore backups too.
  */
-function originOf({ backend, machine }: State): number {
-  const { revision, compactRevision } = machine.store;
+export function originOf(
+  backend: Backend,
+  { revision, compactRevision }: Pick<MvccStore, "revision" | "compactRevision">,
+): number {
   let sum = revision > 1 ? crc32cUpdate(0, utf8Encode(`${revision} ${compactRevision}`)) : 0;
   const cursor = backend.batch.cursor(utf8Encode("key"));
   for (let rows = 0, found = cursor.last(); found && rows < comparedRows; rows++, found = cursor.prev()) {
     sum = crc32cUpdate(sum, cursor.value);
   }
-  backend.batch.range(backend.bucket(utf8Encode("lease")), emptyBytes, undefined, (key) => {
+  const leases = backend.batch.bucket(utf8Encode("lease"));
+  if (leases === undefined) return sum;
+  backend.batch.range(leases, emptyBytes, undefined, (key) => {
     sum = crc32cUpdate(sum, key);
   });
   return sum;
@@ -55,7 +60,7 @@ export function openOwnState(state: State, clusterId: ClusterId, log: KnownLog):
   own.lineage.isChanged = true;
   const applied = entries.filter(({ index }) => index <= appliedState.index);
   if (snapshotTerm === 1 && applied.length === 0 && earlier.length === 0)
-    own.lineage.beginRestored(snapshotIndex, originOf(state));
+    own.lineage.beginRestored(snapshotIndex, originOf(backend, machine.store));
   else own.lineage.skipTo(snapshotIndex, snapshotTerm);
   for (const entry of applied) own.lineage.add(entry, 0);
 }

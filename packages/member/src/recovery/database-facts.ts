@@ -1,5 +1,6 @@
 /** Reads what a database or a backup holds, without its keys. */
 import type { AlarmMember } from "@quorate/api";
+import type { Backend } from "@quorate/backend";
 import {
   emptyBytes,
   type LogIndex,
@@ -11,10 +12,12 @@ import {
   utf8Decode,
   utf8Encode,
 } from "@quorate/base";
+import { storedCompactRevision } from "@quorate/mvcc";
 import type { ConfState } from "@quorate/raft";
 import {
   Alarms,
   AppliedState,
+  Lineage,
   type MemberRecord,
   Membership,
   OwnState,
@@ -24,7 +27,7 @@ import {
 import { newestRevision, readOnlyTablesOf } from "../data-dir/database.ts";
 import { type Incarnation, publishedDisk } from "../data-dir/identity-file.ts";
 import { type OfflinePorts, openOffline } from "../data-dir/offline.ts";
-import { ownTableOf } from "../data-dir/own-bucket.ts";
+import { originOf, ownTableOf } from "../data-dir/own-bucket.ts";
 import { forcedKey } from "../identity/own-card.ts";
 
 export interface DatabaseFacts {
@@ -42,6 +45,8 @@ export interface DatabaseFacts {
   readonly usedBytes: number;
   /** Undefined unless Quorate has applied the last entry. */
   readonly own: OwnFacts | undefined;
+  /** For a restored backup that has applied no entry yet: the lineage with which its member starts. */
+  readonly restoredSpans?: readonly Span[];
 }
 
 interface OwnFacts {
@@ -65,6 +70,13 @@ function ownFactsOf(table: OwnTable, { index, term }: AppliedState, membership: 
   };
 }
 
+function restoredSpansOf(backend: Backend, index: LogIndex, compactRevision: number): readonly Span[] {
+  const revision = Math.max(newestRevision(backend), compactRevision);
+  const lineage = new Lineage();
+  lineage.beginRestored(index, originOf(backend, { revision, compactRevision }));
+  return lineage.spans;
+}
+
 /** Checks every page. @throws CorruptError, DiskError, BackendLockedError. */
 export async function readDatabaseFacts(ports: OfflinePorts, path: string): Promise<DatabaseFacts> {
   const backend = await openOffline(path, true, ports, true);
@@ -76,6 +88,8 @@ export async function readDatabaseFacts(ports: OfflinePorts, path: string): Prom
     if (applied.confState !== undefined) membership.adoptConfState(applied.confState);
     const revision = newestRevision(backend);
     const hasRows = (bucket: string): boolean => backend.batch.cursor(utf8Encode(bucket)).last();
+    // A restore writes one entry for each member.
+    const isRestored = applied.term === 1 && applied.index === membership.list().length;
     return {
       index: applied.index,
       term: applied.term,
@@ -88,6 +102,7 @@ export async function readDatabaseFacts(ports: OfflinePorts, path: string): Prom
       bytes: backend.size(),
       usedBytes: backend.sizeInUse(),
       own: ownFactsOf(ownTableOf(backend), applied, membership),
+      ...(isRestored && { restoredSpans: restoredSpansOf(backend, applied.index, storedCompactRevision(tables.meta)) }),
     };
   } finally {
     await backend.close();

@@ -32,15 +32,15 @@ function forkOfEntries({ log }: Parts, other: Parts): LogIndex | undefined {
   return undefined;
 }
 
-const cardOf = ({ index, term, revision, own }: DatabaseFacts): LogCard => ({
-  ...{ id: toMemberId(1n), lead: noMember, term, commitTerm: term, revision, spans: own?.spans ?? [] },
+const cardOf = ({ index, term, revision, own, restoredSpans = [] }: DatabaseFacts): LogCard => ({
+  ...{ id: toMemberId(1n), lead: noMember, term, commitTerm: term, revision, spans: own?.spans ?? restoredSpans },
   ...{ commit: index, applied: index, lastIndex: index },
 });
 
 /** Lineages reach further back than the files of a log. */
 function forkOfDatabases({ database: a }: Parts, { database: b }: Parts): LogIndex | undefined {
   if (a === undefined || b === undefined || a.index === 0 || b.index === 0) return undefined;
-  // A restored backup that has never run has no lineage.
+  // A database of etcd has no lineage. It still cannot continue a backup with a higher revision.
   const isAhead = (one: DatabaseFacts, other: DatabaseFacts): boolean =>
     one.term === 1 && one.revision > other.revision;
   if (isAhead(a, b) || isAhead(b, a)) return 1;
