@@ -17,6 +17,8 @@ const union = <T>(a: readonly T[], b: readonly T[]): T[] => [...new Set([...a, .
 /** The database of a follower has a write after this time. */
 const spreadMs = 20;
 
+const foundedEmpty = "empty directories have founded a cluster, and met nobody before";
+
 export class Judge {
   /** Whether a cluster has gone on without others that hold data, on purpose or within a documented limit. */
   hasForked = false;
@@ -36,6 +38,11 @@ export class Judge {
   /** The operator accepts the loss of these writes. */
   giveUp(keys: readonly string[], excuse: string): void {
     for (const write of this.#writes) if (keys.includes(write.key)) write.excuse ??= excuse;
+  }
+
+  /** Tells whether empty directories have founded a cluster while this machine was away with the data. */
+  wasPassedOver({ past }: Machine): boolean {
+    return this.#writes.some(({ key, excuse }) => excuse === foundedEmpty && past.writes.includes(key));
   }
 
   onForced({ past }: Machine): void {
@@ -94,8 +101,7 @@ export class Judge {
     const touches = (holder: Machine): boolean => cluster.some((one) => one.calls(holder) || holder.calls(one));
     if (holders.some((holder) => holder.isUp && touches(holder))) return undefined;
     if (cluster.some(({ past }) => past.heardOf.includes(key))) return undefined;
-    if (kinds.every((kind) => kind === "emptied"))
-      return "empty directories have founded a cluster, and met nobody before";
+    if (kinds.every((kind) => kind === "emptied")) return foundedEmpty;
     if (kinds.includes("rolled-back")) return "a rollback has left no trace";
     if (cluster.length === 1) return "the directory of a single member, which nobody calls";
     const isUnknown = (one: Machine): boolean => cluster.every(({ past }) => !past.servedWith.includes(one));
@@ -124,6 +130,8 @@ export class Judge {
       );
       machine.past = { ...machine.past, heardOf };
     }
+    const isNew = ({ past }: Machine): boolean => past.kind === "restored" || past.kind === "emptied";
+    for (const machine of clusters.filter((cluster) => cluster.every(isNew)).flat()) machine.outdateCopies();
     for (const machine of clusters.flat()) machine.past = { ...machine.past, kind: "original", heardOf: [] };
   }
 

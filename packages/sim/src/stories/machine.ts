@@ -5,8 +5,11 @@ import type { DiskImage } from "../machine/node-state.ts";
 
 /** What the story has done to a data directory. The judge uses this, and never the opinion of a member. */
 export interface Past {
-  /** A member cannot notice that it is `rolled-back`. Each directory is `original` again when it has served. */
-  readonly kind: "original" | "copied" | "emptied" | "restored" | "rolled-back" | "damaged";
+  /**
+   * A member cannot notice that it is `rolled-back`. An `outdated` copy is older than the first start or the restore
+   * that began the present history. Each directory is `original` again when it has served.
+   */
+  readonly kind: "original" | "copied" | "outdated" | "emptied" | "restored" | "rolled-back" | "damaged";
   /** The keys of the acknowledged writes that it holds. */
   readonly writes: readonly string[];
   /** The writes of the members that ran while a process on this directory could call them. */
@@ -56,6 +59,12 @@ export class Machine extends SimNode {
       ...this.initialCluster.cluster.values(),
     ];
     return other !== this && urls.flat().includes(other.url);
+  }
+
+  outdateCopies(): void {
+    for (const [number, { image, past }] of this.copies) {
+      if (past.kind === "original") this.copies.set(number, { image, past: { ...past, kind: "outdated" } });
+    }
   }
 
   turnOn(): void {

@@ -79,10 +79,13 @@ class StoryRun {
     // One machine is a stray. Two can be the quorum of an older cluster.
     const isStray = step.away === undefined && machines.length === 1 && strayKinds.has(step.kind);
     const isEstablished = isStray && others.length * 2 > site.members.length;
+    const wasPassedOver = this.#judge.wasPassedOver(machine);
     if (step.away !== undefined) site.machine(step.away).turnOff();
     const isTaken = await actions[step.kind]({ site, judge: this.#judge, backup, step, machines, machine });
+    // If it returns with that data, the new cluster is the stray.
+    const hasOlderRight = wasPassedOver && this.#judge.wasPassedOver(machine);
     await this.#settleAndWrite(copy);
-    const stopped = isEstablished ? others.find((one) => !this.#serving.includes(one)) : undefined;
+    const stopped = isEstablished && !hasOlderRight ? others.find((one) => !this.#serving.includes(one)) : undefined;
     check(stopped === undefined, "stray", () => `${machine.name} has stopped the established member ${stopped?.name}`);
     return isTaken;
   }

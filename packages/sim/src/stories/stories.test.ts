@@ -15,11 +15,20 @@ test.each([
   ["three; move m1; wait without m2; boot m1 without m3", /m1 gives way: This member has moved/],
   ["three; wait without m1; overwrite m2 copy-2 without m3", /m2: this member is fenced, and waits/],
   ["three; put-back m1 copy-1; put-back m1 copy-1", /m1, m2, m3 acknowledge w4/],
+  ["grown; force m1; lengthen without m1; overwrite m1 copy-2", /m4 gives way: m1 .* runs another cluster/],
   ["three; wipe m1; replace m2", /unhealthy cluster/],
 ])("the story '%s' ends with one cluster that serves, and needs no advice", async (text, line) => {
   const lines = [];
   expect(await runStory(parseStory(text), (one) => lines.push(one))).toEqual({ kind: "served" });
   expect(lines.join("\n")).toMatch(line);
+});
+
+test.each([
+  "one; lengthen without m1; restore m1 without m2; wipe m2 without m3",
+  "grown; wipe m1 m2; lengthen; wipe m3",
+  "grown --rejoin; restore m1 m2 m3; put-back m2 copy-1; roll-back m1 copy-0",
+])("the story '%s' is stuck, and the advice ends that", async (text) => {
+  expect(await runStory(parseStory(text))).toEqual({ kind: "advised" });
 });
 
 test("the enumeration has each story once, and only one of those that differ in the names of equal machines", () => {
