@@ -94,9 +94,11 @@ function readStamps() {
 
 async function build(peer) {
   const target = join(binDir, peer.name);
-  const result = await run("go", ["build", "-trimpath", "-ldflags=-s -w", "-o", `${target}.new`, peer.package], {
+  // The compiler is faster without debug information, and with fewer garbage collections. The programs stay the same.
+  const flags = ["-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w"];
+  const result = await run("go", ["build", ...flags, "-o", `${target}.new`, peer.package], {
     cwd: join(modulesDir, peer.module),
-    env: { ...process.env, CGO_ENABLED: "0", GOFLAGS: "-mod=readonly", GOWORK: "off" },
+    env: { ...process.env, CGO_ENABLED: "0", GOFLAGS: "-mod=readonly", GOGC: "400", GOWORK: "off" },
     capture: true,
     timeoutMs: 900_000,
   });
