@@ -13,6 +13,8 @@ import { setup } from "./setup.mjs";
 
 /** Ends a file that hangs. The slowest one needs a few minutes. */
 const fileTimeoutMs = 15 * 60_000;
+/** A file in the background can last as long as all others together. */
+const backgroundTimeoutMs = 75 * 60_000;
 
 const { options, rest } = parseArgs(process.argv.slice(2), ["minutes"]);
 const minutes = Number(options["minutes"] ?? Number.POSITIVE_INFINITY);
@@ -36,12 +38,14 @@ const flags = ["--maxWorkers=1", "--experimental.fsModuleCache", `--experimental
 const started = performance.now();
 const total = { passed: 0, failed: 0, skipped: 0 };
 
-async function run(file) {
+async function run({ path: file, load }) {
+  const background = load === "background";
   const begun = performance.now();
   const { output, ...counts } = await runVitest([file, ...flags], {
     long: true,
     capture: true,
-    timeoutMs: fileTimeoutMs,
+    background,
+    timeoutMs: background ? backgroundTimeoutMs : fileTimeoutMs,
   });
   for (const key of /** @type {const} */ (["passed", "failed", "skipped"])) total[key] += counts[key];
   console.log(`${counts.failed === 0 ? "ok  " : "FAIL"} ${file}: ${summary(counts)} (${since(begun)})`);

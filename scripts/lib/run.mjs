@@ -1,5 +1,7 @@
 // Helpers for scripts: runs programs with a timeout, and parses the command line.
 import { spawn } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { constants, setPriority } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -9,19 +11,31 @@ export const root = join(dirname(fileURLToPath(import.meta.url)), "../..");
 /** The programs of the installed packages. */
 export const localBin = join(root, "node_modules/.bin");
 
+/** Lets a process with its own session, and its later children, use only the CPU time that others leave. */
+function lowerPriority(pid) {
+  const { PRIORITY_LOW } = constants.priority;
+  try {
+    setPriority(pid, PRIORITY_LOW);
+    // Linux first shares the CPU between sessions, whatever the priorities of their processes are.
+    writeFileSync(`/proc/${pid}/autogroup`, String(PRIORITY_LOW));
+  } catch {
+    // The process has ended, or this system has no such groups.
+  }
+}
+
 /**
  * Runs a program until it ends.
  *
  * @param {string} command
  * @param {readonly string[]} args
- * @param {{ cwd?: string, env?: NodeJS.ProcessEnv, capture?: boolean, input?: string, timeoutMs?: number }} [options]
- * capture: return the output instead of printing it. timeoutMs: kill the program and its children after this time, 10
- * minutes by default.
+ * @param {{ cwd?: string, env?: NodeJS.ProcessEnv, capture?: boolean, background?: boolean, input?: string,
+ * timeoutMs?: number }} [options] capture: return the output instead of printing it. background: run a captured program
+ * with the lowest priority. timeoutMs: kill the program and its children after this time, 10 minutes by default.
  * @returns {Promise<{ code: number, output: string, stdout: string }>} `output` is stdout and stderr together. `code`
  * is 127 if the program is missing, 124 after a timeout, and 128 after a signal.
  */
 export function run(command, args, options = {}) {
-  const { cwd = root, env = process.env, capture = false, input, timeoutMs = 600_000 } = options;
+  const { cwd = root, env = process.env, capture = false, background = false, input, timeoutMs = 600_000 } = options;
   // In its own process group, a timeout also kills its children. On Windows, it would open a window instead.
   const hasGroup = capture && process.platform !== "win32";
   return new Promise((resolve) => {
@@ -31,6 +45,7 @@ export function run(command, args, options = {}) {
       detached: hasGroup,
       stdio: [input === undefined ? "ignore" : "pipe", capture ? "pipe" : "inherit", capture ? "pipe" : "inherit"],
     });
+    if (background && hasGroup && child.pid !== undefined) lowerPriority(child.pid);
     let output = "";
     let stdout = "";
     let late = false;

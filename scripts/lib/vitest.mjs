@@ -40,22 +40,28 @@ function firstLine(text = "") {
  * Runs tests.
  *
  * @param {readonly string[]} args arguments for vitest: paths, or a title
- * @param {{ long: boolean, capture?: boolean, timeoutMs?: number }} options long: also run the files in
- * `tests/long.json`.
+ * @param {{ long: boolean, capture?: boolean, background?: boolean, timeoutMs?: number }} options long: also run the
+ * files in `tests/long.json`.
  * @returns {Promise<Counts & { output: string }>}
  */
-export async function runVitest(args, { long, capture = false, timeoutMs = 3_600_000 }) {
+export async function runVitest(args, { long, capture = false, background = false, timeoutMs = 3_600_000 }) {
   const dir = mkdtempSync(join(tmpdir(), "quorate-test-"));
   const report = join(dir, "report.json");
   const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${report}`];
-  // Extra authorities add 0.1 s to each start of Node, and only long tests download anything.
-  const env = { ...process.env, ...(long ? { QUORATE_LONG_TESTS: "true" } : { NODE_EXTRA_CA_CERTS: undefined }) };
+  const env = {
+    ...process.env,
+    ...(long && { QUORATE_LONG_TESTS: "true" }),
+    // Extra authorities add 0.1 s to each start of Node. So only the tests that download something pass them on.
+    NODE_EXTRA_CA_CERTS: undefined,
+    TEST_EXTRA_CA_CERTS: process.env["NODE_EXTRA_CA_CERTS"],
+  };
   const { code, output } = await run(
     process.execPath,
     [join(root, "node_modules/vitest/vitest.mjs"), "run", ...reporters, ...args],
     {
       env,
       capture,
+      background,
       timeoutMs,
     },
   );

@@ -5,10 +5,11 @@ import { SeededRandom } from "@quorate/base";
  * What a file needs from the machine.
  *
  * - `alone`: it measures time, so no other file may run.
+ * - `background`: it computes for minutes in virtual time, so it can use what the others leave of a core.
  * - `busy`: it uses about one core.
- * - `waiting`: it mostly waits for timers of real processes.
+ * - `waiting`: it starts real processes, and waits for their timers about half of its time.
  */
-export type Load = "alone" | "busy" | "waiting";
+export type Load = "alone" | "background" | "busy" | "waiting";
 
 /** The content of `tests/long.json`. */
 export type FilesByLoad = Readonly<Record<Load, readonly string[]>>;
@@ -18,15 +19,20 @@ export interface TestFile {
   readonly load: Load;
 }
 
-/** A core has room for this number of waiting files. */
+/** With less than this, the members of a test miss their heartbeats. */
 const slotsPerCore = 3;
-const slotsOf: Readonly<Record<Load, number>> = { alone: Number.POSITIVE_INFINITY, busy: slotsPerCore, waiting: 1 };
+const slotsOf: Readonly<Record<Load, number>> = {
+  alone: Number.POSITIVE_INFINITY,
+  background: 0,
+  busy: slotsPerCore,
+  waiting: 2,
+};
 
 /** Returns all files in an order that the seed determines. So a run that is cut short leaves out other files each time. */
 export function shuffled(files: FilesByLoad, seed: number): TestFile[] {
   const random = new SeededRandom(seed);
   const order: TestFile[] = [];
-  for (const load of ["alone", "busy", "waiting"] as const) {
+  for (const load of ["alone", "background", "busy", "waiting"] as const) {
     for (const path of files[load]) order.splice(random.below(order.length + 1), 0, { path, load });
   }
   return order;
@@ -35,8 +41,8 @@ export function shuffled(files: FilesByLoad, seed: number): TestFile[] {
 /**
  * Returns the file to start now. Undefined if a running file has to end first, or if none is left.
  *
- * Files that need the machine alone come first. After them, one busy file always runs, and waiting files share the
- * other cores. When no waiting file is left, busy files take these cores too.
+ * Files that need the machine alone come first, and then those for the background. After them, one busy file always
+ * runs, and waiting files share the other cores. When no waiting file is left, busy files take these cores too.
  */
 export function nextFile(
   remaining: readonly TestFile[],
@@ -45,7 +51,8 @@ export function nextFile(
 ): TestFile | undefined {
   const first = (load: Load): TestFile | undefined => remaining.find((file) => file.load === load);
   const hasBusy = running.some(({ load }) => load === "busy");
-  const file = first("alone") ?? (hasBusy ? undefined : first("busy")) ?? first("waiting") ?? first("busy");
+  const file =
+    first("alone") ?? first("background") ?? (hasBusy ? undefined : first("busy")) ?? first("waiting") ?? first("busy");
   if (file === undefined || running.length === 0) return file;
   const needed = [...running, file].reduce((sum, { load }) => sum + slotsOf[load], 0);
   return needed <= cores * slotsPerCore ? file : undefined;
@@ -54,7 +61,7 @@ export function nextFile(
 export interface RunOptions {
   readonly cores: number;
   /** Runs one file. It does not reject. */
-  readonly run: (path: string) => Promise<void>;
+  readonly run: (file: TestFile) => Promise<void>;
   /** True when no further file may start. */
   readonly isLate: () => boolean;
 }
@@ -69,7 +76,7 @@ export async function runFiles(files: readonly TestFile[], { cores, run, isLate 
       remaining = remaining.filter((other) => other !== file);
       running.set(
         file,
-        run(file.path).then(() => running.delete(file)),
+        run(file).then(() => running.delete(file)),
       );
     } else if (running.size > 0) {
       await Promise.race(running.values());

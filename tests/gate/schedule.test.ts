@@ -6,8 +6,8 @@ import config from "../../vitest.config.ts";
 import longTests from "../long.json" with { type: "json" };
 import { repositoryRoot } from "../support/index.ts";
 
-const loads = { a: "alone", b: "busy", w: "waiting" };
-/** Each letter is a file: alone, busy or waiting. */
+const loads = { a: "alone", g: "background", b: "busy", w: "waiting" };
+/** Each letter is a file with one of these loads. */
 const filesLike = (letters) => letters.split("").map((letter, at) => ({ path: `${letter}${at}`, load: loads[letter] }));
 
 test.each([
@@ -15,14 +15,16 @@ test.each([
   { remaining: "wba", running: "w", cores: 8, next: undefined },
   { remaining: "wb", running: "a", cores: 8, next: undefined },
   { remaining: "wb", running: "", cores: 2, next: "b1" },
-  { remaining: "wb", running: "www", cores: 2, next: "b1" },
-  { remaining: "wb", running: "wwww", cores: 2, next: undefined },
-  { remaining: "bw", running: "bww", cores: 2, next: "w1" },
-  { remaining: "bw", running: "bwww", cores: 2, next: undefined },
+  { remaining: "wb", running: "w", cores: 2, next: "b1" },
+  { remaining: "wb", running: "ww", cores: 2, next: undefined },
+  { remaining: "bw", running: "ggb", cores: 2, next: "w1" },
+  { remaining: "bw", running: "bw", cores: 2, next: undefined },
   { remaining: "b", running: "b", cores: 2, next: "b0" },
   { remaining: "b", running: "bw", cores: 2, next: undefined },
-  { remaining: "w", running: "wwwww", cores: 2, next: "w0" },
+  { remaining: "w", running: "ww", cores: 2, next: "w0" },
   { remaining: "b", running: "b", cores: 1, next: undefined },
+  { remaining: "wbg", running: "bb", cores: 2, next: "g2" },
+  { remaining: "g", running: "a", cores: 2, next: undefined },
   { remaining: "", running: "", cores: 2, next: undefined },
 ])(
   "of the slow files $remaining, $next starts next to $running on $cores cores",
@@ -35,7 +37,7 @@ test.each([
 async function runWithin(minutes, files) {
   vi.useFakeTimers({ now: 0 });
   const started: string[] = [];
-  const run = (path) => new Promise((resolve) => setTimeout(resolve, 60_000, started.push(path)));
+  const run = ({ path }) => new Promise((resolve) => setTimeout(resolve, 60_000, started.push(path)));
   const left = runFiles(files, { cores: 2, run, isLate: () => Date.now() >= minutes * 60_000 });
   await vi.runAllTimersAsync();
   const tookMinutes = Date.now() / 60_000;
@@ -44,7 +46,7 @@ async function runWithin(minutes, files) {
 }
 
 test("each slow file runs once, and waiting files run next to busy ones", async () => {
-  const files = filesLike("wwwwwwbbbba");
+  const files = filesLike("wwbbbbgga");
   const { started, left, tookMinutes } = await runWithin(60, files);
   expect(started.toSorted()).toEqual(files.map(({ path }) => path).toSorted());
   expect([left, tookMinutes]).toEqual([[], 4]);

@@ -1,15 +1,13 @@
 import { cpSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { repositoryRoot, runProgram, type Scope } from "../support/index.ts";
+import { repositoryRoot, registryEnvironment, runProgram, type Scope } from "../support/index.ts";
 
 export const timeoutMs = 240_000;
 
 /** Runs a program that must succeed, and returns its output. */
 export async function run(cwd: string, command: string, ...args: string[]): Promise<string> {
-  // npm may need extra authorities to reach its registry.
-  const authorities = command === "npm" ? process.env["NODE_EXTRA_CA_CERTS"] : undefined;
-  const env = authorities === undefined ? {} : { NODE_EXTRA_CA_CERTS: authorities };
+  const env = command === "npm" ? registryEnvironment() : {};
   const { code, stdout, stderr } = await runProgram(command, args, { cwd, env, timeoutMs });
   expect(code, `${command} ${args.join(" ")}\n${stdout}${stderr}`).toBe(0);
   return stdout;

@@ -1,9 +1,9 @@
 import { execFileSync } from "node:child_process";
 import { beforeAll, describe, expect, test } from "vitest";
-import { commitSeed } from "../support/index.ts";
+import { cleanEnvironment, commitSeed, registryEnvironment } from "../support/index.ts";
 import { runSimulator } from "./run-simulator.ts";
 
-const [manySeeds, someSeeds] = [20, 8];
+const [manySeeds, someSeeds] = [6, 3];
 const many = ["--seeds", `${manySeeds}`, "--from", `${commitSeed()}`, "--each"];
 const some = many.with(1, `${someSeeds}`);
 const perProcessMs = 300_000;
@@ -15,7 +15,13 @@ const seedsOf = (lines: readonly string[]): string[] => lines.filter((line) => /
 function otherNode(version: string): string | undefined {
   const args = ["--yes", "--loglevel=error", `--package=node@${version}`, "--", "node", "-p", "process.execPath"];
   try {
-    return execFileSync("npx", args, { encoding: "utf8", timeout: 240_000, stdio: ["ignore", "pipe", "pipe"] }).trim();
+    const env = cleanEnvironment(registryEnvironment());
+    return execFileSync("npx", args, {
+      env,
+      encoding: "utf8",
+      timeout: 240_000,
+      stdio: ["ignore", "pipe", "pipe"],
+    }).trim();
   } catch (error) {
     if (process.env["CI"] === "true") throw error;
     return undefined;

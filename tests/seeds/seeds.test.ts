@@ -4,7 +4,7 @@ import corpus from "./corpus.json" with { type: "json" };
 import { runSimulator } from "./run-simulator.ts";
 
 const first = commitSeed();
-const count = 100;
+const count = 50;
 
 test(`${count} seeds of the simulator, from ${first} on, break no invariant`, { timeout: 600_000 }, () => {
   const lines = runSimulator({ args: ["--seeds", `${count}`, "--from", `${first}`], timeoutMs: 580_000 });

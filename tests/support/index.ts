@@ -23,7 +23,15 @@ export {
 export { writeUntilCompacted } from "./log-compaction.ts";
 export { PeerNetwork } from "./peer-network.ts";
 export { freePort, freePorts } from "./ports.ts";
-export { cleanEnvironment, type Exit, type Outcome, Program, type ProgramOptions, runProgram } from "./program.ts";
+export {
+  cleanEnvironment,
+  registryEnvironment,
+  type Exit,
+  type Outcome,
+  Program,
+  type ProgramOptions,
+  runProgram,
+} from "./program.ts";
 export { Scope } from "./scope.ts";
 export { type MemberStatus, statuses } from "./status.ts";
 export { pause, type WaitOptions, waitFor } from "./wait.ts";

@@ -35,6 +35,12 @@ export function cleanEnvironment(extra: Readonly<Record<string, string>> = {}): 
   return { ...Object.fromEntries(kept), ...extra };
 }
 
+/** Returns the variables that npm may need to reach its registry. */
+export function registryEnvironment(): Record<string, string> {
+  const authorities = process.env["TEST_EXTRA_CA_CERTS"] ?? process.env["NODE_EXTRA_CA_CERTS"];
+  return authorities === undefined ? {} : { NODE_EXTRA_CA_CERTS: authorities };
+}
+
 /** Above this number of characters, the older half of the output is dropped. */
 const outputCharactersMax = 8_000_000;
 

@@ -84,8 +84,9 @@ class Load {
         this.written.push(header?.revision ?? 0);
       } catch (error) {
         this.failures.push(String(error));
-        await pause(20);
       }
+      // Without a pause, the writers would take the CPU from a member that catches up.
+      await pause(20);
     }
   }
 

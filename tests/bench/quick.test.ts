@@ -1,0 +1,25 @@
+/** A benchmark fails if a request fails or an answer is wrong, and never because of its time. */
+import { SeededRandom } from "@quorate/base";
+import { expect, test } from "vitest";
+import { bundleProgram } from "../../scripts/lib/program.mjs";
+import { commitSeed, realBinary, runProgram } from "../support/index.ts";
+import { lightWorkloads } from "./light/workloads.ts";
+import { workloads } from "./load.ts";
+import { ownClientsWorkloads } from "./own-clients/run.ts";
+
+const program = await bundleProgram("tests/bench/main.ts");
+const random = new SeededRandom(commitSeed());
+const oneOf = (names) => names[random.below(names.length)];
+const timeoutMs = 300_000;
+
+test.skipIf(realBinary("benchmark") === undefined).each([
+  [oneOf(workloads), ["--clients=100"]],
+  [oneOf(ownClientsWorkloads), []],
+  // That one needs an API server.
+  [oneOf(Object.keys(lightWorkloads).filter((name) => name !== "kubernetes")), ["--light"]],
+])("a short round of the benchmark %s measures etcd and Quorate", { timeout: timeoutMs }, async (workload, flags) => {
+  const args = [program, "--quick", "--servers=etcd-3.7,quorate", `--only=${workload}`, ...flags];
+  const { code, stdout, stderr } = await runProgram(process.execPath, args, { timeoutMs });
+  expect(code, stdout + stderr).toBe(0);
+  for (const word of [workload, "etcd-3.7", "quorate"]) expect(stdout + stderr).toContain(word);
+});
