@@ -1,12 +1,12 @@
 import { rmSync } from "node:fs";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, test } from "vitest";
 import { ctl, ctlOk, pause, realBinary, Scope, ServerCluster, type ServerMember, waitFor } from "../support/index.ts";
 import { KvClient } from "./support/kv-client.ts";
 import { idOf, listedBy, onceHealthy, startAsPrinted } from "./support/members.ts";
 import { Writers } from "./support/writers.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 async function storedAt(member: ServerMember, prefix: string): Promise<Map<string, string>> {
   const client = new KvClient(member.clientUrl);

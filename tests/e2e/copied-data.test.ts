@@ -1,10 +1,10 @@
 import { cpSync } from "node:fs";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, test } from "vitest";
 import { ctlOk, realBinary, Scope, ServerCluster, type ServerMember, serverCommand } from "../support/index.ts";
 import { currentListOf, idOf } from "./support/members.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 let copies = 0;
 

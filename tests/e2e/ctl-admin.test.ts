@@ -2,7 +2,7 @@
 import { dirname } from "node:path";
 import { decodeKeyValue, newPutRequest } from "@quorate/api";
 import type { Client } from "@quorate/client";
-import { afterAll, expect, test } from "vitest";
+import { afterEach, expect, test } from "vitest";
 import {
   ctl,
   ownBinary,
@@ -17,7 +17,7 @@ import { spawnCtl } from "./support/operations.ts";
 import { addUsers, cheapHashes, clientAs, ctlAs, root } from "./support/users.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 async function startOne(program = "quorate"): Promise<ServerMember> {
   return (await ServerCluster.start(scope, { program, members: 1, flags: [cheapHashes] })).members[0] as ServerMember;

@@ -1,11 +1,11 @@
 /** Tests `Client.watch` and `quoratectl watch` while members are killed. */
 import { Client, grpcConnect } from "@quorate/client";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, test } from "vitest";
 import { startCtl } from "./support/tool-pair.ts";
 import { pause, Scope, ServerCluster, serverCommand, waitFor } from "../support/index.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 function connect(endpoints: readonly string[]): Client {
   const client = new Client({ endpoints, connect: grpcConnect, timeoutMs: 10_000 });

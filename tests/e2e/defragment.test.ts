@@ -1,12 +1,12 @@
 import { type ClientReadableStream, credentials, Client } from "@grpc/grpc-js";
 import { decodeHealthCheckResponse, encodeHealthCheckRequest, HealthMethods } from "@quorate/api";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, test } from "vitest";
 import { ctlOk, realBinary, Scope, ServerCluster, type ServerMember, waitFor } from "../support/index.ts";
 import { KvClient } from "./support/kv-client.ts";
 import { Writers } from "./support/writers.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 /** Records the status changes of the health service, like a load balancer. */
 function watchHealth(clientUrl: string): { readonly seen: number[]; close(): void } {

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { load } from "@quorate/server/testing";
-import { afterAll, expect, test } from "vitest";
+import { afterEach, expect, test } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
 import {
   ctlOk,
@@ -16,7 +16,7 @@ import {
 } from "../support/index.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 const pathOf = (name: string): string => join(repositoryRoot, "deploy", name);
 const read = (name: string): string => readFileSync(pathOf(name), "utf8");

@@ -1,11 +1,11 @@
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { Client } from "@quorate/client";
-import { afterAll, expect, test } from "vitest";
+import { afterEach, expect, test } from "vitest";
 import { ctlOk, freePorts, ownBinary, runProgram, Scope, ServerCluster, waitFor } from "../support/index.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 /** Runs the server with a limit of open files. */
 const limited = (files: number): string[] => ["-c", `ulimit -n ${files}; exec "$0" "$@"`, ownBinary("quorate")];
@@ -44,7 +44,10 @@ test.each(["client", "peer"])(
       for (const socket of open().slice(0, 20)) socket.destroy();
       return ctlOk(["put", "first", "v"], { program: ownBinary("quoratectl"), endpoints });
     });
-    for (let i = 0; i < 25; i++) await ctlOk(["put", `k${i}`, "v"], { program: ownBinary("quoratectl"), endpoints });
+    for (let i = 0; i < 25; i++) {
+      const writer = new Client({ endpoints, followMembers: false });
+      await writer.put({ key: Buffer.from(`k${i}`) }).finally(() => writer.close());
+    }
     await ctlOk(["snapshot", "save", join(dir, "backup.db")], { program: ownBinary("quoratectl"), endpoints });
     expect(member.output).not.toContain("EMFILE");
   },

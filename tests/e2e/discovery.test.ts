@@ -1,10 +1,10 @@
 /** New clusters that find their members in DNS, or in another cluster. */
-import { afterAll, expect, test } from "vitest";
+import { afterEach, expect, test } from "vitest";
 import { ownBinary, realBinary, runProgram, Scope, ServerCluster, type ServerMember } from "../support/index.ts";
 import { addUsers, cheapHashes, clientAs, root } from "./support/users.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 function discoverWith(member: ServerMember, ...flags: string[]): ServerMember {
   member.flags = [...member.flags.filter((flag) => !flag.startsWith("--initial-cluster")), ...flags];

@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import { Client, grpcConnect } from "@quorate/client";
-import { afterAll, expect, test } from "vitest";
+import { afterEach, expect, test } from "vitest";
 import { Scope, ServerCluster } from "../support/index.ts";
 import { KvClient } from "./support/kv-client.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 const mebibyte = 1024 * 1024;
 

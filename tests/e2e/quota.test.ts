@@ -1,8 +1,8 @@
-import { afterAll, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, test } from "vitest";
 import { ctl, ctlOk, realBinary, Scope, ServerCluster } from "../support/index.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 /** Returns the quota in the status and in the metrics of a new member, as text. */
 async function shownQuota(program: string, quota: string): Promise<readonly (string | undefined)[]> {

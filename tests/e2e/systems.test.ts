@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, realpathSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Client, utf8Encode } from "@quorate/client";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, test } from "vitest";
 import {
   freePorts,
   ownBinary,
@@ -17,7 +17,7 @@ import {
 } from "../support/index.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 const asWindows = ["--import", join(import.meta.dirname, "support/as-windows.mjs")];
 

@@ -1,12 +1,12 @@
 import { readFileSync } from "node:fs";
 import { type ClientHttp2Session, connect } from "node:http2";
 import { encodeRangeRequest, newRangeRequest } from "@quorate/api";
-import { afterAll, expect, test } from "vitest";
+import { afterEach, expect, test } from "vitest";
 import { pause, Scope, ServerCluster, type ServerMember } from "../support/index.ts";
 import { bytes, KvClient } from "./support/kv-client.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 const readers = 30;
 const valueBytes = 1_000_000;

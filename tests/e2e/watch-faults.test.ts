@@ -2,7 +2,7 @@
  * Tests watches while members are paused, lag, receive snapshots and defragment. QUORATE_PROGRAM=etcd-3.6 runs these
  * tests with real etcd.
  */
-import { afterAll, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import {
   ctlOk,
   realBinary,
@@ -16,7 +16,7 @@ import { KvClient } from "./support/kv-client.ts";
 import { connectTo, type OpenWatch, openWatches } from "./support/watches.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 const program = process.env["QUORATE_PROGRAM"] ?? "quorate";
 const catchUpFlag = program === "etcd-3.6" ? "experimental-snapshot-catchup-entries" : "snapshot-catchup-entries";

@@ -7,7 +7,7 @@ export const timeoutMs = 240_000;
 
 /** Runs a program that must succeed, and returns its output. */
 export async function run(cwd: string, command: string, ...args: string[]): Promise<string> {
-  const env = command === "npm" ? registryEnvironment() : {};
+  const env = command === "npm" ? { ...registryEnvironment(), npm_config_prefer_offline: "true" } : {};
   const { code, stdout, stderr } = await runProgram(command, args, { cwd, env, timeoutMs });
   expect(code, `${command} ${args.join(" ")}\n${stdout}${stderr}`).toBe(0);
   return stdout;
@@ -19,8 +19,13 @@ export function newProject(scope: Scope): string {
   return folder;
 }
 
-/** Packs a copy of the repository, and installs both packages in an empty folder. */
-export async function installPacked(scope: Scope): Promise<{ clone: string; project: string }> {
+export interface Packed {
+  /** A copy of the repository. */
+  readonly clone: string;
+  readonly archives: readonly string[];
+}
+
+export async function pack(scope: Scope): Promise<Packed> {
   const clone = scope.dir("clone");
   const listed = await run(repositoryRoot, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard");
   for (const file of listed.split("\0").filter((name) => name !== "" && existsSync(join(repositoryRoot, name)))) {
@@ -31,14 +36,12 @@ export async function installPacked(scope: Scope): Promise<{ clone: string; proj
   await run(clone, "git", "-c", "user.name=test", "-c", "user.email=test@example.invalid", "commit", "-qm", "copy");
   // The copy has no node_modules yet.
   const packed = [await run(clone, "npm", "pack", "-w", "@quorate/client"), await run(clone, "npm", "pack")];
+  return { clone, archives: packed.map((name) => join(clone, name.trim())) };
+}
+
+/** Installs both packages in an empty folder, and returns it. */
+export async function installPacked(scope: Scope, { archives }: Packed): Promise<string> {
   const project = newProject(scope);
-  await run(
-    project,
-    "npm",
-    "install",
-    "--offline",
-    "--ignore-scripts",
-    ...packed.map((name) => join(clone, name.trim())),
-  );
-  return { clone, project };
+  await run(project, "npm", "install", "--offline", "--ignore-scripts", ...archives);
+  return project;
 }

@@ -174,7 +174,7 @@ export class Machines {
         if (!status.hasQuorum || found.join(", ") !== expected) throw new Error(stdout);
         return true;
       },
-      { timeoutMs: 30_000, intervalMs: 100 },
+      { timeoutMs: 30_000 },
     ).catch((error: unknown) => {
       const logs = [...this.#processes.values()].map((one) => `${one.name}:\n${one.tail(8)}`);
       throw new Error([String(error), ...logs].join("\n"), { cause: error });

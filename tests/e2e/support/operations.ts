@@ -45,5 +45,5 @@ export async function expectMembers(at: ServerMember, expected: string): Promise
     expect([found.sort().join(" "), operation]).toEqual([expected, undefined]);
     return true;
   };
-  await waitFor(`the members ${expected}`, read, { timeoutMs: 40_000, intervalMs: 200 });
+  await waitFor(`the members ${expected}`, read, { timeoutMs: 40_000 });
 }

@@ -5,7 +5,7 @@
  * LOCK_FAULTS_SECONDS sets the duration. QUORATE_PROGRAM=etcd-3.6 tests real etcd instead of Quorate.
  */
 import { Client } from "@quorate/client";
-import { afterAll, expect, test } from "vitest";
+import { afterEach, expect, test } from "vitest";
 import { PeerNetwork, pause, realBinary, Scope, ServerCluster, type ServerMember } from "../../support/index.ts";
 import {
   type Contest,
@@ -18,7 +18,7 @@ import {
 } from "./lock-holders.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 const program = process.env["QUORATE_PROGRAM"] ?? "quorate";
 const seconds = Number(process.env["LOCK_FAULTS_SECONDS"] ?? 25);

@@ -1,11 +1,11 @@
 /** The client library keeps working while all members of a cluster are replaced, with Quorate and with real etcd. */
 import { Client, prefixEnd } from "@quorate/client";
-import { afterAll, expect, test } from "vitest";
+import { afterEach, expect, test } from "vitest";
 import { realBinary, Scope, ServerCluster, waitFor } from "../../support/index.ts";
 import { haveCtl, quickMemberChanges, replaceMember } from "../etcd/support.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 /**
  * When a leader of etcd stops, it loses the requests that other members have forwarded to it. The member that forwarded
@@ -65,7 +65,8 @@ test.skipIf(!haveCtl).each(programs)(
     const last = Math.max(...written);
     await waitFor("the watch to see the last key", () => (seen.at(-1) ?? 0) >= last);
     expect(seen).toEqual([...new Set(seen)].sort((a, b) => a - b));
-    expect(written.filter((revision) => !seen.includes(revision))).toEqual([]);
+    const seenOnce = new Set(seen);
+    expect(written.filter((revision) => !seenOnce.has(revision))).toEqual([]);
     await client.close();
     expect(await watching).toBeUndefined();
   },

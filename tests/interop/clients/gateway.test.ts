@@ -4,7 +4,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { Client } from "@quorate/client";
 import { Certificates } from "@quorate/platform/testing";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, test } from "vitest";
 import {
   ctl,
   ctlOk,
@@ -25,7 +25,7 @@ import {
 import { addMember, haveCtl, promote, quickMemberChanges, remove } from "../etcd/support.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 /** Starts a gateway, and waits until it accepts connections. */
 async function startGateway(

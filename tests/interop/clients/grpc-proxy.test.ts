@@ -2,7 +2,7 @@
 import { decodeWatchResponse, encodeWatchRequest, newWatchCreateRequest, WatchMethods } from "@quorate/api";
 import { Caller, Client, type Fields, requireLeader } from "@quorate/client";
 import { Certificates } from "@quorate/platform/testing";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, test } from "vitest";
 import {
   ctl,
   ctlOk,
@@ -17,7 +17,7 @@ import {
 } from "../../support/index.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 const startProxy = (endpoints: readonly string[], flags: readonly string[] = []): Promise<Front> =>
   startFront(scope, { program: "grpc-proxy", endpoints, flags });

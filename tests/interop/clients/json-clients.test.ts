@@ -1,12 +1,12 @@
 /** Debian's Patroni and etcd3gw, unchanged, at the JSON gateway. QUORATE_PROGRAM=etcd-3.6 tests etcd instead. */
 import { chmodSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { afterEach, expect, test } from "vitest";
 import { addUsers, cheapHashes, clientAs, root } from "../../e2e/support/users.ts";
 import { freePorts, type Program, realBinary, runProgram, Scope, ServerCluster, waitFor } from "../../support/index.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 const program = process.env["QUORATE_PROGRAM"] ?? "quorate";
 const patroni = realBinary("patroni");

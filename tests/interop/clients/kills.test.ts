@@ -2,14 +2,14 @@
  * A thousand watches of etcd's Go client, while members are killed at random. WATCH_KILLS_SECONDS sets the duration.
  * QUORATE_PROGRAM=etcd-3.6 tests real etcd instead of Quorate.
  */
-import { afterAll, expect, test } from "vitest";
+import { afterEach, expect, test } from "vitest";
 import { KvClient } from "../../e2e/support/kv-client.ts";
 import { Writers } from "../../e2e/support/writers.ts";
 import { pause, Scope, ServerCluster, type ServerMember, waitFor } from "../../support/index.ts";
 import { type GoAnswer, GoWatcher, haveGoWatcher } from "./go-watcher.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 const program = process.env["QUORATE_PROGRAM"] ?? "quorate";
 const seconds = Number(process.env["WATCH_KILLS_SECONDS"] ?? 20);

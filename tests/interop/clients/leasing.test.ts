@@ -2,11 +2,11 @@
 import { decodeKeyValue, newPutRequest, newRequestOp } from "@quorate/api";
 import { SeededRandom } from "@quorate/base";
 import { Client, type RequestOptions } from "@quorate/client";
-import { afterAll, expect, test } from "vitest";
+import { afterEach, expect, test } from "vitest";
 import { type Front, pause, realBinary, Scope, ServerCluster, startFront, waitFor } from "../../support/index.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 const etcd = "etcd-3.7";
 const flags = ["--experimental-leasing-prefix", "leasing/"];

@@ -1,6 +1,6 @@
 /** Compares random requests of several users with etcd, over gRPC and JSON. DIFF_SEEDS=1..50 chooses the seeds. */
 import { AuthMethods } from "@quorate/api";
-import { afterAll, expect, test } from "vitest";
+import { afterEach, expect, test } from "vitest";
 import { realBinary, Scope } from "../../support/index.ts";
 import { enableAuth, randomAuthRequest, Tokens } from "./auth-requests.ts";
 import { chosenSeeds, Dice } from "./generate.ts";
@@ -8,7 +8,7 @@ import { overGrpc, overJson } from "./json-calls.ts";
 import { Pair } from "./pair.ts";
 
 const scope = new Scope();
-afterAll(() => scope.close());
+afterEach(() => scope.close());
 
 const runs = chosenSeeds("1..2").map((seed) => ({ seed, oracle: seed % 2 === 0 ? "etcd-3.6" : "etcd-3.7" }));
 

@@ -154,6 +154,8 @@ export async function addMember(
     const logs = [member, ...others].map(({ name, process }) => `${name}:\n${process.tail()}`);
     throw new Error([String(error), ...logs].join("\n"), { cause: error });
   });
+  // If a snapshot brings etcd its own publication, it serves only after that request has timed out.
+  await waitFor(`${member.name} to serve`, () => hexIdOf(member));
   return member;
 }
 
