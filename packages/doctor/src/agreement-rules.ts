@@ -1,4 +1,5 @@
 /** Finds addresses that lead nowhere or to another cluster, and members that disagree. */
+import { historiesToKeep } from "@quorate/api";
 import { hexId, noMember } from "@quorate/base";
 import type { Case } from "./case.ts";
 import { critical, type Finding, groupsOf, type Step, warning } from "./finding.ts";
@@ -42,8 +43,8 @@ function clusterFindings(c: Case): Finding[] {
   );
   const groups = byId.length > 1 ? byId : twinsIn(own);
   if (groups === undefined) return [];
-  const [written, ...alsoWritten] = groups.filter((views) =>
-    views.some(({ status }) => status?.header?.revision !== 1),
+  const [written, ...alsoWritten] = historiesToKeep(
+    groups.map((views) => views.map((view) => ({ ...view, hasWrites: view.status?.header?.revision !== 1 }))),
   );
   const steps = [
     {

@@ -122,6 +122,10 @@ function remedyWithin<One extends Holder>(own: readonly One[], all: readonly One
   return { kind: "bring-back", missing, needed, otherwise };
 }
 
+/** A history without writes never wins against one with writes, however many members it has. */
+export const historiesToKeep = <One extends Pick<Holder, "hasWrites">>(histories: readonly One[][]): One[][] =>
+  histories.filter((own) => own.some(({ hasWrites }) => hasWrites));
+
 /**
  * Returns the mildest remedy that keeps everything that the holders can yield.
  *
@@ -133,8 +137,7 @@ export function remedyFor<One extends Holder>(holders: readonly One[]): Remedy<O
     .map((history) => ranked(holders.filter((one) => one.history === history)))
     .filter((own) => own.length > 0)
     .sort((a, b) => b.length - a.length);
-  // A history without writes never wins against one with writes, however many members it has.
-  const written = histories.filter((own) => own.some(({ hasWrites }) => hasWrites));
+  const written = historiesToKeep(histories);
   if (written.length > 1) {
     return { kind: "choose", histories: written.map((own) => ({ holders: own, remedy: remedyWithin(own, holders) })) };
   }
