@@ -32,6 +32,12 @@ test.each([
   ["a very small container", 64 * mib, 192 * mib],
   ["no container", 0, 4096 * mib],
   ["a container without a limit", 2 ** 64, 4096 * mib],
-])("the default memory limit on a machine of 8 GiB with %s", (_title, container, wanted) => {
-  expect(defaultMemoryBytes(8192 * mib, container)).toBe(wanted);
-});
+  ["a limit on a parent cgroup", 2 ** 64, 512 * mib, 512 * mib],
+  ["a container in a smaller parent", 1024 * mib, 512 * mib, 512 * mib],
+  ["a parent cgroup that has most of the machine", 2 ** 64, 4096 * mib, 8000 * mib],
+])(
+  "the default memory limit on a machine of 8 GiB with %s",
+  (_title, container, wanted, outer = Number.POSITIVE_INFINITY) => {
+    expect(defaultMemoryBytes(8192 * mib, container, outer)).toBe(wanted);
+  },
+);

@@ -1,14 +1,20 @@
 import { totalmem } from "node:os";
 import { memoryBytesMin } from "@quorate/base";
+import { cgroupLimitBytes } from "./cgroup-limit.ts";
 
-/** Returns the limit of the container. Without one, the process shares its machine, and takes half of it. */
+/**
+ * Returns the limit of the container. Without one, the process shares its machine, and takes half of it.
+ *
+ * @param outerBytes the limit of a group that the process may share with others. It can only lower the result.
+ */
 export function defaultMemoryBytes(
   machineBytes: number = totalmem(),
   containerBytes: number = process.constrainedMemory(),
+  outerBytes: number = cgroupLimitBytes(),
 ): number {
   // Without a container, Node reports nothing, 0 or 2^64.
   const isContained = containerBytes > 0 && containerBytes < machineBytes;
-  return Math.max(memoryBytesMin, Math.floor(isContained ? containerBytes : machineBytes / 2));
+  return Math.max(memoryBytesMin, Math.min(outerBytes, Math.floor(isContained ? containerBytes : machineBytes / 2)));
 }
 
 /**
