@@ -8,6 +8,17 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Too few voters of {{ $labels.job }} are healthy, so all writes fail. See docs/operations/lost-quorum.md"
+      - alert: QuorateAllMembersDown
+        expr: max by (job) (up{job=~".*quorate.*"}) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No member of {{ $labels.job }} answers. Read their logs, and start them. If they do not start, run `quorateutl doctor` on their directories"
+      - alert: QuorateAlarm
+        expr: max by (job, alarm_type) (etcd_debugging_server_alarms) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has the alarm {{ $labels.alarm_type }}, so writes fail. `quoratectl doctor` prints the steps"
       - alert: QuorateCanLoseNoMember
         expr: max by (job) (quorate_cluster_can_lose_members) == 0 and max by (job) (quorate_cluster_has_quorum) == 1
         for: 2m

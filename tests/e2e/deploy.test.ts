@@ -67,6 +67,8 @@ test("a member has each metric that the alerts and dashboards of Quorate and of 
   const leader = await cluster.leader();
   await cluster.members.find((member) => member !== leader)?.kill();
   await ctlOk(["put", "k", "v"], { program: ownBinary("quoratectl"), endpoints: [leader.clientUrl] });
+  const body = JSON.stringify({ action: "ACTIVATE", alarm: "CORRUPT", memberID: 1 });
+  expect((await fetch(`${leader.clientUrl}/v3/maintenance/alarm`, { method: "POST", body })).status).toBe(200);
   const used = new Set(
     [read("alerts.yaml"), ...dashboardQueries(), ofEtcd].join(" ").match(/\b(?:etcd|quorate|process|grpc_server)_\w+/g),
   );
@@ -84,7 +86,7 @@ test("a member has each metric that the alerts and dashboards of Quorate and of 
 const promtool = realBinary("promtool");
 
 test.skipIf(promtool === undefined)(
-  "Prometheus accepts all queries, and raises one alert after each loss of a member",
+  "Prometheus accepts all queries, and raises one alert after each loss of a member, and for an alarm",
   async () => {
     const dir = scope.dir();
     const rules = dashboardQueries().map((expr, at) => ({
@@ -110,9 +112,18 @@ test.skipIf(promtool === undefined)(
       ],
       promql_expr_test: [firing(4), firing(9, "QuorateCanLoseNoMember"), firing(14, "QuorateNoQuorum")],
     };
+    const outages = {
+      interval: "1m",
+      input_series: [
+        { series: 'etcd_debugging_server_alarms{job="quorate",alarm_type="CORRUPT"}', values: "_ 1 stale" },
+        { series: 'up{job="quorate",instance="m1"}', values: "1+0x2 0+0x11" },
+        { series: 'up{job="quorate",instance="m2"}', values: "1+0x3 0+0x10" },
+      ],
+      promql_expr_test: [firing(0), firing(1, "QuorateAlarm"), firing(4), firing(5, "QuorateAllMembersDown")],
+    };
     writeFileSync(
       join(dir, "story.yaml"),
-      JSON.stringify({ rule_files: [pathOf("alerts.yaml"), "panels.yaml"], tests: [story] }),
+      JSON.stringify({ rule_files: [pathOf("alerts.yaml"), "panels.yaml"], tests: [story, outages] }),
     );
     const { code, stdout, stderr } = await runProgram(promtool as string, ["test", "rules", join(dir, "story.yaml")]);
     expect(code, stdout + stderr).toBe(0);
