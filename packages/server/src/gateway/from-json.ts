@@ -18,12 +18,23 @@ const wrong = ({ name }: Field, wanted: string): JsonError =>
 const isObject = (value: unknown): value is object =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 
+/** Also reads forms such as `1.5e3` and `2.0`, without rounding. Lua prints large numbers like that. */
+function wholeNumberOf(text: string): bigint | undefined {
+  const [, whole, fraction = "", exponent = "0"] =
+    /^(-?\d{1,40})(?:\.(\d{1,40}))?(?:e([+-]?\d{1,2}))?$/i.exec(text) ?? [];
+  if (whole === undefined) return undefined;
+  const [digits, shift] = [BigInt(whole + fraction), Number(exponent) - fraction.length];
+  const factor = 10n ** BigInt(Math.abs(shift));
+  if (shift >= 0) return digits * factor;
+  return digits % factor === 0n ? digits / factor : undefined;
+}
+
 function integerOf(field: Field, type: keyof typeof ranges, value: unknown): bigint {
   const { values } = field;
   if (values !== undefined && typeof value === "string" && Object.hasOwn(values, value))
     return BigInt(values[value] as number);
-  const isInteger = typeof value === "string" ? /^-?\d{1,20}$/.test(value) : Number.isSafeInteger(value);
-  const integer = isInteger ? BigInt(value as string | number) : undefined;
+  // A number that a double would round is already a text.
+  const integer = typeof value === "string" || typeof value === "number" ? wholeNumberOf(String(value)) : undefined;
   if (integer !== undefined && integer >= ranges[type][0] && integer < ranges[type][1]) return integer;
   throw wrong(
     field,

@@ -114,6 +114,13 @@ describe("requests in JSON", () => {
       api.encodePutRequest({ key: b("abcd"), value: Uint8Array.of(0xfb, 0xff), lease: -(2n ** 63n) }),
     ],
     ["MemberRemoveRequest", { ID: "18446744073709551615" }, api.encodeMemberRemoveRequest({ id: 2n ** 64n - 1n })],
+    [
+      "RangeRequest",
+      { limit: "1e3", revision: "1.2345678901234E+14" },
+      api.encodeRangeRequest({ limit: 1000, revision: 123456789012340 }),
+    ],
+    ["RangeRequest", { limit: "2.0", revision: "-300e-2" }, api.encodeRangeRequest({ limit: 2, revision: -3 })],
+    ["MemberRemoveRequest", { ID: "1.8446744073709551615e19" }, api.encodeMemberRemoveRequest({ id: 2n ** 64n - 1n })],
     ["MemberAddRequest", { peerURLs: ["é", "", "b"] }, api.encodeMemberAddRequest({ peerUrls: ["é", "", "b"] })],
     [
       "AuthUserAddRequest",
@@ -145,7 +152,7 @@ describe("requests in JSON", () => {
     [
       "PutRequest",
       "lease",
-      [1.5, "1.5", "", "x", true, ["1"], "9223372036854775808", "-9223372036854775809"],
+      [1.5, "1.5", "15e-1", "1e", "1e19", "", "x", true, ["1"], "9223372036854775808", "-9223372036854775809"],
       "a whole number of type int64",
     ],
     ["MemberRemoveRequest", "ID", [-1, "18446744073709551616"], "a whole number of type uint64"],
