@@ -66,7 +66,7 @@ describe("the configuration", () => {
   });
 
   test.each([
-    ["stderr", "{}", "requires a single file path"],
+    ["a.log,b.log", "{}", "requires a single file path"],
     ["a.log", "{maxsize: 1}", "put it in single quotation marks"],
     ["a.log", '{"maxsize": "1"}', '"maxsize" must be a whole number'],
     ["a.log", '{"max_size": 1}', 'unknown setting "max_size"'],
@@ -91,6 +91,8 @@ describe("the configuration", () => {
       return command.notices.flatMap((notice) => notice.fields["flag"] ?? []);
     };
     expect(flags("--enable-pprof", "--memory-mlock")).toEqual(["--enable-pprof", "--memory-mlock"]);
+    expect(flags("--enable-log-rotation")).toEqual(["--enable-log-rotation"]);
+    expect(flags("--enable-log-rotation", "--log-outputs=a.log")).toEqual([]);
     expect(flags()).toEqual([]);
   });
 

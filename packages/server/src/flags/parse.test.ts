@@ -138,9 +138,18 @@ describe("variables", () => {
     expect(notices).toContainEqual({
       level: "warn",
       message: "unrecognized environment variable",
-      fields: { "environment-variable": "ETCD_FOO=1" },
+      fields: { "environment-variable": "ETCD_FOO" },
     });
   });
+
+  test.each(["ETCD_ROOT_PASSWORD", "ETCD_S3_SECRET_KEY", "ETCD_DISCOVERY_PASSWROD", "etcd_discovery_password"])(
+    "the warning about the unknown variable %s does not show its value",
+    (name) => {
+      const text = JSON.stringify(load([], { [name]: "hunter2" }).notices);
+      expect(text).toContain(name);
+      expect(text).not.toContain("hunter2");
+    },
+  );
 
   test("a flag and its variable cannot both be set", () => {
     const [message, exitCode] = refusal(["--name", "y"], { ETCD_NAME: "x" });

@@ -144,14 +144,13 @@ function unknownVariables(env: Environment, readsEtcd: boolean): Notice[] {
     ...knownVariables,
     ...serverFlags.map(({ name }) => typedVariableName(env, variableOf(name))),
   ]);
-  for (const [name, text] of Object.entries(env)) {
+  for (const name of Object.keys(env)) {
     if (names.has(name)) continue;
     const advice = variableAdvice(name);
     const isOfEtcd = readsEtcd && (name.trim().startsWith("ETCD_") || names.has(name.toUpperCase()));
     if (!isOfEtcd && advice === undefined) continue;
-    // Other programs use the prefix too, and their values can be secrets.
-    const shown = isOfEtcd ? `${name}=${text ?? ""}` : name;
-    const fields = { "environment-variable": shown, ...(advice === undefined ? {} : { advice }) };
+    // Other programs use the prefix too, and their values can be secrets, such as that of ETCD_ROOT_PASSWORD.
+    const fields = { "environment-variable": name, ...(advice === undefined ? {} : { advice }) };
     notices.push({ level: "warn", message: "unrecognized environment variable", fields });
   }
   return notices;

@@ -42,9 +42,14 @@ function parseSettings(text: string): typeof defaults {
   return settings as typeof defaults;
 }
 
-/** Reads the flags for `--enable-log-rotation`. @throws FlagFailure */
-export function rotationOf(v: FlagValues): Rotation {
-  if (v.strings("log-outputs").filter((output) => !streams.includes(output)).length !== 1) {
+export const logFilesOf = (v: FlagValues): string[] =>
+  v.strings("log-outputs").filter((output) => !streams.includes(output));
+
+/** Reads the flags for `--enable-log-rotation`. Undefined if there is no file to rotate. @throws FlagFailure */
+export function rotationOf(v: FlagValues): Rotation | undefined {
+  const files = logFilesOf(v);
+  if (files.length === 0) return undefined;
+  if (files.length > 1) {
     throw failure(
       "--log-outputs",
       "--log-outputs requires a single file path when --log-rotate-config-json is defined",

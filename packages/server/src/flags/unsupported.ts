@@ -1,5 +1,6 @@
 /** Flags of etcd that this server does not implement. They are accepted, so that command lines for etcd keep working. */
 import type { Notice } from "./outcome.ts";
+import { logFilesOf } from "./rotation.ts";
 import type { FlagValues } from "./values.ts";
 
 /** Flags that are accepted with a warning and have no effect. */
@@ -31,9 +32,14 @@ export function hasNoEffect(flag: string): boolean {
 /** Returns a warning for each given flag that has no effect. */
 export function unsupportedNotices(v: FlagValues): Notice[] {
   const used = withoutEffect.filter(([, isUsed]) => isUsed(v));
-  return used.map(([name]) => ({
-    level: "warn",
-    message: "the flag has no effect; Quorate accepts it only for compatibility with etcd",
-    fields: { flag: `--${name}` },
-  }));
+  const notices = used.map(
+    ([name]): Notice => ({
+      level: "warn",
+      message: "the flag has no effect; Quorate accepts it only for compatibility with etcd",
+      fields: { flag: `--${name}` },
+    }),
+  );
+  if (!v.bool("enable-log-rotation") || logFilesOf(v).length > 0) return notices;
+  const message = "the flag has no effect, because --log-outputs names no file";
+  return [...notices, { level: "warn", message, fields: { flag: "--enable-log-rotation" } }];
 }
