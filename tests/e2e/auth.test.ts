@@ -229,11 +229,58 @@ test("a JSON web token survives a restart, and the client renews it after a chan
   expect((await putWithToken()).stderr).toContain("revision of auth store is old");
   await client.put(own);
 
-  await m1.kill();
+  await m1.stop();
   m1.flags.push(`--auth-token=jwt,priv-key=${file},sign-method=RS256`);
   expect((await m1.start().waitForExit()).code).toBe(1);
   expect(m1.process.output).toContain("--auth-token: RS256 needs a key of type rsa, not ec");
 });
+
+test("a JSON web token of root outlasts other changes of users, but not a change of root's password", async () => {
+  const file = join(scope.dir(), "secret");
+  writeFileSync(file, "a shared secret");
+  const [, m1] = await start(1, `--auth-token=jwt,priv-key=${file},sign-method=HS256`);
+  const post = async (route: string, body: object, headers = {}) => {
+    const response = await fetch(`${m1.clientUrl}/v3/${route}`, {
+      method: "POST",
+      body: JSON.stringify(body),
+      headers,
+    });
+    return { status: response.status, text: await response.text() };
+  };
+  const logIn = async (user) => ({ authorization: JSON.parse((await post("auth/authenticate", user)).text).token });
+  const [old, changed] = [await logIn(root), { ...root, password: "new" }];
+  expect((await post("auth/role/add", { name: "new" }, old)).status).toBe(200);
+  expect((await post("auth/user/changepw", changed, old)).status).toBe(200);
+  for (const route of ["maintenance/snapshot", "auth/user/changepw", "auth/user/list", "auth/disable"]) {
+    expect((await post(route, root, old)).text, route).toContain("invalid auth token");
+  }
+  expect((await post("auth/user/list", {}, await logIn(changed))).status).toBe(200);
+});
+
+test.each(["missing", "short"])(
+  "a member with a %s key for tokens serves, but enables no authentication until it has a good one",
+  async (how) => {
+    const file = join(scope.dir(), "key.pem");
+    const writeKey = (modulusLength: number) =>
+      writeFileSync(
+        file,
+        generateKeyPairSync("rsa", { modulusLength }).privateKey.export({ type: "pkcs8", format: "pem" }),
+      );
+    if (how === "short") writeKey(1024);
+    const flags = [cheapHashes, `--auth-token=jwt,priv-key=${file},sign-method=RS256`];
+    const { members, endpoints } = await ServerCluster.start(scope, { program: "quorate", members: 1, flags });
+    const [m1] = members;
+    await m1.process.waitForOutput(/nobody can log in at this member.*--auth-token: /);
+    await expect(addUsers(clientAs(scope, endpoints))).rejects.toMatchObject({ code: "verifyOnlyKey" });
+    await clientAs(scope, endpoints).put(own);
+    await m1.stop();
+    writeKey(2048);
+    m1.start();
+    await m1.ready();
+    await clientAs(scope, endpoints).auth.enable();
+    expect((await clientAs(scope, endpoints, app).range(own)).count).toBe(1);
+  },
+);
 
 test("the common name of a certificate is a user over gRPC, but not for the gateway", async () => {
   const certificates = new Certificates();

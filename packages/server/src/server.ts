@@ -10,16 +10,8 @@ import {
   whyUnreachable,
 } from "@quorate/member";
 import { type DialSettings, listenAsApplicant, peerMemory, PeerTransport } from "@quorate/peer";
-import {
-  NodeClock,
-  NodeDisk,
-  NodeRandom,
-  peerConnectionsMax,
-  processors,
-  readBytes,
-  type ZapLogger,
-} from "@quorate/platform";
-import type { JwtTokens } from "./auth/jwt.ts";
+import { NodeClock, NodeDisk, NodeRandom, peerConnectionsMax, processors, type ZapLogger } from "@quorate/platform";
+import { checkTokens, type OpenedTokens, openTokens } from "./auth/token-opening.ts";
 import { admitHttpAdmin } from "./auth/login.ts";
 import { Passwords, startPasswordThread } from "./auth/passwords.ts";
 import { Users } from "./auth/users.ts";
@@ -74,7 +66,7 @@ interface ServerParts {
   readonly tls: TlsPolicies;
   readonly dial: DialSettings;
   readonly metrics: ServerMetrics;
-  readonly jwt: JwtTokens | undefined;
+  readonly jwt: OpenedTokens;
   readonly around: Surroundings;
 }
 
@@ -246,11 +238,7 @@ export class QuorateServer {
     const dial: DialSettings = { tls: tls.peer, localAddress: localAddress(config), portFor };
     logLocalAddress(config, logger);
     const slowMs = config.warningApplyDurationMs;
-    const { authToken } = config;
-    const jwt =
-      authToken.kind === "jwt"
-        ? await (await import("./auth/jwt.ts")).openJwt(authToken.options, readBytes, () => clock.wallMs())
-        : undefined;
+    const jwt = await openTokens(config, clock);
     const metrics = new ServerMetrics(slowMs, slowRequestLog(logger, clock, slowMs));
     metrics.calls.hasHistograms = config.hasExtensiveMetrics;
     metrics.calls.onSlow = slowCallLog(logger, clock, config.warningUnaryRequestDurationMs);
@@ -285,6 +273,7 @@ export class QuorateServer {
     });
     const storage = await Storage.open(options, { ...ports, logger, ...(joiner && { joiner }) });
     try {
+      checkTokens(jwt, storage.machine.auth, logger);
       await checkRunsOnce(config, storage, dial, scheduler);
       await defragmentAtStart(storage, logger, config.bootstrapDefragThresholdMegabytes);
       if (config.featureGates.InitialCorruptCheck && !isNew) await checkInitialData(storage, logger, dial);

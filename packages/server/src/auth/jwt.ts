@@ -1,5 +1,5 @@
 /** JSON web tokens with the claims of etcd. Loaded only if `--auth-token` asks for them. */
-import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
+import { createHash, createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
 import { jwtVerify, SignJWT } from "jose";
 import { KvError } from "@quorate/api";
 import { bytesOfText, errorText, textOfBytes, utf8Decode, utf8Encode } from "@quorate/base";
@@ -17,7 +17,13 @@ const tokenLengthMax = 8192;
 interface Claims {
   readonly who: Requester;
   readonly endMs: number;
+  /** See `markOf`. Tokens of etcd have none. */
+  readonly passwordMark: unknown;
 }
+
+/** Changes with each new password. It tells nothing about the password, because the hash has a secret, random salt. */
+const markOf = (passwordHash: string): string =>
+  createHash("sha256").update(passwordHash).digest("base64url").slice(0, 16);
 
 interface Keys {
   /** Undefined if this member only verifies tokens. */
@@ -42,11 +48,12 @@ export class JwtTokens {
     this.#wallMs = wallMs;
   }
 
-  /** Rejects with `KvError` without a private key. */
-  async sign({ username, authRevision }: Requester): Promise<string> {
+  /** Rejects with `KvError` without a private key. @param passwordHash the token ends when the user gets another one. */
+  async sign({ username, authRevision }: Requester, passwordHash?: string): Promise<string> {
     if (this.#keys.sign === undefined) throw new KvError("verifyOnlyKey");
     const exp = Math.floor((this.#wallMs() + this.#ttlMs) / 1000);
-    const claims = { exp, revision: authRevision, username: utf8Decode(bytesOfText(username)) };
+    const mark = passwordHash === undefined ? undefined : markOf(passwordHash);
+    const claims = { exp, mark, revision: authRevision, username: utf8Decode(bytesOfText(username)) };
     return await new SignJWT(claims).setProtectedHeader({ alg: this.#method, typ: "JWT" }).sign(this.#keys.sign);
   }
 
@@ -56,18 +63,24 @@ export class JwtTokens {
     return claims !== undefined && this.#wallMs() < claims.endMs ? claims.who : undefined;
   }
 
+  /** Tells whether a known token was issued for another password. */
+  isOfOtherPassword(token: string, call: object, passwordHash: string): boolean {
+    const mark = (this.#known.get(token) ?? this.#ofCalls.get(call))?.passwordMark;
+    return mark !== undefined && mark !== markOf(passwordHash);
+  }
+
   /** Makes a valid token known. Never rejects. */
   async verify(token: string, call: object): Promise<void> {
     if (token.length > tokenLengthMax || this.#known.has(token)) return;
     const options = { algorithms: [this.#method], currentDate: new Date(this.#wallMs()) };
     const verified = await jwtVerify(token, this.#keys.verify, options).catch(() => undefined);
-    const { username, revision, exp = Number.POSITIVE_INFINITY } = verified?.payload ?? {};
+    const { username, revision, mark, exp = Number.POSITIVE_INFINITY } = verified?.payload ?? {};
     if (typeof username !== "string" || typeof revision !== "number" || !(revision >= 0)) return;
     const who = {
       username: textOfBytes(utf8Encode(username)),
       authRevision: Math.min(Math.floor(revision), Number.MAX_SAFE_INTEGER),
     };
-    const claims = { who, endMs: exp * 1000 };
+    const claims = { who, endMs: exp * 1000, passwordMark: mark };
     this.#known.set(token, claims);
     this.#ofCalls.set(call, claims);
     if (this.#known.size > knownMax) this.#known.delete(this.#known.keys().next().value as string);

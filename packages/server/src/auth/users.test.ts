@@ -352,7 +352,7 @@ describe("the service Auth", () => {
     const [sign, proposals] = [vi.spyOn(jwt, "sign").mockResolvedValue(token), vi.spyOn(member, "whenProposed")];
     const request = fromJson(schemaOf("AuthenticateRequest"), { name: "ann", password: "p:w" });
     expect(decodeAuthenticateResponse(await served.call(AuthMethods.authenticate, request)).token).toBe(token);
-    expect(sign.mock.calls).toEqual([[{ username: "ann", authRevision: 1 }]]);
+    expect(sign.mock.calls).toEqual([[{ username: "ann", authRevision: 1 }, expect.stringMatching(/^\$2a\$/)]]);
     expect(proposals.mock.calls.filter(([kind]) => kind === RequestKind.authenticate)).toEqual([]);
   });
 });

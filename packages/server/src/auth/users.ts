@@ -1,9 +1,10 @@
 import { KvError } from "@quorate/api";
 import { type Call, noMember, textOfBytes, utf8Encode } from "@quorate/base";
 import type { Access } from "@quorate/calls";
-import type { Member } from "@quorate/member";
+import { BootError, type Member } from "@quorate/member";
 import { anonymous, type Auth, type Denial, indexOfToken, type Requester } from "@quorate/state";
 import type { JwtTokens } from "./jwt.ts";
+import type { OpenedTokens } from "./token-opening.ts";
 
 /** What tells the user of a call. */
 export type Credentials = Pick<Call, "peer"> & { readonly metadata: Pick<Call["metadata"], "get"> };
@@ -24,13 +25,15 @@ export function refuse(denial: Denial): void {
 export class Users {
   /** Undefined with simple tokens. */
   readonly jwt: JwtTokens | undefined;
+  readonly #hasUnusableKey: boolean;
   readonly #member: Member;
   readonly #usesCertificates: boolean;
 
   /** @param usesCertificates whether the common name of a client certificate is a user. */
-  constructor(member: Member, jwt: JwtTokens | undefined, usesCertificates: boolean) {
+  constructor(member: Member, jwt: OpenedTokens, usesCertificates: boolean) {
     this.#member = member;
-    this.jwt = jwt;
+    this.#hasUnusableKey = jwt instanceof BootError;
+    this.jwt = jwt instanceof BootError ? undefined : jwt;
     this.#usesCertificates = usesCertificates;
   }
 
@@ -49,9 +52,26 @@ export class Users {
       const name = isOwn ? call.peer.commonName : undefined;
       return name === undefined ? anonymous : { username: storedName(name), authRevision: auth.revision };
     }
-    if (this.jwt !== undefined) return this.jwt.known(token, call);
+    if (this.jwt !== undefined) return this.#findByJwt(this.jwt, token, call);
+    if (this.#hasUnusableKey) return undefined;
     const username = auth.tokens.use(token);
     return username === undefined ? undefined : { username, authRevision: auth.revision };
+  }
+
+  /** An administrator may use a token after other changes of users, but not after a change of the own password. */
+  #findByJwt(jwt: JwtTokens, token: string, call: Credentials): Requester | undefined {
+    const who = jwt.known(token, call);
+    if (who === undefined || who.authRevision >= this.auth.revision) return who;
+    const user = this.auth.users.get(who.username);
+    return user !== undefined && jwt.isOfOtherPassword(token, call, user.hash) ? undefined : who;
+  }
+
+  /** @throws KvError if the key in `--auth-token` is unusable, so that nobody could log in here. */
+  checkKey(): void {
+    if (!this.#hasUnusableKey) return;
+    const explanation =
+      "This member cannot use its --auth-token. Its log names the cause. Correct the flag, and restart it.";
+    throw new KvError("verifyOnlyKey", { explanation });
   }
 
   /** Returns the user of an admitted call as it is now. @throws KvError if its token is not valid any more. */

@@ -53,6 +53,7 @@ function registerChanges(routes: ServiceRoutes, context: CallContext, passwords:
       throw new KvError("requestTooLarge", { explanation: `A name can have at most ${nameBytesMax} bytes.` });
     }
     checkAuthRequest(body, kind);
+    if (kind === RequestKind.authEnable) context.users.checkKey();
     return { header: headers.at((await member.whenProposed(kind, body, who)).revision) };
   };
   for (const [path, kind] of plainChanges) {
@@ -145,7 +146,8 @@ export function registerAuth(routes: ServiceRoutes, context: CallContext, passwo
         if (isWrong) log.log("warn", "invalid authentication was requested", { "remote-addr": call.peer.address });
         throw error;
       });
-      const token = await (users.jwt?.sign(who) ?? simpleToken(name));
+      users.checkKey();
+      const token = await (users.jwt?.sign(who, hash) ?? simpleToken(name));
       // The password may have changed meanwhile.
       if (users.auth.users.get(who.username)?.hash === hash) return { header: headers.now(), token };
     }
