@@ -34,3 +34,4 @@ export * from "./txn-size.ts";
 export * from "./user-agent.ts";
 export * from "./wire.ts";
 export { newPermission, type Permission, PermissionType } from "./gen/auth.gen.ts";
+export * from "./watch-denial.ts";

@@ -15,10 +15,16 @@ const timeoutMs = 2000;
 const retryMs = 100;
 const anyKey = Uint8Array.of(0);
 
+export interface Reading {
+  readonly header: ResponseHeader;
+  /** Whether a call without a token could read a key. */
+  readonly isOpen: boolean;
+}
+
 /** Reads the newest revision of the cluster. Requests that come together share a read. */
 export class CurrentRevision {
   readonly #context: ProxyContext;
-  readonly #reads: SharedRuns<ResponseHeader>;
+  readonly #reads: SharedRuns<Reading>;
 
   constructor(context: ProxyContext) {
     this.#context = context;
@@ -32,25 +38,25 @@ export class CurrentRevision {
    * @returns a function that ends the wait. Call it when the client gives up. Otherwise the wait uses memory until a
    *   member can be reached.
    */
-  read(take: (header: ResponseHeader) => void): () => void {
+  read(take: (reading: Reading) => void): () => void {
     const caller = { question: undefined, resolve: take, reject: () => undefined };
     return this.#reads.join("", (callers) => this.#read(callers), caller);
   }
 
-  async #read(callers: ReadonlySet<unknown>): Promise<ResponseHeader> {
+  async #read(callers: ReadonlySet<unknown>): Promise<Reading> {
     while (callers.size > 0) {
       try {
-        return await this.#newest();
+        return { header: await this.#newest(), isOpen: true };
       } catch {
         // Without a leader or a permission, a watch starts with what one member has.
       }
       try {
-        return await this.#known();
+        return { header: await this.#known(), isOpen: false };
       } catch {
         await this.#context.caller.pause(retryMs);
       }
     }
-    return newResponseHeader(); // Nobody waits for it any more.
+    return { header: newResponseHeader(), isOpen: false }; // Nobody waits for it any more.
   }
 
   async #newest(): Promise<ResponseHeader> {

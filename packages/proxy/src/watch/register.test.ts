@@ -168,6 +168,17 @@ test("users share watches at the cluster only with their own streams, and each w
   ]);
 });
 
+test("a watcher whose permission the cluster does not tell joins no shared watch, and its client can try again", async () => {
+  const world = new Watching();
+  await world.create(world.client({ token: "t" }));
+  world.members.handlers[KVMethods.range] = (call) =>
+    call.request.serializable ? call.fail(Status.unknown, "broken") : call.answer({ header: headerAt(10) });
+  const client = world.client({ token: "t" });
+  await world.create(client);
+  await world.send(0, { events: [put(11)] });
+  expect([taken(client), client.failure?.status]).toEqual([[], Status.unavailable]);
+});
+
 test("a proxy forgets a user when the last stream has ended, also if an end is reported twice", () => {
   const world = new Watching();
   const users = new Users(world.context);
@@ -480,7 +491,8 @@ test("requests for watches wait for a revision that was read after they came, an
 test("without a leader, a watch starts at the revision of a member that answers, however long that takes", async () => {
   const world = new Watching();
   const { handlers } = world.members;
-  handlers[KVMethods.range] = (call) => call.fail(Status.unavailable, "etcdserver: no leader");
+  handlers[KVMethods.range] = (call) =>
+    call.request.serializable ? call.answer({}) : call.fail(Status.unavailable, "etcdserver: no leader");
   handlers[KVMethods.txn] = (call) => call.fail(Status.deadlineExceeded, "context deadline exceeded");
   const client = world.client();
   await world.create(client);

@@ -1,6 +1,6 @@
 import { WatchMethods } from "@quorate/api";
 import { MemoryAccount } from "@quorate/base";
-import type { ProxyContext, ProxyRoutes } from "../context.ts";
+import { credentialsOf, type ProxyContext, type ProxyRoutes } from "../context.ts";
 import type { LeaderMonitor } from "../leader-monitor.ts";
 import { CurrentRevision } from "./current-revision.ts";
 import { Users } from "./users.ts";
@@ -13,7 +13,8 @@ export function registerWatch(routes: ProxyRoutes, context: ProxyContext, leader
   const memory = new MemoryAccount(context.memory.watches);
   routes.stream(WatchMethods.watch, (stream) => {
     const { broadcasts, release } = users.open(stream);
-    const watches = new WatchStream(stream, { ...context, broadcasts, revision, memory });
+    const credentials = credentialsOf(stream);
+    const watches = new WatchStream(stream, { ...context, broadcasts, credentials, revision, memory });
     const close = leader.follow(stream, () => {
       watches.close();
       release();

@@ -27,6 +27,8 @@ function partsOf(context: ProxyContext): WatchParts & { revision: CurrentRevisio
   return {
     clock,
     scheduler,
+    caller: context.caller,
+    credentials: [],
     broadcasts: new Broadcasts(context, []),
     revision,
     memory: new MemoryAccount(largestLimits.watches),

@@ -4,6 +4,7 @@ import {
   type ResponseHeader,
   Status,
   type WatchCreateRequest,
+  watchDenialText,
   type WatchRequest,
   type WatchResponse,
 } from "@quorate/api";
@@ -17,10 +18,12 @@ import {
   type Scheduler,
   type StreamCall,
 } from "@quorate/base";
+import type { Caller, Fields } from "@quorate/client";
 import { isOpenEnd, type KeyRange } from "../key-range.ts";
 import type { Namespace } from "../namespace.ts";
 import type { Broadcasts } from "./broadcasts.ts";
 import type { CurrentRevision } from "./current-revision.ts";
+import { denialOf } from "./permissions.ts";
 import { Watcher, type WatcherOwner } from "./watcher.ts";
 
 /** `watch_id` of responses that belong to no watcher. */
@@ -32,11 +35,15 @@ const requestsMax = 1000;
 export interface WatchParts {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
+  readonly caller: Caller;
+  readonly credentials: Fields;
   readonly broadcasts: Broadcasts;
   readonly revision: CurrentRevision;
   readonly memory: MemoryAccount;
   readonly namespace: Namespace;
 }
+
+type Denials = ReadonlyMap<WatchCreateRequest, KvError | undefined>;
 
 /** A client wants to know when all its watchers have the events up to a revision. */
 interface Progress {
@@ -77,7 +84,7 @@ export class WatchStream implements WatcherOwner {
   #requests: WatchRequest[] = [];
   /** Size of the keys in `#requests`. */
   #requestBytes = 0;
-  /** Set while the requests wait for the newest revision. */
+  /** Set while the requests wait for the newest revision and their permissions. */
   #stopWaiting: (() => void) | undefined;
   #isClosed = false;
   #nextId = 0;
@@ -105,30 +112,47 @@ export class WatchStream implements WatcherOwner {
     this.#stream.holdRequest(this.#requestBytes);
   }
 
-  /** Handles the requests when the newest revision is known. */
+  /** Handles the requests when the newest revision and their permissions are known. */
   #handleLater(): void {
     if (this.#stopWaiting !== undefined || this.#requests.length === 0) return;
     // Later requests need a newer revision.
     const count = this.#requests.length;
-    this.#stopWaiting = this.#parts.revision.read((header) => {
-      this.#stopWaiting = undefined;
-      try {
-        this.#handle(this.#requests.splice(0, count), header);
-      } catch (error) {
-        this.close();
-        this.#stream.fail(Status.internal, errorText(error));
-      }
-      this.#handleLater();
+    this.#stopWaiting = this.#parts.revision.read(({ header, isOpen }) => {
+      const handle = (denials: Denials): void => {
+        this.#stopWaiting = undefined;
+        try {
+          this.#handle(this.#requests.splice(0, count), header, denials);
+        } catch (error) {
+          this.close();
+          this.#stream.fail(Status.internal, errorText(error));
+        }
+        this.#handleLater();
+      };
+      if (isOpen && this.#parts.credentials.length === 0) return handle(new Map());
+      this.#denialsOf(this.#requests.slice(0, count)).then(handle, (error: unknown) =>
+        this.interrupt(errorText(error)),
+      );
     });
   }
 
-  #handle(requests: readonly WatchRequest[], header: ResponseHeader): void {
+  async #denialsOf(requests: readonly WatchRequest[]): Promise<Denials> {
+    const { caller, credentials, namespace } = this.#parts;
+    const denials = new Map<WatchCreateRequest, KvError | undefined>();
+    for (const request of requests.flatMap(({ createRequest }) => createRequest ?? [])) {
+      if (this.#isClosed) break;
+      const range = rangeOf(request, namespace);
+      if (range !== undefined) denials.set(request, await denialOf(caller, credentials, range));
+    }
+    return denials;
+  }
+
+  #handle(requests: readonly WatchRequest[], header: ResponseHeader, denials: Denials): void {
     for (const request of requests) this.#hold(request, -1);
     this.#stream.resume();
     // Data that has waited may have ended the stream.
     if (this.#isClosed) return;
     for (const { createRequest, cancelRequest } of requests) {
-      if (createRequest !== undefined) this.#create(createRequest, header);
+      if (createRequest !== undefined) this.#create(createRequest, header, denials.get(createRequest));
       else if (cancelRequest !== undefined) this.#cancel(cancelRequest.watchId, header);
     }
     // One answer for all, because each one looks at all watchers.
@@ -157,12 +181,13 @@ export class WatchStream implements WatcherOwner {
     this.#parts.broadcasts.progress.stop(this);
   }
 
-  #create(request: WatchCreateRequest, header: ResponseHeader): void {
+  #create(request: WatchCreateRequest, header: ResponseHeader, denial: KvError | undefined): void {
     const refuse = (cancelReason: string): void =>
       this.#answer({ header, watchId: noWatcher, created: true, canceled: true, cancelReason });
     if (request.startRevision < 0) return refuse(new KvError("compacted").message);
     const range = rangeOf(request, this.#parts.namespace);
     if (range === undefined) return refuse("mvcc: watcher range is empty");
+    if (denial !== undefined) return refuse(watchDenialText(denial));
     if (request.watchId !== 0 && this.#watchers.has(request.watchId)) {
       return refuse("mvcc: duplicate watch ID provided on the WatchStream");
     }
@@ -220,6 +245,12 @@ export class WatchStream implements WatcherOwner {
 
   onCompacted(): void {
     this.#endProgress();
+  }
+
+  interrupt(reason: string): void {
+    if (this.#isClosed) return;
+    this.close();
+    this.#stream.fail(Status.unavailable, `the proxy cannot watch for this client: ${reason}`);
   }
 
   remove(watcher: Watcher): void {

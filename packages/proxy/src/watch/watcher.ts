@@ -4,6 +4,7 @@ import { CompactedError } from "@quorate/client";
 import type { KeyRange } from "../key-range.ts";
 import type { Receiver } from "./broadcast.ts";
 import type { EventBatch, EventFilter } from "./event-batch.ts";
+import { isDenial } from "./permissions.ts";
 
 /** Event filters of a request, by number. */
 const Filter = { noPut: 0, noDelete: 1 } as const;
@@ -20,6 +21,8 @@ export interface WatcherOwner {
   /** `watcher` has all events before its `nextRevision`. */
   onProgress(watcher: Watcher): void;
   onCompacted(): void;
+  /** Ends the stream in a way that lets the client create its watches again. */
+  interrupt(reason: string): void;
   remove(watcher: Watcher): void;
 }
 
@@ -105,6 +108,8 @@ export class Watcher implements Receiver {
   }
 
   fail(error: unknown): void {
+    // The token has ended, for example with the restart of a member. Only the client can get a new one.
+    if (isDenial(error) && error.code !== "permissionDenied") return this.#owner.interrupt(error.message);
     const canceled = { watchId: this.id, canceled: true };
     if (error instanceof CompactedError) {
       const { header, compactRevision } = error;

@@ -4,6 +4,7 @@ import {
   type WatchCreateRequest,
   type WatchRequest,
   type WatchResponse,
+  watchDenialText,
 } from "@quorate/api";
 import { budgets, IdMap, type Random, type StreamCall, type Timer, TurnBudget } from "@quorate/base";
 import type { EventBatch, WatchChannel, Watcher, WatchRefusal, WatchSink } from "@quorate/watch";
@@ -23,12 +24,6 @@ const refusals: Readonly<Record<WatchRefusal, string>> = {
   longKey: "the key of a watch can have at most 64 KiB",
   noMemory: "the watches of this server have reached their memory limit; cancel some watches and try again",
   duplicateId: "mvcc: duplicate watch ID provided on the WatchStream",
-};
-
-const denialStatuses: Readonly<Record<number, string>> = {
-  3: "InvalidArgument",
-  7: "PermissionDenied",
-  16: "Unauthenticated",
 };
 
 /** What all watch streams share. */
@@ -118,7 +113,7 @@ export class WatchStream implements WatchSink {
     const key = request.key.length === 0 ? zeroKey : request.key;
     const denial = this.#denial(key, request.rangeEnd);
     if (denial !== undefined) {
-      this.#refuse(`rpc error: code = ${denialStatuses[denial.status]} desc = ${denial.message}`);
+      this.#refuse(watchDenialText(denial));
       return;
     }
     const { filters, watchId } = request;

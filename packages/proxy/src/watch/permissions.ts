@@ -1,0 +1,26 @@
+/** A watcher that joins a shared watch never reaches the cluster. So the proxy asks whether its user may read the keys. */
+import { encodeRangeRequest, KvError, type KvErrorCode, KVMethods } from "@quorate/api";
+import type { Caller, Fields } from "@quorate/client";
+import type { KeyRange } from "../key-range.ts";
+
+const timeoutMs = 5000;
+const denials: ReadonlySet<KvErrorCode> = new Set([
+  "invalidAuthToken",
+  "authOldRevision",
+  "userEmpty",
+  "permissionDenied",
+]);
+
+export const isDenial = (error: unknown): error is KvError => error instanceof KvError && denials.has(error.code);
+
+/** Returns why the user may not watch the range, or undefined. Rejects if the cluster does not tell. It needs no leader. */
+export async function denialOf(caller: Caller, credentials: Fields, range: KeyRange): Promise<KvError | undefined> {
+  const request = encodeRangeRequest({ ...range, serializable: true, countOnly: true });
+  try {
+    await caller.call(KVMethods.range, request, "read", { metadata: credentials, timeoutMs });
+    return undefined;
+  } catch (error) {
+    if (isDenial(error)) return error;
+    throw error;
+  }
+}
