@@ -10,7 +10,7 @@ import {
 import { type MemberId, settingItems, toMemberId } from "@quorate/base";
 import { CommandError, Exit } from "../io.ts";
 import type { Option } from "../pflag.ts";
-import { goQuote } from "../print/go-text.ts";
+import { assignment } from "../print/assignment.ts";
 import type { CtlCommand } from "./command.ts";
 import type { Context } from "./context.ts";
 import { isSerializable } from "./kv-requests.ts";
@@ -43,9 +43,9 @@ function environment(name: string, urls: string, response: MemberAddResponse): s
   });
   return [
     "",
-    `ETCD_NAME=${goQuote(name)}`,
-    `ETCD_INITIAL_CLUSTER=${goQuote(cluster.join(","))}`,
-    `ETCD_INITIAL_ADVERTISE_PEER_URLS=${goQuote(urls)}`,
+    assignment("ETCD_NAME", name),
+    assignment("ETCD_INITIAL_CLUSTER", cluster.join(",")),
+    assignment("ETCD_INITIAL_ADVERTISE_PEER_URLS", urls),
     'ETCD_INITIAL_CLUSTER_STATE="existing"',
     "",
   ].join("\n");

@@ -199,7 +199,7 @@ function checkOwner(options: MemberOptions, opened: OpenedLog, machine: StateMac
   throw new BootError(
     `--data-dir ${options.dataDir} belongs to member ${hexId(opened.memberId)} named "${recorded.name}" with peer URLs ` +
       `${recorded.peerUrls.join(",")}, not to --name ${options.name}; to continue this member at other URLs, start with ` +
-      `--name ${recorded.name}, and run 'member update'`,
+      `--name ${shellWord(recorded.name)}, and run 'member update'`,
   );
 }
 
