@@ -46,7 +46,8 @@ test.each(["client", "peer"])(
     });
     for (let i = 0; i < 25; i++) {
       const writer = new Client({ endpoints, followMembers: false });
-      await writer.put({ key: Buffer.from(`k${i}`) }).finally(() => writer.close());
+      await writer.put({ key: Buffer.from(`k${i}`) });
+      await writer.close();
     }
     await ctlOk(["snapshot", "save", join(dir, "backup.db")], { program: ownBinary("quoratectl"), endpoints });
     expect(member.output).not.toContain("EMFILE");
