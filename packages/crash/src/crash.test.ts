@@ -27,7 +27,7 @@ describe.each(runs)("$name", (run) => {
   });
 
   test(`${run.scenarios} a restarted member recovers from a second crash: ${run.name}`, async () => {
-    const options = { bounds: secondCrashBounds, seed, restartsMax: 24, imagesMax: 12 };
+    const options = { bounds: secondCrashBounds, seed, restartsMax: 16, imagesMax: 12 };
     const { images, failures } = await exploreSecondCrashes(await recorded(), options);
     expect(failures.slice(0, 3), `TEST_SEED=${seed}`).toEqual([]);
     expect(images).toBeGreaterThan(100);

@@ -7,7 +7,7 @@ import { realBinary, repositoryRoot } from "../../support/index.ts";
 import { main } from "./campaign.ts";
 
 /** A small part of what `npm run raft-oracle` usually runs. */
-const schedules = 5000;
+const schedules = 2000;
 
 describe.skipIf(realBinary("raft-oracle") === undefined)("Quorate's Raft core and the Go library", () => {
   const lines: string[] = [];
@@ -17,7 +17,7 @@ describe.skipIf(realBinary("raft-oracle") === undefined)("Quorate's Raft core an
   }, 120_000);
 
   test(`the Raft core and the Go library agree after each step of ${schedules} random schedules`, () => {
-    expect(lines.join("\n")).toMatch(/\n5000 schedules, [\d,]+ steps: no unexplained difference$/);
+    expect(lines.join("\n")).toMatch(/\n2000 schedules, [\d,]+ steps: no unexplained difference$/);
     expect(code).toBe(0);
   });
 

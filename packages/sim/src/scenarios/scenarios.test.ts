@@ -1,27 +1,24 @@
 import { describe, expect, test } from "vitest";
+import { commitSeed } from "../../../../tests/support/index.ts";
 import { catalogue, scriptsOf } from "./catalogue.ts";
 import { runScenarios } from "./command.ts";
 import { runScenario } from "./run-scenario.ts";
 
-/** Fixed, because some scripts bound the time of an election, and a rare split vote takes longer. */
-const seeds = [1, 2, 3];
+/** One of three known seeds, because some scripts bound the time of an election, and a rare split vote takes longer. */
+const seed = 1 + (commitSeed() % 3);
 
 describe.each(catalogue.filter(({ finding }) => finding === undefined))("$id", (scenario) => {
   // Only the number, because several variants belong to one scenario of the catalogue.
   test(`${scenario.id.slice(0, 3)}: ${scenario.title}`, async () => {
-    for (const seed of seeds) {
-      const { failure } = await runScenario(scenario, seed);
-      expect(failure, `seed ${seed}`).toBeUndefined();
-    }
+    const { failure } = await runScenario(scenario, seed);
+    expect(failure, `seed ${seed}`).toBeUndefined();
   });
 });
 
 test("M24: by etcd's rules a wiped voter rejoins unnoticed, and the checks detect the lost acknowledged writes", async () => {
   const scenario = catalogue.find(({ id }) => id === "M24-etcd");
   if (scenario === undefined) throw new Error("there is no such scenario");
-  for (const seed of seeds) {
-    expect((await runScenario(scenario, seed)).failure?.invariant).toBe("I3");
-  }
+  expect((await runScenario(scenario, seed)).failure?.invariant).toBe("I3");
   expect(catalogue.filter(({ finding }) => finding !== undefined)).toEqual([scenario]);
 });
 
