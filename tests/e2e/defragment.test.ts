@@ -38,7 +38,7 @@ describe.skipIf(realBinary("etcdctl-3.6") === undefined)("defragmentation", () =
       await filler.putAll(Array.from({ length: 100 }, (_, j) => ({ key: Buffer.from(`f${j}/${i % 20}`), value })));
     }
     const options = { program: "etcdctl-3.6", endpoints };
-    await ctlOk(["compact", "--physical", "60"], options);
+    await ctlOk(["compact", "--physical", "60", "--command-timeout=25s"], options);
     const sizes = async (): Promise<number[]> => {
       const text = await ctlOk(["endpoint", "status", "-w", "json"], options);
       return [...text.matchAll(/"dbSize":(\d+)/g)].map(([, size]) => Number(size));
