@@ -4,6 +4,10 @@ import { expect, test, vi } from "vitest";
 import { type PasswordJob, runJob } from "./bcrypt.ts";
 import { Passwords, servePasswords, startPasswordThread } from "./passwords.ts";
 
+// One mock whose content changes. Calls of `doMock` and `doUnmock` take effect later, and can overtake each other.
+const workerThreads = vi.hoisted(() => ({}));
+vi.mock("node:worker_threads", () => workerThreads);
+
 const { signal } = new AbortController();
 
 function setUp(): { passwords: Passwords; clock: VirtualClock; jobs: string[]; threads: { open: number } } {
@@ -102,7 +106,7 @@ test.each([undefined, "the program"])(
     }
     const parentPort = Object.assign(port, { postMessage: (result: unknown) => thread.worker.emit("message", result) });
     const enterThread = (): void => {
-      vi.doMock("node:worker_threads", () => ({ Worker, parentPort, workerData: thread.workerData }));
+      Object.assign(workerThreads, { Worker, parentPort, workerData: thread.workerData });
       vi.resetModules();
     };
     enterThread();
@@ -110,7 +114,6 @@ test.each([undefined, "the program"])(
     expect(port.listenerCount("message")).toBe(0);
     enterThread();
     await servePasswords();
-    vi.doUnmock("node:worker_threads");
     expect(port.listenerCount("message")).toBe(1);
     expect(await started.run({ password: "p", cost: 4 })).toMatch(/^\$2a\$04\$/);
     started.close();
