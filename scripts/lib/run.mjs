@@ -16,7 +16,7 @@ function lowerPriority(pid) {
   const { PRIORITY_LOW } = constants.priority;
   try {
     setPriority(pid, PRIORITY_LOW);
-    // Linux first shares the CPU between sessions, whatever the priorities of their processes are.
+    // Linux gives each session an equal share of the CPU. So the session needs a low priority too.
     writeFileSync(`/proc/${pid}/autogroup`, String(PRIORITY_LOW));
   } catch {
     // The process has ended, or this system has no such groups.

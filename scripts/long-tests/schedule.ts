@@ -19,7 +19,7 @@ export interface TestFile {
   readonly load: Load;
 }
 
-/** With less than this, the members of a test miss their heartbeats. */
+/** A slot is a part of a core. A file with too few slots makes its members miss their heartbeats. */
 const slotsPerCore = 3;
 const slotsOf: Readonly<Record<Load, number>> = {
   alone: Number.POSITIVE_INFINITY,
