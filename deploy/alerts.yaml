@@ -61,6 +61,24 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The database of {{ $labels.instance }} will be full. Compact and defragment it"
+      - alert: QuorateDiskFull
+        expr: quorate_disk_free_bytes < 64e6
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} stops when its files in {{ $labels.path }} must grow. See docs/operations/disk.md"
+      - alert: QuorateDiskNearlyFull
+        expr: >-
+          (quorate_disk_free_bytes < on (job, instance) group_left () (etcd_mvcc_db_total_size_in_bytes + 512 * 2^20))
+          or predict_linear(quorate_disk_free_bytes[1h], 4 * 3600) < 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.path }} on {{ $labels.instance }} will be full. See docs/operations/disk.md"
+      - alert: QuorateDiskHangs
+        expr: quorate_disk_stalled == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} applies no entries, because its disk hangs. See docs/operations/disk.md"
       - alert: QuorateSlowDisk
         expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])) > 0.1
         for: 10m

@@ -20,6 +20,7 @@ import {
   startCluster,
   type Trio,
 } from "./support.ts";
+import { canTrace, delaySyncs } from "./slow-syncs.ts";
 
 const long = { timeout: 150_000 };
 const large = "v".repeat(200_000);
@@ -30,33 +31,6 @@ async function restart(member: ServerMember, ...flags: string[]): Promise<void> 
   member.start();
   await member.ready();
 }
-
-/** Only those of the log: etcd tells no status while it syncs its database. */
-async function delaySyncs({ process: { pid }, dataDir }: ServerMember, ms: number): Promise<void> {
-  const args = [
-    "-P",
-    `${dataDir}/member/wal/0000000000000000-0000000000000000.wal`,
-    "-f",
-    "-o",
-    "/dev/null",
-    "-e",
-    "trace=fdatasync",
-    "-e",
-    `inject=fdatasync:delay_exit=${ms * 1000}`,
-    "-p",
-    String(pid),
-  ];
-  await scopeOfTest()
-    .spawn({ name: "strace", command: "strace", args })
-    .waitForOutput(/attached/);
-}
-
-/** Most systems let only root attach to a process that is not its child. */
-const mayAttach = process.getuid?.() === 0;
-const canTrace = await runProgram("strace", ["-o", "/dev/null", "true"]).then(
-  ({ code }) => code === 0 && mayAttach,
-  () => false,
-);
 
 test.skipIf(!programs.includes("etcd-3.5"))("members of different versions", long, async () => {
   const { cluster, trio } = await startCluster({ program: "etcd-3.6", members: ["etcd-3.5", "etcd-3.6", "etcd-3.6"] });

@@ -121,9 +121,23 @@ test.skipIf(promtool === undefined)(
       ],
       promql_expr_test: [firing(0), firing(1, "QuorateAlarm"), firing(4), firing(5, "QuorateAllMembersDown")],
     };
+    const disks = {
+      interval: "1m",
+      input_series: [
+        { series: 'quorate_disk_free_bytes{job="quorate",instance="m1",path="/d"}', values: "1000000000+0x19 0" },
+        { series: 'etcd_mvcc_db_total_size_in_bytes{job="quorate",instance="m1"}', values: "1+0x4 600000000+0x15" },
+        { series: 'quorate_disk_stalled{job="quorate",instance="m1"}', values: "0 1 0+0x18" },
+      ],
+      promql_expr_test: [
+        firing(1, "QuorateDiskHangs"),
+        firing(14),
+        firing(15, "QuorateDiskNearlyFull"),
+        firing(20, "QuorateDiskNearlyFull", "QuorateDiskFull"),
+      ],
+    };
     writeFileSync(
       join(dir, "story.yaml"),
-      JSON.stringify({ rule_files: [pathOf("alerts.yaml"), "panels.yaml"], tests: [story, outages] }),
+      JSON.stringify({ rule_files: [pathOf("alerts.yaml"), "panels.yaml"], tests: [story, outages, disks] }),
     );
     const { code, stdout, stderr } = await runProgram(promtool as string, ["test", "rules", join(dir, "story.yaml")]);
     expect(code, stdout + stderr).toBe(0);

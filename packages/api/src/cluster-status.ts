@@ -3,7 +3,14 @@ import type { ClusterStatusResponse, MemberHealth } from "./gen/quorate.gen.ts";
 import { isLopsided, quorumOf, toleranceOf, type Voter, zoneSizes } from "./tolerance.ts";
 
 export type MemberRole = "voter" | "pending-voter" | "learner";
-export type MemberState = "healthy" | "catching-up" | "unstarted" | "unreachable" | "crash-looping" | "fenced";
+export type MemberState =
+  | "healthy"
+  | "catching-up"
+  | "stalled"
+  | "unstarted"
+  | "unreachable"
+  | "crash-looping"
+  | "fenced";
 
 /** Returns the voters: one list, or the new and the old half of a joint configuration. */
 export function halvesOf<Row extends Pick<MemberHealth, "role" | "half">>(members: readonly Row[]): Row[][] {

@@ -1,5 +1,6 @@
 export * from "./advice.ts";
 export * from "./cluster-status.ts";
+export * from "./disk-advice.ts";
 export * from "./errors.ts";
 export * from "./explanations.ts";
 export * from "./gen/election.gen.ts";

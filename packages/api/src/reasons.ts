@@ -9,6 +9,7 @@
 export const specificReasons = [
   // Requests.
   "NO_QUORUM",
+  "DISK_STALLED",
   "OUTCOME_UNKNOWN",
   "INDEX_FULL",
   "TOO_MANY_LEASES",

@@ -5,6 +5,7 @@ export * from "./counter.ts";
 export * from "./crc32c.ts";
 export * from "./errors.ts";
 export * from "./fifo.ts";
+export * from "./free-space.ts";
 export * from "./go-quote.ts";
 export * from "./holder.ts";
 export * from "./ids.ts";

@@ -96,6 +96,12 @@ export type OpenMode =
   /** For reading and writing. The file must not exist. */
   | "createNew";
 
+/** A write or a sync that runs in the background. */
+export interface DiskOperation {
+  readonly name: "write" | "sync";
+  readonly path: string;
+}
+
 /** Files and directories. Paths use `/`. A relative path starts at the working directory of the process. */
 export interface Disk {
   /** @param mode permission bits of a new file, by default 0o600. */
@@ -109,6 +115,8 @@ export interface Disk {
   fileIdentity?(path: string): string | undefined;
   /** Returns the free space of the file system of `path` in bytes. Undefined if it is unknown. */
   freeBytes?(path: string): number | undefined;
+  /** Returns the operation that has run the longest. It is the same object for as long as it runs. */
+  oldestOperation?(): DiskOperation | undefined;
   /** Returns the names in a directory, sorted by code unit. */
   list(path: string): string[];
   /** Creates a directory and its missing parents, by default with mode 0o700. An existing one does not change. */

@@ -30,6 +30,10 @@ import type { Outcome } from "./transport.ts";
 const probe = { timeoutMs: 1000 } as const;
 /** Members answer at different moments, so a busy cluster always shows some lag. */
 const lagEntriesMax = 1000;
+/** The pauses between the looks at a member that is behind. */
+const stallPausesMs = [20, 180, 800];
+const stallReason =
+  "it is behind, and has applied nothing for a second; its disk hangs, unless it is receiving a snapshot";
 
 const missingGuarantees: readonly string[] = [
   "The members run etcd or an earlier release of Quorate, so this status comes from one call to each client URL. A member that only this machine cannot reach counts as unreachable.",
@@ -91,13 +95,32 @@ async function statusAt(calls: StatusCalls, to: Endpoint, clusterId: ClusterId):
   return status?.header?.clusterId === clusterId ? status : undefined;
 }
 
+/** The status of a member, and whether it has stayed behind the others without applying an entry. */
+type Observed = StatusResponse & { readonly isStalled: boolean };
+
+/** etcd tells its status also while its disk hangs. Only further looks show that it does not move. */
+async function isStalledAt(calls: StatusCalls, to: Endpoint, clusterId: ClusterId, applied: number): Promise<boolean> {
+  for (const pauseMs of stallPausesMs) {
+    await calls.pause(pauseMs);
+    if ((await statusAt(calls, to, clusterId))?.raftAppliedIndex !== applied) return false;
+  }
+  return true;
+}
+
 async function statusesAt(
   calls: StatusCalls,
   addresses: readonly Endpoint[],
   clusterId: ClusterId,
-): Promise<Map<MemberId, StatusResponse>> {
-  const all = await Promise.all(addresses.map((to) => statusAt(calls, to, clusterId)));
-  return new Map(all.flatMap((status) => (status?.header === undefined ? [] : [[status.header.memberId, status]])));
+): Promise<Map<MemberId, Observed>> {
+  const all = await Promise.all(addresses.map(async (to) => ({ to, status: await statusAt(calls, to, clusterId) })));
+  const highest = Math.max(0, ...all.map(({ status }) => status?.raftAppliedIndex ?? 0));
+  const observed = all.map(async ({ to, status }): Promise<[MemberId, Observed][]> => {
+    if (status?.header === undefined) return [];
+    const isBehind = status.leader !== noMember && status.raftAppliedIndex < highest;
+    const isStalled = isBehind && (await isStalledAt(calls, to, clusterId, status.raftAppliedIndex));
+    return [[status.header.memberId, { ...status, isStalled }]];
+  });
+  return new Map((await Promise.all(observed)).flat());
 }
 
 /** In a mixed cluster, a member of Quorate knows more than etcd's calls show. */
@@ -119,34 +142,29 @@ async function canRead(calls: StatusCalls, from: Endpoint): Promise<boolean> {
   return outcome.ok || codeOfMessage(outcome.message) === "permissionDenied";
 }
 
-function judge(
-  member: Member,
-  status: StatusResponse | undefined,
-  lag: number,
-  hasLeader: boolean,
-): [MemberState, string] {
+function judge(member: Member, status: Observed | undefined, lag: number, hasLeader: boolean): [MemberState, string] {
   if (status === undefined) {
     if (member.clientUrls.length === 0) return ["unstarted", ""];
     return ["unreachable", `it does not answer at ${member.clientUrls.join(",")}`];
   }
   if (hasLeader && status.leader === noMember) return ["unreachable", "it runs, but it has no contact with the leader"];
+  if (status.isStalled) return ["stalled", stallReason];
   return [lag > lagEntriesMax ? "catching-up" : "healthy", ""];
 }
 
 const highestCommit = (statuses: ReadonlyMap<MemberId, StatusResponse>): number =>
   Math.max(0, ...[...statuses.values()].map(({ raftIndex }) => raftIndex));
 
-function withLag(
-  status: ClusterStatusResponse,
-  statuses: ReadonlyMap<MemberId, StatusResponse>,
-): ClusterStatusResponse {
+function withLag(status: ClusterStatusResponse, statuses: ReadonlyMap<MemberId, Observed>): ClusterStatusResponse {
   const commit = highestCommit(statuses);
   const members = status.members.map((member): MemberHealth => {
     const own = statuses.get(member.id);
     if (own === undefined || !member.isLagUnknown) return member;
     const lagEntries = Math.max(commit, status.commitIndex) - own.raftIndex;
-    const state = member.state === "healthy" && lagEntries > lagEntriesMax ? "catching-up" : member.state;
-    return { ...member, lagEntries, isLagUnknown: false, state };
+    const measured = { ...member, lagEntries, isLagUnknown: false };
+    if (member.state !== "healthy") return measured;
+    if (own.isStalled) return { ...measured, state: "stalled", reason: stallReason };
+    return lagEntries > lagEntriesMax ? { ...measured, state: "catching-up" } : measured;
   });
   const isSame = members.every(({ state }, at) => state === status.members[at]?.state);
   return { ...status, members, ...(isSame ? {} : countVoters(members, status.hasQuorum)) };

@@ -1,13 +1,21 @@
-import { type ClusterStatusResponse, type Explained, explainQuorum } from "@quorate/api";
+import { type ClusterStatusResponse, type Explained, explainQuorum, memberText } from "@quorate/api";
 
 /** An answer is used for this time. Then the members are asked again. */
 const freshMs = 2000;
 /** Timeout of the question. A member needs two seconds if others are paused. */
 export const outageTimeoutMs = 3000;
 
+function explainOutage({ header, members }: ClusterStatusResponse, endpoint: string): Explained | undefined {
+  const stalled = members.find(({ id, state }) => id === header?.memberId && state === "stalled");
+  if (stalled === undefined) return header && explainQuorum(members, header.memberId, [endpoint]);
+  const explanation = `${memberText(stalled)} serves no clients, because ${stalled.reason}. Use another member.`;
+  return { explanation, reason: "DISK_STALLED" };
+}
+
 /**
- * Finds out why members close new connections. A member that has started without a quorum does so, and tells the reason
- * only in its status. Calls never wait for this: they use the answer if it arrives before their deadline.
+ * Finds out why members close new connections. A member does so after a start without a quorum, or while its disk hangs,
+ * and tells the reason only in its status. Calls never wait for this: they use the answer if it arrives before their
+ * deadline.
  */
 export class Outage {
   readonly #readStatus: () => Promise<ClusterStatusResponse>;
@@ -29,7 +37,7 @@ export class Outage {
     const finish = (status?: ClusterStatusResponse): void => {
       this.#isAsking = false;
       this.#answeredAtMs = this.#nowMs();
-      this.#found = status?.header && explainQuorum(status.members, status.header.memberId, [endpoint]);
+      this.#found = status && explainOutage(status, endpoint);
     };
     this.#readStatus().then(finish, () => finish());
     return undefined;

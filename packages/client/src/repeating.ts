@@ -71,12 +71,12 @@ export function isShutOut({ unsent, message }: Failure, elapsedMs: number): bool
 export type Why = Pick<Failure, "explanation" | "reason" | "details">;
 
 /**
- * Returns what explains the deadline after one more failure: the last error, or the last one that named missing members.
+ * Returns what explains the deadline after one more failure: the last error, or the last one that named an outage.
  *
  * @param last the endpoint and the text of the failure.
  */
 export function explainDeadline(before: Why, { explanation, reason, details }: Explained, last: string): Why {
-  if (reason === "NO_QUORUM") return { explanation, reason, details };
+  if (reason === "NO_QUORUM" || reason === "DISK_STALLED") return { explanation, reason, details };
   return before.reason === undefined ? { explanation: `last error, from ${last}` } : before;
 }
 

@@ -39,6 +39,10 @@ export class StatusCalls {
     return this.#end.signal;
   }
 
+  pause(ms: number): Promise<void> {
+    return this.#caller.pause(ms, this.signal);
+  }
+
   /** A login needs a quorum, so it comes only after a member has asked for it. */
   async send(to: Endpoint, path: string, message: Uint8Array, options: SendOptions = {}): Promise<Outcome> {
     const outcome = await this.#send(to, path, message, options);

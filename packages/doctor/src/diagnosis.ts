@@ -20,6 +20,7 @@ const passing: ReadonlySet<string> = new Set([
   "member-fenced",
   "member-isolated",
   "member-lagging",
+  "member-stalled",
   "member-unstarted",
   "members-disagree",
   "no-answer",

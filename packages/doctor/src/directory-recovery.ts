@@ -1,12 +1,14 @@
 /** The remedy for stopped directories, as steps. */
 import { type History, type LastResort, ranked, type Remedy, shellWord } from "@quorate/api";
-import { hexId, type MemberId } from "@quorate/base";
+import { type FreeSpace, hexId, type MemberId } from "@quorate/base";
 import { type DirectoryHolder, type DirectoryInspection, partsOf } from "@quorate/member";
 import { counted, type Report, type Step } from "./finding.ts";
 import { addAgain, continueFrom, type Machine, moveAway, rejoinStep, trustStep } from "./recovery.ts";
 
 export interface Directory extends DirectoryInspection {
   readonly path: string;
+  /** Of the data directory, and of a separate directory of the log. */
+  readonly freeSpace?: readonly FreeSpace[];
 }
 
 export type Held = DirectoryHolder<Directory>;

@@ -12,6 +12,7 @@ import {
   type Unreadable,
 } from "@quorate/member";
 import { choiceSteps, type Directory, type Held, nameOf, recoveryOf } from "./directory-recovery.ts";
+import { freeSpaceFindings } from "./disk-rules.ts";
 import { bySeverity, critical, type Finding, groupsOf, type Report, sizeText, type Step, warning } from "./finding.ts";
 import { keepCopy } from "./recovery.ts";
 import { isWasteful } from "./space-rules.ts";
@@ -222,6 +223,10 @@ export function directoryReport(directories: readonly Directory[], hashes: Hashe
   const data = histories.length === 0 ? dataFindings(whole, hashes) : [];
   const comparisons = [...histories, ...data];
   const findings = [
+    // The other steps need space.
+    ...directories.flatMap((one) =>
+      freeSpaceFindings(one.path, one.freeSpace ?? [], partsOf(one).database?.bytes ?? 0),
+    ),
     ...directories.filter((one) => !isWhole(one)).map((one) => damageOf(one, wayBack)),
     ...(comparisons.length > 0 ? comparisons : twinFindings(holders)),
     ...holders.flatMap((one) => (isWhole(one.directory) ? stateFindings(one, one.directory, wayBack) : [])),

@@ -1,5 +1,5 @@
 /** Finds members that do not work, and what the cluster cannot survive. */
-import { isCopyReason, layoutWarnings, writesAtStake } from "@quorate/api";
+import { hungDiskAdvice, isCopyReason, layoutWarnings, shellWord, writesAtStake } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { Case } from "./case.ts";
 import { critical, type Finding, type Step, warning } from "./finding.ts";
@@ -67,6 +67,33 @@ function lagOf(c: Case, member: Patient): number {
   if (member.state === "catching-up") return Math.max(1, member.lagEntries);
   if (member.view === undefined || applied === undefined || !c.look.status.hasQuorum) return 0;
   return applied < (committed ?? 0) || !reachesQuorum(member.view) ? c.look.status.commitIndex - applied : 0;
+}
+
+/** etcd does not tell that its disk hangs. It has a leader, and answers, but its position stays. */
+function stallOf(c: Case, member: Patient): string | undefined {
+  const { state, reason, isForeign, view } = member;
+  if (state === "stalled") return reason;
+  const applied = view?.status?.raftAppliedIndex;
+  if (!isForeign || view === undefined || applied === undefined || view.canRead || !hasLeader(view)) return undefined;
+  const isStuck = applied === c.before(member)?.view?.status?.raftAppliedIndex;
+  if (!isStuck || applied >= (c.earlier.at(-1)?.status.commitIndex ?? 0)) return undefined;
+  return `it stays at entry ${applied} of ${c.look.status.commitIndex}; its disk hangs, unless it is receiving a snapshot`;
+}
+
+function stalled(c: Case, member: Patient, evidence: string): Finding {
+  const { label, isForeign } = member;
+  const stop = {
+    text: "Stop it, so that its clients move to other members.",
+    command: service(c.machine(member), "stop"),
+    on: label,
+    onlyIf: "the disk does not return soon",
+  };
+  // A slow member of etcd moves between some looks and not between others, and its finding must keep one code.
+  return warning(isForeign ? "member-lagging" : "member-stalled", label, {
+    title: `${label} runs, but applies no entries`,
+    evidence: [evidence],
+    steps: [{ text: hungDiskAdvice, on: label }, ...withQuorum(c, isForeign ? [stop] : [])],
+  });
 }
 
 function unstarted(c: Case, member: Patient): Finding {
@@ -144,6 +171,8 @@ function findingOf(c: Case, member: Patient): Finding | undefined {
       ],
     });
   }
+  const stall = stallOf(c, member);
+  if (stall !== undefined) return stalled(c, member, stall);
   if (state === "unreachable" && view !== undefined) return isolated(c, member);
   if (state === "unreachable") {
     const start = {
@@ -176,7 +205,7 @@ function toleranceFindings(c: Case): Finding[] {
   const ill = members.filter(({ role, state }) => role === "voter" && state !== "healthy").map(({ label }) => label);
   const grow = {
     text: "Add a voter. Run this on a new machine, with its name.",
-    command: `quorate join ${c.look.own[0]?.endpoint.text} --name NAME`,
+    command: `quorate join ${shellWord(c.look.own[0]?.endpoint.text ?? "URL")} --name NAME`,
   };
   const layout = status.operation === "" ? layoutWarnings(members) : [];
   const findings = layout.map(({ problem, advice }) => {

@@ -203,6 +203,19 @@ test.each([
   ],
 ])("the disk: %s", check);
 
+const withFree = (bytes) => ({ m2: { metrics: { 'quorate_disk_free_bytes{path="/my data"}': bytes } } });
+
+test.each([
+  ["room for the database and 512 MiB is enough", withFree(513 * 2 ** 20), []],
+  ["one byte less is a warning", withFree(513 * 2 ** 20 - 1), ["warning disk-nearly-full m2"]],
+  ["room for one file of the log is a warning", withFree(64e6), ["warning disk-nearly-full m2"]],
+  [
+    "less is critical",
+    withFree(64e6 - 1),
+    [{ name: "critical disk-full m2", steps: ["on m2: $ df -h '/my data'", "on m2: Enlarge the disk…"] }],
+  ],
+])("free space: %s", check);
+
 const metrics = new Metrics(String.raw`# HELP calls 5
 calls_total 99
 all_calls 99

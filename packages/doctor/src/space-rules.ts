@@ -1,8 +1,8 @@
-/** Finds alarms, full or wasteful databases, and slow disks. */
+/** Finds alarms, and full or wasteful databases. */
 import { type Case, flagOf } from "./case.ts";
+import { diskFindings } from "./disk-rules.ts";
 import { counted, critical, type Finding, sizeText, type Step, warning } from "./finding.ts";
 import type { Patient } from "./look.ts";
-import { type Buckets, countOf, quantileOf } from "./metrics.ts";
 
 const fullPart = 0.8;
 const freeBytesMin = 8 * 1024 * 1024;
@@ -10,12 +10,6 @@ const freePart = 0.5;
 /** A store with this many revisions, or whose history takes this part of the quota, needs a compaction. */
 const historyRevisionsMin = 100_000;
 const historyPart = 0.25;
-
-/** Each is the part of all syncs that may take longer than the seconds, once there are enough of them. */
-const syncLimits = [
-  { quantile: 0.5, seconds: 0.032, countMin: 10 },
-  { quantile: 0.99, seconds: 0.512, countMin: 200 },
-] as const;
 
 export const isWasteful = (bytes: number, usedBytes: number): boolean =>
   usedBytes > 0 && bytes - usedBytes >= Math.max(freeBytesMin, bytes * freePart);
@@ -151,34 +145,6 @@ function historyFindings(c: Case): Finding[] {
     warning("no-compaction", "", {
       title: "the history was never compacted, so the database grows until it is full",
       evidence,
-      steps,
-    }),
-  ];
-}
-
-function slowSyncs(buckets: Buckets): string | undefined {
-  for (const { quantile, seconds, countMin } of syncLimits) {
-    const above = quantileOf(buckets, quantile)?.above ?? 0;
-    if (countOf(buckets) >= countMin && above >= seconds) {
-      return `${Math.round(100 - 100 * quantile)} % of ${counted(countOf(buckets), "sync")} of its log took more than ${above * 1000} ms`;
-    }
-  }
-  return undefined;
-}
-
-function diskFindings(c: Case, member: Patient): Finding[] {
-  const { label, view } = member;
-  const name = "etcd_disk_wal_fsync_duration_seconds";
-  const recent = view?.metrics?.buckets(name, c.before(member)?.view?.metrics) ?? [];
-  const evidence = slowSyncs(countOf(recent) >= syncLimits[0].countMin ? recent : (view?.metrics?.buckets(name) ?? []));
-  if (evidence === undefined) return [];
-  const steps = [
-    { text: "Give its log a disk of its own with --wal-dir, best an SSD, or stop what else writes there.", on: label },
-  ];
-  return [
-    warning("slow-disk", label, {
-      title: `the disk of ${label} is slow, which delays writes and can cost the leadership`,
-      evidence: [evidence],
       steps,
     }),
   ];

@@ -2,6 +2,7 @@ export {
   type BackupContent,
   BootError,
   type BootstrapPlan,
+  diskErrorText,
   checkDescription,
   defragmentFile,
   hashOfFile,

@@ -75,6 +75,8 @@ export class Member {
   onRetired: (() => void) | undefined;
   /** Called before a removal by a joint change. The member stays until the result resolves, or for an election timeout. */
   onLeaving: (() => Promise<void>) | undefined;
+  /** Called at each heartbeat interval while the member runs. */
+  onTick: (() => void) | undefined;
   readonly #onStop: (reason: StopReason) => void;
   #ticker: Timer | undefined;
   #stopped = false;
@@ -198,6 +200,10 @@ export class Member {
     return this.#parts.applier.appliedTerm;
   }
 
+  get lastIndex(): LogIndex {
+    return this.#parts.context.node.lastIndex;
+  }
+
   /** The term of the last entry of the log. */
   get lastTerm(): number {
     const { node } = this.#parts.context;
@@ -272,6 +278,7 @@ export class Member {
       lessor.tick();
       snapshots.onTick();
       leadership.onTick(writer.syncingForMs);
+      this.onTick?.();
       this.#tickLater();
     });
   }

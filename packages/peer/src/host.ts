@@ -60,8 +60,12 @@ export interface PeerHost {
   hashKv(revision: number): Promise<PeerAnswer>;
   /** Stores the database of a received snapshot as `<index>.snap.db`. */
   receiveSnapshotDb(index: number): DatabaseSink;
-  /** Answers `statusPath` in protobuf. Without this method, it has the status 404. */
-  statusView?(): Uint8Array;
+  /**
+   * Answers `statusPath` in protobuf. Without this method, it has the status 404.
+   *
+   * @param report what the asking member tells about itself. Mostly empty.
+   */
+  statusView?(report: Uint8Array): Uint8Array;
   /** Answers `/quorate/identity` with JSON, or with undefined if the request is malformed. */
   identity?(body: string): Promise<string | undefined>;
   /** Answers `/leases` and `/leases/internal`. Without this method, they have the status 404. */

@@ -4,12 +4,21 @@
  */
 import * as fs from "node:fs";
 import { dirname } from "node:path";
-import { type Disk, DiskError, type DiskFile, type FileInfo, type FileLock, type OpenMode } from "@quorate/base";
+import {
+  type Disk,
+  DiskError,
+  type DiskFile,
+  type DiskOperation,
+  type FileInfo,
+  type FileLock,
+  type OpenMode,
+} from "@quorate/base";
 import { inheritedDescriptor, runOnDescriptor } from "./descriptor-command.ts";
 import { fileIdentityOf } from "./file-identity.ts";
 import { lockPath } from "./locks/lock.ts";
 import { isLockSocket, onRenamed } from "./locks/sockets.ts";
 import { residentBytes } from "./process-facts.ts";
+import { RunningOperations } from "./running-operations.ts";
 import { cannotSyncDirectory, finishReplacing, isReplacedName, renameOnWindows } from "./windows-files.ts";
 
 /** Linux accepts at most this many buffers in one `writev`. */
@@ -48,6 +57,7 @@ function run<T>(operation: string, path: string, body: () => T): T {
 }
 
 export class NodeDisk implements Disk {
+  readonly #running: RunningOperations = new RunningOperations();
   #onNoFlock: (() => void) | undefined;
 
   /** @param onNoFlock called once if this system has no `flock`, so that locks keep out Quorate but not etcd. */
@@ -60,6 +70,7 @@ export class NodeDisk implements Disk {
     return new NodeFile(
       path,
       run("open", path, () => fs.openSync(path, openFlags[how], mode)),
+      this.#running,
     );
   }
 
@@ -84,6 +95,10 @@ export class NodeDisk implements Disk {
   freeBytes(path: string): number {
     const { bavail, bsize } = run("statfs", path, () => fs.statfsSync(path));
     return bavail * bsize;
+  }
+
+  oldestOperation(): DiskOperation | undefined {
+    return this.#running.oldest;
   }
 
   list(path: string): string[] {
@@ -134,7 +149,9 @@ export class NodeDisk implements Disk {
         fail(error);
         return;
       }
+      const end = this.#running.begin("sync", path);
       fs.fsync(descriptor, (error) => {
+        end();
         fs.closeSync(descriptor);
         if (error === null) resolve();
         else fail(error);
@@ -169,8 +186,10 @@ class NodeFile implements DiskFile {
   /** -1 after `close`. */
   #descriptor: number;
   #lock: FileLock | undefined;
+  readonly #running: RunningOperations;
 
-  constructor(path: string, descriptor: number) {
+  constructor(path: string, descriptor: number, running: RunningOperations) {
+    this.#running = running;
     this.path = path;
     this.#descriptor = descriptor;
   }
@@ -228,7 +247,10 @@ class NodeFile implements DiskFile {
 
   #writeSome(parts: readonly Uint8Array[], position: number): Promise<number> {
     return new Promise((resolve, reject) => {
-      fs.writev(this.#use("write"), parts, position, (error, written) => {
+      const descriptor = this.#use("write");
+      const end = this.#running.begin("write", this.path);
+      fs.writev(descriptor, parts, position, (error, written) => {
+        end();
         if (error === null) resolve(written);
         else reject(diskError("write", this.path, error));
       });
@@ -246,7 +268,10 @@ class NodeFile implements DiskFile {
 
   sync(): Promise<void> {
     return new Promise((resolve, reject) => {
-      fs.fdatasync(this.#use("sync"), (error) => {
+      const descriptor = this.#use("sync");
+      const end = this.#running.begin("sync", this.path);
+      fs.fdatasync(descriptor, (error) => {
+        end();
         if (error === null) resolve();
         else reject(diskError("sync", this.path, error));
       });

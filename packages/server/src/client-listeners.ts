@@ -33,6 +33,7 @@ export class ClientListeners {
   readonly #budget: ConnectionBudget;
   #opened: Promise<void> | undefined;
   #isServing = false;
+  #isPaused = false;
   /** The port of the first client URL, after it was opened. */
   port: number | undefined = undefined;
   /** Called after clients were told that the server closes. It ends calls that would never end by themselves. */
@@ -125,7 +126,7 @@ export class ClientListeners {
    * complete a connection, so they use the other members. @throws the listener's error.
    */
   openForStatus(): Promise<void> {
-    this.grpc.acceptsOnlyMarked = !this.#isServing;
+    this.grpc.acceptsOnlyMarked = !this.#isServing || this.#isPaused;
     this.#opened ??= this.#openPorts();
     return this.#opened;
   }
@@ -139,6 +140,18 @@ export class ClientListeners {
       for (const url of urls) this.#logServing(url, this.#isGrpcAlone ? "grpc" : "grpc+http");
     }
     for (const url of this.#config.listenClientHttpUrls) this.#logServing(url, "http");
+  }
+
+  /** Closes the connections of gRPC clients. Until `resume`, the ports are open as after `openForStatus`. */
+  pause(): void {
+    this.#isPaused = true;
+    this.grpc.acceptsOnlyMarked = true;
+    this.grpc.dismissClients(closeIdleMs);
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.grpc.acceptsOnlyMarked = !this.#isServing;
   }
 
   async #openPorts(): Promise<void> {

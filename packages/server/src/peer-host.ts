@@ -12,7 +12,7 @@ export class MemberPeerHost implements PeerHost {
   readonly memberId: MemberId;
   readonly clusterId: ClusterId;
   readonly features: readonly string[] = ownFeatures;
-  readonly statusView: () => Uint8Array;
+  readonly statusView: (report: Uint8Array) => Uint8Array;
   readonly #peerUrls: readonly string[];
   readonly #member: () => Member;
   readonly #metrics: ServerMetrics;
@@ -26,7 +26,7 @@ export class MemberPeerHost implements PeerHost {
     readonly member: () => Member;
     readonly metrics: ServerMetrics;
     readonly versionJson: () => string;
-    readonly statusView: () => Uint8Array;
+    readonly statusView: (report: Uint8Array) => Uint8Array;
     readonly admitAdmin: (authorization: string | undefined) => Promise<void>;
   }) {
     this.memberId = parts.memberId;

@@ -1,5 +1,5 @@
 import { errorText, hideSecrets } from "@quorate/base";
-import { BootError, type StopReason } from "@quorate/member";
+import { BootError, diskErrorText, type StopReason } from "@quorate/member";
 import { LogOutputs, NodeDisk, notifyReady, tuneV8, ZapLogger } from "@quorate/platform";
 import {
   type CompleteFlags,
@@ -174,7 +174,7 @@ function report(logger: ZapLogger, reason: Exclude<StopReason, { kind: "rejoin" 
   }
   const { error } = reason;
   logger.log("fatal", "the member stopped after a fatal error", {
-    error: errorText(error),
+    error: diskErrorText(error) ?? errorText(error),
     stacktrace: error instanceof Error ? (error.stack ?? "") : "",
   });
   return 1;

@@ -18,6 +18,8 @@ import { Users } from "./auth/users.ts";
 import { ClientListeners } from "./client-listeners.ts";
 import { logClusterVersion } from "./cluster-version-log.ts";
 import { createDirectory } from "./directory.ts";
+import { StallDetector } from "./disk/stall-detector.ts";
+import { StallHandler } from "./disk/stall-handler.ts";
 import { etcdVersion, type ServerConfig } from "./flags/index.ts";
 import { Gateway } from "./gateway/gateway.ts";
 import { Router } from "./http/router.ts";
@@ -25,6 +27,7 @@ import type { ServerJoiner } from "./joining.ts";
 import { checkAddresses } from "./listen-addresses.ts";
 import { localAddress, logLocalAddress } from "./local-address.ts";
 import { hasLog, memberOptions } from "./member-options.ts";
+import { DiskMetrics } from "./metrics/disk.ts";
 import { ServerMetrics } from "./metrics/server-metrics.ts";
 import { slowCallLog, slowRequestLog } from "./metrics/slow-requests.ts";
 import { MemberPeerHost } from "./peer-host.ts";
@@ -79,6 +82,7 @@ export class QuorateServer {
   readonly #listeners: ClientListeners;
   readonly #streams: OpenStreams;
   readonly #metrics: ServerMetrics;
+  readonly #diskMetrics: DiskMetrics;
   readonly #certificates: CertificateWatch;
   readonly #status: StatusMonitor;
   readonly #users: Users;
@@ -113,7 +117,7 @@ export class QuorateServer {
           peer: { address: "" },
           signal: AbortSignal.timeout(this.member.requestTimeoutMs),
         }),
-      statusView: () => this.#status.ownView(),
+      statusView: (report) => this.#status.ownView(report),
     });
     this.#transport = new PeerTransport(host, {
       clock: ports.clock,
@@ -133,11 +137,26 @@ export class QuorateServer {
       threads,
       around.startPasswordThread ?? startPasswordThread,
     );
+    const detector = new StallDetector(options);
+    this.#diskMetrics = new DiskMetrics(ports.disk, detector, config);
     this.#status = new StatusMonitor(this.member, {
       logger,
       post: (...request) => ports.directory.lease(...request),
       activeSince: (id) => this.#transport.activeSince(id),
+      diskState: () => detector.state,
     });
+    const stalls = new StallHandler(this.member, {
+      detector,
+      disk: ports.disk,
+      status: this.#status,
+      logger,
+      turnClientsAway: (explanation) => {
+        this.#listeners.pause();
+        this.#streams.endAll(explanation);
+        return () => this.#listeners.resume();
+      },
+    });
+    this.member.onTick = () => stalls.onTick();
     const router = new Router({
       member: this.member,
       logger: new LogLimit(logger, ports.clock),
@@ -155,6 +174,7 @@ export class QuorateServer {
           signal: call.signal,
         }),
       notReady: () => this.#whyNotReady(),
+      stall: () => stalls.refusal,
     });
     const { clock, scheduler } = ports;
     this.#listeners = new ClientListeners(config, {
@@ -392,6 +412,7 @@ export class QuorateServer {
       transport: this.#transport,
       config: this.config,
       certificates: this.#certificates,
+      disk: this.#diskMetrics,
       status: this.#status,
     });
   }

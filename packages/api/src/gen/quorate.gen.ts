@@ -126,6 +126,7 @@ export interface MemberHealth {
   lastTerm: number;
   lastIndex: number;
   revision: number;
+  isDiskSlow: boolean;
 }
 
 /** Returns a `MemberHealth` with every field at its default. */
@@ -148,11 +149,13 @@ export function newMemberHealth(): MemberHealth {
     lastTerm: 0,
     lastIndex: 0,
     revision: 0,
+    isDiskSlow: false,
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberHealth(w: Writer, m: Partial<MemberHealth>): void {
+  w.boolField(144, m.isDiskSlow);
   w.numberField(136, m.revision);
   w.numberField(128, m.lastIndex);
   w.numberField(120, m.lastTerm);
@@ -247,11 +250,14 @@ export function readMemberHealth(r: Reader, end: number): MemberHealth {
       case 136:
         m.revision = r.int64();
         break;
+      case 144:
+        m.isDiskSlow = r.bool();
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18]);
     }
     fields += 1;
-    if (fields > 15) r.countExtraField();
+    if (fields > 16) r.countExtraField();
   }
   r.expectEnd(end);
   return m;

@@ -1,6 +1,7 @@
 /** What `member status` tells an operator to do next. */
 import {
   type ClusterStatusResponse,
+  hungDiskAdvice,
   isCopyReason,
   lastResortText,
   layoutWarnings,
@@ -68,6 +69,8 @@ function stepsFor(member: MemberHealth, members: readonly MemberHealth[], start:
       return ["Its log says why it stops.", ...change("remove", "If it cannot be repaired")];
     case "fenced":
       return stepsForFenced(member, members, start !== undefined);
+    case "stalled":
+      return [hungDiskAdvice];
     case "catching-up":
       return ["Wait. If its lag does not shrink, check its disk and its network."];
     default:

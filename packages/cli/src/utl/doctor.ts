@@ -1,6 +1,6 @@
 /** Runs `doctor`. */
 import { resolve } from "node:path";
-import { silentLogger, strayCharacters } from "@quorate/base";
+import { freeSpaceOf, silentLogger, strayCharacters } from "@quorate/base";
 import { type Directory, directoryReport, type Hashes, isWhole } from "@quorate/doctor";
 import { hashOfFile, inspectDirectory, type OfflinePorts } from "@quorate/member";
 import { NodeClock } from "@quorate/platform";
@@ -52,7 +52,8 @@ export async function runDoctor(c: UtlContext): Promise<number> {
   const ports = { disk: c.disk, clock: new NodeClock(), logger: silentLogger, lockWaitMs: 1 };
   const directories: Directory[] = [];
   for (const path of new Set(c.args.map((given) => dataDirOf(c, given)))) {
-    directories.push({ path, ...(await inspectDirectory(path, walDir || `${path}/member/wal`, ports)) });
+    const freeSpace = freeSpaceOf(c.disk, [path, walDir || path]);
+    directories.push({ path, freeSpace, ...(await inspectDirectory(path, walDir || `${path}/member/wal`, ports)) });
   }
   return print(directoryReport(directories, await hashesOf(directories, ports)));
 }

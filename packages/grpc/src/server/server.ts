@@ -295,6 +295,15 @@ export class GrpcServer implements PrefaceOutcome {
     });
   }
 
+  /** Asks the clients of the present connections to leave, and cuts off those that are still there after `graceMs`. */
+  dismissClients(graceMs: number): void {
+    const sessions = [...this.#sessions];
+    for (const session of sessions) session.shutdown();
+    this.settings.clock.startTimer(graceMs, () => {
+      for (const session of sessions) session.socket.destroy();
+    });
+  }
+
   /**
    * Stops the server: refuses new connections and calls, and waits up to `graceMs` for running calls. Then it closes
    * all connections. Does not wait for HTTP/1.1 connections.

@@ -4,7 +4,7 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorText } from "@quorate/base";
 import { EndpointError, InputError, parseEndpoint, type TlsOptions } from "@quorate/client";
-import type { StopReason as MemberStop } from "@quorate/member";
+import { diskErrorText, type StopReason as MemberStop } from "@quorate/member";
 import { ZapLogger } from "@quorate/platform";
 import { type Joining, QuorateServer, type ServerConfig, startPasswordThread } from "@quorate/server";
 import { joiningOf, listenAsAdvertised, tlsOf } from "@quorate/server/join";
@@ -48,7 +48,7 @@ function toJoining(join: NonNullable<MemberPlan["join"]>, flags: readonly string
 }
 
 function endOf(stop: Exclude<MemberStop, { kind: "rejoin" }>): MemberEnd {
-  if (stop.kind === "fatal") return { reason: "fatal", message: errorText(stop.error) };
+  if (stop.kind === "fatal") return { reason: "fatal", message: diskErrorText(stop.error) ?? errorText(stop.error) };
   if (stop.kind === "conflict") return { reason: stop.isFinal ? "removed" : "fatal", message: stop.message };
   if (stop.known) return { reason: "removed", message: undefined };
   return {

@@ -11,6 +11,7 @@ export {
 } from "./restore.ts";
 export { setAside } from "./setting-aside.ts";
 export { storedPeerUrls } from "./stored-urls.ts";
+export { diskErrorText } from "./disk-error-text.ts";
 export { toBootError } from "./opening.ts";
 export { defragmentFile, hashOfFile, MigrationError, migrateStorage, type OfflinePorts } from "./offline.ts";
 export { clockRevision, isRecentRevision, restoredRevisionMax, revisionGap } from "./clock-revision.ts";

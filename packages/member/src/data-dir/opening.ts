@@ -17,6 +17,7 @@ import { BootError } from "./bootstrap.ts";
 import { alignOlderMembers } from "./older-members.ts";
 import type { MemberOptions, MemberPorts, RemoteMember } from "../options.ts";
 import { openState, restore, type State, type StorageEvents } from "./database.ts";
+import { diskErrorText } from "./disk-error-text.ts";
 import { type DatabaseFiles, openReceivedDatabase } from "./received-database.ts";
 import { discardDirectory, holdsClientWrite } from "./discarding.ts";
 import { forceNewCluster, forgetForcedCluster } from "./forced-cluster.ts";
@@ -263,14 +264,6 @@ function damageAdvice({ dataDir, walDir, initialCluster }: Directories, members 
   return `${doctor}; only if the other members have a quorum and hold the data, move --data-dir away, and start with --rejoin`;
 }
 
-/** What an operator can do about a failed file operation, by the code of the operating system. */
-const diskAdvice: Readonly<Record<string, string>> = {
-  EACCES: " (permission denied); the user of this process must own all files; change their owner with 'chown -R'",
-  ENOSPC: " (no space left on device); free some space, and start again",
-  EBUSY: " (a disk is mounted there); use a directory below it",
-  EROFS: " (read-only file system); mount it for writing, and start again",
-};
-
 /** Converts an expected error of a start to a `BootError` that names the data directory or file. */
 export function toBootError(options: Directories, error: unknown): Error {
   if (error instanceof BootError) return error;
@@ -284,11 +277,7 @@ export function toBootError(options: Directories, error: unknown): Error {
     return new BootError(`${error.message} (--data-dir)${advice}`, { cause: error });
   }
   if (error instanceof DiskError) {
-    const { operation, path, code } = error;
-    const advice = diskAdvice[code] ?? "";
-    return new BootError(`--data-dir ${options.dataDir}: cannot ${operation} ${path}: ${code}${advice}`, {
-      cause: error,
-    });
+    return new BootError(`--data-dir ${options.dataDir}: ${diskErrorText(error)}`, { cause: error });
   }
   if (error instanceof UnsupportedEntryError) {
     return new BootError(`--data-dir ${options.dataDir}: ${error.message}`, { cause: error });

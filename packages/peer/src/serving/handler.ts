@@ -130,7 +130,7 @@ export class PeerHandler {
       ["/members/hashkv", ["GET", (request, response) => this.#onHashKv(request, response)]],
       ["/version", ["GET", (_request, response) => this.#onVersion(response)]],
       ["/downgrade/enabled", ["GET", (_request, response) => this.#onDowngradeEnabled(response)]],
-      [statusPath, ["POST", (_request, response) => this.#onStatus(response)]],
+      [statusPath, ["POST", (request, response) => this.#onStatus(request, response)]],
       ["/leases", ["POST", (request, response, path) => this.#onLeases(request, response, path)]],
       ["/leases/internal", ["POST", (request, response, path) => this.#onLeases(request, response, path)]],
       [identityPath, ["POST", (request, response) => this.#onIdentity(request, response)]],
@@ -373,8 +373,13 @@ export class PeerHandler {
     answer(response, { status: 200, body: host.versionJson(), contentType: json }, headers);
   }
 
-  #onStatus(response: ServerResponse): void {
-    const view = this.#context.host.statusView?.();
+  async #onStatus(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { host, limits } = this.#context;
+    const report = await this.#bodyOf(request)
+      .all(limits.queryBytesMax)
+      .catch(() => undefined);
+    if (report === undefined) return answer(response, { status: 400, body: "error reading body" });
+    const view = host.statusView?.(report);
     if (view === undefined) answer(response, { status: 404, body: "404 page not found" });
     else response.writeHead(200, { "Content-Type": protobuf }).end(view);
   }

@@ -129,7 +129,12 @@ export class OpenStreams {
     this.#isClosed = true;
     this.#timer?.cancel();
     this.#timer = undefined;
-    for (const stream of [...this.#streams.keys()]) this.#end(stream, new KvError("stopped"));
+    this.endAll();
+  }
+
+  /** Ends the open streams and the registered work, with an error after which clients use another member. */
+  endAll(explanation?: string): void {
+    for (const stream of [...this.#streams.keys()]) this.#end(stream, new KvError("stopped", { explanation }));
     for (const listener of [...this.#closeListeners]) listener();
   }
 }

@@ -81,6 +81,9 @@ const checksOf: Readonly<Record<"livez" | "readyz", readonly string[]>> = {
   readyz: ["data_corruption", "serializable_read", "linearizable_read", "non_learner"],
 };
 
+/** The check that fails with the reason why the member serves no clients. */
+const readOf = { livez: "serializable_read", readyz: "linearizable_read" } as const;
+
 /** `/livez` and `/readyz`: all checks, or one check by its name. There is no check with an empty name. */
 export async function handleProbe(
   member: Member,
@@ -102,7 +105,7 @@ export async function handleProbe(
   let ok = true;
   for (const name of names) {
     try {
-      if (notReady !== undefined && name === "linearizable_read") throw new Error(notReady);
+      if (notReady !== undefined && name === readOf[type]) throw new Error(notReady);
       await checks[name]?.(member);
       counters.count(type, name, true);
       lines.push(`[+]${name} ok\n`);

@@ -31,6 +31,8 @@ export interface RouterParts {
   admitAdmin(call: HttpCall): Promise<void>;
   /** Returns why the member is fenced, or has not begun to serve clients. Undefined if it serves them. */
   notReady?(): string | undefined;
+  /** Returns why the member has sent its clients away. Then the checks for liveness fail too. */
+  stall?(): string | undefined;
 }
 
 const allowedMethods = "POST, GET, OPTIONS, PUT, DELETE";
@@ -110,7 +112,8 @@ export class Router {
     const { member, health } = this.#parts;
     // Without a leader, the checks on a metrics port have etcd's own texts.
     const isExplained = isClientPort || member.lead !== noMember || member.identity.fence !== undefined;
-    const notReady = isExplained ? this.#parts.notReady?.() : undefined;
+    const stall = this.#parts.stall?.();
+    const notReady = stall ?? (isExplained ? this.#parts.notReady?.() : undefined);
     const gateway = isClientPort && notReady === undefined ? this.#parts.gateway?.() : undefined;
     const method = gatewayPath(call.url);
     if (gateway !== undefined && method !== undefined) return await gateway.handle(call, method);
@@ -127,9 +130,17 @@ export class Router {
     } else if (path === "/health") {
       // Liveness probes ask the metrics port with this parameter. A restart would not help a member that waits.
       const isLiveness = !isClientPort && at.searchParams.get("serializable") === "true";
-      await handleHealth(member, health, call, at.searchParams, isLiveness ? undefined : notReady);
+      await handleHealth(member, health, call, at.searchParams, isLiveness ? stall : notReady);
     } else if (path === "/livez" || path.startsWith("/livez/")) {
-      await handleProbe(member, health, "livez", path === "/livez" ? undefined : path.slice(7), call, at.searchParams);
+      await handleProbe(
+        member,
+        health,
+        "livez",
+        path === "/livez" ? undefined : path.slice(7),
+        call,
+        at.searchParams,
+        stall,
+      );
     } else if (path === "/readyz" || path.startsWith("/readyz/")) {
       await handleProbe(
         member,

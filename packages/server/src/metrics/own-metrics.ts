@@ -21,6 +21,15 @@ const table = {
     help: "Whether this member neither votes nor acknowledges, because its disk is in doubt. 1 if so, 0 otherwise.",
   },
   quorate_member_fenced_total: { type: "counter", help: "The number of times that this process was fenced." },
+  quorate_disk_free_bytes: {
+    type: "gauge",
+    help: "The free space on the file systems of --data-dir and --wal-dir.",
+    labels: ["path"],
+  },
+  quorate_disk_stalled: {
+    type: "gauge",
+    help: "Whether this member applies no entries, because its disk hangs. 1 if so, 0 otherwise.",
+  },
   quorate_memory_limit_bytes: { type: "gauge", help: "The value of --memory-limit, or its default." },
   quorate_memory_account_limit_bytes: {
     type: "gauge",

@@ -7,6 +7,7 @@ import type { StatusMonitor } from "../status/monitor.ts";
 import type { CertificateWatch } from "../tls/certificate-watch.ts";
 import { ApplyMetrics, type SlowListener } from "./applies.ts";
 import { CallMetrics } from "./calls.ts";
+import type { DiskMetrics } from "./disk.ts";
 import { MetricsWriter, type Sample } from "./exposition.ts";
 import { HealthCounters } from "./health.ts";
 import { leaseMetrics } from "./leases.ts";
@@ -31,6 +32,7 @@ export interface MetricsSources {
   readonly config: ServerConfig;
   readonly certificates: CertificateWatch;
   readonly status: StatusMonitor;
+  readonly disk: DiskMetrics;
 }
 
 /** All metrics of a server: etcd's, and Quorate's own for the event loop and certificates. */
@@ -53,11 +55,12 @@ export class ServerMetrics {
   }
 
   /** Returns the metrics in Prometheus' text format. */
-  text({ member, grpc, gatewayBytes, transport, config, certificates, status }: MetricsSources): string {
+  text({ member, grpc, gatewayBytes, transport, config, certificates, status, disk }: MetricsSources): string {
     const w = new MetricsWriter();
     serverMetrics(w, member, config);
     membershipMetrics(w, member, status.latest);
     this.store.write(w, member);
+    disk.write(w);
     watchMetrics(w, member.watches);
     leaseMetrics(w, member);
     this.applies.write(w);

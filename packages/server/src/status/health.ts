@@ -12,6 +12,8 @@ export interface Evidence {
   readonly fence: string | undefined;
   /** Why it counts as unreachable. Undefined if it answers. */
   readonly silence: string | undefined;
+  /** Why it applies no entries, as it has told. */
+  readonly stall?: string | undefined;
   /** It has never told the cluster that it runs. */
   readonly isNew: boolean;
   /** It lacks entries that were committed a second ago or earlier. */
@@ -30,7 +32,7 @@ function crashLoop(restartsAgoMs: readonly number[]): string | undefined {
 }
 
 /** Returns the first state that fits, with its reason. */
-export function judge({ fence, silence, isNew, isBehind, restartsAgoMs }: Evidence): {
+export function judge({ fence, silence, stall, isNew, isBehind, restartsAgoMs }: Evidence): {
   state: MemberState;
   reason: string;
 } {
@@ -39,5 +41,6 @@ export function judge({ fence, silence, isNew, isBehind, restartsAgoMs }: Eviden
   if (loop !== undefined) return { state: "crash-looping", reason: loop };
   if (silence !== undefined)
     return isNew ? { state: "unstarted", reason: "" } : { state: "unreachable", reason: silence };
+  if (stall !== undefined) return { state: "stalled", reason: stall };
   return { state: isNew || isBehind ? "catching-up" : "healthy", reason: "" };
 }

@@ -12,6 +12,7 @@ import {
 import { type LogIndex, type MemberId, noMember } from "@quorate/base";
 import { isPendingVoter, type Member, type RemoteMember, zoneOf } from "@quorate/member";
 import type { ProgressStatus } from "@quorate/raft";
+import type { DiskState } from "../disk/stall-detector.ts";
 import { type Evidence, judge } from "./health.ts";
 import { PeerRecords } from "./peer-records.ts";
 
@@ -22,7 +23,8 @@ export type PeerAnswers = ReadonlyMap<MemberId, PeerAnswer>;
 type KnownMember = RemoteMember & { readonly zone?: string };
 
 /** The evidence about one member, with the facts that its row shows. */
-interface Findings extends Pick<Evidence, "fence" | "silence"> {
+interface Findings extends Pick<Evidence, "fence" | "silence" | "stall"> {
+  readonly isDiskSlow: boolean;
   readonly index: LogIndex | undefined;
   readonly zone: string | undefined;
   readonly isForeign: boolean;
@@ -56,12 +58,14 @@ export class LocalView {
   readonly records: PeerRecords = new PeerRecords();
   readonly #member: Member;
   readonly #activeSince: (id: MemberId) => number;
+  readonly #diskState: () => DiskState;
   /** The commit index at the last two rounds. A member that lacks the older one is behind. */
   #commits: readonly [older: LogIndex, newer: LogIndex] = [0, 0];
   #leaderSeenMs: number = Number.NEGATIVE_INFINITY;
 
   /** @param activeSince the start of the connection to a member, or 0. */
-  constructor(member: Member, activeSince: (id: MemberId) => number) {
+  constructor(member: Member, activeSince: (id: MemberId) => number, diskState: () => DiskState) {
+    this.#diskState = diskState;
     this.#member = member;
     this.#activeSince = activeSince;
   }
@@ -159,7 +163,9 @@ export class LocalView {
     this.records.of(id).contactMs = clock.nowMs();
     const fence = identity.fence ?? this.#fenceIn(answers, id);
     const holds = { lastTerm, lastIndex: index, revision: machine.store.revision };
-    return { fence, silence: undefined, index, zone: options.zone ?? "", isForeign: false, holds };
+    const disk = this.#diskState();
+    const ofDisk = { stall: disk.kind === "stalled" ? disk.reason : undefined, isDiskSlow: disk.kind !== "working" };
+    return { fence, silence: undefined, ...ofDisk, index, zone: options.zone ?? "", isForeign: false, holds };
   }
 
   /** @param progress defined while this member leads. */
@@ -190,7 +196,8 @@ export class LocalView {
     // The log of a fenced member does not grow, so its card stays right.
     const { lastTerm = 0, lastIndex = 0 } = own ?? (fence === undefined ? undefined : card) ?? {};
     const holds = { lastTerm, lastIndex, revision: own?.revision || (card?.revision ?? 0) };
-    return { fence, silence, index, zone: own?.zone ?? card?.zone, isForeign, holds };
+    const ofDisk = { stall: record.stallAt(this.#member.clock.nowMs()), isDiskSlow: own?.isDiskSlow ?? false };
+    return { fence, silence, ...ofDisk, index, zone: own?.zone ?? card?.zone, isForeign, holds };
   }
 
   #row(one: KnownMember, found: Findings, commitIndex: LogIndex): MemberHealth {
@@ -227,6 +234,7 @@ export class LocalView {
       peerUrls: [...one.peerUrls],
       clientUrls: [...one.clientUrls],
       isForeign: found.isForeign,
+      isDiskSlow: found.isDiskSlow,
       ...found.holds,
     };
   }

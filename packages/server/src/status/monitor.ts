@@ -9,11 +9,16 @@ import {
   type ClusterStatusResponse,
   countVoters,
   decodeClusterStatusResponse,
+  decodeMemberHealth,
   encodeClusterStatusResponse,
+  encodeMemberHealth,
+  type MemberHealth,
+  ProtoError,
 } from "@quorate/api";
-import { errorText, type Logger, type MemberId, noMember } from "@quorate/base";
+import { errorText, type Logger, type LogIndex, type MemberId, noMember } from "@quorate/base";
 import type { ClusterDirectory, Member, RemoteMember } from "@quorate/member";
 import { statusPath } from "@quorate/peer";
+import type { DiskState } from "../disk/stall-detector.ts";
 import { type Repeated, repeat } from "../upkeep/repeat.ts";
 import { LocalView, type PeerAnswer } from "./local-view.ts";
 import { ToleranceLog } from "./tolerance-log.ts";
@@ -30,6 +35,7 @@ export interface MonitorParts {
   /** Posts to a peer URL over a connection that stays open. */
   readonly post: ClusterDirectory["lease"];
   activeSince(id: MemberId): number;
+  readonly diskState: () => DiskState;
 }
 
 export class StatusMonitor {
@@ -46,7 +52,7 @@ export class StatusMonitor {
   constructor(member: Member, parts: MonitorParts) {
     this.#member = member;
     this.#parts = parts;
-    this.#view = new LocalView(member, (id) => parts.activeSince(id));
+    this.#view = new LocalView(member, (id) => parts.activeSince(id), parts.diskState);
   }
 
   start(): void {
@@ -89,9 +95,30 @@ export class StatusMonitor {
     return this.#parts.activeSince(id) > 0;
   }
 
-  /** The answer to another member. It asks nobody. */
-  ownView(): Uint8Array {
+  /** The commit index of the cluster at the last look. */
+  get knownCommit(): LogIndex {
+    return this.#latest?.commitIndex ?? 0;
+  }
+
+  /** The answer to another member. It asks nobody. @param report the body of `reportDisk`, or no bytes. */
+  ownView(report: Uint8Array): Uint8Array {
+    const row = reportIn(report);
+    if (row !== undefined && this.#view.members.some(({ id }) => id === row.id))
+      this.#view.records.of(row.id).onReport(row, this.#member.clock.nowMs());
     return encodeClusterStatusResponse(this.#view.status());
+  }
+
+  /** Tells all others whether the disk of this member hangs, which they cannot see. Returns the members as they answer. */
+  async reportDisk(): Promise<readonly MemberHealth[]> {
+    const { id } = this.#member;
+    const disk = this.#parts.diskState();
+    const report = encodeMemberHealth({
+      id,
+      ...(disk.kind === "stalled" && { state: "stalled", reason: disk.reason }),
+    });
+    const others = this.#view.members.filter((one) => one.id !== id);
+    const answers = await Promise.all(others.map(async (one) => [one.id, await this.#ask(one, report)] as const));
+    return this.#view.status(new Map(answers)).members;
   }
 
   /** Returns the status from fresh evidence. Concurrent callers share one look. */
@@ -130,10 +157,10 @@ export class StatusMonitor {
     return status.hasQuorum ? status : { ...status, leader: noMember };
   }
 
-  /** Takes the view of the leader. Only this member may know that it is fenced. */
+  /** Takes the view of the leader. Only this member may know that it is fenced or stalled. */
   #adopt(ofLeader: ClusterStatusResponse): ClusterStatusResponse {
     const { header, members } = this.#view.status();
-    const self = members.find(({ id, state }) => id === this.#member.id && state === "fenced");
+    const self = members.find(({ id, state }) => id === this.#member.id && (state === "fenced" || state === "stalled"));
     if (self === undefined) return { ...ofLeader, header };
     const rows = ofLeader.members.map((row) =>
       row.id === self.id ? { ...row, state: self.state, reason: self.reason } : row,
@@ -141,9 +168,9 @@ export class StatusMonitor {
     return { ...ofLeader, header, members: rows, ...countVoters(rows, true) };
   }
 
-  async #ask({ id, peerUrls }: RemoteMember): Promise<PeerAnswer> {
+  async #ask({ id, peerUrls }: RemoteMember, report: Uint8Array = noBody): Promise<PeerAnswer> {
     const answers = peerUrls.map(async (url): Promise<PeerAnswer> => {
-      const { status, body } = await this.#parts.post([url], statusPath, noBody, askTimeoutMs);
+      const { status, body } = await this.#parts.post([url], statusPath, report, askTimeoutMs);
       if (status === 404) return "foreign";
       if (typeof body === "string") throw new Error(`status ${status}`);
       const view = decodeClusterStatusResponse(body);
@@ -151,6 +178,15 @@ export class StatusMonitor {
       throw new Error("another member has taken over the URL");
     });
     return await Promise.any(answers).catch(() => "silent" as const);
+  }
+}
+
+function reportIn(body: Uint8Array): MemberHealth | undefined {
+  try {
+    return body.length === 0 ? undefined : decodeMemberHealth(body);
+  } catch (error) {
+    if (error instanceof ProtoError) return undefined;
+    throw error;
   }
 }
 

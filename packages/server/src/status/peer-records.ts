@@ -1,9 +1,12 @@
 /** What this member remembers about the others between two looks at the cluster. */
-import type { ClusterStatusResponse } from "@quorate/api";
+import type { ClusterStatusResponse, MemberHealth } from "@quorate/api";
 import type { LogIndex, MemberId } from "@quorate/base";
 
 /** Only the latest ones show a crash loop. */
 const reconnectionsKept = 8;
+
+/** A stalled member repeats its report at this interval. */
+export const reportMs = 1000;
 
 export class PeerRecord {
   /** When any member last had contact with it. */
@@ -13,6 +16,17 @@ export class PeerRecord {
   reconnections = 0;
   readonly reconnectedMs: number[] = [];
   #activeSinceMs = 0;
+  #stall: { readonly reason: string; readonly untilMs: number } | undefined;
+
+  /** Takes what the member says about itself. */
+  onReport({ state, reason }: MemberHealth, nowMs: number): void {
+    this.#stall = state === "stalled" ? { reason, untilMs: nowMs + 3 * reportMs } : undefined;
+  }
+
+  /** Returns why the member is stalled, if it has said so lately. */
+  stallAt(nowMs: number): string | undefined {
+    return this.#stall !== undefined && nowMs < this.#stall.untilMs ? this.#stall.reason : undefined;
+  }
 
   /** @param sinceMs the start of its connection, or 0 without one. */
   onConnection(sinceMs: number): void {

@@ -191,7 +191,7 @@ export class ServedMember {
       unary: (path, handler) => void this.#handlers.set(path, handler),
       stream: (path, handler) => void this.#streamHandlers.set(path, handler),
     };
-    const status = new StatusMonitor(member, { logger, ...peers });
+    const status = new StatusMonitor(member, { logger, ...peers, diskState: () => ({ kind: "working" }) });
     this.status = status;
     this.refusals = new Refusals(member, status, logger);
     this.answers = new GrpcServer({ clock, answerBytesMax }).answers;

@@ -1,0 +1,83 @@
+/** Finds disks that are full or slow. */
+import { fullDiskAdvice, shellWord } from "@quorate/api";
+import type { FreeSpace } from "@quorate/base";
+import type { Case } from "./case.ts";
+import { counted, critical, type Finding, sizeText, type Step, warning } from "./finding.ts";
+import type { Patient } from "./look.ts";
+import { type Buckets, countOf, quantileOf } from "./metrics.ts";
+
+/** The size of one file of the log. */
+const fullBelowBytes = 64_000_000;
+/** The room for the log to grow. A defragmentation or a received snapshot also needs room for a second database. */
+const reserveBytes = 512 * 1024 * 1024;
+
+/**
+ * Judges the free space for the directories of one member.
+ *
+ * @param on the member, if doctor runs on another machine.
+ */
+export function freeSpaceFindings(
+  subject: string,
+  disks: readonly FreeSpace[],
+  databaseBytes: number,
+  on?: string,
+): Finding[] {
+  const neededBytes = databaseBytes + reserveBytes;
+  const low = disks.filter(({ bytes }) => bytes < neededBytes);
+  if (low.length === 0) return [];
+  const evidence = low.map(
+    ({ path, bytes }) => `${path} has ${sizeText(bytes)} free, and should have ${sizeText(neededBytes)}`,
+  );
+  const steps: Step[] = [
+    { text: "Find its file system.", command: `df -h ${low.map(({ path }) => shellWord(path)).join(" ")}` },
+    { text: fullDiskAdvice },
+  ].map((step) => (on === undefined ? step : { ...step, on }));
+  if (low.some(({ bytes }) => bytes < fullBelowBytes)) {
+    const title = `the disk of ${subject} is full, so the member stops when its files must grow`;
+    return [critical("disk-full", subject, { title, evidence, steps })];
+  }
+  return [warning("disk-nearly-full", subject, { title: `the disk of ${subject} is nearly full`, evidence, steps })];
+}
+
+/** Each is the part of all syncs that may take longer than the seconds, once there are enough of them. */
+const syncLimits = [
+  { quantile: 0.5, seconds: 0.032, countMin: 10 },
+  { quantile: 0.99, seconds: 0.512, countMin: 200 },
+] as const;
+
+function slowSyncs(buckets: Buckets): string | undefined {
+  for (const { quantile, seconds, countMin } of syncLimits) {
+    const above = quantileOf(buckets, quantile)?.above ?? 0;
+    if (countOf(buckets) >= countMin && above >= seconds) {
+      return `${Math.round(100 - 100 * quantile)} % of ${counted(countOf(buckets), "sync")} of its log took more than ${above * 1000} ms`;
+    }
+  }
+  return undefined;
+}
+
+function slowDiskFindings(c: Case, member: Patient): Finding[] {
+  const { label, view } = member;
+  const name = "etcd_disk_wal_fsync_duration_seconds";
+  const recent = view?.metrics?.buckets(name, c.before(member)?.view?.metrics) ?? [];
+  const evidence = slowSyncs(countOf(recent) >= syncLimits[0].countMin ? recent : (view?.metrics?.buckets(name) ?? []));
+  if (evidence === undefined) return [];
+  const steps = [
+    { text: "Give its log a disk of its own with --wal-dir, best an SSD, or stop what else writes there.", on: label },
+  ];
+  return [
+    warning("slow-disk", label, {
+      title: `the disk of ${label} is slow, which delays writes and can cost the leadership`,
+      evidence: [evidence],
+      steps,
+    }),
+  ];
+}
+
+export function diskFindings(c: Case, member: Patient): Finding[] {
+  const { label, view } = member;
+  const disks = (view?.metrics?.samples("quorate_disk_free_bytes") ?? []).map(({ labels, value }) => ({
+    path: labels["path"] ?? "",
+    bytes: value,
+  }));
+  return [...freeSpaceFindings(label, disks, view?.status?.dbSize ?? 0, label), ...slowDiskFindings(c, member)];
+}

@@ -1,0 +1,30 @@
+import { resolve } from "node:path";
+import { type Disk, type FreeSpace, freeSpaceOf } from "@quorate/base";
+import type { StallDetector } from "../disk/stall-detector.ts";
+import type { ServerConfig } from "../flags/index.ts";
+import { flag, type MetricsWriter, type Sample } from "./exposition.ts";
+
+/** The free space of the member's disks, and whether they hang. */
+export class DiskMetrics {
+  readonly #disk: Disk;
+  readonly #detector: StallDetector;
+  readonly #paths: readonly string[];
+  #free: readonly FreeSpace[] = [];
+
+  constructor(disk: Disk, detector: StallDetector, { dataDir, walDir }: ServerConfig) {
+    this.#disk = disk;
+    this.#detector = detector;
+    this.#paths = [resolve(dataDir), resolve(walDir || dataDir)];
+  }
+
+  write(w: MetricsWriter): void {
+    const { state } = this.#detector;
+    // The question blocks the event loop, and a file system that hangs may not answer it.
+    if (state.kind === "working") this.#free = freeSpaceOf(this.#disk, this.#paths);
+    w.own(
+      "quorate_disk_free_bytes",
+      this.#free.map(({ path, bytes }): Sample => [{ path }, bytes]),
+    );
+    w.own("quorate_disk_stalled", flag(state.kind === "stalled"));
+  }
+}

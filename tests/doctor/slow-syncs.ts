@@ -1,0 +1,27 @@
+/** Makes the disk of a running member slow, with strace. */
+import { scopeOfTest } from "../library/support.ts";
+import { type Program, runProgram, type ServerMember } from "../support/index.ts";
+
+/**
+ * Delays each sync of one file, until the returned program is killed.
+ *
+ * @param file by default the log, because etcd tells no status while it syncs its database.
+ */
+export async function delaySyncs(
+  { process: { pid }, dataDir }: ServerMember,
+  ms: number,
+  file = "wal/0000000000000000-0000000000000000.wal",
+): Promise<Program> {
+  const delay = ["-e", "trace=fdatasync", "-e", `inject=fdatasync:delay_exit=${ms * 1000}`];
+  const args = ["-P", `${dataDir}/member/${file}`, "-f", "-o", "/dev/null", ...delay, "-p", String(pid)];
+  const strace = scopeOfTest().spawn({ name: "strace", command: "strace", args });
+  await strace.waitForOutput(/attached/);
+  return strace;
+}
+
+/** Most systems let only root attach to a process that is not its child. */
+const mayAttach = process.getuid?.() === 0;
+export const canTrace: boolean = await runProgram("strace", ["-o", "/dev/null", "true"]).then(
+  ({ code }) => code === 0 && mayAttach,
+  () => false,
+);
