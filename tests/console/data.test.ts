@@ -1,5 +1,6 @@
 /** The screens for keys, locks and space, in a real browser. */
 import { dirname } from "node:path";
+import { toLeaseId } from "@quorate/base";
 import { beforeEach, describe, expect, test } from "vitest";
 import { kinds, shared } from "../doctor/support.ts";
 import { ownBinary, runProgram } from "../support/index.ts";
@@ -31,6 +32,8 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     await press(page, markup);
     await expect.poll(() => page.getByLabel("Value", { exact: true }).inputValue(), { timeout: 30_000 }).toBe(markup);
     expect(await page.locator("img").count()).toBe(0);
+    await keys.put(`app/${markup}`, "newer");
+    await expect.poll(() => page.getByLabel("Value", { exact: true }).inputValue(), { timeout: 8000 }).toBe("newer");
 
     await press(page, "config");
     await see(card(page, "app/config"), "Version 1");
@@ -41,6 +44,8 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     await see(page, "This is not valid JSON");
     await value.fill("{}");
     await keys.put("app/config", "other");
+    await see(page, "This key was changed while you edited it");
+    expect(await value.inputValue()).toBe("{}");
     await press(page, "Save…");
     await press(page, "Apply");
     await see(page, "Another client has written this key");
@@ -70,15 +75,36 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     const [holder, waiter] = [await etcd.session({ ttlSeconds: 60 }), await etcd.session({ ttlSeconds: 60 })];
     await holder.lock("jobs/report");
     const waiting = waiter.lock("jobs/report");
+    // These leases fill the first page of leases, and their locks reach the second page of locks.
+    await Promise.all(
+      Array.from({ length: 55 }, async (_, at) => {
+        const lease = toLeaseId(BigInt(at + 1));
+        const body = JSON.stringify({ ID: at + 1, TTL: 600 });
+        await fetch(`${cluster.endpoints[0]}/v3/lease/grant`, { method: "POST", body });
+        await etcd.client.put({ key: Buffer.from(`shard-${100 + at}/${lease.toString(16)}`), lease });
+      }),
+    );
     const page = await open((await startConsole(cluster, "--allow-changes")).url);
     await goTo(page, "Locks and leases");
-    await see(card(page, "Locks and elections"), waiter.leaseId.toString(16));
+    const locks = card(page, "Locks and elections");
+    await see(locks, waiter.leaseId.toString(16));
+    await see(locks.getByRole("row", { name: "jobs/report" }), /^\d+ s$/);
+    await press(locks, "Next →");
+    await see(locks, "shard-154");
+    await press(card(page, "Leases"), "Next →");
+    await see(card(page, "Leases"), "jobs/report");
     await inspect(page, `${program}-locks`);
     await press(page, `Revoke ${holder.leaseId.toString(16)}`);
     await see(page, `Lease ${waiter.leaseId.toString(16)} gets it`);
     await apply(page);
     await waiting;
 
+    // The axes are drawn on a canvas.
+    await page.evaluate(`{
+      const { fillText } = CanvasRenderingContext2D.prototype;
+      window.drawn = [];
+      CanvasRenderingContext2D.prototype.fillText = function (...args) { drawn.push(args[0]); fillText.apply(this, args); };
+    }`);
     await goTo(page, "Space");
     await see(page, "No alarm is active");
     const put = () => etcd.keyspace("").put("large", "x".repeat(200_000));
@@ -87,6 +113,7 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     }).rejects.toThrow("space exceeded");
     await see(page, "An alarm stops all writes");
     await see(card(page, "Requests"), "per second");
+    await expect.poll(() => page.evaluate("drawn"), { timeout: 30_000 }).toContain("0 ms");
     await inspect(page, `${program}-space`);
     for (const action of ["Compact…", "Defragment…", "Disarm…"]) {
       await press(page, action);

@@ -36,7 +36,8 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     "the first screen follows a killed member, a lost quorum, their return, and the console's end",
     long,
     async () => {
-      const { cluster } = started();
+      const { cluster, etcd } = started();
+      await etcd.keyspace("").put("survives", "in each copy");
       const served = await startConsole(cluster, "--allow-changes");
       const page = await open(served.url);
       await see(page, "The cluster writes");
@@ -64,6 +65,9 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
       await see(page, new RegExp(`^${victim.name} is (unreachable|dead)`));
       await see(page, "Can lose 0 members");
       await see(card(page, "Findings"), `${victim.name} does not answer`);
+      const details = card(page, "Members").getByRole("row", { name: victim.clientUrl });
+      await see(details, program === "quorate" ? /^Quorate as etcd 3\.\d+\.\d+$/ : /^etcd 3\.\d+\.\d+$/);
+      await see(details, /^down since .*\d\d:\d\d:\d\d$/);
       await inspect(page, `${program}-killed`);
       await card(page, "Findings").locator("summary", { hasText: victim.name }).last().click();
       await see(page, "systemctl");
@@ -75,6 +79,16 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
       await inspect(page, `${program}-no-quorum`);
       await goTo(page, "Keys");
       await see(page, "The cluster has no quorum");
+      await see(page, `This is the copy of ${leader.name} at revision`);
+      // After a restart without a quorum, etcd serves nothing.
+      if (program === "quorate") {
+        await leader.kill();
+        leader.start();
+        await page.reload();
+      }
+      await press(page, "survives");
+      expect(await page.getByLabel("Value", { exact: true }).inputValue()).toBe("in each copy");
+      await inspect(page, `${program}-survivor`);
       await goTo(page, "Quorum");
 
       for (const member of [victim, next]) member.start();

@@ -23,7 +23,7 @@ function Folder({
   onSelect,
 }: {
   prefix: string;
-  round: number;
+  round: string;
   selected: string | undefined;
   onOpen: (prefix: string) => void;
   onSelect: (key: string) => void;
@@ -34,8 +34,13 @@ function Folder({
   const skipped = fromBase64(prefix).lastIndexOf(0x2f) + 1;
   return (
     <Loaded from={page}>
-      {({ children, next }) => (
+      {({ children, next, survivor }) => (
         <>
+          {survivor !== undefined && (
+            <p class="warn" role="status">
+              This is the copy of {survivor.label} at revision {survivor.revision}. It may lack the last writes.
+            </p>
+          )}
           {children.length === 0 && (
             <p class="quiet">
               {prefix === "" ? "The store is empty. Type a key above to create it." : "No key begins like this."}
@@ -99,7 +104,7 @@ function Live({ prefix }: { prefix: string }): JSX.Element {
   );
 }
 
-export function KeysScreen(): JSX.Element {
+export function KeysScreen({ hasQuorum }: { hasQuorum: boolean }): JSX.Element {
   const propose = useContext(Propose);
   const [prefix, setPrefix] = useState("");
   const [selected, setSelected] = useState<string>();
@@ -142,7 +147,7 @@ export function KeysScreen(): JSX.Element {
         <Folder
           key={prefix}
           prefix={prefix}
-          round={round}
+          round={`${round} ${hasQuorum}`}
           selected={selected}
           onOpen={setPrefix}
           onSelect={setSelected}
@@ -150,7 +155,7 @@ export function KeysScreen(): JSX.Element {
       </Card>
       <div class="stack">
         {selected !== undefined && <Value key={selected} name={selected} onChanged={refresh} />}
-        <Live prefix={prefix} />
+        {hasQuorum && <Live prefix={prefix} />}
       </div>
     </div>
   );

@@ -1,7 +1,7 @@
 /** Who holds which lock, and the leases with their keys. */
 import type { JSX } from "preact";
-import { useContext, useState } from "preact/hooks";
-import { type LeasePage, leasesPerPage } from "../src/messages.ts";
+import { useContext, useEffect, useState } from "preact/hooks";
+import { type LeasePage, rowsPerPage } from "../src/messages.ts";
 import { shown } from "./bytes.ts";
 import { Propose } from "./confirm.tsx";
 import { Card, Loaded, Table } from "./parts.tsx";
@@ -9,62 +9,79 @@ import { usePolled } from "./server.ts";
 
 const more = (count: number): string => (count > 0 ? ` and ${count.toLocaleString("en-US")} more` : "");
 
-function Locks({ locks, leases }: LeasePage): JSX.Element {
-  if (locks.length === 0) return <p class="quiet">These leases hold no lock, and take part in no election.</p>;
+function Locks({ locks, searched, total, lockTotal }: LeasePage): JSX.Element | null {
+  if (locks.length === 0 && (searched < total || lockTotal > 0)) return null;
+  if (locks.length === 0) return <p class="quiet">Nobody holds a lock or takes part in an election.</p>;
   const owner = ({ lease, value }: { lease: string; value: string }): string =>
     value === "" ? lease : `${shown(value)} (${lease})`;
   return (
     <Table columns={["Name", "Holder", "Time left", "Queue"]}>
-      {locks.map(({ name, queue: [holder, ...waiting], count }) => {
-        const seconds = leases.find(({ id }) => id === holder?.lease)?.secondsLeft;
-        return (
-          <tr key={name}>
-            <th scope="row">
-              <code>{shown(name)}</code>
-            </th>
-            <td>
-              <code>{holder && owner(holder)}</code>
-            </td>
-            <td class="tight">{seconds === undefined ? "–" : `${seconds} s`}</td>
-            <td>
-              {waiting.length === 0 ? "nobody" : <code>{waiting.map(owner).join(", ")}</code>}
-              {more(count - 1 - waiting.length)}
-            </td>
-          </tr>
-        );
-      })}
+      {locks.map(({ name, queue: [holder, ...waiting], count, secondsLeft }) => (
+        <tr key={name}>
+          <th scope="row">
+            <code>{shown(name)}</code>
+          </th>
+          <td>
+            <code>{holder && owner(holder)}</code>
+          </td>
+          <td class="tight">{secondsLeft === undefined ? "–" : `${secondsLeft} s`}</td>
+          <td>
+            {waiting.length === 0 ? "nobody" : <code>{waiting.map(owner).join(", ")}</code>}
+            {more(count - 1 - waiting.length)}
+          </td>
+        </tr>
+      ))}
     </Table>
+  );
+}
+
+function Paging({
+  offset,
+  total,
+  onTurn,
+}: {
+  offset: number;
+  total: number;
+  onTurn: (offset: number) => void;
+}): JSX.Element | null {
+  if (offset === 0 && total <= rowsPerPage) return null;
+  return (
+    <>
+      <button type="button" disabled={offset === 0} onClick={() => onTurn(offset - rowsPerPage)}>
+        ← Previous
+      </button>
+      <span class="quiet">
+        From {offset + 1} of {total.toLocaleString("en-US")}
+      </span>
+      <button type="button" disabled={offset + rowsPerPage >= total} onClick={() => onTurn(offset + rowsPerPage)}>
+        Next →
+      </button>
+    </>
   );
 }
 
 export function LeasesScreen(): JSX.Element {
   const propose = useContext(Propose);
   const [offset, setOffset] = useState(0);
-  const page = usePolled("leases", { offset }, 2000);
-  const total = page.value?.total ?? 0;
-  const paging = (offset > 0 || total > leasesPerPage) && (
-    <>
-      <button type="button" disabled={offset === 0} onClick={() => setOffset(offset - leasesPerPage)}>
-        ← Previous
-      </button>
-      <span class="quiet">
-        From {offset + 1} of {total.toLocaleString("en-US")}
-      </span>
-      <button
-        type="button"
-        disabled={offset + leasesPerPage >= total}
-        onClick={() => setOffset(offset + leasesPerPage)}
-      >
-        Next →
-      </button>
-    </>
-  );
+  const [lockOffset, setLockOffset] = useState(0);
+  const [isSearching, setSearching] = useState(false);
+  const page = usePolled("leases", { offset, lockOffset }, isSearching ? 200 : 2000);
+  const { total = 0, searched = 0, lockTotal = 0 } = page.value ?? {};
+  useEffect(() => setSearching(searched < total), [searched, total]);
   return (
     <>
-      <Card title="Locks and elections">
+      <Card
+        title="Locks and elections"
+        actions={<Paging offset={lockOffset} total={lockTotal} onTurn={setLockOffset} />}
+      >
+        {isSearching && (
+          <p class="quiet" role="status">
+            Searching: {searched.toLocaleString("en-US")} of {total.toLocaleString("en-US")} leases are read.
+          </p>
+        )}
         <Loaded from={page}>{(value) => <Locks {...value} />}</Loaded>
       </Card>
-      <Card title="Leases" actions={paging}>
+      <Card title="Leases" actions={<Paging offset={offset} total={total} onTurn={setOffset} />}>
         <Loaded from={page}>
           {({ leases }) =>
             leases.length === 0 ? (

@@ -54,7 +54,7 @@ function App(): JSX.Element {
     {
       quorum: () => <QuorumScreen state={state} health={health} isStale={error !== undefined} />,
       members: () => <MembersScreen state={state} />,
-      keys: () => <KeysScreen />,
+      keys: () => <KeysScreen hasQuorum={state.hasQuorum} />,
       leases: () => <LeasesScreen />,
       space: () => <SpaceScreen health={health} />,
     }[screen]();

@@ -3,7 +3,7 @@ import { halvesOf, hasQuorum, quorumOf, toleranceOf } from "@quorate/api";
 import type { Finding } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
-import type { ClusterState, Health, MemberRow } from "../src/messages.ts";
+import type { ClusterState, Downtime, Health, MemberRow } from "../src/messages.ts";
 import { Propose } from "./confirm.tsx";
 import { Figure, isWorking, signOf } from "./figure.tsx";
 import { canLoseText, Card, Command, Loaded, Table } from "./parts.tsx";
@@ -89,35 +89,53 @@ function WhatIf({ state }: { state: ClusterState }): JSX.Element {
   );
 }
 
+function downText({ sinceMs, isExact }: Downtime): string {
+  const since = new Date(sinceMs);
+  const day = since.toDateString() === new Date().toDateString() ? "" : `${since.toLocaleDateString()} `;
+  return `down since ${day}${since.toLocaleTimeString([], { hourCycle: "h23" })}${isExact ? "" : " or earlier"}`;
+}
+
 function MemberLine({ member, canLead }: { member: MemberRow; canLead: boolean }): JSX.Element {
-  const { id, label, role, half, zone, state, reason, isLeader, lagEntries } = member;
+  const { id, label, role, half, zone, state, reason, isLeader, lagEntries, clientUrls, peerUrls, version, down } =
+    member;
   const propose = useContext(Propose);
   return (
-    <tr>
-      <th scope="row" title={id}>
-        {label}
-      </th>
-      <td>{zone || "–"}</td>
-      <td class="tight">
-        {isLeader ? "leader" : role}
-        {half && ` (${half})`}
-      </td>
-      <td class={`tight ${isWorking(member) ? "good" : "bad"}`} title={reason}>
-        {signOf(state)} {state}
-      </td>
-      <td>{(state !== "unreachable" && lagEntries?.toLocaleString("en-US")) || "–"}</td>
-      <td class="end">
-        {canLead && role === "voter" && !isLeader && isWorking(member) && (
-          <button
-            type="button"
-            aria-label={`Make ${label} the leader`}
-            onClick={() => propose({ kind: "moveLeader", id })}
-          >
-            Make leader
-          </button>
-        )}
-      </td>
-    </tr>
+    <>
+      <tr>
+        <th scope="row" title={id}>
+          {label}
+        </th>
+        <td>{zone || "–"}</td>
+        <td class="tight">
+          {isLeader ? "leader" : role}
+          {half && ` (${half})`}
+        </td>
+        <td class={`tight ${isWorking(member) ? "good" : "bad"}`} title={reason}>
+          {signOf(state)} {state}
+        </td>
+        <td>{(state !== "unreachable" && lagEntries?.toLocaleString("en-US")) || "–"}</td>
+        <td class="end">
+          {canLead && role === "voter" && !isLeader && isWorking(member) && (
+            <button
+              type="button"
+              aria-label={`Make ${label} the leader`}
+              onClick={() => propose({ kind: "moveLeader", id })}
+            >
+              Make leader
+            </button>
+          )}
+        </td>
+      </tr>
+      <tr class="details">
+        <td colSpan={6}>
+          {(clientUrls.length > 0 ? clientUrls : peerUrls).map((url) => (
+            <span title={`Peer URL: ${peerUrls.join(", ")}`}>{url}</span>
+          ))}
+          {version !== "" && <span>{version}</span>}
+          {down !== undefined && <span class="bad">{downText(down)}</span>}
+        </td>
+      </tr>
+    </>
   );
 }
 

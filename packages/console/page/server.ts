@@ -31,13 +31,13 @@ export interface Polled<Value> {
  * Asks now, and again after each pause while the page is visible.
  *
  * @param pauseMs undefined asks only once.
- * @param round another number asks again.
+ * @param round another value asks again.
  */
 export function usePolled<Name extends keyof Api>(
   name: Name,
   request: RequestOf<Name>,
   pauseMs?: number,
-  round = 0,
+  round: number | string = 0,
 ): Polled<AnswerOf<Name>> {
   const key = JSON.stringify([name, request]);
   const [last, setLast] = useState<Polled<AnswerOf<Name>> & { readonly key?: string }>({});

@@ -13,11 +13,13 @@ const height = 180;
 function Curve({
   title,
   unit,
+  tickUnit,
   points,
   field,
 }: {
   title: string;
   unit: string;
+  tickUnit: string;
   points: readonly Point[];
   field: "requestsPerSecond" | "syncMs";
 }): JSX.Element {
@@ -34,7 +36,10 @@ function Curve({
       height,
       legend: { show: false },
       cursor: { show: false },
-      axes: [{ ...axis, space: 90, size: 30, values, incrs: [5, 10, 30, 60, 120, 300, 600, 1800, 3600] }, axis],
+      axes: [
+        { ...axis, space: 90, size: 30, values, incrs: [5, 10, 30, 60, 120, 300, 600, 1800, 3600] },
+        { ...axis, size: 70, values: (_, ticks) => ticks.map((tick) => `${tick.toLocaleString("en-US")}${tickUnit}`) },
+      ],
       scales: {
         x: { range: (_plot, from, to) => [Math.min(from, to - 60), to] },
         y: { range: (_plot, _min, max) => [0, (max || 1) * 1.1] },
@@ -63,7 +68,7 @@ function Curve({
       : `${last.toLocaleString("en-US", { maximumFractionDigits: last < 10 ? 1 : 0 })} ${unit}`;
   return (
     <Card title={title} actions={<span class="quiet">{now}</span>}>
-      <div class="plot" ref={box} />
+      <div class="plot" ref={box} role="img" aria-label={`${title}, ${unit}`} />
     </Card>
   );
 }
@@ -131,8 +136,8 @@ export function SpaceScreen({ health }: { health: Polled<Health> }): JSX.Element
         </Loaded>
       </Card>
       <div class="columns even">
-        <Curve title="Requests" unit="per second" points={points} field="requestsPerSecond" />
-        <Curve title="Syncs of the slowest disk" unit="ms" points={points} field="syncMs" />
+        <Curve title="Requests" unit="per second" tickUnit="/s" points={points} field="requestsPerSecond" />
+        <Curve title="Sync time of the slowest disk" unit="ms per sync" tickUnit=" ms" points={points} field="syncMs" />
       </div>
     </>
   );

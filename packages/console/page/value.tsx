@@ -28,16 +28,20 @@ function indented(text: string): string | undefined {
 
 function Editor({
   name,
-  found,
+  latest,
   isOld,
   onSaved,
 }: {
   name: string;
-  found: KeyVersion | null;
+  latest: KeyVersion | null;
   isOld: boolean;
   onSaved: () => void;
 }): JSX.Element {
   const propose = useContext(Propose);
+  // A draft keeps the version that it began with, so that saving it cannot overwrite a newer one.
+  const [draft, setDraft] = useState<{ readonly text: string; readonly base: KeyVersion | null }>();
+  const found = draft === undefined ? latest : draft.base;
+  const edited = draft?.text;
   const forms = useMemo((): Record<Form, (() => string) | undefined> => {
     const bytes = fromBase64(found?.value ?? "");
     const text = textOf(bytes);
@@ -45,9 +49,9 @@ function Editor({
     // A text area would turn a carriage return into a line feed.
     const isText = text !== undefined && !/[^\P{Cc}\n\t]/u.test(text);
     return { Text: isText ? () => text : undefined, JSON: json ? () => json : undefined, Hex: () => hexOf(bytes) };
-  }, [found]);
-  const [form, setForm] = useState<Form>(forms.Text === undefined ? "Hex" : "Text");
-  const [edited, setEdited] = useState<string>();
+  }, [found?.value]);
+  const [chosen, setForm] = useState<Form>("Text");
+  const form = [chosen, "Text" as const].find((one) => forms[one] !== undefined) ?? "Hex";
   const stored = useMemo(() => forms[form]?.() ?? "", [forms, form]);
   const text = edited ?? stored;
   const isValid =
@@ -73,7 +77,7 @@ function Editor({
         </div>
         <span class="quiet">
           {found === null
-            ? "This key does not exist yet."
+            ? "This key does not exist."
             : `Version ${found.version}, written at revision ${found.modRevision}${found.lease === undefined ? "" : `, lease ${found.lease}`}`}
         </span>
       </div>
@@ -84,8 +88,13 @@ function Editor({
         spellcheck={false}
         readOnly={isOld}
         value={text}
-        onInput={(event) => setEdited(event.currentTarget.value)}
+        onInput={(event) => setDraft({ text: event.currentTarget.value, base: found })}
       />
+      {found?.modRevision !== latest?.modRevision && (
+        <p class="warn" role="status">
+          This key was {latest === null ? "deleted" : "changed"} while you edited it. Reload discards your text.
+        </p>
+      )}
       {!isOld && (
         <div class="row">
           <button
@@ -116,7 +125,9 @@ export function Value({ name, onChanged }: { name: string; onChanged: () => void
   /** The revisions that the user has stepped back through. */
   const [trail, setTrail] = useState<readonly number[]>([]);
   const [round, setRound] = useState(0);
-  const version = usePolled("key", { key: name, revision: trail.at(-1) ?? 0 }, undefined, round);
+  // A value can be large. So the page asks often for its revision, and reads it at once only after a change.
+  const { value: modRevision } = usePolled("modRevision", { key: name }, 1000);
+  const version = usePolled("key", { key: name, revision: trail.at(-1) ?? 0 }, 10_000, `${round} ${modRevision}`);
   const { value: found } = version;
   const reload = (): void => {
     setTrail([]);
@@ -144,13 +155,7 @@ export function Value({ name, onChanged }: { name: string; onChanged: () => void
     <Card title={shown(name)} actions={actions}>
       <Loaded from={version}>
         {(one) => (
-          <Editor
-            key={`${one?.modRevision} ${round}`}
-            name={name}
-            found={one}
-            isOld={trail.length > 0}
-            onSaved={reload}
-          />
+          <Editor key={`${trail.length} ${round}`} name={name} latest={one} isOld={trail.length > 0} onSaved={reload} />
         )}
       </Loaded>
     </Card>

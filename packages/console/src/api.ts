@@ -1,17 +1,20 @@
 /** Answers the page, with clients of one cluster. */
-import { type ClusterStatusResponse, shellWord } from "@quorate/api";
+import { type ClusterStatusResponse, type MemberHealth, shellWord } from "@quorate/api";
 import { hexId } from "@quorate/base";
-import { type CallerOptions, checkedSnapshot, Client } from "@quorate/client";
+import { Caller, type CallerOptions, checkedSnapshot, Client } from "@quorate/client";
 import type { CommandStart, Diagnosis, Look } from "@quorate/doctor";
 import type { Action, Actions, Tools } from "./actions.ts";
 import { clusterActions } from "./cluster-changes.ts";
+import { downtimeOf } from "./downtime.ts";
 import { keyActions } from "./key-changes.ts";
-import { childrenOf, Feeds, versionOf } from "./keys.ts";
-import { leasePage } from "./leases.ts";
-import type { Api, Change } from "./messages.ts";
+import { childrenOf, Feeds, modRevisionOf, type ReadRange, versionOf } from "./keys.ts";
+import { leasePage, lockNamesOf } from "./leases.ts";
+import { LockSearch } from "./lock-search.ts";
+import type { Api, Change, MemberRow } from "./messages.ts";
 import { Monitor } from "./monitor.ts";
 import { Operations } from "./operations.ts";
 import { bytesOf, counterOf, memberRow, operationRow, Refusal } from "./rows.ts";
+import { readFromSurvivor } from "./survivor.ts";
 
 /** The cluster that a console shows. */
 export interface Target {
@@ -35,7 +38,14 @@ const statusTimeoutMs = 3000;
 
 export function openBackend({ options, diagnosis, commandStart }: Target, allowsChanges: boolean): Backend {
   const monitor = new Monitor(diagnosis);
-  const client = new Client({ ...options, followMembers: true, oneCluster: true });
+  const caller = new Caller({ ...options, followMembers: true, oneCluster: true });
+  const client = new Client(caller);
+  const lockSearch = new LockSearch(
+    (id) => lockNamesOf(client, id),
+    () => performance.now(),
+  );
+  /** From the last status. */
+  let last = { atMs: 0, hasQuorum: true, rows: [] as readonly MemberRow[] };
   const [feeds, operations] = [new Feeds(client), new Operations(client)];
   const ctlAt: Tools["ctlAt"] = (endpoint, ...words) => [commandStart([endpoint]), ...words.map(shellWord)].join(" ");
   const tools: Tools = {
@@ -66,6 +76,19 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
     if (client.endpoints.length < status.members.length) client.findMembers().catch(() => undefined);
     return status;
   };
+  const rowOf = (member: MemberHealth, leader: bigint): MemberRow => {
+    const before = last.rows.find(({ id }) => id === hexId(member.id));
+    const { status, health } = monitor.look?.members.find(({ id }) => id === member.id)?.view ?? {};
+    const told = status && `${member.isForeign && health === undefined ? "" : "Quorate as "}etcd ${status.version}`;
+    return memberRow(member, leader, {
+      version: told ?? before?.version ?? "",
+      down: downtimeOf(member, Date.now(), before && { atMs: last.atMs, down: before.down }),
+    });
+  };
+  const read: ReadRange = async (request) =>
+    last.hasQuorum
+      ? await client.range(request)
+      : await readFromSurvivor(caller, monitor.look ?? (await tools.look()))(request);
   const api: Api = {
     state: async () => {
       const {
@@ -78,8 +101,9 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
       } = await statusNow();
       const operation = await operations.running(hasQuorum ? id : "").catch(() => undefined);
       const rows = members
-        .map((member) => memberRow(member, leader))
+        .map((member) => rowOf(member, leader))
         .sort((a, b) => a.label.localeCompare(b.label, "en", { numeric: true }));
+      last = { atMs: Date.now(), hasQuorum, rows };
       const clientUrls = members.flatMap((member) =>
         member.role === "voter" && member.state === "healthy" ? member.clientUrls : [],
       );
@@ -95,10 +119,12 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
     },
     health: () => monitor.health(),
     history: async () => (await operations.history()).map(operationRow),
-    keys: ({ prefix, from }) => childrenOf(client, bytesOf(prefix), from === undefined ? undefined : bytesOf(from)),
-    key: ({ key, revision }) => versionOf(client, bytesOf(key), counterOf(revision)),
+    keys: ({ prefix, from }) => childrenOf(read, bytesOf(prefix), from === undefined ? undefined : bytesOf(from)),
+    key: ({ key, revision }) => versionOf(read, bytesOf(key), counterOf(revision)),
+    modRevision: ({ key }) => modRevisionOf(read, bytesOf(key)),
     changes: async ({ prefix }) => feeds.changesOf(bytesOf(prefix)),
-    leases: ({ offset }) => leasePage(client, counterOf(offset)),
+    leases: ({ offset, lockOffset = 0 }) =>
+      leasePage(client, lockSearch, { leases: counterOf(offset), locks: counterOf(lockOffset) }),
     preview: async ({ change }) => ({ basis: "", ...(await actionOf(change).preview()) }),
     change: async ({ change, basis }) => {
       await actionOf(change).run(String(basis));

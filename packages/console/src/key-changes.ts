@@ -14,6 +14,7 @@ import { counted } from "@quorate/doctor";
 import type { Actions } from "./actions.ts";
 import { rangeOf } from "./keys.ts";
 import { readLease, readLock } from "./leases.ts";
+import { rowsPerPage } from "./messages.ts";
 import { bytesOf, counterOf, idOf, Refusal } from "./rows.ts";
 
 /** Returns a key for a message. */
@@ -97,13 +98,13 @@ export const keyActions: Pick<Actions, "save" | "delete" | "revoke"> = {
         const lease = await readLease(client, id);
         if (lease === undefined) throw new Refusal("This lease has ended already.");
         const { keys, keyCount } = lease.row;
-        const locks = (await Promise.all(lease.lockNames.map((name) => readLock(client, name)))).map(
-          ({ name, queue: [holder, next] }) => {
-            const lock = named(bytesOf(name));
-            if (holder?.lease !== hexId(id)) return `Its owner loses its place in the queue for ${lock}.`;
-            return `Its owner loses ${lock}, and may not notice at once. ${next === undefined ? "Nobody waits for it." : `Lease ${next.lease} gets it.`}`;
-          },
-        );
+        const locks = (
+          await Promise.all(lease.lockNames.slice(0, rowsPerPage).map((name) => readLock(client, name)))
+        ).map(({ name, queue: [holder, next] }) => {
+          const lock = named(bytesOf(name));
+          if (holder?.lease !== hexId(id)) return `Its owner loses its place in the queue for ${lock}.`;
+          return `Its owner loses ${lock}, and may not notice at once. ${next === undefined ? "Nobody waits for it." : `Lease ${next.lease} gets it.`}`;
+        });
         const listed = `${keys.map((key) => named(bytesOf(key))).join(", ")}${keyCount > keys.length ? ", …" : ""}`;
         const deleted = keyCount === 0 ? "It has no keys." : `${counted(keyCount, "key")} will be deleted: ${listed}.`;
         return {

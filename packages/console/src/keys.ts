@@ -1,4 +1,5 @@
 /** Reads keys for the page: a tree by slashes, versions, and live changes. No answer grows with the store. */
+import type { RangeRequest, RangeResponse } from "@quorate/api";
 import { type Client, CompactedError, decodeKeyValue, prefixEnd } from "@quorate/client";
 import { hexId } from "@quorate/base";
 import type { KeyPage, KeyVersion, LiveChanges } from "./messages.ts";
@@ -13,35 +14,42 @@ const watchesMax = 8;
 /** A watch ends when no page has asked for this time. */
 const idleMs = 10_000;
 
+export type ReadRange = (request: Partial<RangeRequest>) => Promise<RangeResponse & Partial<Pick<KeyPage, "survivor">>>;
+
 export const rangeOf = (prefix: Uint8Array): { key: Uint8Array; rangeEnd: Uint8Array } => ({
   key: prefix.length === 0 ? Uint8Array.of(0) : prefix,
   rangeEnd: prefixEnd(prefix),
 });
 
 /** Returns the keys and folders directly below a prefix. It skips the content of each folder. */
-export async function childrenOf(client: Client, prefix: Buffer, from: Buffer | undefined): Promise<KeyPage> {
+export async function childrenOf(read: ReadRange, prefix: Buffer, from: Buffer | undefined): Promise<KeyPage> {
   const { key: first, rangeEnd } = rangeOf(prefix);
   const children: KeyPage["children"][number][] = [];
   const endMs = performance.now() + pageMs;
   let key = from ?? first;
-  do {
-    const { kvs, more } = await client.range({ key, rangeEnd, limit: childrenMax, keysOnly: true });
+  for (;;) {
+    const { kvs, more, survivor } = await read({ key, rangeEnd, limit: childrenMax, keysOnly: true });
     for (const row of kvs) {
       const found = Buffer.from(decodeKeyValue(row).key);
       if (found.compare(key) < 0) continue;
-      if (children.length === childrenMax) return { children, next: toBase64(key) };
+      if (children.length === childrenMax) return { children, next: toBase64(key), survivor };
       const end = found.indexOf(slash, prefix.length) + 1;
       const child = end === 0 ? found : found.subarray(0, end);
       children.push({ key: toBase64(child), isFolder: end > 0 });
       key = end === 0 ? Buffer.concat([child, Uint8Array.of(0)]) : prefixEnd(child);
     }
-    if (!more) return { children, next: undefined };
-  } while (performance.now() < endMs);
-  return { children, next: toBase64(key) };
+    if (!more) return { children, next: undefined, survivor };
+    if (performance.now() >= endMs) return { children, next: toBase64(key), survivor };
+  }
 }
 
-export async function versionOf(client: Client, key: Uint8Array, revision: number): Promise<KeyVersion | null> {
-  const [row] = (await client.range({ key, revision })).kvs;
+export async function modRevisionOf(read: ReadRange, key: Uint8Array): Promise<number> {
+  const [row] = (await read({ key, keysOnly: true })).kvs;
+  return row === undefined ? 0 : decodeKeyValue(row).modRevision;
+}
+
+export async function versionOf(read: ReadRange, key: Uint8Array, revision: number): Promise<KeyVersion | null> {
+  const [row] = (await read({ key, revision })).kvs;
   if (row === undefined) return null;
   const { value, modRevision, createRevision, version, lease } = decodeKeyValue(row);
   return {

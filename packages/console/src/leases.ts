@@ -1,13 +1,14 @@
 /** Reads leases, and the locks and elections that they take part in. */
+import { KvError } from "@quorate/api";
 import { compareIds, hexId, type LeaseId } from "@quorate/base";
 import { type Client, decodeKeyValue, SortOrder, SortTarget } from "@quorate/client";
 import { rangeOf } from "./keys.ts";
-import { type LeasePage, type LeaseRow, leasesPerPage, type LockRow } from "./messages.ts";
+import type { LockSearch } from "./lock-search.ts";
+import { type LeasePage, type LeaseRow, type LockRow, rowsPerPage } from "./messages.ts";
 import { toBase64 } from "./rows.ts";
 
 const keysMax = 10;
 const queueMax = 10;
-const locksMax = 50;
 const valueBytesMax = 200;
 
 /** @returns undefined if the lease has ended. */
@@ -29,7 +30,7 @@ export async function readLease(
     keyCount: keys.length,
     keys: keys.slice(0, keysMax).map(toBase64),
   };
-  return { row, lockNames: names.slice(0, locksMax) };
+  return { row, lockNames: names };
 }
 
 export async function readLock(client: Client, name: string): Promise<LockRow> {
@@ -40,20 +41,40 @@ export async function readLock(client: Client, name: string): Promise<LockRow> {
     sortTarget: SortTarget.CREATE,
     sortOrder: SortOrder.ASCEND,
   });
-  const queue = kvs
-    .map((row) => decodeKeyValue(row))
-    .map(({ lease, value }) => ({ lease: hexId(lease), value: toBase64(value.subarray(0, valueBytesMax)) }));
-  return { name, queue, count };
+  const candidates = kvs.map((row) => decodeKeyValue(row));
+  const [holder] = candidates;
+  const { ttl } = holder === undefined ? { ttl: -1 } : await client.leaseTimeToLive(holder.lease, false);
+  const queue = candidates.map(({ lease, value }) => ({
+    lease: hexId(lease),
+    value: toBase64(value.subarray(0, valueBytesMax)),
+  }));
+  return { name, queue, count, secondsLeft: ttl < 0 ? undefined : ttl };
 }
 
-export async function leasePage(client: Client, offset: number): Promise<LeasePage> {
+/** The keys of other users must not hide the locks that this user may see. */
+function skipDenied(error: unknown): undefined {
+  if (error instanceof KvError && error.code === "permissionDenied") return undefined;
+  throw error;
+}
+
+export const lockNamesOf = async (client: Client, id: LeaseId): Promise<readonly string[]> =>
+  (await readLease(client, id).catch(skipDenied))?.lockNames ?? [];
+
+export async function leasePage(
+  client: Client,
+  search: LockSearch,
+  offsets: { readonly leases: number; readonly locks: number },
+): Promise<LeasePage> {
   const ids = (await client.leases()).leases.map(({ id }) => id).sort(compareIds);
-  const found = await Promise.all(ids.slice(offset, offset + leasesPerPage).map((id) => readLease(client, id)));
-  const names = [...new Set(found.flatMap((lease) => lease?.lockNames ?? []))].slice(0, locksMax);
-  const locks = await Promise.all(names.map((name) => readLock(client, name)));
+  const { names, searched } = await search.step(ids);
+  const pageOf = <Row>(rows: readonly Row[], offset: number): Row[] => rows.slice(offset, offset + rowsPerPage);
+  const leases = await Promise.all(pageOf(ids, offsets.leases).map((id) => readLease(client, id)));
+  const locks = await Promise.all(pageOf(names, offsets.locks).map((name) => readLock(client, name).catch(skipDenied)));
   return {
     total: ids.length,
-    leases: found.flatMap((lease) => lease?.row ?? []),
-    locks: locks.filter(({ count }) => count > 0),
+    leases: leases.flatMap((lease) => lease?.row ?? []),
+    searched,
+    lockTotal: names.length,
+    locks: locks.flatMap((lock) => (lock === undefined || lock.count === 0 ? [] : lock)),
   };
 }

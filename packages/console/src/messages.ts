@@ -6,6 +6,13 @@ export interface CanLose {
   readonly zones: number;
 }
 
+export interface Downtime {
+  /** By the clock of the console. */
+  readonly sinceMs: number;
+  /** False if nobody has seen the member stop. It may have stopped earlier. */
+  readonly isExact: boolean;
+}
+
 export interface MemberRow {
   readonly id: string;
   /** The name, or the ID if it has none. */
@@ -19,6 +26,11 @@ export interface MemberRow {
   readonly isLeader: boolean;
   readonly lagEntries: number | undefined;
   readonly peerUrls: readonly string[];
+  readonly clientUrls: readonly string[];
+  /** The program and version that it has last told. Empty if it has told none. */
+  readonly version: string;
+  /** Undefined unless it is unreachable. */
+  readonly down: Downtime | undefined;
 }
 
 export interface StepRow {
@@ -91,6 +103,8 @@ export interface KeyPage {
   readonly children: readonly { readonly key: string; readonly isFolder: boolean }[];
   /** The start of the next page. */
   readonly next: string | undefined;
+  /** The member whose own copy was read, because there is no quorum. */
+  readonly survivor: { readonly label: string; readonly revision: number } | undefined;
 }
 
 export interface KeyVersion {
@@ -122,12 +136,17 @@ export interface LockRow {
   /** The first is the holder. */
   readonly queue: readonly { readonly lease: string; readonly value: string }[];
   readonly count: number;
+  /** Of the holder's lease. */
+  readonly secondsLeft: number | undefined;
 }
 
 export interface LeasePage {
   readonly total: number;
   readonly leases: readonly LeaseRow[];
-  /** The locks and elections that these leases hold or wait for. */
+  /** The number of leases that the search for locks has read so far. */
+  readonly searched: number;
+  readonly lockTotal: number;
+  /** One page of the locks and elections of all leases. */
   readonly locks: readonly LockRow[];
 }
 
@@ -174,10 +193,12 @@ export interface Api {
   keys(request: { readonly prefix: string; readonly from: string | undefined }): Promise<KeyPage>;
   /** Null if the key did not exist at that revision. 0 means now. */
   key(request: { readonly key: string; readonly revision: number }): Promise<KeyVersion | null>;
+  /** The revision of the last write, or 0 if the key does not exist. It does not read the value. */
+  modRevision(request: { readonly key: string }): Promise<number>;
   changes(request: { readonly prefix: string }): Promise<LiveChanges>;
-  leases(request: { readonly offset: number }): Promise<LeasePage>;
+  leases(request: { readonly offset: number; readonly lockOffset?: number }): Promise<LeasePage>;
   preview(request: { readonly change: Change }): Promise<Preview>;
   change(request: { readonly change: Change; readonly basis: string }): Promise<null>;
 }
 
-export const leasesPerPage = 50;
+export const rowsPerPage = 50;

@@ -27,8 +27,8 @@ export function counterOf(value: unknown): number {
 
 export const labelOf = ({ name, id }: Pick<MemberHealth, "name" | "id">): string => name || hexId(id);
 
-export function memberRow(member: MemberHealth, leader: bigint): MemberRow {
-  const { id, role, half, zone, state, reason, peerUrls } = member;
+export function memberRow(member: MemberHealth, leader: bigint, more: Pick<MemberRow, "version" | "down">): MemberRow {
+  const { id, role, half, zone, state, reason, peerUrls, clientUrls } = member;
   const lagEntries = member.isLagUnknown ? undefined : member.lagEntries;
   return {
     id: hexId(id),
@@ -41,6 +41,8 @@ export function memberRow(member: MemberHealth, leader: bigint): MemberRow {
     isLeader: id === leader,
     lagEntries,
     peerUrls,
+    clientUrls,
+    ...more,
   };
 }
 
