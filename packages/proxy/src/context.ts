@@ -8,9 +8,9 @@ import type { ProxyMetrics } from "./metrics.ts";
 
 /** What all services of the proxy share. */
 export interface ProxyContext extends FailContext {
-  /** Sends calls to the cluster. */
+  /** Sends the calls of clients to the cluster. It has no user, so none can be lent to a client. */
   readonly caller: Caller;
-  /** The same connections, for calls of the proxy itself. */
+  /** For calls of the proxy itself, with its own user. */
   readonly client: Client;
   readonly namespace: Namespace;
   readonly metrics: ProxyMetrics;

@@ -217,7 +217,7 @@ test("a proxy looks for members at its interval, also after a search has failed,
   members.handlers[ClusterMethods.memberList] = (call) =>
     call.answer({ header: { ...headerAt(1), clusterId: 1n }, members: [{ id: 1n, name: "m", clientUrls: [url] }] });
   const { hourly, logged } = await start({ syncIntervalMs: 3_600_000, endpoints: [url] }, members);
-  const search = vi.spyOn(Client.prototype, "findMembers").mockRejectedValueOnce(new Error("no member answers"));
+  const search = vi.spyOn(Caller.prototype, "findMembers").mockRejectedValueOnce(new Error("no member answers"));
   for (let round = 1; round <= 2; round++) {
     hourly[round - 1]?.();
     await vi.waitFor(() => expect([search.mock.calls.length, hourly.length]).toEqual([round, round + 1]), soon);
@@ -231,7 +231,7 @@ test("a proxy looks for members at its interval, also after a search has failed,
 
 test("a proxy that cannot reach its cluster starts, and says so at once", async () => {
   const members = answeringMembers();
-  members.handlers[MaintenanceMethods.status] = (call) => call.fail(Status.unknown, "bad certificate");
+  members.handlers[ClusterMethods.memberList] = (call) => call.fail(Status.unknown, "bad certificate");
   const endpoints = [await freeAddress()];
   const { logged } = await start({ endpoints }, members);
   const warning = {

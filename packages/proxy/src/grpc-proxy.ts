@@ -9,11 +9,12 @@ import {
   utf8Decode,
   utf8Encode,
 } from "@quorate/base";
-import { Caller, Client, type Connect, type TlsOptions } from "@quorate/client";
+import { Caller, type CallerOptions, Client, type Connect, type TlsOptions, type User } from "@quorate/client";
 import { GrpcServer, type GrpcServerObserver, type KeepaliveOptions } from "@quorate/grpc";
 import { ConnectionBudget, HttpConnections, oneByOne, Port, TlsGate, type TlsPolicy } from "@quorate/platform";
 import { createServer, type Server } from "node:http";
 import type { Socket } from "node:net";
+import { keepChecking } from "./cluster-check.ts";
 import { registerCluster } from "./cluster.ts";
 import { type ProxyContext, proxyRefusals, proxyRoutes } from "./context.ts";
 import { addressText, parseAddress } from "./addresses/address.ts";
@@ -26,6 +27,7 @@ import { LeaderMonitor } from "./leader-monitor.ts";
 import { registerLocks } from "./locks.ts";
 import { ProxyMetrics } from "./metrics.ts";
 import { Namespace } from "./namespace.ts";
+import { ignoreDenial } from "./permissions.ts";
 import { Registration, type RegistrationOptions } from "./registration.ts";
 import { registerForwarded } from "./services.ts";
 import { registerWatch } from "./watch/register.ts";
@@ -47,6 +49,8 @@ export interface GrpcProxySettings {
   readonly endpoints: readonly string[];
   /** TLS to the members. */
   readonly tls: TlsOptions | undefined;
+  /** For the member list, the health checks, the registration and the lease of the proxy. */
+  readonly user: User | undefined;
   readonly connect: Connect;
   /** TLS to the clients. */
   readonly clientTls: TlsPolicy | undefined;
@@ -109,8 +113,8 @@ class GrpcProxy {
     this.#settings = settings;
     this.#ports = ports;
     this.#budget = budgetOf(ports);
-    const { endpoints, tls, connect, requestBytesMax, responseBytesMax, clusterKeepalive } = settings;
-    const caller = new Caller({
+    const { endpoints, tls, user, connect, requestBytesMax, responseBytesMax, clusterKeepalive } = settings;
+    const options: CallerOptions = {
       endpoints,
       tls,
       connect,
@@ -120,7 +124,15 @@ class GrpcProxy {
       responseMemory: { reserve: (bytes, resume) => this.#grpc.answers.reserve(bytes, resume) },
       keepaliveTimeMs: clusterKeepalive.timeMs,
       keepaliveTimeoutMs: clusterKeepalive.timeoutMs,
-      onMembers: (learnt) => ports.logger.log("info", "using the members of the cluster", { endpoints: learnt }),
+    };
+    const own = user && new Caller({ ...options, user });
+    const caller = new Caller({
+      ...options,
+      memberListMetadata: own && (() => own.metadataWith([])),
+      onMembers: (learnt) => {
+        ports.logger.log("info", "using the members of the cluster", { endpoints: learnt });
+        void own?.findMembers();
+      },
     });
     const scheduler = newScheduler(ports.clock);
     this.#context = {
@@ -128,7 +140,7 @@ class GrpcProxy {
       scheduler,
       memory: settings.memory,
       caller,
-      client: new Client(caller),
+      client: new Client(own ?? caller),
       namespace: new Namespace(utf8Encode(settings.namespace)),
       metrics: new ProxyMetrics(),
       refusals: proxyRefusals(ports.clock),
@@ -174,7 +186,7 @@ class GrpcProxy {
     const endpoints = [advertiseAddress || listenAddress];
     const client = new Client({ endpoints, tls, followMembers: false });
     try {
-      await client.status({ timeoutMs: 5000 });
+      await client.status({ timeoutMs: 5000 }).catch(ignoreDenial);
     } finally {
       await client.close();
     }
@@ -195,7 +207,7 @@ class GrpcProxy {
     this.#registration?.start();
     this.#leasing?.start();
     if (syncIntervalMs > 0) this.#syncLater();
-    this.#reportCluster();
+    keepChecking(this.#context);
     logger.log("info", "started gRPC proxy", { address: listenAddress });
   }
 
@@ -239,20 +251,8 @@ class GrpcProxy {
   #syncLater(): void {
     this.#ports.clock.startTimer(this.#settings.syncIntervalMs, () => {
       const again = (): void => this.#syncLater();
-      this.#context.client.findMembers().then(again, again);
+      this.#context.caller.findMembers().then(again, again);
     });
-  }
-
-  /** Tells the operator at once if the cluster cannot be reached. The proxy keeps running, and tries again. */
-  #reportCluster(): void {
-    const { client, logger } = this.#context;
-    client.status().then(
-      () => undefined,
-      (error: unknown) => {
-        const advice = "the proxy keeps running and tries again; check --endpoints and the certificates";
-        logger.log("warn", "cannot reach the cluster", { endpoints: client.endpoints, error: String(error), advice });
-      },
-    );
   }
 }
 

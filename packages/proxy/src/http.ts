@@ -5,6 +5,7 @@ import { get as httpsGet } from "node:https";
 import { type TlsOptions, toNodeTls } from "@quorate/client";
 import { readSystemAuthorities } from "@quorate/platform";
 import type { ProxyContext } from "./context.ts";
+import { ignoreDenial } from "./permissions.ts";
 
 const timeoutMs = 5000;
 
@@ -40,12 +41,12 @@ async function sendHealth(response: ServerResponse, check: () => Promise<void>):
 /** @throws Error with etcd's reason. */
 async function checkCluster({ client }: ProxyContext): Promise<void> {
   try {
-    await client.range({ key: Uint8Array.of(0), limit: 1, keysOnly: true }, { timeoutMs });
+    // A member checks the permission only after a quorum has confirmed the read.
+    await client.range({ key: Uint8Array.of(0), limit: 1, keysOnly: true }, { timeoutMs }).catch(ignoreDenial);
   } catch (error) {
     throw new Error(`RANGE ERROR:${errorText(error)}`, { cause: error });
   }
-  const { alarms } = await client.alarm({ action: AlarmAction.GET });
-  const [alarm] = alarms;
+  const alarm = (await client.alarm({ action: AlarmAction.GET }).catch(ignoreDenial))?.alarms[0];
   if (alarm !== undefined) throw new Error(`ALARM ${alarm.alarm === AlarmType.NOSPACE ? "NOSPACE" : "CORRUPT"}`);
 }
 

@@ -1,4 +1,5 @@
 import {
+  AuthMethods,
   type CompactionRequest,
   decodePutResponse,
   decodeTxnRequest,
@@ -24,17 +25,31 @@ import {
 } from "@quorate/api";
 import { AbortError, concatBytes, emptyBytes, type UnaryCall } from "@quorate/base";
 import { failCall, signalOf } from "@quorate/calls";
-import { metadataOf, type ProxyContext, type ProxyRoutes } from "./context.ts";
+import { credentialsOf, metadataOf, type ProxyContext, type ProxyRoutes } from "./context.ts";
 import { type Convert, type ConvertAnswer, forward, type ForwardOptions, requestOptions, respond } from "./forward.ts";
 import { type Converted, convertMessage } from "./message-parts.ts";
 import type { KeyRange } from "./key-range.ts";
 import type { Leasing, Send } from "./leasing/leasing.ts";
 import { hasTooManyOps, revisionOf, writesOf } from "./kv-messages.ts";
+import { Permits } from "./permits.ts";
 import { RangeCache } from "./range-cache.ts";
 
 const allKeys: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 /** A larger transaction can contain very many operations, which would take long to decode. */
 const decodedTxnBytesMax = 16 * 1024;
+/** These calls can take a permission away. */
+const restrictions = [
+  AuthMethods.authEnable,
+  AuthMethods.userDelete,
+  AuthMethods.userChangePassword,
+  AuthMethods.userRevokeRole,
+  AuthMethods.roleDelete,
+  AuthMethods.roleGrantPermission,
+  AuthMethods.roleRevokePermission,
+] as const;
+
+const tokenOf = ({ metadata }: UnaryCall): string => metadata.get("token") ?? metadata.get("authorization") ?? "";
+
 export interface KvProxyOptions {
   /** Serializable answers never go back to an older revision. */
   readonly ordersSerializable: boolean;
@@ -46,12 +61,14 @@ export interface KvProxyOptions {
 export class KvProxy {
   readonly #context: ProxyContext;
   readonly #cache: RangeCache;
+  readonly #permits: Permits;
   readonly #leasing: Leasing | undefined;
   /** The newest revision of a range. Undefined if serializable answers may go back. */
   #newest: number | undefined;
 
   constructor(context: ProxyContext, { ordersSerializable, leasing }: KvProxyOptions) {
     this.#context = context;
+    this.#permits = new Permits(context);
     this.#leasing = leasing;
     this.#newest = ordersSerializable ? 0 : undefined;
     this.#cache = new RangeCache(context.metrics, () => context.clock.nowMs(), context.memory.rangeCache);
@@ -66,33 +83,46 @@ export class KvProxy {
     routes.rawStream(KVMethods.rangeStream, (stream) =>
       stream.fail(Status.unimplemented, "RangeStream is not supported by the gRPC proxy"),
     );
+    const onEnd = (): void => this.#permits.clear();
+    for (const path of restrictions)
+      routes.rawUnary(path, (call) => forward(this.#context, call, { repeat: "write", signal: signalOf(call), onEnd }));
   }
 
   #range(request: RangeRequest, call: UnaryCall): void {
-    const user = call.metadata.get("token") ?? call.metadata.get("authorization") ?? "";
+    const user = tokenOf(call);
     const leased = this.#leasing?.cached(request, user);
     if (leased !== undefined) {
-      call.respond(encodeRangeResponse(leased));
+      this.#answerFromMemory(call, request, encodeRangeResponse(leased));
       return;
     }
     const id = RangeCache.idOf(request, user);
     if (request.serializable) {
       const cached = this.#cache.get(id, request);
       if (cached !== undefined && !this.#isOlder(cached)) {
-        call.respond(cached);
+        this.#answerFromMemory(call, request, cached);
         return;
       }
     } else if (this.#leasing !== undefined) {
+      const onRead = this.#permits.beginRead(user && id);
       this.#leasing
         .read(request, user, this.#sendAs(call))
-        .then((answer) =>
-          answer === undefined ? this.#forwardRange(call, request, id) : call.respond(encodeRangeResponse(answer)),
-        )
+        .then((answer) => {
+          if (answer === undefined) return this.#forwardRange(call, request, id);
+          onRead();
+          call.respond(encodeRangeResponse(answer));
+        })
         // Also catches the refusal of an invalid request by `#forwardRange`.
         .catch((error: unknown) => failCall(this.#context, call, error));
       return;
     }
     this.#forwardRange(call, request, id);
+  }
+
+  #answerFromMemory(call: UnaryCall, request: RangeRequest, answer: Uint8Array): void {
+    const user = tokenOf(call);
+    const permit = this.#permits.check(user && RangeCache.idOf(request, user), () => credentialsOf(call), request);
+    if (permit === true) call.respond(answer);
+    else permit.then(() => call.respond(answer)).catch((error: unknown) => failCall(this.#context, call, error));
   }
 
   #forwardRange(call: UnaryCall, request: RangeRequest, id: string): void {
@@ -103,7 +133,9 @@ export class KvProxy {
       this.#cache.add(id, request, stripped, writes);
       return stripped;
     };
+    const onRead = this.#permits.beginRead(tokenOf(call) && id);
     const convert = (answer: Uint8Array): Converted => {
+      onRead();
       if (this.#newest !== undefined) this.#newest = Math.max(this.#newest, revisionOf(answer));
       const stripped = this.#strip(answer, "encodedRangeResponse");
       return stripped instanceof Promise ? stripped.then(keep) : keep(stripped);

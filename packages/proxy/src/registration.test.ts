@@ -85,7 +85,12 @@ test("a proxy that cannot write its registration warns, revokes the lease, and t
   registration.start();
   await world.clock.advance(999);
   expect(world.logged).toEqual([
-    { level: "warn", message: "failed to register the proxy", error: "etcdserver: permission denied" },
+    {
+      level: "warn",
+      message: "failed to register the proxy",
+      advice: expect.stringContaining("readwrite"),
+      error: "etcdserver: permission denied",
+    },
   ]);
   expect([puts().length, revoked()]).toEqual([1, [1n]]);
   await world.clock.advance(1);

@@ -2,6 +2,7 @@ import { decodeKeyValue } from "@quorate/api";
 import { errorText, hexId, utf8Decode, utf8Encode } from "@quorate/base";
 import { prefixEnd, Session } from "@quorate/client";
 import { hostName } from "@quorate/platform";
+import { userAdvice } from "./cluster-check.ts";
 import type { ProxyContext } from "./context.ts";
 
 const retryMs = 1000;
@@ -59,7 +60,7 @@ export class Registration {
         else session.signal.addEventListener("abort", again, { once: true });
       },
       (error: unknown) => {
-        logger.log("warn", "failed to register the proxy", { error: errorText(error) });
+        logger.log("warn", "failed to register the proxy", { error: errorText(error), advice: userAdvice(error) });
         again();
       },
     );

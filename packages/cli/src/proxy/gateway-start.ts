@@ -1,4 +1,4 @@
-import { errorText } from "@quorate/base";
+import { errorText, hideSecrets } from "@quorate/base";
 import {
   localAddresses,
   LogOutputs,
@@ -13,6 +13,7 @@ import { AddressError, GatewayError, type GatewaySettings, startGateway } from "
 import { systemConnect } from "../connect.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
 import { durationText, type Options } from "../pflag.ts";
+import { ownUser } from "./own-user.ts";
 
 /** One invocation of `quorate gateway start`. */
 export interface GatewayContext {
@@ -62,6 +63,7 @@ function toSettings(c: GatewayContext): GatewaySettings {
     endpoints: domain === "" || options.given("endpoints") ? options.strings("endpoints") : [],
     discovery: domain === "" ? undefined : { domain, serviceName, isInsecure },
     ca,
+    user: ownUser(c.io, options),
     connect: systemConnect,
     retryDelayMs,
     retryDelayText: durationText(retryDelayMs),
@@ -73,7 +75,7 @@ export async function runStart(c: GatewayContext): Promise<number> {
   const settings = toSettings(c);
   const style = { level: "info", format: "json" } as const;
   const logger = new ZapLogger(new LogOutputs(["stderr"]), style, "gateway/gateway.ts:1");
-  logger.log("info", "Running: ", { args: ["quorate", ...c.args] });
+  logger.log("info", "Running: ", { args: ["quorate", ...hideSecrets(c.args)] });
   try {
     await startGateway(settings, { logger, clock: new NodeClock(), random: new NodeRandom(), localAddresses });
     await notifyReady(c.io.variables, logger);

@@ -5,6 +5,7 @@ import { nodeIo } from "../node-io.ts";
 import type { Option } from "../pflag.ts";
 import { type Command, runTool, type Tool } from "../tool.ts";
 import type { GatewayContext } from "./gateway-start.ts";
+import { userOption } from "./own-user.ts";
 
 const options: readonly Option[] = [
   { name: "listen-addr", kind: "string", fallback: "127.0.0.1:23790", help: "Address for clients" },
@@ -39,6 +40,7 @@ const options: readonly Option[] = [
     fallback: "1m0s",
     help: "Interval at which the gateway dials endpoints that did not accept a connection",
   },
+  userOption,
 ];
 
 const start: Command<GatewayContext> = {

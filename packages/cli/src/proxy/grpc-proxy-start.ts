@@ -18,6 +18,7 @@ import { systemConnect } from "../connect.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
 import { renewedTls } from "../renewed-tls.ts";
+import { ownUser } from "./own-user.ts";
 
 /** One invocation of `quorate grpc-proxy start`. */
 export interface ProxyCommandContext {
@@ -160,6 +161,7 @@ async function toSettings(c: ProxyCommandContext, logger: ZapLogger): Promise<Gr
       logger,
     ),
     tls,
+    user: ownUser(c.io, options),
     connect: systemConnect,
     clientTls: await openClientTls(
       {

@@ -5,6 +5,7 @@ import { nodeIo } from "../node-io.ts";
 import type { Option, OptionKind } from "../pflag.ts";
 import { type Command, runTool, type Tool } from "../tool.ts";
 import type { ProxyCommandContext } from "./grpc-proxy-start.ts";
+import { userOption } from "./own-user.ts";
 
 const rows: readonly (readonly [name: string, kind: OptionKind, fallback: string, help: string])[] = [
   ["listen-addr", "string", "127.0.0.1:23790", "Address for clients: gRPC, metrics and health"],
@@ -131,7 +132,7 @@ export function runGrpcProxy(args: readonly string[], io: Io = nodeIo(connectNow
     summary: "Forwards gRPC calls to a cluster. Watches and renewals of many clients share one stream.",
     note: "",
     commands: [start],
-    options: [...options, ...unsupported],
+    options: [...options, userOption, ...unsupported],
     prepare: (own, given, words) => {
       const [word] = words;
       if (word !== undefined) throw new CommandError(Exit.error, `unexpected argument ${JSON.stringify(word)}`);

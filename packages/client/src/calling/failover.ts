@@ -37,7 +37,8 @@ export class Failover {
     this.dialer = new Dialer(options, { time, closing, given, learnt: () => this.#members?.addresses ?? [] });
     this.connections = new Connections(given, (connection) => this.#connect(connection));
     if (options.followMembers !== false) {
-      this.#members = new MemberList(this.connections, () => owner.metadataWith([]), time, options.onMembers);
+      const { memberListMetadata = () => owner.metadataWith([]) } = options;
+      this.#members = new MemberList(this.connections, memberListMetadata, time, options.onMembers);
     }
     this.silence = new SilenceMonitor(this.connections, {
       closing,

@@ -12,6 +12,8 @@ export interface CallerOptions {
   readonly followMembers?: boolean;
   /** Called with the client addresses of all members when the client learns them, and after each change. */
   readonly onMembers?: (addresses: readonly string[]) => void;
+  /** The credentials with which the client follows the members, if its other calls must not carry them. */
+  readonly memberListMetadata?: (() => Fields) | undefined;
   /**
    * Asks each new connection for its cluster, and never uses an endpoint of another one. With `true`, the cluster is
    * the one that most endpoints belong to. Default: false.

@@ -2,6 +2,7 @@
 import { type Clock, errorText, type Logger, type Timer } from "@quorate/base";
 import { type Client, ClientError, EndpointError, parseEndpoint } from "@quorate/client";
 import { type Address, addressText } from "../addresses/address.ts";
+import { userAdvice } from "../cluster-check.ts";
 import type { MemberAddresses } from "./endpoints.ts";
 
 /** Short, because the gateway loses the cluster if all members are replaced between two reads. */
@@ -108,6 +109,6 @@ export class MemberFollower {
     if (!this.#isWorking) return;
     const message = "cannot read the member list; the gateway keeps its endpoints until a member answers";
     const reason = error instanceof ClientError ? error.explanation : undefined;
-    this.#options.logger.log("warn", message, { error: errorText(error), reason });
+    this.#options.logger.log("warn", message, { error: errorText(error), reason, advice: userAdvice(error) });
   }
 }

@@ -1,5 +1,5 @@
 import type { Clock, Logger, Random } from "@quorate/base";
-import { Client, type Connect, type TlsOptions } from "@quorate/client";
+import { Client, type Connect, type TlsOptions, type User } from "@quorate/client";
 import { resolveSrv } from "node:dns/promises";
 import { type Address, addressText, type GivenEndpoint, parseAddress, withoutScheme } from "../addresses/address.ts";
 import { discover, type Discovery, type FoundEndpoint, verifyServer } from "../addresses/discovery.ts";
@@ -16,6 +16,8 @@ export interface GatewaySettings {
   readonly discovery: Discovery | undefined;
   /** Certificate authorities of the members as PEM text. With it, endpoints without a scheme use TLS. */
   readonly ca: string | undefined;
+  /** For the member list. */
+  readonly user: User | undefined;
   readonly connect: Connect;
   readonly retryDelayMs: number;
   /** The same as a Go duration, for log lines. */
@@ -70,8 +72,8 @@ export async function startGateway(settings: GatewaySettings, ports: GatewayPort
   for (const endpoint of source.endpoints) endpoints.push(await listen.check(endpoint));
   if (endpoints.length === 0) throw new AddressError("no endpoints found");
 
-  const { connect } = settings;
-  const client = new Client({ endpoints: source.endpoints.map(({ url }) => url), tls: source.tls, connect });
+  const { connect, user } = settings;
+  const client = new Client({ endpoints: source.endpoints.map(({ url }) => url), tls: source.tls, user, connect });
   const follower = new MemberFollower({
     ...ports,
     read: () => readMembers(client, (address) => listen.isReachedAt(address)),

@@ -13,6 +13,7 @@ import {
 } from "@quorate/api";
 import { emptyBytes, equalBytes, errorText, textOfBytes } from "@quorate/base";
 import { Session } from "@quorate/client";
+import { userAdvice } from "../cluster-check.ts";
 import type { ProxyContext } from "../context.ts";
 import { contains, type KeyRange, overlaps, RangeSet } from "../key-range.ts";
 import { type LeasedKey, LeasedKeys } from "./leased-keys.ts";
@@ -95,7 +96,10 @@ export class Leasing {
     const again = (): void => void clock.startTimer(retryMs, () => this.start());
     this.#holdLease().then(again, (error: unknown) => {
       if (this.#isClosed) return;
-      logger.log("warn", "reads are not cached now, because the proxy has no lease", { error: errorText(error) });
+      logger.log("warn", "reads are not cached now, because the proxy has no lease", {
+        error: errorText(error),
+        advice: userAdvice(error),
+      });
       again();
     });
   }

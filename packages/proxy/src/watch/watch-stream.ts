@@ -23,7 +23,7 @@ import { isOpenEnd, type KeyRange } from "../key-range.ts";
 import type { Namespace } from "../namespace.ts";
 import type { Broadcasts } from "./broadcasts.ts";
 import type { CurrentRevision } from "./current-revision.ts";
-import { denialOf } from "./permissions.ts";
+import { denialOf } from "../permissions.ts";
 import { Watcher, type WatcherOwner } from "./watcher.ts";
 
 /** `watch_id` of responses that belong to no watcher. */

@@ -4,7 +4,7 @@ import { CompactedError } from "@quorate/client";
 import type { KeyRange } from "../key-range.ts";
 import type { Receiver } from "./broadcast.ts";
 import type { EventBatch, EventFilter } from "./event-batch.ts";
-import { isDenial } from "./permissions.ts";
+import { isDenial } from "../permissions.ts";
 
 /** Event filters of a request, by number. */
 const Filter = { noPut: 0, noDelete: 1 } as const;

@@ -1,9 +1,8 @@
-/** A watcher that joins a shared watch never reaches the cluster. So the proxy asks whether its user may read the keys. */
+/** A shared watch and a cache serve clients without the cluster. So the proxy asks whether a user may read the keys. */
 import { encodeRangeRequest, KvError, type KvErrorCode, KVMethods } from "@quorate/api";
 import type { Caller, Fields } from "@quorate/client";
-import type { KeyRange } from "../key-range.ts";
+import type { KeyRange } from "./key-range.ts";
 
-const timeoutMs = 5000;
 const denials: ReadonlySet<KvErrorCode> = new Set([
   "invalidAuthToken",
   "authOldRevision",
@@ -13,8 +12,18 @@ const denials: ReadonlySet<KvErrorCode> = new Set([
 
 export const isDenial = (error: unknown): error is KvError => error instanceof KvError && denials.has(error.code);
 
-/** Returns why the user may not watch the range, or undefined. Rejects if the cluster does not tell. It needs no leader. */
-export async function denialOf(caller: Caller, credentials: Fields, range: KeyRange): Promise<KvError | undefined> {
+/** For checks of health, where a denial is an answer too. Throws any other error. */
+export function ignoreDenial(error: unknown): undefined {
+  if (!isDenial(error)) throw error;
+}
+
+/** Returns why the user may not read the range, or undefined. Rejects if the cluster does not tell. It needs no leader. */
+export async function denialOf(
+  caller: Caller,
+  credentials: Fields,
+  range: KeyRange,
+  timeoutMs = 5000,
+): Promise<KvError | undefined> {
   const request = encodeRangeRequest({ ...range, serializable: true, countOnly: true });
   try {
     await caller.call(KVMethods.range, request, "read", { metadata: credentials, timeoutMs });
