@@ -254,7 +254,13 @@ test("a JSON web token of root outlasts other changes of users, but not a change
   for (const route of ["maintenance/snapshot", "auth/user/changepw", "auth/user/list", "auth/disable"]) {
     expect((await post(route, root, old)).text, route).toContain("invalid auth token");
   }
-  expect((await post("auth/user/list", {}, await logIn(changed))).status).toBe(200);
+  const last = await logIn(changed);
+  expect((await post("auth/user/list", {}, last)).status).toBe(200);
+  await m1.stop();
+  writeFileSync(file, "a new key ends all tokens");
+  m1.start();
+  await m1.ready();
+  expect((await post("auth/user/list", {}, last)).text).toContain("invalid auth token");
 });
 
 test.each(["missing", "short"])(

@@ -1,4 +1,4 @@
-/** Executes the commands of the runbooks in docs/operations that change the URLs of members. */
+/** Executes the commands of the runbooks in docs/operations that change the URLs or the credentials of members. */
 import { Certificates } from "@quorate/platform/testing";
 import { afterEach, describe, expect, test } from "vitest";
 import { Scope } from "../support/index.ts";
@@ -38,6 +38,18 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
     await machines.onEach(finish);
     await expectAfterRestart(machines, "http://10.0.1.1:2380");
     expect(await machines.run("quoratectl get a --rev=2")).toBe("a\nkept\n");
+  });
+
+  test("the manual turns authentication on, and the runbook replaces a lost password of root", async () => {
+    const machines = await Machines.start(scope);
+    const [users = ""] = blocksOf("../authentication.md");
+    const typing = (password: string, block: string): string =>
+      block.replaceAll(/^.*( user (add|passwd) |--user ).*$/gm, `$& <<EOF\n${password}\n${password}\nEOF`);
+    await machines.run(typing("lost", users));
+    for (const block of blocksOf("lost-password.md")) await machines.run(typing("found", block));
+    expect((await machines.attempt("quoratectl --user root:lost user list")).stderr).toContain("authentication failed");
+    await machines.run("export ETCDCTL_USER=root:found\n");
+    await machines.expectValue("app/greeting", "hello");
   });
 
   test("the runbook for TLS moves clients and members to https, and the cluster serves after each step", async () => {

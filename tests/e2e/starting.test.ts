@@ -401,7 +401,7 @@ describe("a running server", () => {
     await cluster.ready();
     expect(member.process.logLines().find(({ msg }) => msg === "check file permission")).toMatchObject({
       level: "warn",
-      error: `other users can open --data-dir ${member.dataDir} (mode 0755); run 'chmod 700 ${member.dataDir}'`,
+      error: `other users can open --data-dir ${member.dataDir} (mode 0755); run \`chmod 700 ${member.dataDir}\``,
     });
     await cluster.stop();
   });

@@ -10,10 +10,13 @@ export function shellWord(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
+/** Returns a command that a POSIX shell splits into exactly these words. */
+export const shellCommand = (...words: readonly string[]): string => words.map(shellWord).join(" ");
+
 /** Returns a command of `quoratectl` in backticks. Without endpoints, it has no `--endpoints`. */
 export function ctlAdvice(endpoints: readonly string[], ...words: readonly string[]): string {
   const target = endpoints.length === 0 ? [] : ["--endpoints", endpoints.join()];
-  return `\`${["quoratectl", ...target, ...words].map(shellWord).join(" ")}\``;
+  return `\`${shellCommand("quoratectl", ...target, ...words)}\``;
 }
 
 /** Returns a key and its range end as arguments of a command. Undefined unless they are short, printable ASCII. */

@@ -1,3 +1,4 @@
+import { shellCommand } from "@quorate/api";
 import { type Disk, hexId, LogLimit, type MemberId, newScheduler } from "@quorate/base";
 import {
   type ClusterDirectory,
@@ -57,7 +58,7 @@ function warnOfMode(dataDir: string, disk: Disk, logger: ZapLogger): void {
   const info = disk.info(dataDir);
   if (info?.kind !== "directory" || (info.mode & 0o077) === 0) return;
   const mode = info.mode.toString(8).padStart(4, "0");
-  const error = `other users can open --data-dir ${dataDir} (mode ${mode}); run 'chmod 700 ${dataDir}'`;
+  const error = `other users can open --data-dir ${dataDir} (mode ${mode}); run \`${shellCommand("chmod", "700", dataDir)}\``;
   logger.log("warn", "check file permission", { error });
 }
 

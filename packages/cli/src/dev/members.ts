@@ -1,6 +1,7 @@
 /** The processes of a development cluster. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
+import { shellWord } from "@quorate/api";
 import { devMemberVariable } from "./parent.ts";
 import { type DevMember, type DevPlan, memberArgs } from "./plan.ts";
 
@@ -21,7 +22,7 @@ function memberEnvironment(): NodeJS.ProcessEnv {
 
 function quoteWord(word: string): string {
   if (process.platform === "win32") return /^[\w=:./\\-]+$/.test(word) ? word : `'${word.replaceAll("'", "''")}'`;
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+  return shellWord(word);
 }
 
 /** Returns the words before a command in another terminal. npm and npx set the PATH only for their own children. */

@@ -7,7 +7,7 @@ import {
   layoutWarnings,
   type MemberHealth,
   remedyFor,
-  shellWord,
+  shellCommand,
   statusHolders,
   writesAtStake,
 } from "@quorate/api";
@@ -28,7 +28,7 @@ function commandStart({ header, members }: ClusterStatusResponse, { endpoints, o
   const voters = members.filter(isWorkingVoter);
   const isVoter = voters.some(({ id }) => id === header?.memberId);
   const urls = isVoter || voters.length === 0 ? endpoints : voters.flatMap(({ clientUrls }) => clientUrls);
-  return escapeControls(["quoratectl", "--endpoints", urls.join(","), ...options].map(shellWord).join(" "));
+  return escapeControls(shellCommand("quoratectl", "--endpoints", urls.join(","), ...options));
 }
 
 function stepsForFenced(member: MemberHealth, members: readonly MemberHealth[], hasQuorum: boolean): string[] {

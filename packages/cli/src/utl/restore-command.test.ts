@@ -9,7 +9,7 @@ import { changedDatabase, databaseOf, TestCluster } from "@quorate/member/testin
 import { afterEach, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { FakeIo } from "../testing/fake-io.ts";
 import { runUtl } from "./main.ts";
-import { shellWord } from "./restore-text.ts";
+import { shellWord } from "@quorate/api";
 
 const url = (port: number): string => `http://127.0.0.1:${port}`;
 const three = `a=${url(1)},b=${url(2)},c=${url(3)}`;

@@ -1,5 +1,5 @@
 /** What `snapshot restore --cluster` tells the operator. */
-import { type AlarmMember, AlarmType } from "@quorate/api";
+import { type AlarmMember, AlarmType, shellWord } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { BackupContent, NewCluster } from "@quorate/member";
 
@@ -17,10 +17,6 @@ export interface RestoreDescription {
   /** More options that all members need, quoted for a shell. */
   readonly options: readonly string[];
 }
-
-/** Quotes a word for a POSIX shell if necessary. */
-export const shellWord = (word: string): string =>
-  /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 
 const count = (number: number, noun: string): string => `${number} ${noun}${number === 1 ? "" : "s"}`;
 

@@ -1,4 +1,5 @@
 /** The command `snapshot restore`: with etcd's flags for one member, or with `--cluster` for a whole new cluster. */
+import { shellWord } from "@quorate/api";
 import { createHash, randomBytes } from "node:crypto";
 import { normalize } from "node:path";
 import { cleanSetting, CorruptError, DiskError, hexId, invariant, settingItems, silentLogger } from "@quorate/base";
@@ -26,7 +27,7 @@ import { diskText } from "../system-words.ts";
 import { consoleLogger } from "./console-logger.ts";
 import { requireFile, soleArgument, type UtlContext } from "./context.ts";
 import { revisionWarnings } from "./restore-revision.ts";
-import { clusterLines, contentLines, restoreCommand, type RestoreDescription, shellWord } from "./restore-text.ts";
+import { clusterLines, contentLines, restoreCommand, type RestoreDescription } from "./restore-text.ts";
 
 const defaultToken = "etcd-cluster";
 

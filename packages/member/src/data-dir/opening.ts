@@ -1,4 +1,4 @@
-import { shellWord } from "@quorate/api";
+import { shellCommand, shellWord } from "@quorate/api";
 import { BackendLockedError } from "@quorate/backend";
 import {
   type ClusterId,
@@ -259,7 +259,7 @@ type Directories = Pick<MemberOptions, "dataDir"> & Partial<Pick<MemberOptions, 
  */
 function damageAdvice({ dataDir, walDir, initialCluster }: Directories, members = initialCluster?.size ?? 1): string {
   const words = ["quorateutl", "doctor", dataDir, ...(walDir === undefined ? [] : ["--wal-dir", walDir])];
-  const doctor = `keep the directory, and run \`${words.map(shellWord).join(" ")}\`, which tells how to get the data back`;
+  const doctor = `keep the directory, and run \`${shellCommand(...words)}\`, which tells how to get the data back`;
   if (members <= 1) return doctor;
   return `${doctor}; only if the other members have a quorum and hold the data, move --data-dir away, and start with --rejoin`;
 }

@@ -14,7 +14,7 @@ import {
   outcomeText,
   survivesLess,
   stateOfOperation,
-  shellWord,
+  shellCommand,
 } from "@quorate/api";
 import { errorText, hexId, type MemberId, RepeatFilter } from "@quorate/base";
 import {
@@ -283,15 +283,13 @@ export class ClusterJoiner implements ServerJoiner {
     const { config } = this.#parts;
     const isOtherZone = zone !== "" && config.zone !== "" && zone !== config.zone;
     if (member === config.name && peerUrls.join() === this.#peerUrls.join() && !isOtherZone) return;
-    const flags = [
+    const flags = shellCommand(
       "--name",
       member,
       "--initial-advertise-peer-urls",
       peerUrls.join(),
       ...(zone === "" ? [] : ["--zone", zone]),
-    ]
-      .map(shellWord)
-      .join(" ");
+    );
     const explanation = `Operation ${id} waits for a member with ${flags}. Start with these flags, or run \`quoratectl member cancel\`.`;
     throw new KvError("changeRefused", { explanation });
   }
