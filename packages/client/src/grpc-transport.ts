@@ -9,6 +9,7 @@ import {
   GrpcStatusError,
   Metadata,
 } from "@quorate/grpc";
+import { hostLookups } from "@quorate/platform/names";
 import { isIP } from "node:net";
 import { checkServerIdentity, type PeerCertificate } from "node:tls";
 import type { Endpoint } from "./endpoint.ts";
@@ -143,6 +144,7 @@ class GrpcTransport implements StreamTransport {
     this.#onLost = onLost;
     this.#options = {
       target: endpoint.unix ? { path: host } : { host, port },
+      newLookup: () => hostLookups.forSocket(),
       connectTimeoutMs: limits.dialTimeoutMs,
       backoff,
       isMarked: limits.isForStatus === true,

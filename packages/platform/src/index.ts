@@ -1,10 +1,10 @@
 export { ConnectionBudget, peerConnectionsMax } from "./connection-budget.ts";
 export { decodeText } from "./decode-text.ts";
-export { HostLookups } from "./host-lookups.ts";
 export { hostName, localAddresses } from "./host.ts";
 export { HttpConnections, keepWhileAnswering } from "./http-connections.ts";
 export { InputBudget } from "./input-budget.ts";
 export { mapKeyOf } from "./map-key.ts";
+export * from "./names/index.ts";
 export * from "./node-clock.ts";
 export * from "./node-disk.ts";
 export * from "./node-random.ts";

@@ -1,10 +1,12 @@
 import type { Logger } from "@quorate/base";
 import { EndpointError, parseEndpoint } from "@quorate/client";
-import { localAddresses } from "@quorate/platform";
-import { resolveSrv } from "node:dns/promises";
+import { localAddresses, searchSrv } from "@quorate/platform";
+import { setTimeout as sleep } from "node:timers/promises";
 import { discover, type Discovery, verifyServer } from "./addresses/discovery.ts";
 import { AddressError } from "./addresses/errors.ts";
 import { ListenAddress, lookUpHost } from "./addresses/listen-address.ts";
+
+const lookupMsMax = 1000;
 
 export interface EndpointSettings {
   readonly endpoints: readonly string[];
@@ -27,11 +29,11 @@ export async function findEndpoints(
   if (discovery !== undefined) {
     const { domain } = discovery;
     const verify = (server: { host: string; port: number }): Promise<void> => verifyServer(server, domain, ca);
-    found = (await discover(discovery, { resolveSrv, verify, logger })).map(({ url }) => url);
+    found = (await discover(discovery, { resolveSrv: searchSrv, verify, logger })).map(({ url }) => url);
   }
   if (found.length === 0) throw new AddressError("no endpoints found");
   const listen = await ListenAddress.parse(listenAddress, { lookUp: lookUpHost, localAddresses });
-  for (const text of found) {
+  const checks = found.map(async (text) => {
     try {
       const { unix, host, port } = parseEndpoint(text);
       if (!unix && (await listen.isReachedAt({ host, port }))) {
@@ -41,6 +43,8 @@ export async function findEndpoints(
       if (error instanceof EndpointError) throw new AddressError(error.message);
       throw error;
     }
-  }
+  });
+  // The name of a dead member must not delay the start.
+  await Promise.race([Promise.all(checks), sleep(lookupMsMax, undefined, { ref: false })]);
   return found;
 }

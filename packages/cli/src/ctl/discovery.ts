@@ -1,5 +1,5 @@
-import { resolveSrv } from "node:dns/promises";
 import { silentLogger } from "@quorate/base";
+import { searchSrv } from "@quorate/platform";
 import { discover, GatewayError } from "@quorate/proxy";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
@@ -11,11 +11,13 @@ export async function discoverEndpoints(io: Io, options: Options): Promise<strin
     serviceName: options.string("discovery-srv-name"),
     isInsecure: true,
   };
-  const found = await discover(discovery, { resolveSrv, verify: () => Promise.resolve(), logger: silentLogger }).catch(
-    (error: unknown) => {
-      throw error instanceof GatewayError ? new CommandError(Exit.error, error.message) : error;
-    },
-  );
+  const found = await discover(discovery, {
+    resolveSrv: searchSrv,
+    verify: () => Promise.resolve(),
+    logger: silentLogger,
+  }).catch((error: unknown) => {
+    throw error instanceof GatewayError ? new CommandError(Exit.error, error.message) : error;
+  });
   return found.flatMap(({ url }) => {
     if (options.bool("insecure-discovery") || url.startsWith("https:")) return url;
     io.err(`ignoring discovered insecure endpoint "${url}"\n`);

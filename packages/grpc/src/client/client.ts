@@ -160,9 +160,10 @@ export class GrpcClient implements SessionOwner {
 
   #connect(): void {
     this.#setState("connecting", "");
+    const name = this.#options.newLookup?.();
     let socket: Socket;
     try {
-      socket = withDirectRead((onread) => this.#open(onread));
+      socket = withDirectRead((onread) => this.#open(onread, name?.lookup));
     } catch (error) {
       this.#onConnectError(String(error));
       return;
@@ -178,7 +179,9 @@ export class GrpcClient implements SessionOwner {
     socket.on("close", onClose);
     const limitMs = this.#options.connectTimeoutMs ?? 20_000;
     if (limitMs > 0) {
-      this.#timer = this.clock.startTimer(limitMs, () => this.#onConnectError("the server did not answer in time"));
+      this.#timer = this.clock.startTimer(limitMs, () =>
+        this.#onConnectError(name?.whyLate() ?? "the server did not answer in time"),
+      );
     }
     const begin = (): void => {
       socket.off("error", onError);
@@ -199,12 +202,12 @@ export class GrpcClient implements SessionOwner {
     else begin();
   }
 
-  #open(onread: net.OnReadOpts): Socket {
+  #open(onread: net.OnReadOpts, lookup: net.LookupFunction | undefined): Socket {
     const { target } = this.#options;
     const secrets = this.#options.tls;
     if (secrets === undefined)
-      return "connect" in target ? target.connect() : net.connect({ ...target, noDelay: true, onread });
-    const where = "connect" in target ? { socket: target.connect() } : { ...target, onread };
+      return "connect" in target ? target.connect() : net.connect({ ...target, noDelay: true, onread, lookup });
+    const where = "connect" in target ? { socket: target.connect() } : { ...target, onread, lookup };
     const name = "host" in target && net.isIP(target.host) === 0 ? { servername: target.host } : {};
     const own = typeof secrets === "function" ? secrets() : secrets;
     const options: tls.ConnectionOptions = { ALPNProtocols: ["h2"], minVersion: "TLSv1.2", ...name, ...where, ...own };

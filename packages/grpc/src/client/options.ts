@@ -1,6 +1,6 @@
 /** Options of the gRPC client. */
 import type { Clock, Random, ResponseMemory } from "@quorate/base";
-import type { Socket } from "node:net";
+import type { LookupFunction, Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import type { Metadata } from "../metadata.ts";
 
@@ -33,6 +33,8 @@ export interface ClientKeepaliveOptions {
 
 export interface GrpcClientOptions {
   readonly target: Target;
+  /** Returns the lookup of the host for one attempt to connect. By default, Node looks it up. */
+  readonly newLookup?: () => { readonly lookup: LookupFunction; whyLate(): string | undefined };
   /**
    * Options for `tls.connect`, or a function that returns them for each connection. Without them, the client does not use
    * TLS. The default for `servername` is the host.

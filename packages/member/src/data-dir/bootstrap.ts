@@ -1,5 +1,6 @@
 import {
   errorText,
+  findFastest,
   type Clock,
   type ClusterId,
   compareIds,
@@ -306,15 +307,16 @@ async function matchMembers(options: MemberOptions, ports: MemberPorts, remote: 
   const unmatched = new Map(options.initialCluster);
   for (const member of remote.members) {
     let reason = "";
-    let match: string | undefined;
-    for (const [name, urls] of unmatched) {
-      const result = await ports.directory.sameUrls(urls, member.peerUrls);
-      if (result.same) {
-        match = name;
-        break;
-      }
-      reason = result.reason;
-    }
+    // Equal texts need no lookup, so the name of a dead member delays nothing.
+    const equal = [...unmatched].find(([, urls]) => urls.toSorted().join() === member.peerUrls.toSorted().join());
+    const [match] =
+      equal ??
+      (await findFastest([...unmatched], async ([, urls]) => {
+        const result = await ports.directory.sameUrls(urls, member.peerUrls);
+        if (!result.same) reason = result.reason;
+        return result.same;
+      })) ??
+      [];
     if (match === undefined) {
       throw failure(
         `PeerURLs: no match found for existing member (${hexId(member.id)}, [${member.peerUrls.join(" ")}]), ` +
@@ -335,9 +337,8 @@ async function checkVersions(
   self: MemberId,
 ): Promise<void> {
   let known = 0;
-  for (const member of remote.members) {
-    if (member.id === self) continue;
-    const versions = await ports.directory.versions(member.peerUrls, 5000);
+  const others = remote.members.filter(({ id }) => id !== self);
+  for (const versions of await Promise.all(others.map(({ peerUrls }) => ports.directory.versions(peerUrls, 5000)))) {
     const cluster = versions === undefined ? undefined : parseVersion(versions.cluster);
     if (cluster === undefined) continue;
     known += 1;

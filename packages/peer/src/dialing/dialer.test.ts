@@ -1,23 +1,24 @@
-import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
-import { expect, test, vi } from "vitest";
+import { HostLookups } from "@quorate/platform";
+import { DnsServer } from "@quorate/platform/testing";
+import { expect, onTestFinished, test } from "vitest";
 import { Dialer } from "./dialer.ts";
 import { ResponseSplitter } from "../streams/response-splitter.ts";
 
-vi.mock("node:dns/promises", { spy: true });
-
 test("attempts to reach a member share one lookup of its name while DNS does not answer", async () => {
-  vi.mocked(lookup).mockReturnValue(new Promise(() => undefined));
-  const dialer = new Dialer({ dialTimeoutMs: 20 });
+  const dns = await new DnsServer().listen();
+  onTestFinished(() => dns.close());
+  dns.names.set("db2.example", "dropped");
+  const dialer = new Dialer({ dialTimeoutMs: 20, lookups: new HostLookups(100, () => dns.settings()) });
   for (const scheme of ["http", "https"]) {
     for (const connection of ["kept", "own", new ResponseSplitter()] as const) {
       const request = dialer.start(`${scheme}://db2.example:2380`, "GET", "/", {}, connection);
       const [error] = await once(request.end(), "error").catch((cause: unknown) => [cause]);
-      expect(String(error)).toContain("i/o timeout");
+      expect(String(error)).toContain("lookup db2.example: DNS does not answer");
     }
   }
-  expect(lookup).toHaveBeenCalledTimes(1);
+  expect(dns.asked).toEqual(["db2.example"]);
   dialer.close();
 });
 

@@ -8,7 +8,7 @@ import {
 import { Agent as SecureAgent, request as secureRequest } from "node:https";
 import { connect, isIP, type Socket, type TcpNetConnectOpts } from "node:net";
 import { type ConnectionOptions, connect as secureConnect } from "node:tls";
-import { clientTlsOptions, HostLookups, type TlsPolicy } from "@quorate/platform";
+import { clientTlsOptions, type HostLookups, hostLookups, type TlsPolicy } from "@quorate/platform";
 import type { ResponseSplitter } from "../streams/response-splitter.ts";
 import { parseTarget, type UrlTarget } from "./urls.ts";
 
@@ -68,9 +68,6 @@ export interface ExchangeOptions {
 /** The longest response, except to some queries. Decoding a megabyte of JSON can take half a second. */
 const answerBytesMaxDefault = 64 * 1024;
 
-/** For the names of members. */
-const memberLookups = new HostLookups(4096);
-
 /** Makes the HTTP requests of one member to its peers. It uses only HTTP/1.1, without redirects and compression. */
 export class Dialer {
   readonly #tls: TlsPolicy | undefined;
@@ -86,7 +83,7 @@ export class Dialer {
     this.#localAddress = options.localAddress;
     this.#portFor = options.portFor;
     this.#dialTimeoutMs = options.dialTimeoutMs;
-    this.#lookups = options.lookups ?? memberLookups;
+    this.#lookups = options.lookups ?? hostLookups;
     const agent = {
       keepAlive: options.closesConnections !== true,
       maxSockets: options.connectionsMax ?? 8,
@@ -115,7 +112,9 @@ export class Dialer {
   ): ClientRequest {
     const target = parseTarget(url);
     if (target === undefined) throw new Error(`unsupported URL ${JSON.stringify(url)}`);
+    const name = this.#lookups.forSocket();
     const common = {
+      lookup: name.lookup,
       method,
       path,
       headers: { ...headers, Host: target.authority },
@@ -125,7 +124,7 @@ export class Dialer {
         : { socketPath: target.socketPath }),
     };
     const request = this.#request(target, common, connection);
-    const tooLate = (): void => void request.destroy(new Error(`dial ${url}: i/o timeout`));
+    const tooLate = (): void => void request.destroy(new Error(`dial ${url}: ${name.whyLate() ?? "i/o timeout"}`));
     request.once("timeout", tooLate);
     // Without this listener, Node would close the connection and report nothing, so the caller would wait forever.
     request.once("upgrade", (_response, socket: Socket) => {
@@ -147,7 +146,7 @@ export class Dialer {
 
   #request(target: UrlTarget, common: RequestOptions, connection: "kept" | "own" | ResponseSplitter): ClientRequest {
     if (typeof connection === "object") {
-      const createConnection = (): Socket => this.#connectWithSplitter(target, connection);
+      const createConnection = (): Socket => this.#connectWithSplitter(target, connection, common.lookup);
       return (target.secure ? secureRequest : plainRequest)({ ...common, createConnection });
     }
     if (!target.secure) return plainRequest({ ...common, agent: connection === "own" ? false : this.#plain });
@@ -155,9 +154,9 @@ export class Dialer {
     return secureRequest({ ...common, agent, ...this.#tlsOptions() });
   }
 
-  #connectWithSplitter(target: UrlTarget, splitter: ResponseSplitter): Socket {
+  #connectWithSplitter(target: UrlTarget, splitter: ResponseSplitter, lookup: RequestOptions["lookup"]): Socket {
     const { hostname, port, socketPath } = target;
-    const where = socketPath === undefined ? { host: hostname, ...this.#route(port) } : { path: socketPath };
+    const where = socketPath === undefined ? { host: hostname, lookup, ...this.#route(port) } : { path: socketPath };
     const options = { ...where, timeout: this.#dialTimeoutMs, onread: splitter.onread };
     const name = hostname === "" ? target.authority : hostname;
     const socket = target.secure
@@ -172,8 +171,8 @@ export class Dialer {
     return socket;
   }
 
-  #route(port: number): Pick<TcpNetConnectOpts, "port" | "localAddress" | "lookup"> {
-    const route = { port: this.#portFor?.(port) ?? port, lookup: this.#lookups.forSocket };
+  #route(port: number): Pick<TcpNetConnectOpts, "port" | "localAddress"> {
+    const route = { port: this.#portFor?.(port) ?? port };
     return this.#localAddress === undefined ? route : { ...route, localAddress: this.#localAddress };
   }
 

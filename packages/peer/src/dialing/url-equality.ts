@@ -1,5 +1,5 @@
 import { errorText } from "@quorate/base";
-import { lookup } from "node:dns/promises";
+import { hostLookups } from "@quorate/platform";
 import { isIP } from "node:net";
 import type { Clock } from "@quorate/base";
 
@@ -33,7 +33,7 @@ export async function sameUrls(
   let resolved: [string[], string[]];
   try {
     const each = (url: string): Promise<string> => resolvedUrl(url, resolve, clock, deadlineMs);
-    resolved = [await Promise.all(left.map(each)), await Promise.all(right.map(each))];
+    resolved = await Promise.all([Promise.all(left.map(each)), Promise.all(right.map(each))]);
   } catch (cause) {
     return { same: false, reason: errorText(cause) };
   }
@@ -80,5 +80,5 @@ async function resolvedUrl(
 }
 
 async function firstAddress(host: string): Promise<string> {
-  return (await lookup(host)).address;
+  return (await hostLookups.addressesOf(host))[0]?.address ?? host;
 }

@@ -1,1 +1,2 @@
 export { type CertificateOptions, Certificates } from "./certificates.ts";
+export { DnsServer } from "./dns-server.ts";

@@ -1,7 +1,8 @@
 /** Checks for which hosts a certificate is valid. As in Go, the common name does not count as a host name. */
 import type { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
-import { HostLookups } from "../host-lookups.ts";
+import { findFastest } from "@quorate/base";
+import { HostLookups } from "../names/host-lookups.ts";
 
 /** For the certificates of all clients. */
 const lookups = new HostLookups(4096);
@@ -59,17 +60,16 @@ export async function namesAddress(certificate: X509Certificate, address: string
   return dnsNames.length > 0 && (await resolvesTo(dnsNames, address));
 }
 
+/** Asks for all names at once, because a certificate that members share also has the names of dead ones. */
 async function resolvesTo(hosts: readonly string[], address: string): Promise<boolean> {
-  const reverse = await lookups.nameOf(address).then(
-    (name) => name.replace(/\.$/, "").toLowerCase(),
-    () => "",
-  );
-  if (hosts.some((host) => (host.startsWith("*.") ? reverse.endsWith(host.slice(1)) : reverse === host))) return true;
-  for (const host of hosts.filter((name) => !name.includes("*"))) {
-    const found = await lookups.addressesOf(host).catch(() => []);
-    if (found.some((one) => canonicalAddress(one.address) === canonicalAddress(address))) return true;
-  }
-  return false;
+  const backward = async (): Promise<boolean> => {
+    const name = (await lookups.nameOf(address)).replace(/\.$/, "").toLowerCase();
+    return hosts.some((host) => (host.startsWith("*.") ? name.endsWith(host.slice(1)) : name === host));
+  };
+  const forward = async (host: string): Promise<boolean> =>
+    (await lookups.addressesOf(host)).some((one) => canonicalAddress(one.address) === canonicalAddress(address));
+  const checks = [backward(), ...hosts.filter((host) => !host.includes("*")).map(forward)];
+  return (await findFastest(checks, (check) => check.catch(() => false))) !== undefined;
 }
 
 /** Returns the normalized form of an address. */

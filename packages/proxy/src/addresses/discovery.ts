@@ -1,7 +1,7 @@
 /** Finds the endpoints of a cluster in DNS. */
 import { errorText, type Logger } from "@quorate/base";
 import { toNodeTls } from "@quorate/client";
-import { readSystemAuthorities } from "@quorate/platform";
+import { hostLookups, readSystemAuthorities } from "@quorate/platform";
 import type { SrvRecord } from "node:dns";
 import { connect } from "node:tls";
 import { type Address, addressText, type GivenEndpoint } from "./address.ts";
@@ -41,6 +41,7 @@ export function verifyServer({ host, port }: Address, domain: string, ca: string
     const socket = connect({
       host,
       port,
+      lookup: hostLookups.forSocket().lookup,
       ...toNodeTls({ ca: ca ?? readSystemAuthorities(), serverName: domain }),
       timeout: verifyTimeoutMs,
     });

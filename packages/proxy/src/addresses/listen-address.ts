@@ -1,4 +1,4 @@
-import { lookup } from "node:dns/promises";
+import { hostLookups } from "@quorate/platform";
 import { type Address, addressText, type GivenEndpoint, parseAddress } from "./address.ts";
 import { AddressError } from "./errors.ts";
 
@@ -12,7 +12,7 @@ export interface HostTools {
 
 export async function lookUpHost(host: string): Promise<readonly string[]> {
   if (host === "") return []; // Node would return an address, and print a warning.
-  return (await lookup(host, { all: true })).map(({ address }) => address);
+  return (await hostLookups.addressesOf(host)).map(({ address }) => address);
 }
 
 const wildcards: readonly string[] = ["0.0.0.0", "::"];

@@ -1,4 +1,5 @@
 import type { Clock } from "@quorate/base";
+import { hostLookups } from "@quorate/platform";
 import { connect, type Socket, type TcpNetConnectOpts } from "node:net";
 import { type Address, addressText } from "../addresses/address.ts";
 import { networkText } from "../addresses/errors.ts";
@@ -20,16 +21,18 @@ export type StartConnection = (options: TcpNetConnectOpts) => Socket;
 export function dial(address: Address, clock: Clock, start: StartConnection = connect): Promise<Socket> {
   const { host, port } = address;
   return new Promise((resolve, reject) => {
+    const name = hostLookups.forSocket();
     const socket = start({
       host,
       port,
+      lookup: name.lookup,
       allowHalfOpen: true,
       noDelay: true,
       keepAlive: true,
       keepAliveInitialDelay: keepAliveMs,
       autoSelectFamilyAttemptTimeout: nextAddressMs,
     });
-    const timer = clock.startTimer(dialTimeoutMs, () => socket.destroy(new Error("i/o timeout")));
+    const timer = clock.startTimer(dialTimeoutMs, () => socket.destroy(new Error(name.whyLate() ?? "i/o timeout")));
     socket.on("error", (error) => {
       timer.cancel();
       reject(new Error(`dial tcp ${addressText(address)}: ${networkText(error)}`, { cause: error }));

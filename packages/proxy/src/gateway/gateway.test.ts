@@ -203,6 +203,7 @@ test("a dialled connection can be half closed, has keep-alive and no delay, and 
         allowHalfOpen: true,
         noDelay: true,
         keepAlive: true,
+        lookup: expect.any(Function),
         keepAliveInitialDelay: 15_000,
         autoSelectFamilyAttemptTimeout: 500,
       },

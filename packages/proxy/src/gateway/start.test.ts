@@ -3,7 +3,7 @@ import { ClusterMethods, MaintenanceMethods } from "@quorate/api";
 import { type LogFields, SeededRandom, silentLogger } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { Client } from "@quorate/client";
-import { ownCertificate } from "@quorate/platform";
+import { hostLookups, ownCertificate } from "@quorate/platform";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { connect as dial, createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -17,10 +17,13 @@ import { headerAt, ScriptedMembers } from "../testing/world.ts";
 import { type GatewaySettings, startGateway } from "./start.ts";
 
 const records = vi.hoisted(() => new Map<string, string[]>());
-beforeEach(() => records.clear());
+beforeEach(() => {
+  records.clear();
+  vi.spyOn(hostLookups, "addressesOf").mockImplementation(async (host) =>
+    host === "unknown" ? [] : [{ address: "127.0.0.1", family: 4 }],
+  );
+});
 vi.mock("node:dns/promises", () => ({
-  lookup: async (host: string, { all }: { all: boolean }) =>
-    all && host !== "unknown" ? [{ address: "127.0.0.1" }] : [],
   resolveSrv: async (name: string) =>
     (records.get(name) ?? []).map((address) => ({ name: "127.0.0.1", port: portOf(address), priority: 0, weight: 0 })),
 }));
@@ -163,4 +166,11 @@ test.each([
   [["ftp://member:1"], expect.stringContaining("ftp://member:1")],
 ])("a proxy does not start with the endpoints %j", async (endpoints, message) => {
   await expect(find(endpoints)).rejects.toMatchObject({ name: "AddressError", message });
+});
+
+test("a proxy starts while DNS is silent about one of its endpoints", async () => {
+  vi.spyOn(hostLookups, "addressesOf").mockImplementation(async (host) =>
+    host === "dead" ? await new Promise(() => undefined) : [{ address: "127.0.0.1", family: 4 }],
+  );
+  expect(await find(["dead:2379", "member:1"])).toEqual(["dead:2379", "member:1"]);
 });

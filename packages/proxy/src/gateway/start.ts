@@ -1,6 +1,6 @@
 import type { Clock, Logger, Random } from "@quorate/base";
 import { Client, type Connect, type TlsOptions, type User } from "@quorate/client";
-import { resolveSrv } from "node:dns/promises";
+import { searchSrv } from "@quorate/platform";
 import { type Address, addressText, type GivenEndpoint, parseAddress, withoutScheme } from "../addresses/address.ts";
 import { discover, type Discovery, type FoundEndpoint, verifyServer } from "../addresses/discovery.ts";
 import { AddressError, GatewayError, networkText } from "../addresses/errors.ts";
@@ -52,7 +52,7 @@ async function findSource({ discovery, endpoints, ca }: GatewaySettings, logger:
   if (discovery !== undefined) {
     const { domain, isInsecure } = discovery;
     const verify = (server: Address): Promise<void> => verifyServer(server, domain, ca);
-    const found = await discover(discovery, { resolveSrv, verify, logger });
+    const found = await discover(discovery, { resolveSrv: searchSrv, verify, logger });
     // The certificates are valid for the domain. They may not name the hosts.
     if (found.length > 0) return { endpoints: found, tls: isInsecure ? tls : { ca, serverName: domain } };
   }

@@ -1,11 +1,10 @@
 /** Completes the flags of a new member that uses discovery. Loaded only then. */
-import { resolveSrv } from "node:dns/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { KvError } from "@quorate/api";
 import { errorText, hexId, type Logger } from "@quorate/base";
 import { Client, CompactedError, isTemporary, type TlsOptions, type User } from "@quorate/client";
 import { BootError, type ClusterDirectory, newCluster } from "@quorate/member";
-import { pemText, readBytes, readSystemAuthorities } from "@quorate/platform";
+import { pemText, readBytes, readSystemAuthorities, searchSrv } from "@quorate/platform";
 import type { DiscoveryConfig, ServerConfig } from "../flags/config.ts";
 import { clusterFromRegistry } from "./registry.ts";
 import { clusterFromSrv } from "./srv.ts";
@@ -89,7 +88,7 @@ export async function discover(
     const isSame = async (a: string, b: string): Promise<boolean> => (await directory.sameUrls([a], [b])).same;
     const initialCluster = await clusterFromSrv(
       { domain: discovery.srv, serviceName: discovery.srvName, name, peerUrls },
-      { resolveSrv, isSame },
+      { resolveSrv: searchSrv, isSame },
     );
     if (initialCluster.includes("https://") && peerTls.trustedCaFile === "" && !peerTls.autoTls) {
       throw new BootError(

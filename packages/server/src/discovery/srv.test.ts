@@ -10,7 +10,9 @@ const find = (name: string, peerUrl: string, secure = "ENODATA"): Promise<string
         if (service.includes("ssl")) throw Object.assign(new Error(secure), { code: secure });
         return ["c.", "a", "b"].map((host) => ({ name: host, port: 1, priority: 0, weight: 0 }));
       },
-      isSame: async (a, b) => a === "http://b:1" && b === "http://10.0.0.2:1",
+      // DNS never answers for the name of the first member.
+      isSame: async (a, b) =>
+        a === "http://a:1" ? await new Promise(() => undefined) : a === "http://b:1" && b === "http://10.0.0.2:1",
     },
   );
 

@@ -1,6 +1,6 @@
 /** Finds the first members of a cluster in the SRV records of a domain. */
 import type { SrvRecord } from "node:dns";
-import { errorText } from "@quorate/base";
+import { errorText, findFastest } from "@quorate/base";
 import { BootError } from "@quorate/member";
 
 export interface SrvSearch {
@@ -43,9 +43,9 @@ export async function clusterFromSrv(
   let own = urls.filter((url) => peerUrls.includes(url));
   if (own.length < peerUrls.length) {
     const matches = await Promise.all(
-      urls.map((url) => Promise.all(peerUrls.map((peerUrl) => tools.isSame(url, peerUrl)))),
+      peerUrls.map((peerUrl) => findFastest(urls, (url) => tools.isSame(url, peerUrl))),
     );
-    own = urls.filter((_url, at) => matches[at]?.includes(true));
+    own = urls.filter((url) => matches.includes(url));
   }
   if (own.length === 0) {
     throw new BootError(

@@ -1,13 +1,13 @@
 /** The defaults of the URL flags of `quorate join`. They depend only on its line and on this machine, so a restart has the same. */
 import { createSocket } from "node:dgram";
-import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
 import type { Endpoint } from "@quorate/client";
+import { hostLookups } from "@quorate/platform";
 import type { CompleteFlags, GivenFlags, MemberUrl } from "../flags/index.ts";
 
 /** Returns the address from which this machine reaches an endpoint. Nothing is sent. Undefined if there is no route. */
 export async function localAddressTo({ host, port, unix }: Endpoint): Promise<string | undefined> {
-  const addresses = unix ? [] : await lookup(host, { all: true }).catch(() => []);
+  const addresses = unix ? [] : await hostLookups.addressesOf(host).catch(() => []);
   const target = addresses.find(({ family }) => family === 4) ?? addresses[0];
   if (target === undefined) return undefined;
   const socket = createSocket(target.family === 4 ? "udp4" : "udp6");

@@ -1,5 +1,6 @@
 /** Connects the line of `quorate join` with the start of a server. */
-import { silentLogger } from "@quorate/base";
+import { setTimeout as sleep } from "node:timers/promises";
+import { findFastest, silentLogger } from "@quorate/base";
 import { type Endpoint, parseEndpoint } from "@quorate/client";
 import { storedPeerUrls } from "@quorate/member";
 import { NodeClock, NodeDisk } from "@quorate/platform";
@@ -7,6 +8,9 @@ import type { ServerCommand, ServerConfig } from "../flags/index.ts";
 import type { Joining } from "../joining.ts";
 import { completeFlags, localAddressTo } from "./addresses.ts";
 import { ClusterJoiner, type JoinWish } from "./joiner.ts";
+
+/** The first contact counts as gone if DNS is silent about it for this time. */
+const firstContactMs = 1000;
 
 /** Returns undefined if the directory is empty or cannot be read. */
 async function storedHost({ dataDir, walDir }: ServerConfig): Promise<string | undefined> {
@@ -24,17 +28,19 @@ async function storedHost({ dataDir, walDir }: ServerConfig): Promise<string | u
  * directory, or else that of the route to another contact.
  */
 async function readWithAddress(
-  [first, ...others]: readonly Endpoint[],
+  contacts: readonly Endpoint[],
   read: (address: string | undefined) => ServerCommand,
 ): Promise<ServerCommand> {
-  let address = first && (await localAddressTo(first));
+  const [first] = contacts;
+  let address =
+    first && (await Promise.race([localAddressTo(first), sleep(firstContactMs, undefined, { ref: false })]));
   const command = read(address);
   if (address !== undefined || command.kind !== "refused") return command;
   // Any address will do to learn the data directory from the flags.
   const draft = read("127.0.0.1");
   if (draft.kind !== "serve") return draft;
   address = await storedHost(draft.config);
-  for (const contact of others) address ??= await localAddressTo(contact);
+  address ??= await findFastest(contacts.map(localAddressTo), async (route) => (await route) !== undefined);
   return read(address);
 }
 
