@@ -78,6 +78,15 @@ test("quoratectl trusts the certificate authorities of the operating system, lik
   expect(await put(identity("client"), env)).toMatchObject({ code: 0, stdout: "OK\n" });
 });
 
+test.each([
+  ["an expired", { ca: "middle-ca", days: -1 }, /this client's certificate expired at 20/],
+  ["a foreign", { ca: "ca" }, /does not trust the authority of this client's certificate \(CN=ca\)/],
+])("a client with %s certificate learns why it is refused", async (_, options, own) => {
+  certificates.certificate("refused", options);
+  const flags = [trust(), ...identity("refused"), "--command-timeout=3s"];
+  expect((await put(flags)).stderr).toMatch(own);
+});
+
 test("a proxy uses a renewed certificate for its next connection to a member", async () => {
   for (const end of ["pem", "key"]) certificates.replace(`proxy.${end}`, `old.${end}`);
   const flags = [trust(), ...identity("proxy")];

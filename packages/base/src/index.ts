@@ -4,6 +4,7 @@ export * from "./control-characters.ts";
 export * from "./counter.ts";
 export * from "./crc32c.ts";
 export * from "./errors.ts";
+export { withoutOpensslPrefix } from "./openssl-text.ts";
 export { findFastest } from "./find-fastest.ts";
 export * from "./fifo.ts";
 export * from "./free-space.ts";

@@ -1,5 +1,6 @@
 /** A gRPC client for one server. It uses one connection at a time, and connects again when it ends. */
-import { type Clock, errorText, newScheduler, type Scheduler, type Timer } from "@quorate/base";
+import { type Clock, errorText, newScheduler, type Scheduler, type Timer, withoutOpensslPrefix } from "@quorate/base";
+import { X509Certificate } from "node:crypto";
 import net, { type Socket } from "node:net";
 import tls, { TLSSocket } from "node:tls";
 import { DeadlineWheel } from "../deadline.ts";
@@ -11,6 +12,7 @@ import { GrpcCode } from "../status.ts";
 import { systemClock } from "../system-clock.ts";
 import { Backoff, defaultBackoff, systemRandom } from "./backoff.ts";
 import { Call, type ClientCall } from "./call.ts";
+import { certificateHint, isBareClose } from "./connect-errors.ts";
 import { withDirectRead } from "./direct-read.ts";
 import type { CallOptions, ClientKeepaliveOptions, ClientState, GrpcClientOptions } from "./options.ts";
 import { ClientSession, type SessionOwner } from "./session.ts";
@@ -36,6 +38,8 @@ export class GrpcClient implements SessionOwner {
   readonly #sessions = new Set<ClientSession>();
   /** Bun does not check the names of a certificate if no server name was sent, as for an IP address. */
   #checkIdentity: ((socket: TLSSocket) => Error | undefined) | undefined = undefined;
+  /** Those of the last attempt to connect. */
+  #tlsOptions: tls.ConnectionOptions | undefined = undefined;
   /** The socket that is still connecting or in its handshake. */
   #socket: Socket | undefined = undefined;
   #timer: Timer | undefined = undefined;
@@ -214,6 +218,7 @@ export class GrpcClient implements SessionOwner {
     const { host, servername = "", rejectUnauthorized, checkServerIdentity = tls.checkServerIdentity } = options;
     const isUnnamed = servername === "" && host !== undefined && rejectUnauthorized !== false;
     this.#checkIdentity = isUnnamed ? (socket) => checkServerIdentity(host, socket.getPeerCertificate()) : undefined;
+    this.#tlsOptions = options;
     return tls.connect(options);
   }
 
@@ -278,6 +283,17 @@ export class GrpcClient implements SessionOwner {
     if (this.#sessions.size === 0) this.#onEmpty?.();
   }
 
+  #withHint(reason: string): string {
+    if (this.#tlsOptions === undefined) return reason;
+    try {
+      const { cert } = this.#tlsOptions;
+      const hint = certificateHint(reason, cert ? new X509Certificate(String(cert)) : undefined, this.clock.wallMs());
+      return hint === undefined ? reason : `${reason}: ${hint}`;
+    } catch {
+      return reason; // It already says that the certificate cannot be read.
+    }
+  }
+
   #onConnectError(cause: string): void {
     if (this.#state !== "connecting") return;
     const reason = withoutOpensslPrefix(cause);
@@ -286,8 +302,8 @@ export class GrpcClient implements SessionOwner {
     this.#socket = undefined;
     this.#session = undefined;
     // Some TLS servers do not always send why they refuse a certificate. An earlier attempt may have received the reason.
-    if (reason !== closedReason || !this.#lastError.includes(" alert ")) {
-      this.#lastError = `connection error: desc = "transport: Error while dialing: ${reason}"`;
+    if (!isBareClose(reason) || !this.#lastError.includes(" alert ")) {
+      this.#lastError = `connection error: desc = "transport: Error while dialing: ${this.#withHint(reason)}"`;
     }
     this.#setState("failed", reason);
     socket?.destroy();
@@ -328,10 +344,4 @@ function authorityOf(options: GrpcClientOptions): string {
   if (!("host" in target)) return "localhost";
   const host = target.host.includes(":") ? `[${target.host}]` : target.host;
   return `${host}:${target.port}`;
-}
-
-/** Keeps only the reason of an OpenSSL error. The rest is names of functions and source files. */
-function withoutOpensslPrefix(text: string): string {
-  const words = /:error:[0-9A-F]{8}:[^:]*:[^:]*:([^:]+):/.exec(text)?.[1];
-  return words === undefined ? text : `tls: ${words}`;
 }

@@ -1,10 +1,12 @@
+import type { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { createServer, type SecureContext, type Server, type TLSSocket } from "node:tls";
 import { type Clock, errorText, type Logger, type LogFields, plainAddress, RepeatFilter } from "@quorate/base";
-import { handshakeFailure } from "./handshake-errors.ts";
+import { Alerts } from "./alerts.ts";
+import { alerts, handshakeFailure } from "./handshake-errors.ts";
 import { HandshakeQueue } from "./handshake-queue.ts";
 import { alternativeNames } from "./names.ts";
-import { refusedClient, type TlsMaterial, type TlsPolicy } from "./policy.ts";
+import { refusedAddress, refusedCertificate, type TlsMaterial, type TlsPolicy } from "./policy.ts";
 
 /** Timeout of the handshake, and again of the checks of the client's certificate after it. */
 const handshakeTimeoutMs = 10_000;
@@ -52,6 +54,7 @@ export class TlsGate {
   readonly #server: Server;
   readonly #repeats: RepeatFilter = new RepeatFilter(() => performance.now());
   readonly #handshakes: HandshakeQueue | undefined;
+  readonly #alerts: Alerts | undefined;
   #material: TlsMaterial;
 
   constructor(options: TlsGateOptions) {
@@ -65,6 +68,7 @@ export class TlsGate {
       handshakeTimeout: handshakeTimeoutMs,
       ALPNProtocols: [...protocols],
     });
+    this.#alerts = policy.requireClientCertificate ? new Alerts(this.#server, rawSocketOf) : undefined;
     this.#use(this.#material);
     this.#server.on("secureConnection", (socket) => this.#check(socket));
     this.#server.on("tlsClientError", (error, socket) => {
@@ -115,7 +119,6 @@ export class TlsGate {
 
   #check(socket: TLSSocket): void {
     this.#handshakes?.onComplete(rawSocketOf(socket));
-    const { policy } = this.#options;
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined) {
       this.#accept(socket);
@@ -130,9 +133,17 @@ export class TlsGate {
       else this.#refuse(socket, refusal);
     };
     socket.on("error", () => undefined);
-    refusedClient(policy, certificate, socket.remoteAddress ?? "").then(settle, (error: unknown) =>
-      settle(errorText(error)),
-    );
+    this.#refusalOf(socket, certificate).then(settle, (error: unknown) => settle(errorText(error)));
+  }
+
+  async #refusalOf(socket: TLSSocket, certificate: X509Certificate): Promise<string | undefined> {
+    const { policy } = this.#options;
+    const refusal = refusedCertificate(policy, certificate);
+    if (refusal === undefined) return await refusedAddress(policy, certificate, socket.remoteAddress ?? "");
+    // This cannot wait for the promise, because Node completes the handshake when the current event returns.
+    this.#alerts?.send(socket, alerts.badCertificate);
+    this.#refuse(socket, refusal);
+    return refusal;
   }
 
   #refuse(socket: TLSSocket, error: string, isSilent = false): void {

@@ -1,16 +1,28 @@
 /** Texts for failed handshakes. They are those of Go's TLS library, because operators search for them. */
 
+const expired = "x509: certificate has expired or is not yet valid";
+const unknownAuthority = "x509: certificate signed by unknown authority";
+
 /** By Node's code for a failed verification. */
 const verification: Readonly<Record<string, string>> = {
-  CERT_HAS_EXPIRED: "x509: certificate has expired or is not yet valid",
-  CERT_NOT_YET_VALID: "x509: certificate has expired or is not yet valid",
+  CERT_HAS_EXPIRED: expired,
+  CERT_NOT_YET_VALID: expired,
   INVALID_PURPOSE: "x509: certificate specifies an incompatible key usage",
-  DEPTH_ZERO_SELF_SIGNED_CERT: "x509: certificate signed by unknown authority",
-  SELF_SIGNED_CERT_IN_CHAIN: "x509: certificate signed by unknown authority",
-  UNABLE_TO_GET_ISSUER_CERT: "x509: certificate signed by unknown authority",
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: "x509: certificate signed by unknown authority",
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: "x509: certificate signed by unknown authority",
+  DEPTH_ZERO_SELF_SIGNED_CERT: unknownAuthority,
+  SELF_SIGNED_CERT_IN_CHAIN: unknownAuthority,
+  UNABLE_TO_GET_ISSUER_CERT: unknownAuthority,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: unknownAuthority,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: unknownAuthority,
 };
+
+/** The numbers of TLS alerts (RFC 8446 §6). */
+export const alerts = { badCertificate: 42, expired: 45, unknownAuthority: 48 } as const;
+
+/** Returns the alert that Go sends after a failed verification. */
+export function alertFor(verificationCode: string): number {
+  const why = verification[verificationCode];
+  return why === expired ? alerts.expired : why === unknownAuthority ? alerts.unknownAuthority : alerts.badCertificate;
+}
 
 /** By OpenSSL's error code. */
 const handshake: Readonly<Record<string, string>> = {

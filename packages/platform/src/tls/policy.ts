@@ -82,14 +82,13 @@ function revokedInChain(certificate: X509Certificate, revoked: SerialNumbers): s
   return undefined;
 }
 
-/** Like `refusedCertificate`, for a client that connected from `address`. */
-export async function refusedClient(
+/** Returns why a certificate is refused for a client that connected from `address`. */
+export async function refusedAddress(
   policy: TlsPolicy,
   certificate: X509Certificate,
   address: string,
 ): Promise<string | undefined> {
-  const refusal = refusedCertificate(policy, certificate);
-  if (refusal !== undefined || !policy.checkClientAddress) return refusal;
+  if (!policy.checkClientAddress) return undefined;
   const remote = plainAddress(address);
   if (await namesAddress(certificate, remote)) return undefined;
   const { dnsNames } = alternativeNames(certificate);

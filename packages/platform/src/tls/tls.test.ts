@@ -107,6 +107,44 @@ describe("a port with TLS", () => {
     expect(gate.lines.pop()?.fields["error"]).toBe("tls: first record does not look like a TLS handshake");
   });
 
+  test.each<ConnectionOptions>([
+    { maxVersion: "TLSv1.2" },
+    { ciphers: "TLS_AES_128_GCM_SHA256" },
+    { ciphers: "TLS_AES_256_GCM_SHA384" },
+    { ciphers: "TLS_CHACHA20_POLY1305_SHA256" },
+  ])("a refused client with %j gets an alert that says why, and nothing after it", async (options) => {
+    const gate = await open(clientPolicy({ crl: "one.der", allowedCommonNames: ["good", "second"] }));
+    expect(await dial(gate, "good", options)).toBe("welcome");
+    let sent = Promise.resolve(Buffer.alloc(0) as Buffer);
+    const port = await listen((client) => {
+      const server = connectPlain(gate.port, "127.0.0.1").on("error", () => undefined);
+      const chunks: Buffer[] = [];
+      server.on("data", (chunk: Buffer) => chunks.push(chunk));
+      sent = new Promise((resolve) => server.on("close", () => resolve(Buffer.concat(chunks))));
+      client
+        .on("error", () => undefined)
+        .pipe(server)
+        .pipe(client);
+    });
+    const expected = {
+      expired: "certificate expired",
+      stranger: "unknown ca",
+      "for-servers": "bad certificate",
+      second: "bad certificate",
+      rsa: "bad certificate",
+    };
+    for (const [name, alert] of Object.entries(expected)) {
+      const [ca, cert, key] = ["ca.pem", `${name}.pem`, `${name}.key`].map((file) => certificates.read(file));
+      const socket = connect({ port, host: "127.0.0.1", ca, cert, key, ...options }).resume();
+      expect(String(await new Promise((resolve) => socket.on("error", resolve).on("close", resolve)))).toContain(
+        `alert ${alert}`,
+      );
+      socket.destroy();
+      const [type, bytes] = options.ciphers === undefined ? [21, 2] : [23, 19];
+      expect([...(await sent).subarray(-bytes - 5, -bytes)]).toEqual([type, 3, 3, 0, bytes]);
+    }
+  });
+
   test("a trusted authority need not be self-signed, for clients and for servers", async () => {
     certificates.certificate("middle-ca", { isAuthority: true });
     certificates.certificate("below", { ca: "middle-ca" });
