@@ -43,7 +43,7 @@ const entryPoints = `^packages/(${[
   "client/src/typed/input\\.ts",
   "doctor/src/finding\\.ts",
   "hosted/src/(embed|test-cluster)/index\\.ts",
-  "platform/src/(code-cache|tls/pem)\\.ts",
+  "platform/src/(code-cache|names/index|tls/pem)\\.ts",
   "server/src/(flags/version|join/index)\\.ts",
 ].join("|")})$`;
 
