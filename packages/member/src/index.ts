@@ -45,7 +45,9 @@ export { checkedPeerUrls } from "./membership/member-data.ts";
 export { asRequested, isPendingVoter } from "./membership/pending-voters.ts";
 export { unreachable, whyUnreachable } from "./operations/peer-check.ts";
 export { profileOf, zoneOf } from "./membership/profiles.ts";
-export { Member, type StopReason } from "./member.ts";
+export * from "./lifecycle/index.ts";
+export { Member } from "./member.ts";
+export type { StopReason } from "./stop-reason.ts";
 export type {
   ClusterDirectory,
   IdentityAnswer,
@@ -56,11 +58,13 @@ export type {
   MemberPorts,
   OutgoingDatabase,
   PeerLink,
+  PeersPort,
   PromoteAnswer,
   RemoteCluster,
   RemoteMember,
   RemoteVersions,
   SameUrls,
+  WaitingHost,
 } from "./options.ts";
 export type { ReadWaiter } from "./requests/reads.ts";
 export type { Waiter } from "./requests/pending-proposals.ts";

@@ -24,7 +24,6 @@ import type { EarlyElection } from "./elections/early-election.ts";
 import type { FeatureCheck } from "./membership/feature-check.ts";
 import { answerIdentityCall } from "./identity/calls.ts";
 import type { Identity } from "./identity/identity.ts";
-import type { GivingWay } from "./identity/conflict-handler.ts";
 import type { Leadership } from "./elections/leadership.ts";
 import { IncomingMessages, type Refusal } from "./messages/incoming-messages.ts";
 import type { LeaseRequests } from "./leases/lease-requests.ts";
@@ -35,13 +34,7 @@ import type { MemberOptions, MemberPorts, PeerLink } from "./options.ts";
 import { MemberParts } from "./parts.ts";
 import type { Waiter } from "./requests/pending-proposals.ts";
 import type { ReadWaiter } from "./requests/reads.ts";
-
-/** Why a member stopped by itself. */
-export type StopReason =
-  /** `known`: the remaining members have confirmed that they know about the removal. */
-  | { readonly kind: "removed"; readonly known: boolean }
-  | { readonly kind: "fatal"; readonly error: unknown }
-  | GivingWay;
+import { stayingUp, type StopReason } from "./stop-reason.ts";
 
 /** One member of a cluster, without network code: Raft, log, state, and changes of members. */
 export class Member {
@@ -96,7 +89,7 @@ export class Member {
     this.id = storage.memberId;
     this.clusterId = storage.clusterId;
     this.#storage = storage;
-    this.#onStop = onStop;
+    this.#onStop = ports.peers === undefined ? onStop : stayingUp(options, ports, storage, onStop);
     this.txnResponses = new MemoryAccount(options.memory.txnResponses);
     this.watches = new WatchHub(storage.changes, ports.clock, (error) => this.#fatal(error), options.memory);
     const parts = new MemberParts(options, ports, storage, link, {
@@ -273,7 +266,7 @@ export class Member {
       this.#parts.promoter.onTick();
       this.#parts.driver.advance();
       this.#parts.addressChange.onTick(this.publisher.isPublished);
-      this.#parts.flagComparison.onTick(this.publisher.isPublished);
+      this.#parts.startLine.onTick(this.publisher.isPublished);
       if (this.publisher.isPublished) this.#parts.ownState.onTick();
       lessor.tick();
       snapshots.onTick();

@@ -61,6 +61,10 @@ export interface MemberOptions {
   readonly ignoreOpenPorts?: boolean;
   /** With `forceNewCluster`: raises the revision, and marks all older ones as compacted. */
   readonly jumpRevision?: boolean;
+  /** `quorate recover` has caused this start. */
+  readonly isRecovering?: boolean;
+  /** The cluster continues from this member. */
+  readonly recovery?: Recovery;
   /** The failure domain of this member. Undefined or empty: it is a zone of its own. */
   readonly zone?: string;
   /** Replaces this member by a new one if the cluster knows another disk for it. */
@@ -80,6 +84,13 @@ export interface MemberOptions {
   readonly unsafeNoFsync: boolean;
 }
 
+export interface Recovery {
+  /** All other members are removed. Undefined removes nobody. */
+  readonly kept: readonly MemberId[] | undefined;
+  /** The highest term of the survivors. */
+  readonly term: number;
+}
+
 /** The interfaces through which a member uses the outside world. */
 export interface MemberPorts {
   readonly clock: Clock;
@@ -90,6 +101,32 @@ export interface MemberPorts {
   readonly directory: ClusterDirectory;
   readonly observer?: MemberObserver;
   readonly joiner?: Joiner;
+  readonly peers?: PeersPort;
+}
+
+/** Computes a SHA-256. The platform provides it. */
+export interface Sha256 {
+  update(bytes: Uint8Array): unknown;
+  digest(): Uint8Array;
+}
+
+/** `quorate start`: the member finds its cluster through contacts, and never founds one by itself. */
+export interface PeersPort {
+  /** Returns the peer URLs that `--peers` stands for now. Never rejects. */
+  contacts(): Promise<readonly string[]>;
+  /** Opens the ports of a machine that runs no member yet. */
+  listen(host: WaitingHost): Promise<{ close(): Promise<void> }>;
+  sha256(): Sha256;
+}
+
+/** What answers on the ports of a machine that runs no member. */
+export interface WaitingHost {
+  /** What it waits for, in whole sentences. */
+  readonly reason: string;
+  /** Answers `/quorate/identity`. */
+  answer(body: string): Promise<string>;
+  /** Takes a piece of a backup. */
+  receive(piece: Uint8Array): Promise<LeaseAnswer>;
 }
 
 /** `quorate join`: the identity and the members come from the cluster, not from `initialCluster`. */
@@ -181,7 +218,7 @@ export interface ClusterDirectory {
   promote(urls: readonly string[], id: MemberId, timeoutMs: number, token?: string): Promise<PromoteAnswer>;
   /** Posts JSON to `/quorate/identity` at all `urls` of one member, over new connections. Never rejects. */
   identity(urls: readonly string[], body: string, timeoutMs: number): Promise<IdentityAnswer>;
-  /** Sends a request about a lease to the leader at `urls`. */
+  /** Posts bytes, such as a request about a lease, over a connection that stays open. */
   lease(urls: readonly string[], path: string, body: Uint8Array, timeoutMs: number): Promise<LeaseAnswer>;
 }
 

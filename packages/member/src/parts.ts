@@ -18,6 +18,8 @@ import { LeaderMonitor } from "./elections/leader-monitor.ts";
 import { Leadership } from "./elections/leadership.ts";
 import { LeaseRequests } from "./leases/lease-requests.ts";
 import { Lessor } from "./leases/lessor.ts";
+import { ContactWatch } from "./lifecycle/contact-watch.ts";
+import { RecoveryOrders } from "./lifecycle/recovery-orders.ts";
 import { LogWriter } from "./loop/log-writer.ts";
 import { Loop, type LoopParts } from "./loop/loop.ts";
 import { OperationDriver } from "./operations/driver.ts";
@@ -54,7 +56,9 @@ export class MemberParts implements LoopParts {
   readonly driver: OperationDriver;
   readonly operations: Operations;
   readonly addressChange: AddressChange;
-  readonly flagComparison: FlagComparison;
+  /** Compares the start line with the cluster. */
+  readonly startLine: FlagComparison | ContactWatch;
+  readonly recovery: RecoveryOrders;
   readonly replacement: Replacement;
   readonly applier: Applier;
   readonly snapshots: Snapshots;
@@ -127,7 +131,12 @@ export class MemberParts implements LoopParts {
     this.leases = new LeaseRequests(context, this.lessor, this.requests);
     this.peers = new PeerUpdater(context);
     this.addressChange = new AddressChange(context, this.changeRequests, this.peers);
-    this.flagComparison = new FlagComparison(context);
+    const onStop = (reason: GivingWay): void => listener.onGivingWay(reason);
+    this.startLine =
+      ports.peers === undefined
+        ? new FlagComparison(context)
+        : new ContactWatch(context, ports.peers, this.addressChange, onStop);
+    this.recovery = new RecoveryOrders(context, this.requests, onStop);
     this.ownState = new OwnStateKeeper(context, this.requests);
     this.publisher = new AttributePublisher(context, this.requests, this.leadership, () => this.ownState.ownChange());
     this.clusterVersion = new ClusterVersionMonitor(context, this.requests);

@@ -1,9 +1,10 @@
-/** What `quorate join` adds to the start of a server. */
-import type { Logger } from "@quorate/base";
-import type { Joiner } from "@quorate/member";
+/** What `quorate join` and `quorate start` add to the start of a server. */
+import type { Logger, Scheduler } from "@quorate/base";
+import type { Joiner, PeersPort } from "@quorate/member";
 import type { Listening } from "@quorate/peer";
 import type { CompleteFlags, ServerCommand, ServerConfig } from "./flags/index.ts";
 import type { RemovedMember } from "./join/decisions.ts";
+import type { TlsPolicies } from "./tls/policies.ts";
 
 /** What the server offers before its member exists. */
 export interface JoinParts {
@@ -15,13 +16,20 @@ export interface JoinParts {
   whyUnreachable(token: string): Promise<string>;
 }
 
+/** What the ports of a waiting machine need. */
+export interface StartParts extends Pick<JoinParts, "config" | "logger"> {
+  readonly scheduler: Scheduler;
+  readonly tls: TlsPolicies;
+}
+
 export interface ServerJoiner extends Joiner {
   /** Tells whether the cluster that has removed this member waits for this machine again. False if it does not answer. */
   isAddedAgain(clusterId: bigint, removed: RemovedMember): Promise<boolean>;
 }
 
 export interface Joining {
-  /** Reads the settings with the defaults of `quorate join`. It may call `read` several times. */
+  /** Reads the settings with the defaults of the command. It may call `read` several times. */
   readCommand(read: (completeFlags: CompleteFlags) => ServerCommand): Promise<ServerCommand>;
-  joiner(parts: JoinParts): ServerJoiner;
+  joiner?(parts: JoinParts): ServerJoiner;
+  peers?(parts: StartParts): PeersPort;
 }

@@ -13,6 +13,7 @@ import { hasLog } from "./member-options.ts";
 import { readCommand, systemText } from "./read-command.ts";
 import { QuorateServer } from "./server.ts";
 import { startFields } from "./start-line.ts";
+import type { Surroundings } from "./surroundings.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -85,21 +86,25 @@ async function serve(
   env: Environment,
   joining: Joining | undefined,
 ): Promise<number> {
-  for (;;) {
-    const end = await serveOnce(config, logger, env, joining);
-    if (end !== "again") return end;
+  for (const name of signalsWithoutMeaning) process.on(name, () => undefined);
+  for (let once: Restart["once"]; ; ) {
+    const end = await serveOnce(config, logger, env, { joining, once });
+    if (typeof end === "number") return end;
+    ({ once } = end);
   }
 }
 
-/** Returns the exit code, or `again` if the member must start again as a new one. */
+type Restart = Extract<StopReason, { kind: "rejoin" }>;
+
+/** Returns the exit code, unless the member must start again. */
 async function serveOnce(
   config: ServerConfig,
   logger: ZapLogger,
   env: Environment,
-  joining: Joining | undefined,
-): Promise<number | "again"> {
-  let stopped: (end: number | "again") => void = () => undefined;
-  const exit = new Promise<number | "again">((resolve) => {
+  around: Surroundings,
+): Promise<number | Restart> {
+  let stopped: (end: number | Restart) => void = () => undefined;
+  const exit = new Promise<number | Restart>((resolve) => {
     stopped = resolve;
   });
   let server: QuorateServer;
@@ -109,9 +114,9 @@ async function serveOnce(
       config,
       logger,
       (reason) => {
-        stopped(reason.kind === "rejoin" ? "again" : report(logger, reason));
+        stopped(reason.kind === "rejoin" ? reason : report(logger, reason));
       },
-      { joining },
+      around,
     );
   } catch (error) {
     logger.log("fatal", "discovery failed", { error: errorText(error) });
@@ -131,7 +136,6 @@ async function serveOnce(
     onSignal(signal, server, logger, stopListening).catch(() => process.exit(1));
   };
   for (const name of signals) process.on(name, onFirst);
-  for (const name of signalsWithoutMeaning) process.on(name, () => undefined);
   server.serveClients().then(
     () => notifyReady(env, logger),
     (error: unknown) => {
@@ -141,7 +145,7 @@ async function serveOnce(
   );
   const end = await exit;
   await settle(server, closeMs);
-  if (end !== "again") return end;
+  if (typeof end === "number") return end;
   if (stopping) return 0;
   stopListening();
   return end;

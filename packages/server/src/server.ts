@@ -10,7 +10,7 @@ import {
   Storage,
   whyUnreachable,
 } from "@quorate/member";
-import { type DialSettings, listenAsApplicant, peerMemory, PeerTransport } from "@quorate/peer";
+import { type DialSettings, identityPath, listenAsApplicant, peerMemory, PeerTransport } from "@quorate/peer";
 import { NodeClock, NodeDisk, NodeRandom, peerConnectionsMax, processors, type ZapLogger } from "@quorate/platform";
 import { checkTokens, type OpenedTokens, openTokens } from "./auth/token-opening.ts";
 import { admitHttpAdmin } from "./auth/login.ts";
@@ -276,6 +276,7 @@ export class QuorateServer {
       logger: logger.for("etcdserver/server.go:1", "raft"),
       directory: createDirectory(scheduler, logger, dial) satisfies ClusterDirectory,
       observer: metrics.store.observer,
+      ...(joining?.peers && { peers: joining.peers({ config, logger, scheduler, tls }) }),
     };
     warnOfMode(config.dataDir, ports.disk, logger);
     const isNew = !hasLog(config, ports.disk);
@@ -284,18 +285,22 @@ export class QuorateServer {
     const complete = discovers
       ? await (await import("./discovery/discover.ts")).discover(config, ports.directory, logger)
       : config;
-    const options = memberOptions(complete, ports.disk);
+    const options = { ...memberOptions(complete, ports.disk), ...around.once };
     const listenUrls = config.listenPeerUrls.map((url) => url.text);
-    const joiner = joining?.joiner({
+    const joiner = joining?.joiner?.({
       config,
       logger,
-      listen: (token) => listenAsApplicant(listenUrls, token, { clock, logger, tls: tls.peer }),
+      listen: (token) => {
+        const routes = new Map([[identityPath, async () => ({ status: 200, body: JSON.stringify({ token }) })]]);
+        return listenAsApplicant(listenUrls, routes, { clock, logger, tls: tls.peer });
+      },
       whyUnreachable: (token) => whyUnreachable(ports.directory, options.advertisePeerUrls, token),
     });
     const storage = await Storage.open(options, { ...ports, logger, ...(joiner && { joiner }) });
     try {
       checkTokens(jwt, storage.machine.auth, logger);
-      await checkRunsOnce(config, storage, dial, scheduler);
+      // This process has just run the member, and the lost ones would only delay it.
+      if (options.isRecovering !== true) await checkRunsOnce(config, storage, dial, scheduler);
       await defragmentAtStart(storage, logger, config.bootstrapDefragThresholdMegabytes);
       if (config.featureGates.InitialCorruptCheck && !isNew) await checkInitialData(storage, logger, dial);
     } catch (error) {

@@ -9,6 +9,7 @@ import {
 } from "@quorate/api";
 import { AbortError } from "@quorate/base";
 import { type ChangeRequest, type Client, type Edit, isUnsupported } from "@quorate/client";
+import { confirm } from "../confirm.ts";
 import { CommandError, Exit } from "../io.ts";
 import type { Option } from "../pflag.ts";
 import { historyText, operationJson, planJson, planText } from "../print/operations.ts";
@@ -54,15 +55,6 @@ async function askQuorate<T>(call: Promise<T>, instead: string): Promise<T> {
       instead,
     );
   }
-}
-
-async function confirm({ io, options }: Context): Promise<void> {
-  if (options.bool("yes")) return;
-  io.err("\nApply this plan? [y/N] ");
-  const answer = await io.readLine();
-  if (/^y(es)?$/i.test(answer?.trim() ?? "")) return;
-  io.err(answer === undefined ? "\n" : "");
-  throw new CommandError(Exit.error, "the plan was not confirmed", "Nothing was changed. Answer y, or add --yes.");
 }
 
 /** Shows the plan, and asks. Returns undefined for the ID of an earlier operation, whose edits may be done. */

@@ -37,7 +37,11 @@ export function soleArgument(context: UtlContext, message: string): string {
  * @param operation the one that etcdutl names in its message.
  * @throws CommandError if the file does not exist, or is a packed database.
  */
-export function requireFile(context: UtlContext, path: string, operation: "stat" | "open" = "stat"): void {
+export function requireFile(
+  context: Pick<UtlContext, "disk">,
+  path: string,
+  operation: "stat" | "open" = "stat",
+): void {
   const info = context.disk.info(path);
   if (info?.kind === "directory") {
     const database = `${path}/member/snap/db`;

@@ -1,7 +1,10 @@
-/** What `snapshot restore --cluster` tells the operator. */
+/** What a restore tells the operator. */
 import { type AlarmMember, AlarmType, shellWord } from "@quorate/api";
-import { hexId } from "@quorate/base";
-import type { BackupContent, NewCluster } from "@quorate/member";
+import { CorruptError, DiskError, hexId } from "@quorate/base";
+import { type BackupContent, BootError, type NewCluster, RestoreError } from "@quorate/member";
+import { ValueError } from "@quorate/server";
+import { CommandError, Exit } from "../io.ts";
+import { diskText } from "../system-words.ts";
 
 /** One restore, as the operator described it. */
 export interface RestoreDescription {
@@ -72,4 +75,19 @@ export function restoreCommand(description: RestoreDescription, name: string): s
   const words = ["quorateutl", "snapshot", "restore", backupPath, "--cluster", clusterText];
   const own = [...words, "--initial-cluster-token", token, "--bump-revision", String(bump), "--name", name];
   return [...own.map(shellWord), ...options].join(" ");
+}
+
+/** Converts the expected errors of a restore to a `CommandError`. */
+export function toRestoreError(error: unknown): unknown {
+  if (error instanceof RestoreError && error.message.startsWith("expected sha256")) {
+    return new CommandError(Exit.error, error.message, "The backup is incomplete or damaged. Nothing was written.");
+  }
+  if (error instanceof RestoreError && error.message.startsWith("snapshot missing hash")) {
+    const causes =
+      "The backup is incomplete, was changed by a transfer as text, or is a copy of a member's database file.";
+    return new CommandError(Exit.error, error.message, `${causes} Only for such a copy, add --skip-hash-check.`);
+  }
+  const expected = [RestoreError, BootError, CorruptError, ValueError].some((kind) => error instanceof kind);
+  if (expected) return new CommandError(Exit.error, (error as Error).message);
+  return error instanceof DiskError ? new CommandError(Exit.error, diskText(error)) : error;
 }

@@ -2,9 +2,8 @@
 import { shellWord } from "@quorate/api";
 import { createHash, randomBytes } from "node:crypto";
 import { normalize } from "node:path";
-import { cleanSetting, CorruptError, DiskError, hexId, invariant, settingItems, silentLogger } from "@quorate/base";
+import { cleanSetting, hexId, invariant, settingItems, silentLogger } from "@quorate/base";
 import {
-  BootError,
   checkDescription,
   clockRevision,
   inspectBackup,
@@ -12,7 +11,6 @@ import {
   type NewCluster,
   newCluster,
   restoreBackup,
-  RestoreError,
   type RestorePorts,
   restoredRevisionMax,
   revisionGap,
@@ -23,11 +21,10 @@ import { NodeClock } from "@quorate/platform";
 import { parseInitialCluster, ValueError } from "@quorate/server";
 import { CommandError, Exit } from "../io.ts";
 import { Progress } from "../progress.ts";
-import { diskText } from "../system-words.ts";
 import { consoleLogger } from "./console-logger.ts";
 import { requireFile, soleArgument, type UtlContext } from "./context.ts";
 import { revisionWarnings } from "./restore-revision.ts";
-import { clusterLines, contentLines, restoreCommand, type RestoreDescription } from "./restore-text.ts";
+import { clusterLines, contentLines, restoreCommand, type RestoreDescription, toRestoreError } from "./restore-text.ts";
 
 const defaultToken = "etcd-cluster";
 
@@ -333,20 +330,6 @@ async function restoreCluster(c: UtlContext, backupPath: string, { clock, ports 
   const start = `--name ${shellWord(name)} --data-dir ${shellWord(dataDir)}`;
   c.io.out(lines(`Restored member ${name} to ${dataDir}.`, "", ...facts, ""));
   c.io.out(lines(`Start it with its usual flags and: ${start}`));
-}
-
-function toRestoreError(error: unknown): unknown {
-  if (error instanceof RestoreError && error.message.startsWith("expected sha256")) {
-    return new CommandError(Exit.error, error.message, "The backup is incomplete or damaged. Nothing was written.");
-  }
-  if (error instanceof RestoreError && error.message.startsWith("snapshot missing hash")) {
-    const causes =
-      "The backup is incomplete, was changed by a transfer as text, or is a copy of a member's database file.";
-    return new CommandError(Exit.error, error.message, `${causes} Only for such a copy, add --skip-hash-check.`);
-  }
-  const expected = [RestoreError, BootError, CorruptError, ValueError].some((kind) => error instanceof kind);
-  if (expected) return new CommandError(Exit.error, (error as Error).message);
-  return error instanceof DiskError ? new CommandError(Exit.error, diskText(error)) : error;
 }
 
 /** Runs `snapshot restore`. */

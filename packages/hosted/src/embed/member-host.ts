@@ -6,7 +6,13 @@ import { errorText } from "@quorate/base";
 import { EndpointError, InputError, parseEndpoint, type TlsOptions } from "@quorate/client";
 import { diskErrorText, type StopReason as MemberStop } from "@quorate/member";
 import { ZapLogger } from "@quorate/platform";
-import { type Joining, QuorateServer, type ServerConfig, startPasswordThread } from "@quorate/server";
+import {
+  type Joining,
+  QuorateServer,
+  type ServerConfig,
+  startPasswordThread,
+  type Surroundings,
+} from "@quorate/server";
 import { joiningOf, listenAsAdvertised, tlsOf } from "@quorate/server/join";
 import { configure, configureJoin } from "../configure.ts";
 import type { MemberPlan, StopReason } from "./settings.ts";
@@ -106,12 +112,17 @@ export class MemberHost {
     return { endpoints: clients, tls: tlsOf(config, clients) };
   }
 
-  async #open(config: ServerConfig, logger: ZapLogger, joining: Joining | undefined): Promise<QuorateServer> {
+  async #open(
+    config: ServerConfig,
+    logger: ZapLogger,
+    joining: Joining | undefined,
+    once?: Surroundings["once"],
+  ): Promise<QuorateServer> {
     const fail = (error: unknown): void => onStop({ kind: "fatal", error });
     const onStop = (stop: MemberStop): void => {
       if (stop.kind === "rejoin") {
         this.#closeServer()
-          .then(() => this.#open(config, logger, joining))
+          .then(() => this.#open(config, logger, joining, stop.once))
           .catch(fail);
         return;
       }
@@ -122,7 +133,7 @@ export class MemberHost {
       });
       this.#end(end);
     };
-    const around = { joining, startPasswordThread: () => startPasswordThread(this.#source) };
+    const around = { joining, once, startPasswordThread: () => startPasswordThread(this.#source) };
     this.#server = await QuorateServer.start(config, logger, onStop, around);
     const server = this.#server;
     server.serveClients().then(this.#onReady, (error: unknown) => this.#server === server && fail(error));

@@ -141,7 +141,7 @@ export class HostedMember {
   }
 
   /** Returns before the member serves. */
-  async start(): Promise<void> {
+  async start(once?: Surroundings["once"]): Promise<void> {
     await this.#stopped;
     this.#isUp = true;
     this.problem = "";
@@ -149,7 +149,10 @@ export class HostedMember {
     const logger = new ZapLogger(output, { level: "error", format: "json" });
     try {
       const onStop = (reason: StopReason): void => this.#onStop(reason);
-      const server = await QuorateServer.start(configure(this.#flags()).config, logger, onStop, this.#surroundings());
+      const server = await QuorateServer.start(configure(this.#flags()).config, logger, onStop, {
+        ...this.#surroundings(),
+        once,
+      });
       this.#server = server;
       const onServing = (): void => {
         if (this.#server !== server) return;
@@ -166,7 +169,7 @@ export class HostedMember {
   #onStop(reason: StopReason): void {
     const onFailed = (error: unknown): void => void (this.problem = errorText(error));
     this.kill().catch(onFailed);
-    if (reason.kind === "rejoin") this.start().catch(onFailed);
+    if (reason.kind === "rejoin") this.start(reason.once).catch(onFailed);
     else this.problem = reason.kind === "fatal" ? errorText(reason.error) : `it has stopped: ${reason.kind}`;
   }
 

@@ -243,6 +243,14 @@ export async function findRemotes(
 ): Promise<readonly RemoteMember[]> {
   try {
     if (ports.joiner !== undefined) return (await ports.joiner.members()).filter(({ id }) => id !== memberId);
+    if (ports.peers !== undefined) {
+      const lists = (await ports.peers.contacts()).map(async (url) => {
+        const { members } = await ports.directory.members([url], 1000);
+        if (!members.some(({ id }) => id === memberId)) throw new Error(`${url} does not know this member`);
+        return members.filter(({ id }) => id !== memberId);
+      });
+      return await Promise.any(lists);
+    }
     const { remote, self } = await findCluster(options, ports);
     return self.id === memberId ? remote.members.filter(({ id }) => id !== memberId) : [];
   } catch (error) {

@@ -2,6 +2,11 @@
 import { hexId, invariant, type MemberId, toClusterId } from "@quorate/base";
 import { Fields, toJson } from "../identity/card.ts";
 import { type Applicant, askFinding, type Decision, readDecision } from "../identity/rejoin-messages.ts";
+import { clusterOf } from "../lifecycle/founding.ts";
+import { sleep } from "../lifecycle/orders.ts";
+import type { PeersFacts } from "../lifecycle/peers-verdict.ts";
+import type { WaitingMachine } from "../lifecycle/waiting-machine.ts";
+import { waitingText } from "../lifecycle/waiting-text.ts";
 import type { MemberOptions, MemberPorts, RemoteCluster } from "../options.ts";
 import { memberIdFor } from "../requests/ids.ts";
 import {
@@ -79,14 +84,14 @@ async function collectFacts(options: MemberOptions, ports: MemberPorts): Promise
   return { line, rejoin, peerUrls, founding, contacts, memory };
 }
 
-async function askLeader(options: MemberOptions, { directory }: MemberPorts, urls: Urls): Promise<Decision> {
-  const answer = await directory.identity(urls, toJson({ rejoin: applicantOf(options) }), decideMs);
+async function askLeader(applicant: Applicant, { directory }: MemberPorts, urls: Urls): Promise<Decision> {
+  const answer = await directory.identity(urls, toJson({ rejoin: applicant }), decideMs);
   const decision = answer.kind === "answer" ? Fields.parse(answer.body, readDecision) : undefined;
   return decision ?? { kind: "wait", reason: `${urls.join(",")} has not answered` };
 }
 
 /** Another machine with the same name proves nothing about the disk of a member. */
-async function tellOfLoss(ports: MemberPorts, obstacle: Obstacle, { peerUrls }: StartFacts): Promise<void> {
+async function tellOfLoss(ports: MemberPorts, obstacle: Obstacle, peerUrls: Urls): Promise<void> {
   if (obstacle.kind !== "lost" && obstacle.kind !== "other-token") return;
   const { cluster } = obstacle.contact;
   const listed = cluster?.members.find(({ id }) => id === obstacle.id)?.peerUrls ?? [];
@@ -94,8 +99,16 @@ async function tellOfLoss(ports: MemberPorts, obstacle: Obstacle, { peerUrls }: 
     await tellOfEmptyStart(cluster, obstacle.id, ports);
 }
 
-async function act(options: MemberOptions, ports: MemberPorts, facts: StartFacts): Promise<BootstrapPlan | Waiting> {
+/** @param machine set for `quorate start`. */
+async function act(
+  options: MemberOptions,
+  ports: MemberPorts,
+  facts: StartFacts | PeersFacts,
+  machine?: WaitingMachine,
+): Promise<BootstrapPlan | Waiting> {
   const { action, memory } = decideStart(facts);
+  const line = machine === undefined ? "--rejoin" : "quorate start";
+  if (machine !== undefined) machine.pledges.isApplying = action.kind === "ask-leader" || action.kind === "enter";
   await writeStartMemory(options, ports.disk, memory);
   switch (action.kind) {
     case "found":
@@ -108,23 +121,74 @@ async function act(options: MemberOptions, ports: MemberPorts, facts: StartFacts
       return joinPlan(admitted, admitted.memberId);
     }
     case "ask-leader": {
-      const decision = await askLeader(options, ports, action.urls);
-      if (decision.kind === "absent") return await act(options, ports, { ...facts, rejoin: "declined" });
+      const decision = await askLeader(machine?.applicant ?? applicantOf(options), ports, action.urls);
+      if (decision.kind === "absent") {
+        if (facts.line !== "start") return await act(options, ports, { ...facts, rejoin: "declined" });
+        return { kind: "wait", reason: waitingText(options, { kind: "operator" }, []) };
+      }
       if (decision.kind === "join") {
-        ports.logger.log("info", "--rejoin: joining the running cluster", { "local-member-id": hexId(decision.id) });
+        ports.logger.log("info", `${line}: joining the running cluster`, { "local-member-id": hexId(decision.id) });
         return joinPlan(decision, decision.id);
       }
       if (decision.kind === "wait") return { kind: "wait", reason: decision.reason };
-      throw new BootError(`--rejoin: ${decision.reason}; stop it first, or give this member another name and peer URL`);
+      throw new BootError(`${line}: ${decision.reason}; stop it first, or give this member another name and peer URL`);
     }
+    case "keep-pledge": {
+      const reply = await machine?.pledges.decide(action.pledge.id);
+      if (reply?.kind !== "done") return { kind: "wait", reason: reply?.why ?? "" };
+      const { clusterId, members } = clusterOf(action.pledge);
+      const self = members.find(({ name }) => name === options.name);
+      if (self !== undefined) return { kind: "new", memberId: self.id, clusterId, members };
+      throw new BootError(`quorate init has met --data-dir ${options.dataDir} under another name; correct --name`);
+    }
+    case "enter":
+      return joinPlan(action.cluster, action.id);
+    case "await":
+      return { kind: "wait", reason: waitingText(options, action.need, facts.line === "start" ? facts.reports : []) };
+    case "stop":
+      throw new BootError(`this member cannot set its files aside, and so cannot join again: ${action.why}`);
     case "wait":
     case "refuse": {
-      await tellOfLoss(ports, action.obstacle, facts);
+      await tellOfLoss(ports, action.obstacle, facts.peerUrls);
       const reason = obstacleText(options, action.obstacle);
       if (action.kind === "wait") return { kind: "wait", reason };
       throw new BootError(reason);
     }
   }
+}
+
+interface Attempts {
+  attempt(): Promise<BootstrapPlan | Waiting>;
+  warn(reason: string): void;
+  pause(reason: string): Promise<void>;
+}
+
+async function untilPlanned({ clock }: MemberPorts, attempts: Attempts): Promise<BootstrapPlan> {
+  let warned = { reason: "", atMs: 0 };
+  for (;;) {
+    const result = await attempts.attempt();
+    if (result.kind !== "wait") return result;
+    const { reason } = result;
+    if (reason !== warned.reason || clock.nowMs() - warned.atMs >= warnMs) {
+      warned = { reason, atMs: clock.nowMs() };
+      attempts.warn(reason);
+    }
+    await attempts.pause(reason);
+  }
+}
+
+/** Like `planFirstStart`, for `quorate start`. */
+export function planWithPeers(
+  options: MemberOptions,
+  ports: MemberPorts,
+  machine: WaitingMachine,
+): Promise<BootstrapPlan> {
+  const directory = machine.directory.text;
+  return untilPlanned(ports, {
+    attempt: async () => await act(options, ports, await machine.facts(), machine),
+    warn: (reason) => ports.logger.log("warn", "this machine waits for its cluster", { reason, directory }),
+    pause: (reason) => machine.pause(reason),
+  });
 }
 
 /**
@@ -144,20 +208,14 @@ export async function planFirstStart(
   // A mistake in the flags explains more than the answers of the others.
   if (!rejoins && ports.joiner === undefined && options.initialClusterState === "new")
     await checkDescription(options, directory);
-  let warned = { reason: "", atMs: 0 };
-  for (;;) {
-    const result = await act(options, ports, await collectFacts(options, ports));
-    if (result.kind === "join") await writeStartMemory(options, disk, noMemory);
-    if (result.kind !== "wait") return result;
-    const { reason } = result;
-    if (reason !== warned.reason || clock.nowMs() - warned.atMs >= warnMs) {
-      warned = { reason, atMs: clock.nowMs() };
-      logger.log(
-        "warn",
-        rejoins ? "--rejoin: waiting before this member is replaced" : "waiting before this member founds a cluster",
-        { reason },
-      );
-    }
-    await new Promise<void>((resolve) => clock.startTimer(rejoins ? retryMs : answerMs, resolve));
-  }
+  const message = rejoins
+    ? "--rejoin: waiting before this member is replaced"
+    : "waiting before this member founds a cluster";
+  const plan = await untilPlanned(ports, {
+    attempt: async () => await act(options, ports, await collectFacts(options, ports)),
+    warn: (reason) => logger.log("warn", message, { reason }),
+    pause: () => sleep(clock, rejoins ? retryMs : answerMs),
+  });
+  if (plan.kind === "join") await writeStartMemory(options, disk, noMemory);
+  return plan;
 }

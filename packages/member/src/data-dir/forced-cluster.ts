@@ -1,7 +1,14 @@
 /** `--force-new-cluster`: one member goes on alone when more than half of the members are lost. */
 import { hexId, type LogIndex } from "@quorate/base";
 import { ConfChangeType, EntryType, type Entry, encodeConfChange, encodeConfChangeV2, newEntry } from "@quorate/raft";
-import { changeContext, type MemberRecord, type Membership, type StateMachine, toRaftChange } from "@quorate/state";
+import {
+  changeContext,
+  type JointChange,
+  type MemberRecord,
+  type Membership,
+  type StateMachine,
+  toRaftChange,
+} from "@quorate/state";
 import type { MemberOptions, MemberPorts } from "../options.ts";
 import { BootError } from "./bootstrap.ts";
 import { isKnownAsLost } from "./identity-file.ts";
@@ -35,7 +42,7 @@ export async function forgetForcedCluster({ dataDir }: MemberOptions, { disk }: 
 }
 
 /** Returns the members after all entries of the log. */
-function finalMembership({ entries }: OpenedLog, { appliedState, membership }: StateMachine): Membership {
+export function finalMembership({ entries }: OpenedLog, { appliedState, membership }: StateMachine): Membership {
   return replayMembership(
     {
       members: membership.list(),
@@ -81,8 +88,13 @@ async function checkOthersAreGone(
   );
 }
 
-/** Returns the changes that leave only this member, as a voter. */
-function changesFor(
+export const jointEntry = (change: JointChange): Pick<Entry, "type" | "data"> => ({
+  type: EntryType.confChangeV2,
+  data: encodeConfChangeV2(toRaftChange(change)),
+});
+
+/** Returns the changes that make this member a voter, and remove the others. */
+export function changesFor(
   self: MemberRecord,
   others: readonly MemberRecord[],
   isJoint: boolean,
@@ -94,14 +106,29 @@ function changesFor(
     context: new Uint8Array(0),
   }));
   const changes = self.isLearner ? [promotion, ...removals] : removals;
-  const leave = {
-    type: EntryType.confChangeV2,
-    data: encodeConfChangeV2(toRaftChange({ kind: "leave", isForced: true })),
-  };
   return [
-    ...(isJoint ? [leave] : []),
+    ...(isJoint ? [jointEntry({ kind: "leave", isForced: true })] : []),
     ...changes.map((change) => ({ type: EntryType.confChange, data: encodeConfChange({ id: 0n, ...change }) })),
   ];
+}
+
+/** Appends entries durably, in a term above `termFloor`, and marks the whole log as committed. */
+export async function appendCommitted(
+  opened: OpenedLog,
+  changes: readonly Pick<Entry, "type" | "data">[],
+  termFloor = 0,
+): Promise<OpenedLog> {
+  const { memberId, hardState, snapshot, wal } = opened;
+  const last = opened.entries.at(-1);
+  const lastIndex: LogIndex = last?.index ?? snapshot?.metadata.index ?? 0;
+  // In a term of their own, these entries cannot be mistaken for those of the old cluster. A torn write can lose the hard
+  // state after the last entry.
+  const term = Math.max(hardState.term, last?.term ?? 0, termFloor) + 1;
+  const added: Entry[] = changes.map(({ type, data }, i) => newEntry(type, term, lastIndex + 1 + i, data));
+  const committed = { term, vote: memberId, commit: lastIndex + added.length };
+  wal.append(committed, added);
+  await wal.sync();
+  return { ...opened, hardState: committed, entries: [...opened.entries, ...added] };
 }
 
 /** Says what this member has, so that the operator can choose the one with the newest entries. */
@@ -131,7 +158,7 @@ export async function forceNewCluster(
   machine: StateMachine,
   lastWriteMs: number,
 ): Promise<OpenedLog> {
-  const { memberId, hardState, snapshot, wal } = opened;
+  const { memberId, snapshot } = opened;
   const members = finalMembership(opened, machine);
   const self = members.get(memberId);
   if (self === undefined) {
@@ -175,15 +202,7 @@ export async function forceNewCluster(
       advice: "before you add members, start once more with --force-new-cluster --jump-revision",
     });
   }
-  const last = opened.entries.at(-1);
-  const lastIndex: LogIndex = last?.index ?? snapshot?.metadata.index ?? 0;
-  // In a term of their own, these entries cannot be mistaken for those of the old cluster. A torn write can lose the hard
-  // state after the last entry.
-  const term = Math.max(hardState.term, last?.term ?? 0) + 1;
-  const added: Entry[] = changes.map(({ type, data }, i) => newEntry(type, term, lastIndex + 1 + i, data));
-  const committed = { term, vote: memberId, commit: lastIndex + added.length };
-  wal.append(committed, added);
-  await wal.sync();
+  const forced = await appendCommitted(opened, changes);
   await rememberForcedCluster(options, ports);
   ports.logger.log(
     "warn",
@@ -192,5 +211,5 @@ export async function forceNewCluster(
       "removed-members": others.map(({ id }) => hexId(id)),
     },
   );
-  return { ...opened, hardState: committed, entries: [...opened.entries, ...added] };
+  return forced;
 }

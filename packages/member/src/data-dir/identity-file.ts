@@ -263,7 +263,7 @@ function findRecord(
 function withFlags(options: MemberOptions, { logger }: MemberPorts, record: DiskRecord, isUnused: boolean): DiskRecord {
   const disk = record.copy === undefined ? record.disk : successorOf(record.disk, 0, []);
   const trusted = { ...record, disk, copy: undefined, floor: undefined };
-  if (options.forceNewCluster === true) return { ...trusted, loss: undefined };
+  if (options.forceNewCluster === true || options.isRecovering === true) return { ...trusted, loss: undefined };
   if (options.trustCopy === true) {
     const waits = record.copy !== undefined || record.floor !== undefined;
     const effect = waits ? "this copy votes without waiting for the other members" : "this directory is no copy";

@@ -2,9 +2,8 @@ import { decodeMetadata, encodeMetadata } from "@quorate/api";
 import { type ClusterId, type Disk, DiskError, equalBytes, hexId, LongStep, type MemberId } from "@quorate/base";
 import type { Entry, HardState, Snapshot } from "@quorate/raft";
 import { Snapshotter, validSnapshots, Wal, type WalOptions } from "@quorate/wal";
-import { BootError, findRemotes, initialLog } from "./bootstrap.ts";
+import { BootError, type BootstrapPlan, findRemotes, initialLog } from "./bootstrap.ts";
 import { memberIdFor } from "../requests/ids.ts";
-import type { Loss } from "./identity-file.ts";
 import { planFirstStart } from "./first-start.ts";
 import type { MemberOptions, MemberPorts, RemoteMember } from "../options.ts";
 
@@ -71,12 +70,11 @@ function walOptions(options: MemberOptions, { logger, clock, observer }: MemberP
   };
 }
 
-/** @param contacts see `planFirstStart`. */
 export async function createLog(
   options: MemberOptions,
   ports: MemberPorts,
   walDir: string,
-  contacts: Loss["contacts"],
+  findPlan: () => Promise<BootstrapPlan>,
 ): Promise<OpenedLog> {
   const needsData = options.restored === true ? "--restored" : options.trustCopy === true ? "--trust-copy" : undefined;
   if (needsData !== undefined) {
@@ -84,7 +82,7 @@ export async function createLog(
       `${needsData} is for a copy of a member's data, but --data-dir ${options.dataDir} has none; check the path, or remove the flag`,
     );
   }
-  const plan = await planFirstStart(options, ports, contacts);
+  const plan = await findPlan();
   const { memberId, clusterId } = plan;
   ports.logger.log("info", "starting local member", {
     "local-member-id": hexId(memberId),

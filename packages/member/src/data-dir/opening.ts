@@ -13,16 +13,18 @@ import {
 import { type ConfState, describeConfiguration, fromConfState, type InitialState, type Snapshot } from "@quorate/raft";
 import { parseVersion, StateMachine, understands, UnsupportedEntryError } from "@quorate/state";
 import { Snapshotter, Wal, WalError } from "@quorate/wal";
-import { BootError } from "./bootstrap.ts";
+import { BootError, type BootstrapPlan } from "./bootstrap.ts";
 import { alignOlderMembers } from "./older-members.ts";
 import type { MemberOptions, MemberPorts, RemoteMember } from "../options.ts";
 import { openState, restore, type State, type StorageEvents } from "./database.ts";
 import { diskErrorText } from "./disk-error-text.ts";
 import { type DatabaseFiles, openReceivedDatabase } from "./received-database.ts";
 import { discardDirectory, holdsClientWrite } from "./discarding.ts";
+import { planFirstStart } from "./first-start.ts";
 import { forceNewCluster, forgetForcedCluster } from "./forced-cluster.ts";
-import { forgetIdentity, IdentityFile, type Loss, publishedDisk } from "./identity-file.ts";
+import { forgetIdentity, IdentityFile, publishedDisk } from "./identity-file.ts";
 import { openOwnState } from "./own-bucket.ts";
+import { recoverLog } from "./recovered-cluster.ts";
 import { unfinishedRestore } from "./restore.ts";
 import { finishJump, unfinishedJump } from "./revision-jump.ts";
 import { createLog, makeDurableDirectory, type OpenedLog, reopenLog } from "./log-opening.ts";
@@ -48,13 +50,13 @@ export interface StorageParts {
  * Opens log, database and Raft snapshot of a data directory, and checks that they match.
  *
  * @param make creates the storage from its parts. Its `events` then receive the callbacks of the database.
- * @param contacts see `planFirstStart`.
+ * @param plan tells a directory without a log who it is.
  */
 export async function openStorage<T extends { readonly events: StorageEvents }>(
   options: MemberOptions,
   ports: MemberPorts,
   make: (parts: StorageParts) => T,
-  contacts: Loss["contacts"] = [],
+  plan: () => Promise<BootstrapPlan> = () => planFirstStart(options, ports),
 ): Promise<T> {
   const { disk, logger } = ports;
   const memberDir = `${options.dataDir}/member`;
@@ -87,7 +89,7 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
   const lastWriteMs = hasLog ? lastWriteIn(disk, walDir) : 0;
   let opened = hasLog
     ? await reopenLog(options, ports, walDir, snapshotter)
-    : await createLog(options, ports, walDir, contacts);
+    : await createLog(options, ports, walDir, plan);
   let state: State | undefined;
   let storage: T | undefined;
   try {
@@ -101,7 +103,8 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     adoptStoredConfState(opened, machine, logger);
     checkOwner(options, opened, machine);
     checkClusterVersion(options, machine);
-    if (options.forceNewCluster === true) {
+    if (options.recovery !== undefined) opened = await recoverLog(options.recovery, ports, opened, machine);
+    else if (options.forceNewCluster === true) {
       opened = await forceNewCluster(options, ports, opened, machine, lastWriteMs);
     } else await forgetForcedCluster(options, ports);
     await restore(state, ports);
@@ -129,7 +132,7 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
       await identity.settled();
       await closeAll(state, opened);
       await discardDirectory(options, ports);
-      return await openStorage(options, ports, make, loss.contacts);
+      return await openStorage(options, ports, make, () => planFirstStart(options, ports, loss.contacts));
     }
     storage = make({
       identity,
@@ -163,6 +166,15 @@ function lastWriteIn(disk: Disk, walDir: string): number {
   return Math.max(0, ...times);
 }
 
+/** The log and the database do not fit together. */
+class MismatchError extends BootError {}
+
+/** Tells whether a start has failed because of the content of its files, so that each further one fails too. */
+export const isDamage = (error: unknown): boolean =>
+  error instanceof MismatchError ||
+  error instanceof CorruptError ||
+  (error instanceof WalError && ["missing", "gap", "snapshot"].includes(error.code));
+
 /**
  * Checks that the database matches the Raft snapshot and the log. An older database is accepted if the log has the
  * missing entries, or if a newer database was received with the snapshot.
@@ -175,7 +187,7 @@ async function reconcile(files: DatabaseFiles, opened: OpenedLog, current: State
     await current.backend.close();
     const received = await openReceivedDatabase(files, opened.snapshot);
     if (received === undefined) {
-      throw new BootError(
+      throw new MismatchError(
         `database file (${databasePath} index ${current.machine.appliedState.index}) does not match with snapshot ` +
           `(index ${snapshotIndex}), and no database was received with the snapshot (--data-dir); ${damageAdvice(files.options)}`,
       );
@@ -184,7 +196,7 @@ async function reconcile(files: DatabaseFiles, opened: OpenedLog, current: State
   }
   const lastIndex = opened.entries.at(-1)?.index ?? snapshotIndex;
   if (state.machine.appliedState.index > lastIndex) {
-    throw new BootError(
+    throw new MismatchError(
       `database file (${databasePath}) has index ${state.machine.appliedState.index}, but the log ends at ${lastIndex}: ` +
         `acknowledged entries are lost from the log (--data-dir); ${damageAdvice(files.options, state.machine.membership.list().length)}`,
     );

@@ -22,8 +22,10 @@ import {
   utf8Encode,
 } from "@quorate/base";
 import { bumpRevision } from "@quorate/mvcc";
+import type { Snapshot } from "@quorate/raft";
 import { Alarms, AppliedState, encodeV2Store, Membership, usesAuthentication } from "@quorate/state";
 import { Snapshotter, Wal } from "@quorate/wal";
+import type { Sha256 } from "../options.ts";
 import { initialLog, type NewCluster } from "./bootstrap.ts";
 import { newestRevision, readOnlyTablesOf, rowsOf, tablesOf } from "./database.ts";
 import { makeDurableDirectory } from "./log-opening.ts";
@@ -39,12 +41,6 @@ const syncedBytes = 32 * chunkBytes;
 
 /** The name of a member's directory before it is complete. */
 export const unfinishedRestore = "member.restoring";
-
-/** Computes a SHA-256. The platform provides it. */
-export interface Sha256 {
-  update(bytes: Uint8Array): unknown;
-  digest(): Uint8Array;
-}
 
 export interface RestorePorts {
   readonly disk: Disk;
@@ -101,7 +97,7 @@ export async function restoreBackup(options: RestoreOptions, ports: RestorePorts
   checkTarget(options, disk);
   const isNew = disk.info(dataDir) === undefined;
   try {
-    await restoreTo(`${dataDir}/${unfinishedRestore}`, options, ports);
+    await createMember(options, options, ports);
   } catch (error) {
     const { walDir } = options;
     const created = [isNew ? dataDir : `${dataDir}/${unfinishedRestore}`];
@@ -153,16 +149,19 @@ export async function inspectBackup(backupPath: string, ports: RestorePorts): Pr
   }
 }
 
-async function restoreTo(directory: string, options: RestoreOptions, ports: RestorePorts): Promise<void> {
-  const { dataDir, cluster, memberId } = options;
-  const { disk, logger } = ports;
-  disk.removeTree(directory);
-  const snapDir = `${directory}/snap`;
-  await makeDurableDirectory(disk, dataDir, snapDir);
-  await copyDatabase(options, `${snapDir}/db`, ports);
-  const { entries, hardState } = initialLog(cluster.members);
-  await rewriteDatabase(`${snapDir}/db`, entries.length, options, ports);
+type Source = Pick<RestoreOptions, "backupPath" | "skipChecksum" | "bumpRevision" | "dropsSpaceAlarms">;
 
+/** Writes the database, and Raft's snapshot at the last of the first entries. */
+async function restoreDatabase(
+  snapDir: string,
+  cluster: NewCluster,
+  source: Source,
+  ports: RestorePorts,
+): Promise<Snapshot["metadata"]> {
+  const { disk, logger } = ports;
+  await copyDatabase(source, `${snapDir}/db`, ports);
+  const { entries, hardState } = initialLog(cluster.members);
+  await rewriteDatabase(`${snapDir}/db`, entries.length, { ...source, cluster }, ports);
   const voters = cluster.members.map((member) => member.id);
   const confState = { voters, learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
   const metadata = { index: entries.length, term: hardState.term, confState };
@@ -170,7 +169,22 @@ async function restoreTo(directory: string, options: RestoreOptions, ports: Rest
   const unnamed = cluster.members.map((member) => ({ ...member, name: "" }));
   const data = encodeV2Store({ list: () => unnamed, removed: () => [], clusterVersion: "" });
   await new Snapshotter(disk, snapDir, logger).save({ data, metadata });
+  return metadata;
+}
 
+/** Creates the folder `member` for one of the first members of a cluster. Without a backup, its store is empty. */
+export async function createMember(
+  options: Omit<RestoreOptions, keyof Source>,
+  source: Source | undefined,
+  ports: RestorePorts,
+): Promise<void> {
+  const { dataDir, cluster, memberId } = options;
+  const { disk, logger } = ports;
+  const directory = `${dataDir}/${unfinishedRestore}`;
+  disk.removeTree(directory);
+  await makeDurableDirectory(disk, dataDir, `${directory}/snap`);
+  const metadata = source && (await restoreDatabase(`${directory}/snap`, cluster, source, ports));
+  const { entries, hardState } = initialLog(cluster.members);
   const walDir = options.walDir ?? `${directory}/wal`;
   const identity = encodeMetadata({ nodeId: memberId, clusterId: cluster.clusterId });
   const { walSegmentBytes: segmentBytes } = options;
@@ -180,7 +194,7 @@ async function restoreTo(directory: string, options: RestoreOptions, ports: Rest
   });
   try {
     wal.append(hardState, entries);
-    await wal.saveSnapshot(metadata);
+    await (metadata === undefined ? wal.sync() : wal.saveSnapshot(metadata));
   } finally {
     await wal.close();
   }
@@ -268,7 +282,7 @@ function* readDatabase(
 async function rewriteDatabase(
   path: string,
   index: number,
-  { cluster, bumpRevision: bump, dropsSpaceAlarms }: RestoreOptions,
+  { cluster, bumpRevision: bump, dropsSpaceAlarms }: Source & Pick<RestoreOptions, "cluster">,
   ports: RestorePorts,
 ): Promise<void> {
   const backend = await openOffline(path, false, ports);

@@ -19,6 +19,7 @@ import {
   encodeOwnChange,
   encodeRaftRequest,
   encodeV2Store,
+  type OwnRow,
   parseRaftRequest,
   RequestKind,
   type StateMachine,
@@ -33,15 +34,15 @@ import type { DatabaseFiles } from "./received-database.ts";
 /** The row with the time of the last jump, in milliseconds since 1970. */
 const jumpKey = "revision-jump";
 
-/** Returns the entry that records a jump at this time. etcd and earlier releases skip it. */
-export function jumpEntry(wallMs: number): Pick<Entry, "type" | "data"> {
+/** Returns the entry that records a jump at this time, and further rows. etcd and earlier releases skip it. */
+export function jumpEntry(wallMs: number, more: readonly OwnRow[] = []): Pick<Entry, "type" | "data"> {
   const carrier = encodeRaftRequest(RequestKind.range, emptyBytes, { origin: 0, serial: 1, ...anonymous });
-  const change = encodeOwnChange({ rows: [{ key: jumpKey, value: String(Math.floor(wallMs)) }] });
+  const change = encodeOwnChange({ rows: [{ key: jumpKey, value: String(Math.floor(wallMs)) }, ...more] });
   return { type: EntryType.normal, data: withOwnChange(carrier, change) };
 }
 
 /** A copy of the rows for another member has a rank after the value, so it does not match. */
-const jumpPattern = new RegExp(`^\\{"rows":\\[\\["${jumpKey}","-?\\d+"\\]\\]`);
+const jumpPattern = new RegExp(`^\\{"rows":\\[\\["${jumpKey}","-?\\d+"\\]`);
 
 export const isJumpEntry = ({ type, data }: Entry): boolean =>
   type === EntryType.normal &&
@@ -88,6 +89,6 @@ export async function finishJump(
   const snapshot = { data: encodeV2Store(machine.membership), metadata };
   await snapshotter.save(snapshot);
   await opened.wal.saveSnapshot(metadata);
-  ports.logger.log("warn", "--jump-revision: raised the revision; older ones count as compacted", { revision });
+  ports.logger.log("warn", "raised the revision; older ones count as compacted", { revision });
   return { ...opened, snapshot, entries: opened.entries.filter((entry) => entry.index > index) };
 }

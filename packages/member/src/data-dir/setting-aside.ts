@@ -6,6 +6,18 @@ const mark = ".aside-";
 /** Each one can be as large as the database. */
 const asideMax = 2;
 
+/** Returns the names of the folders that were set aside in a data directory. */
+export const asideIn = (disk: Disk, dataDir: string): string[] =>
+  disk.list(dataDir).filter((name) => name.startsWith(`member${mark}`));
+
+/** Returns why no further folder can be set aside, or undefined. */
+export function whyNotAside(disk: Disk, dataDir: string): string | undefined {
+  const earlier = asideIn(disk, dataDir);
+  return earlier.length < asideMax
+    ? undefined
+    : `${dataDir} holds ${earlier.join(" and ")} already; move one of them away`;
+}
+
 /**
  * Renames `member` to `member.aside-LABEL`, and a separate log directory likewise. The member must have stopped. After a
  * crash between the two, a start is refused, because the database has no log.
@@ -18,12 +30,11 @@ export async function setAside(
   label: string,
 ): Promise<string | undefined> {
   const paths = [...(walDir === undefined ? [] : [walDir]), `${dataDir}/member`];
-  const earlier = disk.list(dataDir).filter((name) => name.startsWith(`member${mark}`));
-  if (earlier.length >= asideMax)
-    return `${dataDir} holds ${earlier.sort().join(" and ")} already; move one of them away`;
+  const obstacle = whyNotAside(disk, dataDir);
+  if (obstacle !== undefined) return obstacle;
   const taken = paths.map((path) => path + mark + label).find((path) => disk.info(path) !== undefined);
   if (taken !== undefined) return `${taken} exists already; move it away`;
-  for (const path of paths) {
+  for (const path of paths.filter((one) => disk.info(one) !== undefined)) {
     disk.rename(path, path + mark + label);
     await disk.syncDirectory(path.includes("/") ? path.slice(0, path.lastIndexOf("/")) || "/" : ".");
   }

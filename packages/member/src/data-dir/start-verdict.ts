@@ -1,8 +1,9 @@
 /** Decides what a member without a log does. A member with a log starts as the one that its log names. */
 import { invariant, type MemberId } from "@quorate/base";
 import type { Finding } from "../identity/rejoin-messages.ts";
+import { decideWithPeers, type PeersAction, type PeersFacts } from "../lifecycle/peers-verdict.ts";
 import type { RemoteCluster, RemoteMember } from "../options.ts";
-import type { StartMemory } from "./start-memory.ts";
+import { noMemory, type StartMemory } from "./start-memory.ts";
 
 export type Urls = readonly string[];
 
@@ -47,8 +48,7 @@ export type StartAction =
   | { readonly kind: "take-place" }
   /** Asks the cluster for a new place. */
   | { readonly kind: "apply" }
-  /** Lets a member with a quorum decide about a replacement. */
-  | { readonly kind: "ask-leader"; readonly urls: Urls }
+  | PeersAction
   | { readonly kind: "wait" | "refuse"; readonly obstacle: Obstacle };
 
 export interface StartVerdict {
@@ -121,7 +121,9 @@ export const needsAnswers = ({ line, rejoin }: Pick<StartFacts, "line" | "rejoin
   line === "new" || (line === "existing" && rejoin !== "off");
 
 /** `docs/giving-way.md` has these rules as a table. */
-export function decideStart(facts: StartFacts): StartVerdict {
+export function decideStart(facts: StartFacts | PeersFacts): StartVerdict {
+  // That line founds nothing, so it has nothing to remember.
+  if (facts.line === "start") return { action: decideWithPeers(facts), memory: noMemory };
   const obstacles = facts.contacts.flatMap((contact) => obstacleAt(contact, facts) ?? []);
   // With a new token, the operator asks for a new cluster. So the old one counts only while it answers.
   const witnesses = obstacles.flatMap((one) =>

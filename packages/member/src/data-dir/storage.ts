@@ -14,7 +14,8 @@ import type { InitialState, Snapshot } from "@quorate/raft";
 import { StateMachine } from "@quorate/state";
 import type { Snapshotter, Wal } from "@quorate/wal";
 import type { MemberOptions, MemberPorts, RemoteMember } from "../options.ts";
-import { checkAttributes } from "./bootstrap.ts";
+import { openWithPeers } from "../lifecycle/start-opening.ts";
+import { type BootstrapPlan, checkAttributes } from "./bootstrap.ts";
 import { restoreOrClose, type State, type StorageEvents } from "./database.ts";
 import { Defragmentation } from "./defragmentation.ts";
 import type { IdentityFile } from "./identity-file.ts";
@@ -84,8 +85,11 @@ export class Storage {
   /** Opens or creates all files. @throws BootError with one line for the operator. */
   static async open(options: MemberOptions, ports: MemberPorts): Promise<Storage> {
     checkAttributes(options);
+    const { peers } = ports;
+    const open = (plan?: BootstrapPlan): Promise<Storage> =>
+      openStorage(options, ports, (parts) => new Storage(parts), plan && (() => Promise.resolve(plan)));
     try {
-      return await openStorage(options, ports, (parts) => new Storage(parts));
+      return await (peers === undefined ? open() : openWithPeers(options, { ...ports, peers }, open));
     } catch (error) {
       throw toBootError(options, error);
     }

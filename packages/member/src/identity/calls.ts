@@ -1,6 +1,9 @@
 /** Answers `POST /quorate/identity` on the peer port. A request is a JSON object with one field, which names its kind. */
 import { KvError, ProtoError } from "@quorate/api";
 import { fromHex } from "@quorate/base";
+import { ContactWatch } from "../lifecycle/contact-watch.ts";
+import { readRecovery, readSeen } from "../lifecycle/recovery-orders.ts";
+import type { MemberReport } from "../lifecycle/reports.ts";
 import { checkedPeerUrls } from "../membership/member-data.ts";
 import { prepareToLeave } from "../operations/leaving.ts";
 import { operationCalls } from "../operations/operations.ts";
@@ -8,6 +11,7 @@ import { whyUnreachable } from "../operations/peer-check.ts";
 import type { MemberParts } from "../parts.ts";
 import { confirmNewDisk } from "./adoption.ts";
 import { Fields, readCard, toJson } from "./card.ts";
+import { laterMembers } from "./own-card.ts";
 import { readApplicant } from "./rejoin-messages.ts";
 
 /** Reads a request, and returns the function that answers it. */
@@ -49,6 +53,39 @@ const calls: Readonly<Record<string, Call>> = {
     const applicant = readApplicant(request);
     return () => replacement.decide(applicant);
   },
+  report: (request, { context, recovery, replacement, startLine }) => {
+    const [applicant, confirms] = [request.optional("applicant", readApplicant), request.flag("confirm")];
+    const from = request.has("from") ? request.texts("from") : [];
+    return async () => {
+      if (startLine instanceof ContactWatch) startLine.onAsked(from);
+      const isConfirmed = confirms && (await recovery.isConfirmed());
+      const card = await context.identity.card();
+      if (card === undefined) return {};
+      const { connected, recoversFrom } = recovery;
+      const [members, finding] = [context.membership.list(), applicant && replacement.find(applicant)];
+      return {
+        kind: "member",
+        card,
+        members,
+        callers: laterMembers(context),
+        connected,
+        isConfirmed,
+        recoversFrom,
+        finding,
+      } satisfies MemberReport;
+    };
+  },
+  hold: (request, { recovery }) => {
+    const [seen, replaces] = [readSeen(request), request.id("replaces")];
+    return () => recovery.hold(seen, replaces);
+  },
+  recover: (request, { recovery }) => {
+    const [seen, order] = [readSeen(request), request.optional("recovery", readRecovery)];
+    return () => recovery.recover(seen, order);
+  },
+  applicant:
+    (_request, { context }) =>
+    () => ({ token: context.identity.badge }),
   operation: (request, { context, operations }) => {
     const call = operationCalls.find((name) => name === request.text("call"));
     const message = fromHex(request.text("request"));

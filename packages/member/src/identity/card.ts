@@ -51,7 +51,7 @@ export interface Card {
   readonly revision: number;
   /** Whether clients have written keys, leases, users or roles. */
   readonly hasWrites: boolean;
-  /** The last entry of `--force-new-cluster`. Without one, it is 1 for a restored backup, and 0 otherwise. */
+  /** The last entry of a forced start or a recovery. Without one, it is 1 for a restored backup, and 0 otherwise. */
   readonly foundedAt: LogIndex;
   /** The end of the log. For a copy that is still catching up, the end of the log that it needs. */
   readonly reach: Position;
@@ -139,6 +139,16 @@ export class Fields {
     return idOf(this.text(name));
   }
 
+  ids(name: string): MemberId[] {
+    return this.texts(name).map(idOf);
+  }
+
+  choice<const Text extends string>(name: string, texts: readonly Text[]): Text {
+    const text = texts.find((one) => one === this.#json[name]);
+    if (text === undefined) throw new TypeError(`unknown ${name}`);
+    return text;
+  }
+
   object<T>(name: string, read: (fields: Fields) => T): T {
     return read(new Fields(this.#json[name]));
   }
@@ -212,8 +222,8 @@ export const readCard = (f: Fields): Card => ({
   foundedAt: f.has("foundedAt") ? f.count("foundedAt") : 0,
   reach: f.object("reach", readPosition),
   spans: spansFromJson(f.raw("spans")),
-  voters: f.texts("voters").map(idOf),
-  laterVoters: f.texts("laterVoters").map(idOf),
+  voters: f.ids("voters"),
+  laterVoters: f.ids("laterVoters"),
   isJoint: f.flag("isJoint"),
   features: f.raw("features") === undefined ? undefined : f.texts("features"),
   fence: f.raw("fence") === undefined ? undefined : f.text("fence"),

@@ -2,9 +2,10 @@ import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { CoreContext } from "../core-context.ts";
 import { holdsClientWrite } from "../data-dir/discarding.ts";
 import { type Loss, publishedDisk } from "../data-dir/identity-file.ts";
+import type { MemberOptions } from "../options.ts";
 import { conflictText, goingOnText, waitingText } from "./advice.ts";
 import { type Card, toJson } from "./card.ts";
-import { type Action, decideGivingWay, isInTheWay, type Rival, type Situation } from "./giving-way.ts";
+import { type Action, decideGivingWay, hasGivenUp, isInTheWay, type Rival, type Situation } from "./giving-way.ts";
 import { inTheWayText, movedText, replacedText, stopText } from "./giving-way-text.ts";
 import type { Handshakes } from "./handshakes.ts";
 import type { OwnCard } from "./own-card.ts";
@@ -12,10 +13,13 @@ import type { PeerState } from "./peer-state.ts";
 
 /** Why a member gives way to another disk or history. */
 export type GivingWay =
-  /** `isFinal`: the member was removed, so a supervisor must not start it again. */
-  | { readonly kind: "conflict"; readonly message: string; readonly isFinal: boolean }
-  /** The next start replaces this member by a new one. */
-  | { readonly kind: "rejoin" };
+  /**
+   * `isFinal`: the member was removed, so a supervisor must not start it again. `isGivenUp`: an operator has continued its
+   * cluster from another log.
+   */
+  | { readonly kind: "conflict"; readonly message: string; readonly isFinal: boolean; readonly isGivenUp?: boolean }
+  /** The process starts the member again, for example as a new one. `once` applies to that start only. */
+  | { readonly kind: "rejoin"; readonly once?: Partial<MemberOptions> };
 
 export interface ConflictListener {
   /** See `RejoinWatch`. */
@@ -185,7 +189,8 @@ export class ConflictHandler {
     // The next start asks the rival before it serves.
     if (isContest) this.#remember(card, {});
     const message = stopText(this.#context, own, action);
-    const stop = (): void => this.#end(message, action.rule === "removed");
+    const [isFinal, isGivenUp] = [action.rule === "removed", action.rivals.some(hasGivenUp)];
+    const stop = (): void => this.#listener.onStop({ kind: "conflict", message, isFinal, isGivenUp });
     if (!isContest || !hasLeader || own.voters.length < 3) return stop();
     // The other members have a quorum without this one, and the rival may not call them.
     this.#isLeaving = true;

@@ -51,6 +51,10 @@ export interface Verdict {
 /** Tells whether an operator has asked for this history: by a restore, or by a forced start, since it parted from the other. */
 const isIntended = ({ foundedAt }: Card, { forkedAt = 1 }: Conflict): boolean => foundedAt >= forkedAt;
 
+/** Tells whether the rival was forced or recovered since it parted from the own history. */
+export const hasGivenUp = ({ card, conflict }: Pick<Rival, "card" | "conflict">): boolean =>
+  conflict.hasCommonPast && conflict.forkedAt !== undefined && card.foundedAt > 1 && isIntended(card, conflict);
+
 /** A restored backup may be an attempt to repair one member. It counts as a cluster from its first own write on. */
 function isSettled(card: Card, conflict: Conflict): boolean {
   const restoredRevision = card.spans.find(({ term }) => term > 1)?.revision ?? card.revision;
@@ -82,10 +86,16 @@ const areAkin = (own: Card, { card, conflict }: Rival): boolean =>
   !conflict.isOtherCluster || card.about?.standing === "member" || card.voters.some((id) => own.voters.includes(id));
 
 /** Tells whether a rival that this member's history never contained counts this member as one of its own that has run. */
-function isClaimedBy(own: Card, { card, conflict, known }: Rival): boolean {
+function isClaimedBy(own: Card, { card, conflict, known, hasWon }: Rival): boolean {
+  // The rival may be an older copy by now, which has forgotten its claim.
+  const hasClaimed = hasWon && card.hasWrites && !own.hasWrites;
   // A member that is joining has its ID from a quorum. An older cluster that had its name and URL does not matter.
   const isMeant = card.about?.claim === "started" && (card.about.standing === "member" || own.voters.includes(own.id));
-  return isMeant && known.standing === "unknown" && (conflict.isOwnDiskLost || conflict.forkedAt !== undefined);
+  return (
+    (isMeant || hasClaimed) &&
+    known.standing === "unknown" &&
+    (conflict.isOwnDiskLost || conflict.forkedAt !== undefined)
+  );
 }
 
 /** Tells whether this member is too weak to resist a rival that counts it as its own, or as removed. */

@@ -163,10 +163,16 @@ export class Identity {
     return await this.#handshakes.ask(id, timeoutMs);
   }
 
-  /** Exchanges cards with the process at `urls` over a new connection. */
-  async greet(urls: readonly string[], timeoutMs: number): Promise<Greeting> {
+  /** Exchanges cards with the process at `urls` over a new connection. @param id the member that is there. */
+  async greet(urls: readonly string[], timeoutMs: number, id?: MemberId): Promise<Greeting> {
     await this.#applied;
-    return await this.#handshakes.greet(urls, timeoutMs);
+    return await this.#handshakes.greet(urls, timeoutMs, id);
+  }
+
+  /** Returns the own card. Undefined if this member has stopped before. */
+  async card(): Promise<Card | undefined> {
+    await this.#applied;
+    return this.#phase === "stopped" ? undefined : this.#own.for();
   }
 
   /** Takes the card of a caller, and returns the own one. Undefined if this member has stopped before. */

@@ -7,12 +7,8 @@ import { type Incarnation, publishedDisk, supersedes } from "../data-dir/identit
 import { ownFeatures } from "../membership/features.ts";
 import { parseConfChange } from "../membership/membership-entries.ts";
 import type { Card, Knowledge } from "./card.ts";
+import { forcedKey, forcedPrefix } from "./row-keys.ts";
 import { isBehind } from "./vote-floor.ts";
-
-const forcedPrefix = "forced:";
-
-/** The key of the row that says where `--force-new-cluster` has removed a member. It outlives the member. */
-export const forcedKey = (id: MemberId): string => forcedPrefix + hexId(id);
 
 /** See `Card.foundedAt`. */
 function foundedAt({ own }: StateMachine): LogIndex {

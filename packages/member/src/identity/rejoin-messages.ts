@@ -1,19 +1,30 @@
-/** The requests and responses of `--rejoin`. */
+/** The requests and responses with which `--rejoin` and `quorate start` ask for a place. */
 import type { MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { ClusterDirectory } from "../options.ts";
 import { Fields, toJson } from "./card.ts";
 
+/** The member that has run in a directory. */
+export interface FormerMember {
+  readonly clusterId: bigint;
+  readonly id: MemberId;
+}
+
 /** A member without a log that asks who it is. */
 export interface Applicant {
   readonly name: string;
   readonly peerUrls: readonly string[];
+  /** Set for `quorate start`, which also joins as a further member. It answers with `token` at its URLs. */
+  readonly start?: { readonly token: string; readonly former: FormerMember | undefined } | undefined;
 }
 
 /** What one member knows about an applicant, without asking a quorum. */
 export interface Finding {
-  /** `lost`: it has run in this cluster. `awaited`: it is a member that never published. */
-  readonly state: "absent" | "awaited" | "lost";
+  /**
+   * `lost`: it has run in this cluster. `awaited`: it is a member that never published. `removed`: an operator has
+   * removed its former member.
+   */
+  readonly state: "absent" | "awaited" | "lost" | "removed";
   readonly clusterId: bigint;
   /** The member that the applicant was or will be. 0 if there is none now. */
   readonly id: MemberId;
@@ -31,13 +42,17 @@ export type Decision =
       readonly members: readonly MemberRecord[];
     };
 
-export const readApplicant = (f: Fields): Applicant => ({ name: f.text("name"), peerUrls: f.texts("peerUrls") });
+export const readFormerMember = (f: Fields): FormerMember => ({ clusterId: f.id("clusterId"), id: f.id("id") });
 
-function readFinding(f: Fields): Finding {
-  const state = f.text("state");
-  if (state !== "absent" && state !== "awaited" && state !== "lost") throw new TypeError("unknown state");
+export const readApplicant = (f: Fields): Applicant => ({
+  name: f.text("name"),
+  peerUrls: f.texts("peerUrls"),
+  start: f.optional("start", (one) => ({ token: one.text("token"), former: one.optional("former", readFormerMember) })),
+});
+
+export function readFinding(f: Fields): Finding {
   return {
-    state,
+    state: f.choice("state", ["absent", "awaited", "lost", "removed"]),
     clusterId: f.id("clusterId"),
     id: f.id("id"),
     hasLeader: f.flag("hasLeader"),
@@ -58,16 +73,18 @@ export async function askFinding(
   return answer.kind === "answer" ? Fields.parse(answer.body, readFinding) : undefined;
 }
 
-export function readDecision(f: Fields): Decision {
-  const kind = f.text("kind");
-  if (kind === "absent") return { kind };
-  if (kind !== "join") return { kind: kind === "refused" ? kind : "wait", reason: f.text("reason") };
-  const members = f.objects("members", (member) => ({
+export const readMembers = (f: Fields): MemberRecord[] =>
+  f.objects("members", (member) => ({
     id: member.id("id"),
     name: member.text("name"),
     peerUrls: member.texts("peerUrls"),
     clientUrls: member.texts("clientUrls"),
     isLearner: member.flag("isLearner"),
   }));
-  return { kind, clusterId: f.id("clusterId"), id: f.id("id"), members };
+
+export function readDecision(f: Fields): Decision {
+  const kind = f.text("kind");
+  if (kind === "absent") return { kind };
+  if (kind !== "join") return { kind: kind === "refused" ? kind : "wait", reason: f.text("reason") };
+  return { kind, clusterId: f.id("clusterId"), id: f.id("id"), members: readMembers(f) };
 }

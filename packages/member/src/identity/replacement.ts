@@ -1,24 +1,33 @@
-/** The cluster's side of `--rejoin`: replaces a member whose disk is lost by a new one. `data-dir/first-start.ts` calls it. */
+/**
+ * The cluster's side of `--rejoin` and `quorate start`: gives a machine its place, and replaces a member whose disk is
+ * lost. `data-dir/first-start.ts` calls it.
+ */
+import { memberText } from "@quorate/api";
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import type { MembershipChanges } from "../membership/changes.ts";
+import { command } from "../membership/advice.ts";
+import { viewOf } from "../membership/reconfiguration.ts";
 import { isPendingVoter } from "../membership/pending-voters.ts";
+import { checkPeer } from "../operations/peer-check.ts";
 import type { Requests } from "../requests/requests.ts";
 import { labelsOf } from "./advice.ts";
 import { hasPublished } from "./own-card.ts";
 import type { Applicant, Decision, Finding } from "./rejoin-messages.ts";
+import { forcedKey, replacingKey } from "./row-keys.ts";
 
 /** A member that was heard within this number of heartbeat intervals may still run. */
 const quietHeartbeats = 5;
-
-/** The row exists from before the removal until after the addition, so that the next request completes a replacement. */
-const replacingKey = ({ peerUrls }: Applicant): string => `replacing:${encodeURIComponent(peerUrls.join())}`;
+/** An added machine keeps its name for this time without publishing it. */
+const publishMs = 60_000;
 
 export class Replacement {
   readonly #context: MemberContext;
   readonly #changes: MembershipChanges;
   readonly #requests: Pick<Requests, "proposeOwn" | "whenLinearizable">;
+  /** The names of the machines that were added here, until they publish them. */
+  readonly #added: Map<string, { readonly id: MemberId; readonly atMs: number }> = new Map();
   #isBusy = false;
 
   constructor(
@@ -32,10 +41,12 @@ export class Replacement {
   }
 
   /** Returns the member at the URLs of the applicant, or else the only one that has run under its name. */
-  #memberOf({ name, peerUrls }: Applicant): MemberRecord | undefined {
+  #memberOf({ name, peerUrls, start }: Applicant): MemberRecord | undefined {
     const { membership, storage } = this.#context;
     const members = membership.list();
-    const named = members.filter((member) => member.name === name && hasPublished(storage.machine, member.id));
+    const named = members.filter(
+      (member) => member.name === name && (start !== undefined || hasPublished(storage.machine, member.id)),
+    );
     const atUrl = members.find((member) => member.peerUrls.some((url) => peerUrls.includes(url)));
     return atUrl ?? (named.length === 1 ? named[0] : undefined);
   }
@@ -45,12 +56,23 @@ export class Replacement {
     return this.#context.storage.machine.own.get(replacingKey(applicant));
   }
 
+  #stateOf(applicant: Applicant, member: MemberRecord | undefined): Finding["state"] {
+    const { clusterId, membership, storage } = this.#context;
+    const { former } = applicant.start ?? {};
+    if (member?.peerUrls.some((url) => applicant.peerUrls.includes(url)) === true)
+      return hasPublished(storage.machine, member.id) || member.id === former?.id ? "lost" : "awaited";
+    if (member === undefined && this.#promisedRole(applicant) !== undefined) return "lost";
+    if (former !== undefined) {
+      const wasGivenUp = storage.machine.own.get(forcedKey(former.id)) !== undefined;
+      if (former.clusterId !== clusterId || (membership.isRemoved(former.id) && !wasGivenUp)) return "removed";
+    }
+    return member === undefined ? "absent" : "lost";
+  }
+
   find(applicant: Applicant): Finding {
-    const { clusterId, lead, localId, storage } = this.#context;
+    const { clusterId, lead, localId } = this.#context;
     const member = this.#memberOf(applicant);
-    const isLost =
-      member === undefined ? this.#promisedRole(applicant) !== undefined : hasPublished(storage.machine, member.id);
-    const state = isLost ? "lost" : member === undefined ? "absent" : "awaited";
+    const state = this.#stateOf(applicant, member);
     return { state, clusterId, id: member?.id ?? noMember, hasLeader: lead !== noMember, isLeader: lead === localId };
   }
 
@@ -61,19 +83,39 @@ export class Replacement {
     try {
       await this.#requests.whenLinearizable();
       const { state } = this.find(applicant);
-      if (state === "absent") return { kind: "absent" };
+      const { start, peerUrls } = applicant;
+      if (state === "removed" || (state === "absent" && start === undefined)) return { kind: "absent" };
       const old = this.#memberOf(applicant);
+      if (start !== undefined) {
+        const reason = this.#whyMistaken(applicant, old);
+        if (reason !== undefined) return { kind: "wait", reason };
+        await checkPeer(this.#context, peerUrls, start.token);
+      }
       if (state === "lost" && old !== undefined) {
         const obstacle = (await this.#whyRunning(old)) ?? this.#whyNoPlace(old.id);
         if (obstacle !== undefined) return obstacle;
         await this.#remove(applicant, old);
       }
       const { id } = state === "lost" || old === undefined ? await this.#add(applicant) : old;
+      this.#added.set(applicant.name, { id, atMs: this.#context.clock.nowMs() });
       if (this.#promisedRole(applicant) !== undefined) await this.#promise(applicant, "");
       return { kind: "join", clusterId: this.#context.clusterId, id, members: this.#context.membership.list() };
     } finally {
       this.#isBusy = false;
     }
+  }
+
+  /** Addresses pass from machine to machine, so with `quorate start` only the name says who a machine is. */
+  #whyMistaken({ name }: Applicant, old: MemberRecord | undefined): string | undefined {
+    const { clock, membership } = this.#context;
+    if (old !== undefined && old.name !== "" && old.name !== name) {
+      const remove = command(viewOf(this.#context), "remove", old);
+      return `the peer URL of this machine belongs to ${memberText(old)}; start that member, or if it is gone, run ${remove}`;
+    }
+    for (const [other, { id, atMs }] of this.#added)
+      if (membership.get(id)?.name !== "" || clock.nowMs() - atMs > publishMs) this.#added.delete(other);
+    const namesake = this.#added.get(name)?.id;
+    return namesake === undefined || namesake === old?.id ? undefined : `another machine is joining as ${name}`;
   }
 
   async #whyRunning({ id, peerUrls }: MemberRecord): Promise<Decision | undefined> {
@@ -111,7 +153,9 @@ export class Replacement {
   async #remove(applicant: Applicant, old: MemberRecord): Promise<void> {
     const { logger, membership, storage } = this.#context;
     await this.#promise(applicant, old.isLearner && !isPendingVoter(storage.machine, old.id) ? "learner" : "voter");
-    logger.log("warn", "--rejoin: replacing a member whose data is lost", { "member-id": hexId(old.id) });
+    logger.log("warn", `${applicant.start ? "" : "--rejoin: "}replacing a member whose data is lost`, {
+      "member-id": hexId(old.id),
+    });
     try {
       await this.#changes.remove(old.id);
     } catch (error) {

@@ -2,6 +2,7 @@ import { KvError } from "@quorate/api";
 import { hexId, type LogFields, type MemberId, noMember, RepeatFilter } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
+import { checkPeer } from "../operations/peer-check.ts";
 import { probe } from "./address-probe.ts";
 import { label } from "./advice.ts";
 import { urlHolder } from "./change-refusals.ts";
@@ -21,7 +22,8 @@ function respelled(urls: readonly string[], id: MemberId): string[] {
 }
 
 /**
- * `--addresses-changed`: finds the members at the URLs in `--initial-cluster`, and records these URLs.
+ * Finds members at listed URLs, and records these URLs. `--addresses-changed` takes the list from `--initial-cluster`, and
+ * `quorate start` from the own flags and the answers of the contacts.
  *
  * ```
  * listed ──(it answers there with its ID and disk, and not at its stored URLs)──► found ──(a quorum)──► recorded
@@ -36,9 +38,9 @@ export class AddressChange {
   readonly #peers: Pick<PeerUpdater, "redirect">;
   readonly #repeats: RepeatFilter;
   readonly #startedMs: number;
-  /** The names in the list that need nothing more from this process. */
-  readonly #done: Set<string> = new Set();
-  /** For each other name, the time of the next attempt. */
+  /** The entries of the list that still need something from this process. */
+  readonly #listed: Map<string, readonly string[]>;
+  /** For each name, the time of the next attempt. */
   readonly #nextMs: Map<string, number> = new Map();
   #isStopped = false;
 
@@ -52,6 +54,11 @@ export class AddressChange {
     this.#peers = peers;
     this.#repeats = new RepeatFilter(() => context.clock.nowMs());
     this.#startedMs = context.clock.nowMs();
+    this.#listed = new Map(context.options.addressesChanged === true ? context.options.initialCluster : []);
+  }
+
+  list(name: string, urls: readonly string[]): void {
+    this.#listed.set(name, urls);
   }
 
   stop(): void {
@@ -61,13 +68,13 @@ export class AddressChange {
   /** @param isPublished this member has caught up, so its stored members are the current ones. */
   onTick(isPublished: boolean): void {
     const { clock, options } = this.#context;
-    if (options.addressesChanged !== true || this.#isStopped) return;
-    for (const [name, urls] of options.initialCluster) {
-      if (this.#done.has(name) || clock.nowMs() < (this.#nextMs.get(name) ?? 0)) continue;
+    if (this.#isStopped) return;
+    for (const [name, urls] of this.#listed) {
+      if (clock.nowMs() < (this.#nextMs.get(name) ?? 0)) continue;
       this.#nextMs.set(name, Number.POSITIVE_INFINITY);
       this.#attempt(name, urls, isPublished).then(
         (isDone) => {
-          if (isDone) this.#done.add(name);
+          if (isDone && this.#listed.get(name) === urls) this.#listed.delete(name);
           this.#nextMs.set(name, clock.nowMs() + (isPublished ? options.electionMs : options.heartbeatMs));
         },
         (error: unknown) => this.#context.fail(error),
@@ -81,7 +88,8 @@ export class AddressChange {
     const isSelf = name === options.name;
     const member = isSelf ? membership.get(localId) : this.#listedAs(name, urls);
     if (member === undefined) {
-      if (!isPublished) this.#warnLater(name, urls, "no stored member has this name; correct --initial-cluster");
+      if (!isPublished && options.addressesChanged === true)
+        this.#warnLater(name, urls, "no stored member has this name; correct --initial-cluster");
       return isPublished;
     }
     if (member.peerUrls.join() === urls.join()) {
@@ -106,7 +114,8 @@ export class AddressChange {
       return isPublished;
     }
     if (!listed.answers) {
-      const reason = `member ${label(member)} does not answer there (${listed.why}); start it, or correct --initial-cluster`;
+      const flag = options.addressesChanged === true ? "--initial-cluster" : "its --initial-advertise-peer-urls";
+      const reason = `member ${label(member)} does not answer there (${listed.why}); start it, or correct ${flag}`;
       if (listed.isOther) this.#warn(name, urls, reason);
       else this.#warnLater(name, urls, reason);
       return false;
@@ -125,16 +134,18 @@ export class AddressChange {
   }
 
   async #record({ id, name, peerUrls: before }: MemberRecord, urls: readonly string[]): Promise<boolean> {
-    const { logger, membership } = this.#context;
+    const { identity, localId, logger, membership, options } = this.#context;
     const isFree = urlHolder(membership.list(), urls, id) === undefined;
     const wanted = isFree ? urls : respelled(urls, id);
     // Another member has recorded something meanwhile.
     if (membership.get(id)?.peerUrls.join() !== before.join() || wanted.join() === before.join()) return false;
     try {
+      // Nobody has typed the address that `quorate start` has chosen, so the others must confirm it.
+      if (id === localId && options.addressesChanged !== true) await checkPeer(this.#context, urls, identity.badge);
       await this.#changes.recordUrls(id, wanted);
     } catch (error) {
       if (!(error instanceof KvError)) throw error;
-      this.#warnLater(name, urls, `the URLs are not recorded yet: ${error.message}`);
+      this.#warnLater(name, urls, `the URLs are not recorded yet: ${error.explanation ?? error.message}`);
       return false;
     }
     const fields = { "member-id": hexId(id), name, "old-peer-urls": [...before], "peer-urls": [...urls] };
@@ -155,6 +166,10 @@ export class AddressChange {
       reason,
       "has-leader": this.#context.lead !== noMember,
     };
-    this.#context.logger.log("warn", "--addresses-changed cannot use an entry of --initial-cluster", fields);
+    const message =
+      this.#context.options.addressesChanged === true
+        ? "--addresses-changed cannot use an entry of --initial-cluster"
+        : "cannot record the new address of a member";
+    this.#context.logger.log("warn", message, fields);
   }
 }

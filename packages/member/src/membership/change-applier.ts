@@ -3,7 +3,7 @@ import { emptyBytes, hexId, type LogFields, LogLimit, parseHexId } from "@quorat
 import { ConfChangeType, decodeConfChangeV2, type Entry, EntryType } from "@quorate/raft";
 import { marksIn, type MembershipEffect, type StateMachine, toJointChange } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
-import { forcedKey } from "../identity/own-card.ts";
+import { forcedKey } from "../identity/row-keys.ts";
 import { recordChange, recordedMembers } from "../operations/history.ts";
 import type { ChangeQueue } from "./change-queue.ts";
 import { parseConfChange, toMembershipChange } from "./membership-entries.ts";

@@ -88,11 +88,14 @@ export class MembershipChanges {
     }
   }
 
-  /** Adds a pending voter. Ignores `--member-add-policy`. Refuses if `whyNoPending` returns a reason. */
+  /**
+   * Adds a machine that runs as a pending voter, also while a voter is missing. Ignores `--member-add-policy`. Refuses if
+   * `whyNoPending` returns a reason.
+   */
   async addPending(urls: readonly string[], signal?: Signal): Promise<MemberRecord> {
     const peerUrls = this.#checkUrls(urls);
     refuse(checkRemovedCount(this.#context.membership.removedCount) ?? this.whyNoPending());
-    return await this.#add(peerUrls, "pending-voter", () => this.#checkAdd(true, Number.POSITIVE_INFINITY), signal);
+    return await this.#add(peerUrls, "pending-voter", () => undefined, signal);
   }
 
   /** Returns why no pending voter can be added. @param leaving a member that the caller will remove before. */

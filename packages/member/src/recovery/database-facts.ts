@@ -28,7 +28,7 @@ import { newestRevision, readOnlyTablesOf } from "../data-dir/database.ts";
 import { type Incarnation, publishedDisk } from "../data-dir/identity-file.ts";
 import { type OfflinePorts, openOffline } from "../data-dir/offline.ts";
 import { originOf, ownTableOf } from "../data-dir/own-bucket.ts";
-import { forcedKey } from "../identity/own-card.ts";
+import { forcedKey } from "../identity/row-keys.ts";
 
 export interface DatabaseFacts {
   /** The last entry that it contains. */

@@ -51,7 +51,7 @@ function yieldOf<Directory extends DirectoryInspection>(
 
 function conditionOf(one: DirectoryInspection, id: MemberId, history: readonly DirectoryInspection[]): HolderCondition {
   const databases = history.map((other) => partsOf(other).database);
-  if (databases.some((database) => database?.removed.includes(id))) return "removed";
+  if (one.isEnded === true || databases.some((database) => database?.removed.includes(id))) return "removed";
   if (one.identity === undefined) return partsOf(one).database?.own?.disks.get(id) === undefined ? "intact" : "copy";
   const { disk, copy, loss } = one.identity;
   const published = databases.flatMap((database) => database?.own?.disks.get(id) ?? []);

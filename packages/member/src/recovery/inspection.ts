@@ -8,6 +8,7 @@ import { isClientEntry } from "../data-dir/client-entries.ts";
 import { type DiskRecord, inspectIdentity } from "../data-dir/identity-file.ts";
 import type { OfflinePorts } from "../data-dir/offline.ts";
 import { replayMembership } from "../data-dir/older-members.ts";
+import { readEndedMark } from "../lifecycle/ended-mark.ts";
 import { type DatabaseFacts, readDatabaseFacts } from "./database-facts.ts";
 import { contentOf, type LogContent } from "./log-facts.ts";
 
@@ -37,6 +38,8 @@ export interface DirectoryInspection {
   /** See `Holder`. */
   readonly voters: readonly (readonly MemberId[])[];
   readonly hasWrites: boolean;
+  /** `quorate start` has learned that the cluster has gone on without this member. */
+  readonly isEnded?: boolean;
 }
 
 export const isUnreadable = (part: object): part is Unreadable => "problem" in part;
@@ -133,5 +136,6 @@ export async function inspectDirectory(
     identity: readable(await attempt(() => inspectIdentity(disk, dataDir, walDir))),
     ...membersOf(database, unapplied, records?.commit ?? 0),
     hasWrites: database?.hasWrites === true || unapplied.some(isClientEntry),
+    isEnded: readable(await attempt(() => readEndedMark(disk, dataDir))) !== undefined,
   };
 }

@@ -11,7 +11,8 @@ import {
 import { decodeKeyValue, type KeyValue } from "@quorate/mvcc";
 import { NodeClock, NodeDisk } from "@quorate/platform";
 import { type Scope, waitFor } from "../../../../tests/support/index.ts";
-import { Member, type StopReason } from "../member.ts";
+import { Member } from "../member.ts";
+import type { StopReason } from "../stop-reason.ts";
 import type { ClusterDirectory, MemberOptions, MemberPorts, PeerLink } from "../options.ts";
 import { Storage } from "../data-dir/storage.ts";
 

@@ -1,22 +1,43 @@
-/** The peer port of a machine that is not a member yet. It only proves that members can reach it. */
-import { identityPath } from "../queries/identity-call.ts";
+/** The peer port of a machine that is not a member yet. */
+import type { IncomingMessage } from "node:http";
+import type { PeerBinaryAnswer } from "../host.ts";
 import { defaultLimits } from "../limits.ts";
+import { identityBytesMax } from "../queries/identity-call.ts";
 import { listen, type Listening, type ListenOptions } from "./listener.ts";
+
+/** The answers by path. */
+export type ApplicantRoutes = ReadonlyMap<string, (body: Buffer) => Promise<PeerBinaryAnswer>>;
+
+async function bodyOf(request: IncomingMessage): Promise<Buffer> {
+  const parts: Buffer[] = [];
+  let bytes = 0;
+  for await (const part of request as AsyncIterable<Buffer>) {
+    bytes += part.length;
+    if (bytes > identityBytesMax) throw new Error("request body too large");
+    parts.push(part);
+  }
+  return Buffer.concat(parts);
+}
 
 /** Members that still call an earlier member at these URLs get the status 503, so they do not take it for etcd. */
 export function listenAsApplicant(
   urls: readonly string[],
-  token: string,
+  routes: ApplicantRoutes,
   options: Pick<ListenOptions, "clock" | "logger" | "tls">,
 ): Promise<Listening> {
-  const body = JSON.stringify({ token });
   const handler: ListenOptions["handler"] = (request, response) => {
-    request.resume();
-    response.writeHead(request.url === identityPath ? 200 : 503, {
-      "Content-Type": "application/json",
-      Connection: "close",
-    });
-    response.end(request.url === identityPath ? body : "");
+    const route = routes.get(request.url ?? "");
+    if (route === undefined) {
+      request.resume();
+      response.writeHead(503, { Connection: "close" }).end();
+      return;
+    }
+    bodyOf(request)
+      .then(route)
+      .then(
+        ({ status, body }) => response.writeHead(status).end(body),
+        () => response.destroy(),
+      );
   };
   return listen(urls, { ...options, handler, limits: defaultLimits });
 }

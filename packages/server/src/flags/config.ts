@@ -158,6 +158,10 @@ export interface ServerConfig {
   readonly memoryLimitBytes: number;
   /** Empty means that the member is a zone of its own. */
   readonly zone: string;
+  /** Empty without `quorate start`. */
+  readonly peers: string;
+  readonly clusterKey: string;
+  readonly isInsecure: boolean;
   readonly rejoin: boolean;
   readonly restored: boolean;
   readonly trustCopy: boolean;

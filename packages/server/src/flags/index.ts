@@ -5,7 +5,7 @@ export { variableOf } from "./table.ts";
 export { ownFlags } from "./table-own.ts";
 export { featureGates, stageGates } from "./table-service.ts";
 export { formatDurationMs, goQuote, parseDurationMs, ValueError } from "./go-values.ts";
-export { type CompleteFlags, type FlagEnvironment, type GivenFlags, loadServerConfig } from "./load.ts";
+export { type CompleteFlags, type FlagEnvironment, type GivenFlags, loadServerConfig, withoutStart } from "./load.ts";
 export type { FlagProblem, Notice, ServerCommand } from "./outcome.ts";
 export { opensslCipher } from "./tls-names.ts";
 export { type MemberUrl, parseInitialCluster } from "./urls.ts";

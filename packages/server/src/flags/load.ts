@@ -19,6 +19,7 @@ import { type FileProblem, tlsNotices, verifyTls } from "./verify-start.ts";
 export interface GivenFlags {
   isGiven(name: string): boolean;
   string(name: string): string;
+  bool(name: string): boolean;
   urls(name: string): readonly MemberUrl[];
   set(name: string, text: string): void;
   warn(message: string): void;
@@ -26,6 +27,13 @@ export interface GivenFlags {
 
 /** Sets flags that follow from others. Returns the flag that is missing, and why, if there is one. */
 export type CompleteFlags = (flags: GivenFlags) => Pick<FlagProblem, "flag" | "message"> | undefined;
+
+/** Refuses the flags of `quorate start` on another line, which could found a cluster. */
+export const withoutStart: CompleteFlags = (flags) => {
+  const name = ["peers", "insecure"].find((one) => flags.isGiven(one));
+  const message = `--${name} has an effect only with \`quorate start\`; write start as the first argument`;
+  return name === undefined ? undefined : { flag: `--${name}`, message };
+};
 
 /** Access to the environment of the process. */
 export interface FlagEnvironment {
@@ -43,6 +51,7 @@ function complete(values: FlagValues, completeFlags: CompleteFlags, notices: Not
   const problem = completeFlags({
     isGiven: (name) => values.isGiven(name),
     string: (name) => values.string(name),
+    bool: (name) => values.bool(name),
     urls: (name) => values.urls(name),
     set: (name, text) => {
       const flag = findFlag(name);
@@ -150,7 +159,7 @@ function load(args: readonly string[], env: FlagEnvironment, notices: Notice[]):
       }
     }
   }
-  if (env.completeFlags !== undefined) complete(used, env.completeFlags, notices);
+  complete(used, env.completeFlags ?? withoutStart, notices);
   notices.push(...used.notices, ...keepEarlierLocation(used, env.findMember));
   const conflicts = verifyOlderNames(used);
   notices.push(...applyOlderNames(used));

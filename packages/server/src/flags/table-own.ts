@@ -4,6 +4,24 @@ import { define, type FlagDefinition } from "./definition.ts";
 export const ownFlags: readonly FlagDefinition[] = [
   ...define("Safe membership", [
     [
+      "peers",
+      "string",
+      "",
+      "The contacts of quorate start: hosts, host:port or peer URLs. One DNS name may stand for many machines.",
+    ],
+    [
+      "cluster-key",
+      "string",
+      "",
+      "The file from quorateutl cluster-key new. The member issues its own certificates from it, and requires certificates of members and clients.",
+    ],
+    [
+      "insecure",
+      "bool",
+      "false",
+      "Let quorate start run without TLS between the members. Everyone who reaches the peer port can then join the cluster.",
+    ],
+    [
       "zone",
       "string",
       "",

@@ -1,12 +1,25 @@
-/** The defaults of the URL flags of `quorate join`. They depend only on its line and on this machine, so a restart has the same. */
+/** The defaults of the URL flags of `quorate join` and `quorate start`. */
 import { createSocket } from "node:dgram";
 import { isIP } from "node:net";
+import { silentLogger } from "@quorate/base";
 import type { Endpoint } from "@quorate/client";
-import { hostLookups } from "@quorate/platform";
-import type { CompleteFlags, GivenFlags, MemberUrl } from "../flags/index.ts";
+import { storedPeerUrls } from "@quorate/member";
+import { hostLookups, NodeClock, NodeDisk } from "@quorate/platform";
+import {
+  type CompleteFlags,
+  type GivenFlags,
+  type MemberUrl,
+  parseInitialCluster,
+  type ServerConfig,
+  withoutStart,
+} from "../flags/index.ts";
 
 /** Returns the address from which this machine reaches an endpoint. Nothing is sent. Undefined if there is no route. */
-export async function localAddressTo({ host, port, unix }: Endpoint): Promise<string | undefined> {
+export async function localAddressTo({
+  host,
+  port,
+  unix,
+}: Pick<Endpoint, "host" | "port" | "unix">): Promise<string | undefined> {
   const addresses = unix ? [] : await hostLookups.addressesOf(host).catch(() => []);
   const target = addresses.find(({ family }) => family === 4) ?? addresses[0];
   if (target === undefined) return undefined;
@@ -20,14 +33,27 @@ export async function localAddressTo({ host, port, unix }: Endpoint): Promise<st
 
 const isSocketFile = ({ scheme }: MemberUrl): boolean => scheme.startsWith("unix");
 const isWildcard = ({ host }: MemberUrl): boolean => host === "0.0.0.0" || host === "::" || host === "";
-const textOf = (scheme: string, host: string, port: number): string =>
+export const urlText = (scheme: string, host: string, port: number): string =>
   `${scheme}://${isIP(host) === 6 ? `[${host}]` : host}:${port}`;
+
+/** Returns a peer URL of the member in the data directory. Undefined if the directory is empty or cannot be read. */
+export async function storedPlace({ dataDir, walDir }: ServerConfig): Promise<MemberUrl | undefined> {
+  const ports = { disk: new NodeDisk(), clock: new NodeClock(), logger: silentLogger };
+  try {
+    const urls = await storedPeerUrls(dataDir, walDir || `${dataDir}/member/wal`, ports);
+    return parseInitialCluster(urls.map((url) => `own=${url}`).join())
+      .get("own")
+      ?.find((url) => !isSocketFile(url));
+  } catch {
+    return undefined;
+  }
+}
 
 /** A server listens only at IP addresses. */
 const listenAt = (url: MemberUrl): string =>
   isSocketFile(url) || url.host === "localhost" || isIP(url.host) !== 0
     ? url.text
-    : textOf(url.scheme, "0.0.0.0", url.port);
+    : urlText(url.scheme, "0.0.0.0", url.port);
 
 /** Completes one pair of flags. @returns false if that needs the address of this machine, which is unknown. */
 function completePair(
@@ -39,18 +65,53 @@ function completePair(
     const { scheme, host, port } = fallback;
     const listened = flags.isGiven(listen) ? flags.urls(listen) : [];
     if (host === undefined && (listened.length === 0 || listened.some(isWildcard))) return false;
-    const urls = listened.map((url) => (isWildcard(url) ? textOf(url.scheme, host ?? "", url.port) : url.text));
-    flags.set(advertise, urls.length > 0 ? urls.join() : textOf(scheme, host ?? "", port));
+    const urls = listened.map((url) => (isWildcard(url) ? urlText(url.scheme, host ?? "", url.port) : url.text));
+    flags.set(advertise, urls.length > 0 ? urls.join() : urlText(scheme, host ?? "", port));
   }
   if (!flags.isGiven(listen)) flags.set(listen, [...new Set(flags.urls(advertise).map(listenAt))].join());
   return true;
 }
 
 /** Lets a member listen at the URLs that it advertises, unless flags name others. */
-export function listenAsAdvertised(flags: GivenFlags): undefined {
+export function listenAsAdvertised(flags: GivenFlags): ReturnType<CompleteFlags> {
   const unused = { scheme: "http", host: undefined, port: 0 };
   completePair(flags, ["initial-advertise-peer-urls", "listen-peer-urls"], unused);
   completePair(flags, ["advertise-client-urls", "listen-client-urls"], unused);
+  return withoutStart(flags);
+}
+
+/**
+ * Sets the URL flags that are not given.
+ *
+ * @param place of the peer URL, if it is known.
+ */
+export function completeUrls(
+  flags: GivenFlags,
+  place: { readonly host: string; readonly port: number } | undefined,
+  isClientTls: boolean,
+): ReturnType<CompleteFlags> {
+  const missing = (flag: string): ReturnType<CompleteFlags> => ({
+    flag: `--${flag}`,
+    message: `cannot tell at which address the cluster reaches this machine; check the URL of the cluster, or set --${flag}`,
+  });
+  const hasPeerTls = flags.string("peer-cert-file") + flags.string("cluster-key") !== "" || flags.bool("peer-auto-tls");
+  const scheme = hasPeerTls ? "https" : "http";
+  if (
+    !completePair(flags, ["initial-advertise-peer-urls", "listen-peer-urls"], {
+      scheme,
+      host: place?.host,
+      port: place?.port ?? 2380,
+    })
+  ) {
+    return missing("initial-advertise-peer-urls");
+  }
+  const peerUrls = flags.urls("initial-advertise-peer-urls");
+  const peer = peerUrls.find((url) => !isSocketFile(url));
+  const peerPort = flags.urls("listen-peer-urls").find((url) => !isSocketFile(url))?.port ?? 2380;
+  const client = { scheme: isClientTls ? "https" : "http", host: peer?.host, port: Math.max(1, peerPort - 1) };
+  if (!completePair(flags, ["advertise-client-urls", "listen-client-urls"], client))
+    return missing("advertise-client-urls");
+  return undefined;
 }
 
 /** @param isTls whether the cluster serves its clients with TLS. */
@@ -65,26 +126,10 @@ export function completeFlags(
       message: "quorate join needs --name; give the new member a name that no other member has",
     };
   }
-  const missing = (flag: string): ReturnType<CompleteFlags> => ({
-    flag: `--${flag}`,
-    message: `cannot tell at which address the cluster reaches this machine; check the URL of the cluster, or set --${flag}`,
-  });
-  const scheme = flags.isGiven("peer-cert-file") || flags.isGiven("peer-auto-tls") ? "https" : "http";
-  if (
-    !completePair(flags, ["initial-advertise-peer-urls", "listen-peer-urls"], {
-      scheme,
-      host: localAddress,
-      port: 2380,
-    })
-  ) {
-    return missing("initial-advertise-peer-urls");
-  }
+  const place = localAddress === undefined ? undefined : { host: localAddress, port: 2380 };
+  const problem = withoutStart(flags) ?? completeUrls(flags, place, isTls);
+  if (problem !== undefined) return problem;
   const peerUrls = flags.urls("initial-advertise-peer-urls");
-  const peer = peerUrls.find((url) => !isSocketFile(url));
-  const peerPort = flags.urls("listen-peer-urls").find((url) => !isSocketFile(url))?.port ?? 2380;
-  const client = { scheme: isTls ? "https" : "http", host: peer?.host, port: Math.max(1, peerPort - 1) };
-  if (!completePair(flags, ["advertise-client-urls", "listen-client-urls"], client))
-    return missing("advertise-client-urls");
   if (!flags.isGiven("addresses-changed")) {
     if (flags.isGiven("initial-cluster"))
       flags.warn("quorate join ignores --initial-cluster; the members come from the cluster");

@@ -1,27 +1,14 @@
 /** Connects the line of `quorate join` with the start of a server. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { findFastest, silentLogger } from "@quorate/base";
+import { findFastest } from "@quorate/base";
 import { type Endpoint, parseEndpoint } from "@quorate/client";
-import { storedPeerUrls } from "@quorate/member";
-import { NodeClock, NodeDisk } from "@quorate/platform";
-import type { ServerCommand, ServerConfig } from "../flags/index.ts";
+import type { ServerCommand } from "../flags/index.ts";
 import type { Joining } from "../joining.ts";
-import { completeFlags, localAddressTo } from "./addresses.ts";
+import { completeFlags, localAddressTo, storedPlace } from "./addresses.ts";
 import { ClusterJoiner, type JoinWish } from "./joiner.ts";
 
 /** The first contact counts as gone if DNS is silent about it for this time. */
 const firstContactMs = 1000;
-
-/** Returns undefined if the directory is empty or cannot be read. */
-async function storedHost({ dataDir, walDir }: ServerConfig): Promise<string | undefined> {
-  const ports = { disk: new NodeDisk(), clock: new NodeClock(), logger: silentLogger };
-  try {
-    const urls = await storedPeerUrls(dataDir, walDir || `${dataDir}/member/wal`, ports);
-    return urls.map((url) => parseEndpoint(url)).find(({ unix }) => !unix)?.host;
-  } catch {
-    return undefined;
-  }
-}
 
 /**
  * The address of this machine is that of its route to the first contact. If that contact is gone, it is the one in the data
@@ -39,7 +26,7 @@ async function readWithAddress(
   // Any address will do to learn the data directory from the flags.
   const draft = read("127.0.0.1");
   if (draft.kind !== "serve") return draft;
-  address = await storedHost(draft.config);
+  address = (await storedPlace(draft.config))?.host;
   address ??= await findFastest(contacts.map(localAddressTo), async (route) => (await route) !== undefined);
   return read(address);
 }

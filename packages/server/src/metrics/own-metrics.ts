@@ -21,6 +21,10 @@ const table = {
     help: "Whether this member neither votes nor acknowledges, because its disk is in doubt. 1 if so, 0 otherwise.",
   },
   quorate_member_fenced_total: { type: "counter", help: "The number of times that this process was fenced." },
+  quorate_machine_waiting: {
+    type: "gauge",
+    help: "Whether this machine runs no member, and waits for its cluster. If it is 1, there are no other metrics.",
+  },
   quorate_disk_free_bytes: {
     type: "gauge",
     help: "The free space on the file systems of --data-dir and --wal-dir.",

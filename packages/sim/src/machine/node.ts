@@ -8,7 +8,15 @@ import {
   noMember,
   silentLogger,
 } from "@quorate/base";
-import { BootError, Member, type MemberOptions, type MemberPorts, Storage, type StopReason } from "@quorate/member";
+import {
+  BootError,
+  Member,
+  type MemberOptions,
+  type MemberPorts,
+  Storage,
+  type StopReason,
+  type WaitingHost,
+} from "@quorate/member";
 import type { HardState, Message } from "@quorate/raft";
 import { type LoopSpeed, MachineTime, ProcessClock } from "../time/clock.ts";
 import { RandomStream } from "../time/random-stream.ts";
@@ -22,6 +30,7 @@ import { type Scheduler, SimProcess } from "../time/scheduler.ts";
 import { MemberLog, type LogReader } from "./member-log.ts";
 import { type Network, NodeLink } from "../network/network.ts";
 import type { CrashAtSend, DiskImage, DownReason, InitialCluster } from "./node-state.ts";
+import { peersOf } from "./peers.ts";
 import type { Plan } from "../plan.ts";
 import type { GlobalLog } from "../invariants/global-log.ts";
 
@@ -76,6 +85,9 @@ export class SimNode implements Host {
   readonly url: string;
   process: SimProcess | undefined;
   member: Member | undefined;
+  /** The contacts of `quorate start`. Undefined with etcd's flags. */
+  contacts: readonly string[] | undefined;
+  waiting: WaitingHost | undefined;
   listeningUs = 0;
   downReason: DownReason | undefined = "new";
   /** The error of the last start that failed. */
@@ -248,6 +260,7 @@ export class SimNode implements Host {
       disk,
       logger: this.#logger(process),
       directory: directoryFor(network, this, process),
+      ...(this.contacts && { peers: peersOf(this, this.contacts) }),
     };
     const options = this.#options();
     watcher.onNote(`${this.name} starts`);
@@ -334,6 +347,7 @@ export class SimNode implements Host {
     const isConflict = reason.kind === "conflict";
     watcher.onNote(`${this.name} gives way: ${isConflict ? reason.message : "it starts again to rejoin"}`);
     watcher.onGivingWay(this, member);
+    if (!isConflict) Object.assign(this.nextStart, reason.once);
     this.hasConflict = true;
     this.removalUnconfirmed = false;
     const downReason = isConflict ? (reason.isFinal ? "removed" : "conflict") : "stopped";
@@ -344,6 +358,9 @@ export class SimNode implements Host {
     if (this.process !== undefined) this.process.alive = false;
     this.process = undefined;
     this.member = undefined;
+    this.waiting = undefined;
+    // Only the process that has obeyed `quorate recover` knows of it.
+    if (downReason !== "stopped" && this.nextStart.isRecovering === true) this.nextStart = {};
     this.downReason = downReason;
     this.disk.faults.stepsLeft = 0;
     this.disk.faults.syncStepsLeft = 0;

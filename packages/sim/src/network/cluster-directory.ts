@@ -1,5 +1,11 @@
 import { errorText } from "@quorate/base";
-import type { ClusterDirectory, LeaseAnswer, PromoteAnswer, RemoteCluster } from "@quorate/member";
+import {
+  backupPath,
+  type ClusterDirectory,
+  type LeaseAnswer,
+  type PromoteAnswer,
+  type RemoteCluster,
+} from "@quorate/member";
 import type { Host } from "./host.ts";
 import { EventKind, type SimProcess } from "../time/scheduler.ts";
 import { post } from "./identity-call.ts";
@@ -38,7 +44,7 @@ function ask<T>(
     // The process may have ended before it handles a waiting request.
     if (waits) giveUp(5_000_000);
     const asked = scheduler.after(network.travelUs(there), EventKind.query, waits ? host.process : undefined, () => {
-      if (host.member === undefined || host.process?.alive !== true) {
+      if ((host.member ?? (waits ? host.waiting : undefined)) === undefined || host.process?.alive !== true) {
         giveUp(network.travelUs(back));
         return;
       }
@@ -108,7 +114,8 @@ export function directoryFor(network: Network, from: Host, process: SimProcess):
     runsAs: async (urls, { clusterId, memberId }) =>
       (await first(urls, async ({ member }) => member?.id === memberId && member.clusterId === clusterId)) === true,
     lease: async (urls, path, body): Promise<LeaseAnswer> => {
-      const renew = async ({ member }: Host): Promise<LeaseAnswer> => {
+      const renew = async ({ member, waiting }: Host): Promise<LeaseAnswer> => {
+        if (waiting !== undefined && path === backupPath) return await waiting.receive(body);
         if (member === undefined) throw new Error("not running");
         return await member.leases.answer(path, body);
       };

@@ -1,5 +1,5 @@
 import type { MemberId } from "@quorate/base";
-import type { Member } from "@quorate/member";
+import type { Member, WaitingHost } from "@quorate/member";
 import type { Message } from "@quorate/raft";
 import type { MachineTime } from "../time/clock.ts";
 import type { SimProcess } from "../time/scheduler.ts";
@@ -10,6 +10,8 @@ export interface Host {
   readonly time: MachineTime;
   readonly process: SimProcess | undefined;
   readonly member: Member | undefined;
+  /** Set while `quorate start` waits for a cluster. */
+  readonly waiting?: WaitingHost | undefined;
   /** Time at which its process started to listen. */
   readonly listeningUs: number;
   /** The power was cut after its last process had started. */

@@ -36,27 +36,33 @@ export function post(
     };
     const broken = (): void => respond({ kind: "silent", error: "the connection was closed", isOpen });
     if (there.cut || back.cut || (host.powerLost && host.process === undefined)) return;
-    const { member, process: listener } = host;
-    if (member === undefined) {
+    const { member, waiting, process: listener } = host;
+    const answerIdentity = member?.answerIdentity.bind(member) ?? waiting?.answer.bind(waiting);
+    if (answerIdentity === undefined) {
       respond({ kind: "closed" });
       return;
     }
     isOpen = true;
     const caller = from.member;
     // A real member also dials for its Raft streams all the time, and is told of its removal there.
-    if (caller?.clusterId === member.clusterId && member.machine.membership.isRemoved(caller.id)) {
+    if (
+      member !== undefined &&
+      caller?.clusterId === member.clusterId &&
+      member.machine.membership.isRemoved(caller.id)
+    ) {
       scheduler.after(network.travelUs(there) + network.travelUs(back), EventKind.message, process, () =>
         from.member?.reportRemoved(),
       );
     }
     scheduler.after(network.travelUs(there), EventKind.query, listener, () => {
       if (there.cut) return;
-      if (host.member !== member) broken();
+      if (host.member !== member || host.waiting !== waiting) broken();
       else if (network.hidesIdentities) respond({ kind: "foreign" });
       else {
-        member
-          .answerIdentity(body)
-          .then((text) => (text === undefined ? broken() : respond({ kind: "answer", body: text })), broken);
+        answerIdentity(body).then(
+          (text) => (text === undefined ? broken() : respond({ kind: "answer", body: text })),
+          broken,
+        );
       }
     });
   });

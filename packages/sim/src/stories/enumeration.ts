@@ -3,6 +3,8 @@ import { type Beginning, beginnings, damageKinds, type Step, type StepKind, type
 
 /** What an operator knows about the machines without looking at them. */
 interface Inventory {
+  /** Whether the machines run `quorate start`. */
+  readonly hasPeers: boolean;
   readonly members: readonly string[];
   readonly abandoned: readonly string[];
   /** The numbers of the copies of each machine that was ever used. */
@@ -14,10 +16,11 @@ interface Inventory {
   readonly hasFullLists: boolean;
 }
 
-function inventoryOf(beginning: Beginning): Inventory {
+function inventoryOf(beginning: Beginning, hasPeers = false): Inventory {
   const members = beginning === "one" ? ["m1"] : ["m1", "m2", "m3"];
   const isGrown = beginning === "grown";
   return {
+    hasPeers,
     members,
     abandoned: [],
     copies: new Map(members.map((name) => [name, isGrown && name === "m1" ? [0, 1] : [1]])),
@@ -51,6 +54,28 @@ function stepsAt(machine: string, { copies }: Inventory): Step[] {
   ];
 }
 
+/** `init-from` and `recover` take the place of these steps. */
+const flagKinds: readonly StepKind[] = ["restore", "restore-alone", "force", "lengthen"];
+
+/** Each command also runs twice, and is interrupted just before and just after the request that decides. */
+function commandSteps(members: readonly string[]): Step[] {
+  const inAllWays = (step: Step, before: number): Step[] => [
+    step,
+    { ...step, isDoubled: true },
+    { ...step, cut: before },
+    { ...step, cut: before + 1 },
+  ];
+  const singles = members.length > 1 ? members.map((name) => [name]) : [];
+  const allButOne = members.length > 2 ? members.map((name) => without(members, name)) : [];
+  return [
+    ...(members.length > 1 ? [{ kind: "wipe", machines: members } as const] : []),
+    ...inAllWays({ kind: "init", machines: members }, members.length),
+    ...inAllWays({ kind: "init-from", machines: members }, 2 * members.length),
+    ...allButOne.map((machines): Step => ({ kind: "init-from", machines })),
+    ...[...singles, ...allButOne].flatMap((machines) => inAllWays({ kind: "recover", machines }, machines.length)),
+  ];
+}
+
 /** Returns the steps that can be taken with the `present` machines. */
 function stepsWith(present: readonly string[], inventory: Inventory): Step[] {
   const { members, abandoned, hasFullLists } = inventory;
@@ -61,7 +86,7 @@ function stepsWith(present: readonly string[], inventory: Inventory): Step[] {
   const allButOne = isAnyAway ? [present] : members.map((name) => without(members, name));
   // These stop all members, so it does not matter whether one is away.
   const survivors = isAnyAway || members.length === 1 ? [] : singles(members);
-  return [
+  const steps = [
     ...each("wait", isAnyAway ? [[]] : []),
     ...each("grow", present.length > 0 ? [[]] : []),
     ...present.flatMap((machine) => stepsAt(machine, inventory)),
@@ -73,6 +98,8 @@ function stepsWith(present: readonly string[], inventory: Inventory): Step[] {
     ...each("lengthen", members.length === 1 || !(hasFullLists || isAnyAway) ? [[]] : []),
     ...each("restart", present.length > 0 ? ordersOf(present) : []),
   ];
+  if (!inventory.hasPeers) return steps;
+  return [...steps.filter(({ kind }) => !flagKinds.includes(kind)), ...(isAnyAway ? [] : commandSteps(members))];
 }
 
 /** Tells whether a step names equal machines in their order. Each other order tells the same story. */
@@ -104,6 +131,7 @@ function inventoryAfter(step: Step, before: Inventory): Inventory {
   for (const name of without(members, away)) copies.set(name, [...(copies.get(name) ?? []), before.nextCopy]);
   const treatedAlike = kind === "restart" ? [] : before.equal.filter((name) => machines.includes(name));
   return {
+    hasPeers: before.hasPeers,
     members,
     abandoned: [...without(before.abandoned, ...machines), ...without(before.members, ...members)],
     copies,
@@ -133,7 +161,13 @@ function* damageSequences(inventory: Inventory, length: number): Generator<Step[
   }
   if (length !== 2) return;
   for (const step of stepsOf(inventory)) {
-    if (step.away !== undefined || !["grow", "replace", "restore", "force"].includes(step.kind)) continue;
+    if (
+      step.away !== undefined ||
+      !["grow", "replace", "restore", "force", "recover"].includes(step.kind) ||
+      step.cut ||
+      step.isDoubled
+    )
+      continue;
     for (const last of damageSteps(inventoryAfter(step, inventory))) yield [step, last];
   }
 }
@@ -150,10 +184,12 @@ const emptyingKinds: readonly StepKind[] = ["wipe", "lengthen"];
 
 export function* allStories(length: number): Generator<Story> {
   for (const beginning of beginnings) {
-    for (const steps of damageSequences(inventoryOf(beginning), length)) yield { beginning, rejoin: true, steps };
+    for (const steps of damageSequences(inventoryOf(beginning), length)) yield { beginning, line: "--rejoin", steps };
     for (const steps of sequences(inventoryOf(beginning), length)) {
-      yield { beginning, rejoin: true, steps };
-      if (steps.some(({ kind }) => emptyingKinds.includes(kind))) yield { beginning, rejoin: false, steps };
+      yield { beginning, line: "--rejoin", steps };
+      if (steps.some(({ kind }) => emptyingKinds.includes(kind))) yield { beginning, line: "", steps };
     }
+    for (const list of [damageSequences, sequences])
+      for (const steps of list(inventoryOf(beginning, true), length)) yield { beginning, line: "start", steps };
   }
 }

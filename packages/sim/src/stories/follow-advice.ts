@@ -1,5 +1,5 @@
 /** Does what `quorateutl doctor` advises for the directories of all members, and checks that no write is given up. */
-import { type Remedy, remedyFor } from "@quorate/api";
+import { type Remedy, remedyFor, withoutMissing } from "@quorate/api";
 import {
   type DirectoryHolder,
   type DirectoryInspection,
@@ -9,10 +9,12 @@ import {
 } from "@quorate/member";
 import { restoredFiles } from "../faults/backups.ts";
 import { check } from "../invariants/violation.ts";
+import { init, recover } from "./commands.ts";
 import type { Judge } from "./judge.ts";
 import { holds, type Machine, newPast } from "./machine.ts";
 import { addMember, idAt, listOf } from "./operator.ts";
 import type { Site } from "./site.ts";
+import { empty } from "./start-steps.ts";
 import { recordMove } from "./steps.ts";
 import { paths, readFile, toolOn, writeFile } from "./tools.ts";
 
@@ -119,6 +121,25 @@ async function execute(site: Site, remedy: Remedy<Held>): Promise<void> {
   await replace(site, remedy.replace);
 }
 
+/** With `quorate start`, the operator moves only the directories of other histories away. */
+async function executeByCommands(
+  site: Site,
+  judge: Judge,
+  remedy: Remedy<Held>,
+  strays: readonly Held[],
+): Promise<void> {
+  const last = withoutMissing(remedy);
+  site.note(`advice: ${last.kind}`);
+  const backup = last.kind === "rebuild" ? await salvage(site, last.from) : undefined;
+  const contacts = site.members;
+  empty(backup === undefined ? machinesOf(strays) : contacts);
+  for (const machine of contacts) machine.turnOn();
+  await site.settle();
+  if (backup !== undefined) judge.onInit(contacts);
+  await (backup === undefined ? recover(site, { contacts }) : init(site, { contacts }, backup));
+  await site.until(() => contacts.every(({ isReady }) => isReady), rejoinMs);
+}
+
 /**
  * Of several histories, the operator chooses the one with the most writes. Only then may a member's write be missing.
  *
@@ -143,7 +164,8 @@ export async function followAdvice(site: Site, judge: Judge): Promise<boolean> {
     check(kept.length === 0, "advice", () => `the advice is a backup, although a directory has ${kept.join(", ")}`);
     return false;
   }
-  await execute(site, remedy);
+  const strays = all.filter((one) => !holders.includes(one));
+  await (site.line === "start" ? executeByCommands(site, judge, remedy, strays) : execute(site, remedy));
   await site.settle();
   for (const { name, member, isReady } of site.members) {
     check(isReady, "advice", () => `${name} does not serve after the advice "${remedy.kind}"`);

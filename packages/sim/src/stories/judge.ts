@@ -14,6 +14,8 @@ interface Write {
 const namesOf = (machines: readonly Machine[]): string => machines.map(({ name }) => name).join(", ");
 const union = <T>(a: readonly T[], b: readonly T[]): T[] => [...new Set([...a, ...b])];
 
+const endOfLog = ({ member }: Machine): number => member?.lastIndex ?? 0;
+
 /** The database of a follower has a write after this time. */
 const spreadMs = 20;
 
@@ -25,6 +27,9 @@ export class Judge {
   readonly #site: Site;
   readonly #writes: Write[] = [];
   #count = 0;
+  /** The end of the longest log since a cluster has served. */
+  #longest = 0;
+  #foundingsMax = 0;
 
   constructor(site: Site) {
     this.#site = site;
@@ -45,12 +50,21 @@ export class Judge {
     return this.#writes.some(({ key, excuse }) => excuse === foundedEmpty && past.writes.includes(key));
   }
 
-  onForced({ past }: Machine): void {
+  /** The operator gives up the writes that none of these machines has. */
+  onForced(survivors: readonly Machine[]): void {
     this.hasForked = true;
     this.giveUp(
-      this.promised.filter((key) => !past.writes.includes(key)),
+      this.promised.filter((key) => !survivors.some(({ past }) => past.writes.includes(key))),
       "a forced cluster",
     );
+  }
+
+  /** `quorate init` may found one cluster, however often it runs at once, and only if no contact runs a member. */
+  onInit(contacts: readonly Machine[]): void {
+    if (contacts.some(({ isUp }) => isUp)) return;
+    this.#foundingsMax = this.#site.clusterIds.size + 1;
+    this.hasForked ||= this.#site.machines.some(({ past }) => past.writes.length > 0);
+    this.giveUp(this.promised, foundedEmpty);
   }
 
   /**
@@ -61,6 +75,8 @@ export class Judge {
    */
   async write(): Promise<Machine[]> {
     const site = this.#site;
+    const isIntended = site.line !== "start" || site.clusterIds.size <= this.#foundingsMax;
+    check(isIntended, "founding", () => "there is one more cluster than the operator has asked for");
     const clusters: Machine[][] = [];
     for (const leader of site.leaders) {
       const key = `w${++this.#count}`;
@@ -100,10 +116,12 @@ export class Judge {
     const holders = machines.filter(({ past }) => past.writes.includes(key));
     const touches = (holder: Machine): boolean => cluster.some((one) => one.calls(holder) || holder.calls(one));
     if (holders.some((holder) => holder.isUp && touches(holder))) return undefined;
-    if (cluster.some(({ past }) => past.heardOf.includes(key))) return undefined;
+    // With `quorate start`, empty machines join a cluster by themselves.
+    const holding = cluster.filter(({ past }) => this.#site.line !== "start" || past.kind !== "emptied");
+    if (holding.some(({ past }) => past.heardOf.includes(key))) return undefined;
     if (kinds.every((kind) => kind === "emptied")) return foundedEmpty;
     if (kinds.includes("rolled-back")) return "a rollback has left no trace";
-    if (cluster.length === 1) return "the directory of a single member, which nobody calls";
+    if (holding.length === 1) return "the directory of a single member, which nobody calls";
     const isUnknown = (one: Machine): boolean => cluster.every(({ past }) => !past.servedWith.includes(one));
     if (cluster.some(({ successor }) => successor !== undefined && isUnknown(successor)))
       return "nobody has met the successor";
@@ -130,6 +148,7 @@ export class Judge {
       );
       machine.past = { ...machine.past, heardOf };
     }
+    this.#longest = clusters.length > 0 ? 0 : Math.max(this.#longest, ...machines.map(endOfLog));
     const isNew = ({ past }: Machine): boolean => past.kind === "restored" || past.kind === "emptied";
     for (const machine of clusters.filter((cluster) => cluster.every(isNew)).flat()) machine.outdateCopies();
     for (const machine of clusters.flat()) machine.past = { ...machine.past, kind: "original", heardOf: [] };
@@ -143,6 +162,9 @@ export class Judge {
     );
     const isHeld = (key: string): boolean => this.#site.members.some(({ past }) => past.writes.includes(key));
     if (!this.promised.every(isHeld)) return false;
+    // A copy cannot know that the entries which another member has reported, and has lost since, were never acknowledged.
+    const hasLostReported = this.#site.members.every((one) => one.isUp && endOfLog(one) < this.#longest);
+    if (hasLostReported && kinds.filter((kind) => kind === "copied").length > 1) return false;
     const isNoneLost = kinds.every((kind) => kind === "original" || kind === "copied");
     return !this.hasForked && (isNoneLost || kinds.filter((kind) => kind === "original").length * 2 > kinds.length);
   }

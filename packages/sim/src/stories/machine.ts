@@ -61,6 +61,12 @@ export class Machine extends SimNode {
     return other !== this && urls.flat().includes(other.url);
   }
 
+  /** Gives it the line of `quorate start`. */
+  setContacts(machines: readonly Machine[]): void {
+    this.contacts = machines.map(({ url }) => url);
+    this.initialCluster = { state: "existing", cluster: new Map() };
+  }
+
   outdateCopies(): void {
     for (const [number, { image, past }] of this.copies) {
       if (past.kind === "original") this.copies.set(number, { image, past: { ...past, kind: "outdated" } });

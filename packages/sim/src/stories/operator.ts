@@ -27,13 +27,19 @@ export async function command(site: Site, run: (leader: Member) => Promise<unkno
   return false;
 }
 
-/** Runs `member add`, and starts the machine with the line that this prints. Returns whether the addition has succeeded. */
+/**
+ * Runs `member add`, and starts the machine with the line that this prints. `quorate start` needs no command.
+ *
+ * @returns whether the addition has succeeded.
+ */
 export async function addMember(site: Site, machine: Machine): Promise<boolean> {
-  const isAdded = await command(site, async (leader) => {
-    await leader.changes.add([machine.url], false);
-    const listed = site.machines.filter((one) => idAt(leader, one) !== undefined);
-    machine.initialCluster = { state: "existing", cluster: listOf(listed) };
-  });
+  const isAdded =
+    site.line === "start" ||
+    (await command(site, async (leader) => {
+      await leader.changes.add([machine.url], false);
+      const listed = site.machines.filter((one) => idAt(leader, one) !== undefined);
+      machine.initialCluster = { state: "existing", cluster: listOf(listed) };
+    }));
   if (!isAdded) return false;
   machine.turnOn();
   await site.until(() => machine.isReady);

@@ -3,18 +3,23 @@ import { DeadProcessError } from "../disk/disk.ts";
 import { backupOf } from "../faults/backups.ts";
 import { check, Violation } from "../invariants/violation.ts";
 import { drive } from "../time/drive.ts";
+import { init } from "./commands.ts";
 import { followAdvice } from "./follow-advice.ts";
 import { Judge } from "./judge.ts";
 import type { Machine } from "./machine.ts";
 import { addMember, listOf } from "./operator.ts";
 import { Site } from "./site.ts";
-import { actions, type Backup } from "./steps.ts";
+import type { Backup } from "./step-context.ts";
+import { actions } from "./steps.ts";
 import { type Step, stepText, type Story, storyText } from "./story.ts";
 
 export type Ending =
   /** `advised`: the cluster was stuck, and serves since the operator has followed the advice. */
   | { readonly kind: "served" | "advised" }
   | { readonly kind: "failed"; readonly rule: string; readonly message: string };
+
+/** Two sides with leaders ask each other within 20 s. Members then refuse a replacement for five more. */
+const healingMs = 30_000;
 
 /** Runs one story with production members. */
 class StoryRun {
@@ -26,7 +31,7 @@ class StoryRun {
 
   constructor(story: Story, print: ((line: string) => void) | undefined) {
     this.#story = story;
-    this.site = new Site(crc32cUpdate(0, utf8Encode(storyText(story))), story.rejoin, print);
+    this.site = new Site(crc32cUpdate(0, utf8Encode(storyText(story))), story.line, print);
     this.#judge = new Judge(this.site);
   }
 
@@ -43,8 +48,13 @@ class StoryRun {
     const { beginning } = this.#story;
     const founders = Array.from({ length: beginning === "three" ? 3 : 1 }, () => site.addMachine());
     for (const machine of founders) {
-      machine.initialCluster = { state: "new", cluster: listOf(founders) };
+      if (site.line === "start") machine.setContacts(founders);
+      else machine.initialCluster = { state: "new", cluster: listOf(founders) };
       machine.turnOn();
+    }
+    if (site.line === "start") {
+      this.#judge.onInit(founders);
+      await init(site, { contacts: founders });
     }
     await this.#settleAndWrite();
     await site.sleep(2 * site.plan.backendBatchMs);
@@ -90,6 +100,25 @@ class StoryRun {
     return isTaken;
   }
 
+  /** Next to a cluster that serves, `quorate start` needs no help, unless its directory is of another cluster or history. */
+  async #checkHealing(): Promise<void> {
+    const { site } = this;
+    // Nobody calls a machine that was given up, so its list must have another member.
+    const hasContact = (one: Machine): boolean =>
+      site.members.some((other) => other !== one && (one.contacts?.includes(other.url) === true || other.calls(one)));
+    const isIdle = (one: Machine): boolean =>
+      !one.isReady && one.exitedUs < 0 && (one.past.kind !== "emptied" || hasContact(one));
+    if (site.clusterIds.size > 1 || !site.members.some(isIdle)) return;
+    await site.until(() => !site.members.some(isIdle), healingMs);
+    const idle = site.members.find(isIdle);
+    check(
+      idle === undefined,
+      "healing",
+      () => `${idle?.name} does not return to its cluster: ${idle?.waiting?.reason}`,
+    );
+    await this.#settleAndWrite();
+  }
+
   async #end(backup: Backup): Promise<Ending> {
     const { site } = this;
     site.note("end: all members are on");
@@ -97,10 +126,17 @@ class StoryRun {
     for (const machine of site.members) machine.turnOn();
     if (!isComplete) await this.#settleAndWrite();
     if (this.#serving.length === 0 && this.#judge.isHarmless) await this.#settleAndWrite();
-    if (this.#serving.length > 0) return { kind: "served" };
+    if (this.#serving.length > 0) {
+      if (site.line === "start") await this.#checkHealing();
+      return { kind: "served" };
+    }
     check(!this.#judge.isHarmless, "stuck", () => "the story is harmless, but no cluster serves");
     if (await followAdvice(site, this.#judge)) await this.#settleAndWrite();
-    else await this.#take({ kind: "restore", machines: site.members.map(({ name }) => name) }, backup);
+    else
+      await this.#take(
+        { kind: site.line === "start" ? "init-from" : "restore", machines: site.members.map(({ name }) => name) },
+        backup,
+      );
     check(this.#serving.length > 0, "advice", () => "no cluster serves, although the operator has followed the advice");
     return { kind: "advised" };
   }

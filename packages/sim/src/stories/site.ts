@@ -10,6 +10,7 @@ import { drawPlan, type Plan } from "../plan.ts";
 import { RandomStream } from "../time/random-stream.ts";
 import { EventKind, Scheduler } from "../time/scheduler.ts";
 import { Machine } from "./machine.ts";
+import type { Line } from "./story.ts";
 
 const electionMs = 500;
 /** A supervisor starts a member again after this time. */
@@ -17,6 +18,8 @@ const restartMs = 1500;
 /** If the members have not settled after this time, they wait for something. */
 const patienceMs = 8 * electionMs;
 const pollMs = 50;
+/** Above the number of each other machine. */
+const workstationNumber = 30;
 
 /** The machines have no faults. The seed still decides the timeouts of elections, and the order of messages. */
 const planOf = (seed: number, rejoin: boolean): Plan => ({
@@ -38,13 +41,19 @@ export class Site implements NodeWorld {
   readonly logLines: NodeWorld["logLines"];
   readonly watcher: NodeWatcher;
   readonly machines: Machine[] = [];
+  readonly line: Line;
+  /** Where the operator runs `quorate init` and `quorate recover`. */
+  readonly workstation: Machine;
+  /** Of all members that have ever run. */
+  readonly clusterIds: Set<bigint> = new Set();
   /** An error of a member that no step explains. */
   failure: Error | undefined;
   readonly #print: ((line: string) => void) | undefined;
 
   /** @param print receives the timeline, with the warnings of the members. */
-  constructor(seed: number, rejoin: boolean, print?: (line: string) => void) {
-    this.plan = planOf(seed, rejoin);
+  constructor(seed: number, line: Line, print?: (line: string) => void) {
+    this.line = line;
+    this.plan = planOf(seed, line === "--rejoin");
     const { latencyUs, latencyJitterUs } = this.plan;
     this.network = new Network(this.scheduler, new RandomStream(seed, "network"), latencyUs, latencyJitterUs);
     this.network.reachesCallers = true;
@@ -59,17 +68,18 @@ export class Site implements NodeWorld {
         onMissing: ignore,
         onDataLoss: ignore,
         onBooting: ignore,
-        onBoot: ignore,
         onGivingWay: ignore,
         onDiscard: ignore,
       },
       readerOf: () => ({ onEntry: ignore, onTruncate: ignore, onHardState: ignore, onDurable: ignore }),
+      onBoot: (_node, { clusterId }) => void this.clusterIds.add(clusterId),
       onNote: (text) => this.note(`  ${text}`),
       onDown: ({ name }) => this.#supervise(this.machine(name)),
       onBroken: ({ name }, error) => {
         this.failure ??= new Error(`${name} broke: ${errorText(error)}`, { cause: error });
       },
     };
+    this.workstation = new Machine(this, "workstation", workstationNumber, { state: "new", cluster: new Map() });
   }
 
   note(text: string): void {
@@ -81,6 +91,7 @@ export class Site implements NodeWorld {
     const machine = new Machine(this, `m${this.machines.length + 1}`, this.machines.length, line);
     machine.disk.watcher = undefined;
     this.machines.push(machine);
+    if (this.line === "start") machine.setContacts(this.members);
     return machine;
   }
 
@@ -147,8 +158,10 @@ export class Site implements NodeWorld {
   /** Waits until one leader has all members that have not exited, or until nothing happens any more. */
   async settle(ms: number = patienceMs): Promise<void> {
     const sinceUs = this.scheduler.nowUs;
-    const isOut = ({ isOn, isAlive, exitedUs, downReason }: Machine): boolean =>
-      !isOn || (!isAlive && (exitedUs >= sinceUs || downReason === "removed"));
+    const isOut = ({ isOn, isAlive, exitedUs, downReason, waiting }: Machine): boolean =>
+      !isOn ||
+      waiting?.reason.includes("stays out") === true ||
+      (!isAlive && (exitedUs >= sinceUs || downReason === "removed"));
     await this.sleep(pollMs);
     await this.until(() => {
       const [leader] = this.leaders;

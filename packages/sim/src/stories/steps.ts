@@ -2,30 +2,12 @@
 import { restoredFiles } from "../faults/backups.ts";
 import type { CopyKind } from "../disk/disk.ts";
 import { damage } from "./damage.ts";
-import type { Judge } from "./judge.ts";
 import { type Machine, newPast, type Past } from "./machine.ts";
 import { addMember, command, idAt, listOf, removeMember } from "./operator.ts";
 import type { Site } from "./site.ts";
-import type { DamageKind, Step, StepKind } from "./story.ts";
-
-/** The backup from the beginning of a story. */
-export interface Backup {
-  readonly bytes: Buffer;
-  readonly writes: readonly string[];
-}
-
-export interface StepContext {
-  readonly site: Site;
-  readonly judge: Judge;
-  readonly backup: Backup;
-  readonly step: Step;
-  readonly machines: readonly Machine[];
-  /** The first of `machines`. */
-  readonly machine: Machine;
-}
-
-/** Returns false if the cluster has refused the step. The story then ends. */
-type Action = (context: StepContext) => Promise<boolean>;
+import { empty, startActions } from "./start-steps.ts";
+import type { Action, StepContext } from "./step-context.ts";
+import type { DamageKind, StepKind } from "./story.ts";
 
 /** Time between two machines that boot one after the other. It is enough for an election. */
 const lateMs = 1500;
@@ -79,7 +61,7 @@ async function move(context: StepContext): Promise<boolean> {
   machine.successor = successor;
   machine.isAbandoned = true;
   startMembers(context);
-  return await recordMove(site, machine);
+  return site.line === "start" || (await recordMove(site, machine));
 }
 
 /** Runs `member update` for a machine whose directory has moved. */
@@ -125,6 +107,7 @@ const damaging =
     startMembers(context);
 
 export const actions: Readonly<Record<StepKind, Action>> = {
+  ...startActions,
   wait: async (context) => startMembers(context),
   grow: async (context) => startMembers(context) && (await grow(context.site)),
   "damage-log": damaging("damage-log"),
@@ -135,11 +118,7 @@ export const actions: Readonly<Record<StepKind, Action>> = {
   replace,
   move,
   wipe: async (context) => {
-    for (const machine of context.machines) {
-      machine.turnOff();
-      machine.wipe();
-      machine.past = newPast("emptied");
-    }
+    empty(context.machines);
     return startMembers(context);
   },
   // rm -r data; cp -a copy data
@@ -171,7 +150,7 @@ export const actions: Readonly<Record<StepKind, Action>> = {
     machine.nextStart = { forceNewCluster: true };
     machine.turnOn();
     await site.until(() => machine.isUp || !machine.isAlive);
-    if (machine.starts > starts) judge.onForced(machine);
+    if (machine.starts > starts) judge.onForced([machine]);
     else for (const one of members) one.isAbandoned = false;
     return machine.starts > starts;
   },

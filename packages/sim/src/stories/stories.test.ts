@@ -17,6 +17,13 @@ test.each([
   ["three; put-back m1 copy-1; put-back m1 copy-1", /m1, m2, m3 acknowledge w4/],
   ["grown; force m1; lengthen without m1; overwrite m1 copy-2", /m4 gives way: m1 .* runs another cluster/],
   ["three; wipe m1; replace m2", /unhealthy cluster/],
+  ["three start; damage-log m1", /m1: set the old files of this member aside/],
+  ["three start; recover m1 twice", /m3: set the old files of this member aside/],
+  ["three start; put-back m1 copy-1 without m2; recover m1 m3", /recover: trust-copy from m3/],
+  ["three start; replace m1; boot m1", /was removed, and stays out/],
+  ["three start; move m1 without m2; boot m1", /also runs at|has moved to/],
+  ["grown start; move m2 without m3; move m3 without m4", /m1, m4, m5 acknowledge/],
+  ["grown start; recover m2; recover m3 cut-2", /m1, m2, m3 acknowledge w[6-9]/],
 ])("the story '%s' ends with one cluster that serves, and needs no advice", async (text, line) => {
   const lines = [];
   expect(await runStory(parseStory(text), (one) => lines.push(one))).toEqual({ kind: "served" });
@@ -26,6 +33,11 @@ test.each([
 test.each([
   "one; lengthen without m1; restore m1 without m2; wipe m2 without m3",
   "grown; wipe m1 m2; lengthen; wipe m3",
+  "grown; move m1; wipe m2 m4; put-back m3 copy-1 without m4",
+  "grown --rejoin; roll-back m1 copy-0 without m2; wait without m3; put-back m3 copy-1",
+  "three start; wipe m1 m2",
+  "three start; wipe m1 m2 m3",
+  "grown start; put-back m1 copy-0 without m2; wipe m2 m3 without m1",
   "grown --rejoin; restore m1 m2 m3; put-back m2 copy-1; roll-back m1 copy-0",
 ])("the story '%s' is stuck, and the advice ends that", async (text) => {
   expect(await runStory(parseStory(text))).toEqual({ kind: "advised" });

@@ -4,6 +4,7 @@
  * ```
  *   three --rejoin; wipe m2 m3; restart m2 m3 m1
  *   three; wait without m3; overwrite m2 copy-1 without m1
+ *   three start; recover m1 cut-2; init-from m1 m2 m3 twice
  * ```
  *
  * A client writes before the first step, and after each one.
@@ -33,6 +34,9 @@ const ordinaryKinds = [
   "force",
   "lengthen",
   "restart",
+  "init",
+  "init-from",
+  "recover",
 ] as const;
 export type StepKind = (typeof ordinaryKinds)[number] | DamageKind;
 const stepKinds: readonly StepKind[] = [...ordinaryKinds, ...damageKinds];
@@ -44,35 +48,56 @@ export interface Step {
   readonly copy?: number;
   /** This machine is killed before the step, and boots again during the next one. */
   readonly away?: string;
+  /** The command is interrupted after this number of requests. */
+  readonly cut?: number;
+  /** Two operators run the command at the same time. */
+  readonly isDoubled?: true;
 }
+
+/** The start line of all machines: etcd's flags without and with `--rejoin`, or `quorate start`. */
+const lines = ["", "--rejoin", "start"] as const;
+export type Line = (typeof lines)[number];
 
 export interface Story {
   readonly beginning: Beginning;
-  /** Whether each start line has `--rejoin`. */
-  readonly rejoin: boolean;
+  readonly line: Line;
   readonly steps: readonly Step[];
 }
 
-export function stepText({ kind, machines, copy, away }: Step): string {
-  const copyWords = copy === undefined ? [] : [`copy-${copy}`];
-  return [kind, ...machines, ...copyWords, ...(away === undefined ? [] : ["without", away])].join(" ");
+export function stepText({ kind, machines, copy, cut, isDoubled, away }: Step): string {
+  const more = [
+    copy !== undefined && `copy-${copy}`,
+    cut && `cut-${cut}`,
+    isDoubled && "twice",
+    away && `without ${away}`,
+  ];
+  return [kind, ...machines, ...more.filter(Boolean)].join(" ");
 }
 
-export const storyText = ({ beginning, rejoin, steps }: Story): string =>
-  [rejoin ? `${beginning} --rejoin` : beginning, ...steps.map(stepText)].join("; ");
+export const storyText = ({ beginning, line, steps }: Story): string =>
+  [`${beginning} ${line}`.trim(), ...steps.map(stepText)].join("; ");
 
 function parseStep(text: string): Step {
-  const [, name, names = "", copy, away] = /^(\S+)((?: m\d+)*)(?: copy-(\d+))?(?: without (m\d+))?$/.exec(text) ?? [];
+  const [, name, names = "", copy, cut, twice, away] =
+    /^(\S+)((?: m\d+)*)(?: copy-(\d+))?(?: cut-(\d+))?( twice)?(?: without (m\d+))?$/.exec(text) ?? [];
   const kind = stepKinds.find((one) => one === name);
   if (kind === undefined) throw new SyntaxError(`"${text}" is no step; the steps are ${stepKinds.join(", ")}`);
   const machines = names.split(" ").slice(1);
-  return { kind, machines, ...(copy !== undefined && { copy: Number(copy) }), ...(away !== undefined && { away }) };
+  return {
+    kind,
+    machines,
+    ...(copy !== undefined && { copy: Number(copy) }),
+    ...(cut !== undefined && { cut: Number(cut) }),
+    ...(twice !== undefined && { isDoubled: true }),
+    ...(away !== undefined && { away }),
+  };
 }
 
 /** @throws SyntaxError */
 export function parseStory(text: string): Story {
   const [first = "", ...steps] = text.split(";").map((part) => part.trim());
-  const beginning = beginnings.find((one) => first === one || first === `${one} --rejoin`);
+  const line = lines.find((one) => first.endsWith(` ${one}`)) ?? "";
+  const beginning = beginnings.find((one) => first === `${one} ${line}`.trim());
   if (beginning === undefined) throw new SyntaxError(`a story begins with ${beginnings.join(", ")}, not "${first}"`);
-  return { beginning, rejoin: first !== beginning, steps: steps.map(parseStep) };
+  return { beginning, line, steps: steps.map(parseStep) };
 }

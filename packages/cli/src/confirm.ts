@@ -1,0 +1,12 @@
+import { CommandError, Exit, type Io } from "./io.ts";
+import type { Options } from "./pflag.ts";
+
+/** Asks whether to apply the plan that was just printed, unless `--yes` is given. @throws CommandError */
+export async function confirm({ io, options }: { readonly io: Io; readonly options: Options }): Promise<void> {
+  if (options.bool("yes")) return;
+  io.err("\nApply this plan? [y/N] ");
+  const answer = await io.readLine();
+  if (/^y(es)?$/i.test(answer?.trim() ?? "")) return;
+  io.err(answer === undefined ? "\n" : "");
+  throw new CommandError(Exit.error, "the plan was not confirmed", "Nothing was changed. Answer y, or add --yes.");
+}

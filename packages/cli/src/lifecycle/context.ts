@@ -1,0 +1,45 @@
+/** The flags with which `quorate init` and `quorate recover` reach the peer ports. */
+import { cleanSetting } from "@quorate/base";
+import type { ToolPorts } from "@quorate/member";
+import { ValueError, variableOf } from "@quorate/server";
+import { openToolPorts } from "@quorate/server/start";
+import { CommandError, Exit, type Io } from "../io.ts";
+import type { Option, Options } from "../pflag.ts";
+
+export interface LifecycleContext {
+  readonly io: Io;
+  readonly options: Options;
+  readonly ports: ToolPorts;
+}
+
+export const accessOptions: readonly Option[] = [
+  { name: "peers", kind: "string", fallback: "", help: "Hosts, host:port or peer URLs of the machines" },
+  { name: "cluster-key", kind: "string", fallback: "", help: "The cluster key of the members" },
+  { name: "insecure", kind: "bool", fallback: "false", help: "The members use no TLS between them" },
+  { name: "peer-cert-file", kind: "string", fallback: "", help: "A peer certificate that is valid for this machine" },
+  { name: "peer-key-file", kind: "string", fallback: "", help: "Key of --peer-cert-file" },
+  { name: "peer-trusted-ca-file", kind: "string", fallback: "", help: "Authority of the peer certificates" },
+  { name: "peer-auto-tls", kind: "bool", fallback: "false", help: "The members have --peer-auto-tls" },
+];
+
+/** A flag that is not given comes from the variable that a member reads, so the settings of a member work here too. */
+export async function contextOf(io: Io, options: Options): Promise<LifecycleContext> {
+  const variable = (name: string): string => cleanSetting(io.variables[variableOf(name)] ?? "");
+  const text = (name: string): string => (options.given(name) ? options.string(name) : variable(name));
+  const flag = (name: string): boolean =>
+    options.given(name) ? options.bool(name) : /^(1|t|true)$/i.test(variable(name));
+  try {
+    const ports = await openToolPorts({
+      peers: text("peers"),
+      clusterKey: text("cluster-key"),
+      isInsecure: flag("insecure"),
+      certFile: text("peer-cert-file"),
+      keyFile: text("peer-key-file"),
+      trustedCaFile: text("peer-trusted-ca-file"),
+      isAutoTls: flag("peer-auto-tls"),
+    });
+    return { io, options, ports };
+  } catch (error) {
+    throw error instanceof ValueError ? new CommandError(Exit.error, error.message) : error;
+  }
+}

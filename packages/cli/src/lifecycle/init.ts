@@ -1,0 +1,101 @@
+/** The command `quorate init`. */
+import { createHash } from "node:crypto";
+import { layoutWarnings } from "@quorate/api";
+import { escapeControls, silentLogger } from "@quorate/base";
+import { initCluster, type InitResult } from "@quorate/member";
+import { type OpenedBackup, openInitBackup } from "@quorate/server/start";
+import { CommandError, Exit } from "../io.ts";
+import { columns } from "../print/table.ts";
+import { Progress } from "../progress.ts";
+import type { Command } from "../tool.ts";
+import { requireFile } from "../utl/context.ts";
+import { contentLines, toRestoreError } from "../utl/restore-text.ts";
+import type { LifecycleContext } from "./context.ts";
+
+const wrongClock =
+  "Warning: the clock of this machine is wrong, or the backup is ahead of it. If clients have seen a higher revision " +
+  "after an earlier restore, restart those that watch.\n";
+
+async function openBackup({ io, options, ports }: LifecycleContext): Promise<OpenedBackup | undefined> {
+  const path = options.string("from");
+  if (path === "") {
+    // An unset variable in a script must not found an empty cluster.
+    if (options.given("from")) throw new CommandError(Exit.error, "--from is empty; name the backup");
+    if (options.given("skip-hash-check")) throw new CommandError(Exit.error, "--skip-hash-check needs --from");
+    return undefined;
+  }
+  const disk = await io.openDisk();
+  requireFile({ disk }, path, "open");
+  const progress = new Progress(io, "Checking the backup:");
+  try {
+    return await openInitBackup(path, options.bool("skip-hash-check"), {
+      disk,
+      clock: ports.clock,
+      logger: silentLogger,
+      sha256: () => createHash("sha256"),
+      onRead: (done, all) => progress.show(done, all),
+    });
+  } catch (error) {
+    throw toRestoreError(error);
+  } finally {
+    progress.end();
+  }
+}
+
+function notesOn({ isNew, hasLeader, members }: InitResult, backup: OpenedBackup | undefined): string[] {
+  if (isNew) {
+    const warnings = layoutWarnings(members.map(({ zone }) => ({ role: "voter", zone, half: "" })));
+    return [
+      ...(backup === undefined ? [] : contentLines(backup.content, backup.bump)),
+      ...warnings.map(({ problem, advice }) => escapeControls(`Warning: ${problem}. ${advice}`)),
+    ];
+  }
+  return [
+    ...(backup === undefined ? [] : ["This run has NOT restored the backup. That needs empty data directories."]),
+    ...(hasLeader ? [] : ["No leader has answered. If most members are lost for good, run `quorate recover`."]),
+  ];
+}
+
+function resultText(result: InitResult, backup: OpenedBackup | undefined): string {
+  const { isNew, clusterId, members } = result;
+  const title = isNew ? `Founded cluster ${clusterId}.` : `Cluster ${clusterId} exists already. Nothing was changed.`;
+  const rows = members.map(({ name, id, zone, peerUrls, clientUrls }) =>
+    [name, id, zone, peerUrls.join(), clientUrls.join()].map((cell) => escapeControls(cell) || "-"),
+  );
+  const notes = notesOn(result, backup).map((line) => `${line}\n`);
+  const table = columns([["NAME", "ID", "ZONE", "PEER URLS", "CLIENT URLS"], ...rows]);
+  return `${title}\n\n${table}${notes.length === 0 ? "" : "\n"}${notes.join("")}`;
+}
+
+export const init: Command<LifecycleContext> = {
+  path: ["init"],
+  usage: "",
+  help: "Founds one cluster of the machines that wait in quorate start. If they have one, it changes nothing",
+  options: [
+    {
+      name: "from",
+      kind: "string",
+      fallback: "",
+      help: "A snapshot of Quorate or etcd from which the cluster continues",
+    },
+    { name: "skip-hash-check", kind: "bool", fallback: "false", help: "--from is a copy of a member's database file" },
+    {
+      name: "timeout",
+      kind: "duration",
+      fallback: "10s",
+      help: "How long to wait for machines that are still starting",
+    },
+  ],
+  async run(c) {
+    const opened = await openBackup(c);
+    const progress = new Progress(c.io, "Sending the backup:");
+    const backup = opened && { ...opened, onSent: (done: number, all: number) => progress.show(done, all) };
+    const result = await initCluster(c.ports, { timeoutMs: c.options.number("timeout"), backup }).finally(() => {
+      progress.end();
+      opened?.close();
+    });
+    c.io.out(resultText(result, opened));
+    if (result.isNew && opened?.isByClock === false) c.io.err(wrongClock);
+    return Exit.success;
+  },
+};

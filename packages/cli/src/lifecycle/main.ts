@@ -1,0 +1,40 @@
+/** The commands that work on the peer ports: `quorate init` and `quorate recover`. */
+import { escapeControls, InvariantError } from "@quorate/base";
+import { LifecycleError } from "@quorate/member";
+import { withWholePeers } from "@quorate/server/start";
+import { CommandError, Exit, type Io } from "../io.ts";
+import { nodeIo } from "../node-io.ts";
+import { type Command, runTool, type Tool } from "../tool.ts";
+import { accessOptions, contextOf, type LifecycleContext } from "./context.ts";
+import { init } from "./init.ts";
+import { recover } from "./recover.ts";
+
+const explained = (command: Command<LifecycleContext>): Command<LifecycleContext> => ({
+  ...command,
+  run: (c) =>
+    command.run(c).catch((error: unknown) => {
+      if (!(error instanceof LifecycleError)) throw error;
+      throw new CommandError(Exit.error, escapeControls(error.message), error.explanation);
+    }),
+});
+
+const connectNowhere: Io["connect"] = () => {
+  throw new InvariantError("these commands use no client port");
+};
+
+/** @param args begin with the name of the command. Returns the exit status. */
+export function runLifecycle(args: readonly string[]): Promise<number> {
+  const tool: Tool<LifecycleContext> = {
+    name: "quorate",
+    summary: "Founds or recovers a cluster.",
+    note: "",
+    commands: [init, recover].map(explained),
+    options: accessOptions,
+    prepare: (io, options, [word]) => {
+      if (word === undefined) return contextOf(io, options);
+      throw new CommandError(Exit.error, `unexpected argument ${JSON.stringify(word)}; name the machines in --peers`);
+    },
+    release: async () => undefined,
+  };
+  return runTool(tool, withWholePeers(args), nodeIo(connectNowhere));
+}

@@ -1,0 +1,59 @@
+/** The command `quorate recover`. */
+import { escapeControls, hexId } from "@quorate/base";
+import { planRecovery, recoverCluster, type RecoveryPlan } from "@quorate/member";
+import { confirm } from "../confirm.ts";
+import { Exit } from "../io.ts";
+import { columns } from "../print/table.ts";
+import type { Command } from "../tool.ts";
+import type { LifecycleContext } from "./context.ts";
+
+function rowsOf({ kind, from, survivors, trusted, missing, waiting }: RecoveryPlan): string[][] {
+  const fate = kind === "force" ? "is GIVEN UP" : "stays a member, but is NOT WAITED FOR";
+  return [
+    ...survivors.map((one) => {
+      const { name, id, lastIndex, lastTerm, revision } = one.card;
+      const role = one === from ? "has the newest log, and continues" : "stays, and catches up";
+      const holds = `entry ${lastIndex} of term ${lastTerm}, revision ${revision}`;
+      return [name, hexId(id), holds, trusted.includes(one) ? `${role}; its copy is trusted` : role];
+    }),
+    ...missing.map(({ name, id }) => [name || "-", hexId(id), "unknown", fate]),
+    ...waiting.map(({ name, condition }) => {
+      const next = condition === "ended" ? "joins, unless it was removed" : "joins as a new member";
+      return [name, "-", condition === "empty" ? "nothing" : `${condition} files`, next];
+    }),
+  ];
+}
+
+function planText(plan: RecoveryPlan): string {
+  const { kind, from, missing, waiting } = plan;
+  const names = missing.map(({ name, id }) => name || hexId(id)).join(", ");
+  const damaged = waiting.filter(({ condition }) => condition === "damaged").map(({ name }) => name);
+  const way = kind === "force" ? "forces a smaller cluster" : "trusts a copy, and removes nobody";
+  const notes = [
+    `Writes that ${from.card.name} lacks are lost. It has those up to revision ${from.card.revision} at least.`,
+    "The revision jumps, so all watchers read again.",
+    damaged.length > 0 &&
+      `Warning: the damaged files of ${damaged.join(", ")} may hold later writes. \`quorateutl doctor DIR\` tells that. They are set aside, not deleted.`,
+    missing.length > 0 &&
+      `Warning: members that are only cut off go on writing until they meet this cluster, and those writes are set aside. Make sure that these do not run: ${names}. If you can start them with their data, do that instead.`,
+  ].flatMap((line) => (line === false ? [] : `${escapeControls(line)}\n`));
+  const table = columns([["NAME", "ID", "HOLDS", "PLAN"], ...rowsOf(plan).map((row) => row.map(escapeControls))]);
+  return `Cluster ${hexId(from.card.clusterId)} has no quorum. This plan ${way}.\n\n${table}\n${notes.join("")}`;
+}
+
+export const recover: Command<LifecycleContext> = {
+  path: ["recover"],
+  usage: "",
+  help: "Continues a cluster that has lost its quorum for good, from the running member with the newest log",
+  options: [
+    { name: "yes", letter: "y", kind: "bool", fallback: "false", help: "Do not ask before the recovery" },
+    { name: "timeout", kind: "duration", fallback: "10s", help: "How long to wait for an election or a restart" },
+  ],
+  async run(c) {
+    const plan = await planRecovery(c.ports, c.options.number("timeout"));
+    c.io.out(planText(plan));
+    await confirm(c);
+    c.io.out(`\nThe cluster serves again, at revision ${await recoverCluster(c.ports, plan)}.\n`);
+    return Exit.success;
+  },
+};

@@ -1,0 +1,56 @@
+/**
+ * The entries with which `quorate recover` continues a cluster from this member:
+ *
+ * ```
+ *   … old entries │ jump │ removals of the lost │ the other surviving voters become pending voters
+ * ```
+ *
+ * So this member elects itself at once, and does not wait until the others have received the raised database. They keep
+ * their IDs, and get their votes back when they have caught up. If a trusted copy completes the quorum, there is only the jump.
+ */
+import { hexId, noMember } from "@quorate/base";
+import { memberKey, type OwnRow, pendingKind, type StateMachine } from "@quorate/state";
+import { forcedKey, replacingKey } from "../identity/row-keys.ts";
+import type { MemberPorts, Recovery } from "../options.ts";
+import { BootError } from "./bootstrap.ts";
+import { appendCommitted, changesFor, finalMembership, jointEntry } from "./forced-cluster.ts";
+import type { OpenedLog } from "./log-opening.ts";
+import { jumpEntry } from "./revision-jump.ts";
+
+/** @returns the log with the new entries, which are durable. */
+export async function recoverLog(
+  { kept, term }: Recovery,
+  { clock, logger }: MemberPorts,
+  opened: OpenedLog,
+  machine: StateMachine,
+): Promise<OpenedLog> {
+  const members = finalMembership(opened, machine);
+  const self = members.get(opened.memberId);
+  if (self === undefined) throw new BootError("quorate recover: the log of this member ends with its own removal");
+  const others = kept === undefined ? [] : members.list().filter(({ id }) => id !== self.id);
+  const lost = others.filter(({ id }) => kept?.includes(id) !== true);
+  const demoted = others.flatMap((one) => (one.isLearner || lost.includes(one) ? [] : one.id));
+  const index = 1 + (opened.entries.at(-1)?.index ?? opened.snapshot?.metadata.index ?? 0);
+  const rows: OwnRow[] = [
+    // The new history begins here, also if nobody is removed.
+    { key: forcedKey(noMember), value: String(index) },
+    ...demoted.map((id) => ({ key: memberKey(pendingKind, id), value: "voter" })),
+    // A machine with --rejoin finds its place again.
+    ...lost.flatMap((one) => (one.isLearner ? [] : { key: replacingKey(one), value: "voter" })),
+  ];
+  const demotion = [
+    jointEntry({ kind: "enter", promoted: [], demoted, removed: [] }),
+    jointEntry({ kind: "leave", isForced: false }),
+  ];
+  const changes = [
+    jumpEntry(clock.wallMs(), rows),
+    ...(kept === undefined ? [] : changesFor(self, lost, members.joint !== undefined)),
+    ...(demoted.length === 0 ? [] : demotion),
+  ];
+  const recovered = await appendCommitted(opened, changes, term);
+  logger.log("warn", "quorate recover: the cluster continues from this member", {
+    "last-index": index - 1,
+    "removed-members": lost.map(({ id }) => hexId(id)),
+  });
+  return recovered;
+}

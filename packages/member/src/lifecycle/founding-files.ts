@@ -1,0 +1,61 @@
+/**
+ * What `quorate init` leaves on a machine until its member exists:
+ *
+ * ```
+ * <data-dir>/founding/pledge    the cluster that this machine has promised to found
+ *                     backup    the file of `--from`
+ * ```
+ */
+import type { Disk, MemberId } from "@quorate/base";
+import { readCheckedJson, writeCheckedJson } from "../data-dir/checked-json.ts";
+import { makeDurableDirectory } from "../data-dir/log-opening.ts";
+import { createMember, type RestorePorts, unfinishedRestore } from "../data-dir/restore.ts";
+import { Fields, toJson } from "../identity/card.ts";
+import type { MemberOptions } from "../options.ts";
+import { clusterOf, type Pledge, readPledge } from "./founding.ts";
+
+const folderIn = ({ dataDir }: MemberOptions): string => `${dataDir}/founding`;
+export const receivedBackup = (options: MemberOptions): string => `${folderIn(options)}/backup`;
+
+export function storedPledge(options: MemberOptions, disk: Disk): Pledge | undefined {
+  const json = readCheckedJson(disk, `${folderIn(options)}/pledge`);
+  return json === undefined ? undefined : readPledge(new Fields(json));
+}
+
+export async function storePledge(options: MemberOptions, disk: Disk, pledge: Pledge): Promise<void> {
+  await makeDurableDirectory(disk, options.dataDir, folderIn(options));
+  await writeCheckedJson(disk, `${folderIn(options)}/pledge`, true, (): unknown => JSON.parse(toJson(pledge)));
+}
+
+/** A member never runs next to its pledge. Otherwise it would found the cluster again after the loss of its files. */
+export async function forgetPledge(options: MemberOptions, disk: Disk): Promise<void> {
+  if (disk.info(folderIn(options)) === undefined) return;
+  disk.removeTree(folderIn(options));
+  await disk.syncDirectory(options.dataDir);
+}
+
+/** Tells whether a crash has interrupted `foundDirectory`. A separate directory of the log may then have a log already. */
+export const isHalfFounded = (options: MemberOptions, disk: Disk): boolean =>
+  storedPledge(options, disk)?.isDecided === true && disk.info(`${options.dataDir}/${unfinishedRestore}`) !== undefined;
+
+/** Writes the files of this machine's member into an empty or half founded directory. */
+export async function foundDirectory(
+  options: MemberOptions,
+  ports: RestorePorts,
+  pledge: Pledge,
+  memberId: MemberId,
+): Promise<void> {
+  const { dataDir, walDir, walSegmentBytes } = options;
+  const cluster = clusterOf(pledge);
+  if (walDir !== undefined && isHalfFounded(options, ports.disk)) ports.disk.removeTree(walDir);
+  ports.disk.removeTree(`${dataDir}/member`);
+  const backup = pledge.backup && {
+    backupPath: receivedBackup(options),
+    // The command has checked the file, and this machine has checked its copy.
+    skipChecksum: true,
+    bumpRevision: pledge.backup.bump,
+    dropsSpaceAlarms: true,
+  };
+  const target = { dataDir, walDir, cluster, memberId, ...(walSegmentBytes && { walSegmentBytes }) };
+  await createMember(target, backup, ports);
+}

@@ -1,0 +1,62 @@
+/**
+ * How `quorate init` founds one cluster, also if it is interrupted or runs twice (ADR 14). It is a two-phase commit:
+ *
+ * ```
+ *   empty ── pledge ─▶ pledged ── found, or it sees that cluster ─▶ decided ── the directory is written ─▶ member
+ *                       ▲  │
+ *                       └──┘ the pledge of another init, which has seen this one
+ * ```
+ *
+ * The founders pledge in the order of their names, and the first one decides first. So an init that replaces a pledge has
+ * made sure before that the old one is never decided.
+ */
+import { hexId } from "@quorate/base";
+import { type NewCluster, newCluster } from "../data-dir/bootstrap.ts";
+import type { Fields } from "../identity/card.ts";
+
+export interface Founder {
+  readonly name: string;
+  readonly zone: string;
+  readonly peerUrls: readonly string[];
+  /** Names its process, so that the others can check that they reach it. */
+  readonly token: string;
+}
+
+export interface Founding {
+  /** Random. All IDs derive from it. */
+  readonly id: bigint;
+  /** Sorted by name. */
+  readonly founders: readonly Founder[];
+  /** The size of the backup, and the number by which its revision rises. */
+  readonly backup: { readonly bytes: number; readonly bump: number } | undefined;
+}
+
+export interface Pledge extends Founding {
+  readonly isDecided: boolean;
+}
+
+export const clusterOf = ({ id, founders }: Founding): NewCluster =>
+  newCluster(new Map(founders.map(({ name, peerUrls }) => [name, peerUrls])), `init-${hexId(id)}`);
+
+export const readPledge = (f: Fields): Pledge => ({
+  id: f.id("id"),
+  founders: f.objects("founders", (one) => ({
+    name: one.text("name"),
+    zone: one.text("zone"),
+    peerUrls: one.texts("peerUrls"),
+    token: one.text("token"),
+  })),
+  backup: f.optional("backup", (one) => ({ bytes: one.count("bytes"), bump: one.count("bump") })),
+  isDecided: f.flag("isDecided"),
+});
+
+/**
+ * A backup travels in pieces, each in one post to this path:
+ *
+ * ```
+ *   ID of the founding (8 bytes) │ position in the file (8 bytes) │ bytes
+ * ```
+ */
+export const backupPath = "/quorate/backup";
+export const pieceHeadBytes = 16;
+export const pieceBytesMax: number = 1024 * 1024;

@@ -1,0 +1,202 @@
+/** The side of the command in `quorate init`. `founding.ts` has the protocol. */
+import { type DiskFile, errorText, hexId, toHex } from "@quorate/base";
+import type { Sha256 } from "../options.ts";
+import { backupPath, clusterOf, type Founding, pieceBytesMax, pieceHeadBytes } from "./founding.ts";
+import { decideInit, type InitVerdict } from "./init-verdict.ts";
+import { done, LifecycleError, order, type Reply, sleep, type ToolPorts } from "./orders.ts";
+import { type At, isLed, ofKind, survey, type WaitingReport } from "./reports.ts";
+import { serves, whenAll } from "./serving.ts";
+import { clustersText, silenceText } from "./waiting-text.ts";
+
+/** A backup that the caller has verified. */
+export interface InitBackup {
+  readonly file: Pick<DiskFile, "size" | "readAt">;
+  /** The revision rises by this number. */
+  readonly bump: number;
+  sha256(): Sha256;
+  onSent?(doneBytes: number, allBytes: number): void;
+}
+
+export interface InitOptions {
+  /** How long the command waits for contacts that are still starting, and for another init. */
+  readonly timeoutMs: number;
+  readonly backup?: InitBackup | undefined;
+}
+
+export interface InitResult {
+  /** False if the cluster has existed before, so that nothing was changed. */
+  readonly isNew: boolean;
+  /** Hexadecimal. */
+  readonly clusterId: string;
+  /** False if no member of Quorate has a leader. */
+  readonly hasLeader: boolean;
+  readonly members: readonly {
+    readonly id: string;
+    readonly name: string;
+    readonly zone: string;
+    readonly peerUrls: readonly string[];
+    readonly clientUrls: readonly string[];
+  }[];
+}
+
+type Machine = At<WaitingReport>;
+
+const retryMs = 250;
+/** Time for the start of the members, and for each step with a backup. It grows with the size of the backup. */
+const stepMs = (bytes = 0): number => 30_000 + bytes / 10_000;
+const unchanged = "No cluster was founded.";
+
+const machinesText = (machines: readonly Machine[]): string =>
+  machines.map(({ name, url }) => `${name} at ${url}`).join(", ");
+
+function refusalOf(verdict: Exclude<InitVerdict, { kind: "found" | "exists" }>): LifecycleError {
+  const refusal = (message: string, advice: string) => new LifecycleError(message, `${unchanged} ${advice}`);
+  switch (verdict.kind) {
+    case "starting":
+      return new LifecycleError("another quorate init has founded a cluster, which is still starting", "Try again.");
+    case "two-clusters":
+      return refusal(`the contacts belong to several clusters: ${clustersText(verdict.clusters)}`, "Correct --peers.");
+    case "silent":
+      return refusal(
+        `no answer from ${silenceText(verdict.reports)}`,
+        "Every contact must answer, because a silent one may have the data of a cluster. Run `quorate start` there, with the same cluster key or authority, or correct --peers.",
+      );
+    case "not-empty":
+      return refusal(
+        `these machines have the files of an earlier member: ${machinesText(verdict.machines)}`,
+        "`quorateutl doctor DIR` tells what they still hold. For a new cluster, move their data directories away, and restart them.",
+      );
+    case "same-name":
+      return refusal(`machines have the same name: ${machinesText(verdict.machines)}`, "Give each its own --name.");
+    case "same-url":
+      return refusal(
+        `machines advertise the same peer URL: ${machinesText(verdict.machines)}`,
+        "Give each its own --initial-advertise-peer-urls.",
+      );
+    case "undecided":
+      return refusal(
+        `an earlier quorate init was interrupted, and only ${verdict.name} knows whether it has founded a cluster`,
+        "Start that machine. If it is gone for good, remove the folder founding from the other data directories, and restart their processes.",
+      );
+  }
+}
+
+/** @returns why the attempt must be repeated, or undefined. @throws LifecycleError if the machine refuses. */
+function obstacleIn(reply: Reply, machine: Machine): LifecycleError | undefined {
+  if (reply.kind === "done") return undefined;
+  const message = `${machinesText([machine])}: ${reply.why}`;
+  if (reply.kind === "refused") throw new LifecycleError(message, unchanged);
+  return new LifecycleError(message, "Run this command again. It never founds a second cluster.");
+}
+
+async function sendPiece({ directory }: ToolPorts, { url }: Machine, piece: Uint8Array): Promise<Reply> {
+  try {
+    const { status, body } = await directory.lease([url], backupPath, piece, stepMs());
+    return status === 200 ? done : { kind: "overtaken", why: String(body) };
+  } catch (error) {
+    return { kind: "unknown", why: errorText(error) };
+  }
+}
+
+async function sendBackup(
+  ports: ToolPorts,
+  machines: readonly Machine[],
+  id: bigint,
+  backup: InitBackup,
+): Promise<LifecycleError | undefined> {
+  const atAll = async (send: (machine: Machine) => Promise<Reply>): Promise<LifecycleError | undefined> =>
+    (await Promise.all(machines.map(async (machine) => obstacleIn(await send(machine), machine)))).find(Boolean);
+  const [size, hash] = [backup.file.size(), backup.sha256()];
+  const buffer = new Uint8Array(Math.min(pieceBytesMax, pieceHeadBytes + size));
+  const head = new DataView(buffer.buffer);
+  head.setBigUint64(0, id);
+  for (let at = 0; at < size; ) {
+    const count = backup.file.readAt(buffer.subarray(pieceHeadBytes), at);
+    if (count === 0) throw new LifecycleError("the backup has become shorter while it was sent", unchanged);
+    const piece = buffer.subarray(0, pieceHeadBytes + count);
+    head.setBigUint64(8, BigInt(at));
+    hash.update(piece.subarray(pieceHeadBytes));
+    const obstacle = await atAll((machine) => sendPiece(ports, machine, piece));
+    if (obstacle !== undefined) return obstacle;
+    at += count;
+    backup.onSent?.(at, size);
+  }
+  const seal = { id, sha256: toHex(hash.digest()) };
+  return await atAll(({ url }) => order(ports, url, { seal }, stepMs(size)));
+}
+
+/** @returns undefined if the founding is decided. */
+async function found(
+  ports: ToolPorts,
+  machines: readonly Machine[],
+  founding: Founding,
+  backup: InitBackup | undefined,
+): Promise<LifecycleError | undefined> {
+  const { id } = founding;
+  for (const machine of machines) {
+    const pledge = { ...founding, replaces: machine.pledge?.id ?? 0n };
+    const obstacle = obstacleIn(await order(ports, machine.url, { pledge }), machine);
+    if (obstacle !== undefined) return obstacle;
+  }
+  const [decider, ...others] = machines as [Machine, ...Machine[]];
+  const obstacle =
+    (backup && (await sendBackup(ports, machines, id, backup))) ??
+    obstacleIn(await order(ports, decider.url, { found: { id } }), decider);
+  // They would also notice it by themselves.
+  if (obstacle === undefined) await Promise.all(others.map(({ url }) => order(ports, url, { found: { id } })));
+  return obstacle;
+}
+
+function resultOf(clusterId: bigint, reports: readonly At[], isNew: boolean): InitResult {
+  const own = ofKind(reports, "member");
+  const [newest] = [...own.toSorted((a, b) => b.card.applied - a.card.applied), ...ofKind(reports, "foreign")];
+  const members = (newest?.members ?? []).map(({ id, name, peerUrls, clientUrls }) => {
+    const zone = own.find(({ card }) => card.id === id)?.card.zone ?? "";
+    return { id: hexId(id), name, zone, peerUrls, clientUrls };
+  });
+  members.sort((a, b) => (a.name < b.name ? -1 : 1));
+  return { isNew, clusterId: hexId(clusterId), hasLeader: own.some(isLed), members };
+}
+
+async function whenServing(ports: ToolPorts, machines: readonly Machine[], founding: Founding): Promise<InitResult> {
+  const urls = machines.map(({ url }) => url);
+  const reports = await whenAll(ports, urls, serves, stepMs(founding.backup?.bytes));
+  const late = machines.filter((_machine, at) => !serves(reports[at] as At));
+  if (late.length === 0) return resultOf(clusterOf(founding).clusterId, reports, true);
+  throw new LifecycleError(
+    `the cluster is founded, but these members do not serve yet: ${machinesText(late)}`,
+    "Their logs say why. They go on without this command.",
+  );
+}
+
+/** Founds a cluster of the waiting machines, unless they have one. Resolves when it serves. @throws LifecycleError */
+export async function initCluster(ports: ToolPorts, { timeoutMs, backup }: InitOptions): Promise<InitResult> {
+  const { clock, directory, random } = ports;
+  let last: { readonly machines: readonly Machine[]; readonly founding: Founding } | undefined;
+  for (const endMs = clock.nowMs() + timeoutMs; ; await sleep(clock, retryMs + random.below(retryMs))) {
+    const contacts = await ports.contacts(stepMs());
+    const reports = await survey(directory, contacts);
+    const verdict = decideInit(contacts, reports);
+    let obstacle: LifecycleError | undefined;
+    if (verdict.kind === "exists") {
+      // Otherwise only the answer to the last attempt was lost.
+      if (last === undefined || clusterOf(last.founding).clusterId !== verdict.cluster.clusterId)
+        return resultOf(verdict.cluster.clusterId, reports, false);
+    } else if (verdict.kind === "found") {
+      const { machines } = verdict;
+      const founders = machines.map(({ name, zone, peerUrls, token }) => ({ name, zone, peerUrls, token }));
+      const founding = {
+        id: random.u64(),
+        founders,
+        backup: backup && { bytes: backup.file.size(), bump: backup.bump },
+      };
+      last = { machines, founding };
+      obstacle = await found(ports, machines, founding, backup);
+    } else {
+      obstacle = refusalOf(verdict);
+      if (verdict.kind !== "silent" && verdict.kind !== "starting") throw obstacle;
+    }
+    if (obstacle === undefined && last !== undefined) return await whenServing(ports, last.machines, last.founding);
+    if (obstacle !== undefined && clock.nowMs() >= endMs) throw obstacle;
+  }
+}

@@ -1,0 +1,76 @@
+/** The rows of `decideStart` for `quorate start`. None of them founds a cluster that `quorate init` has not decided. */
+import type { MemberId } from "@quorate/base";
+import type { RemoteCluster } from "../options.ts";
+import { clusterOf, type Pledge } from "./founding.ts";
+import { type At, clustersIn, type Condition, isLed, ofKind, type SeenCluster } from "./reports.ts";
+
+/** The facts of a machine whose directory runs no member. */
+export interface PeersFacts {
+  readonly line: "start";
+  readonly condition: Condition;
+  readonly peerUrls: readonly string[];
+  readonly pledge: Pledge | undefined;
+  /** `quorate init` is talking to this machine. */
+  readonly isInitActive: boolean;
+  /** Why no further directory can be set aside. */
+  readonly asideObstacle: string | undefined;
+  /** Of the other machines. */
+  readonly reports: readonly At[];
+}
+
+export type Need =
+  | { readonly kind: "init" | "quorum" | "own-member" | "operator" }
+  | { readonly kind: "one-cluster"; readonly clusters: readonly SeenCluster[] };
+
+export type PeersAction =
+  | { readonly kind: "keep-pledge"; readonly pledge: Pledge }
+  /** Lets a member with a quorum add this machine, or replace its former member. */
+  | { readonly kind: "ask-leader"; readonly urls: readonly string[] }
+  /** Takes the place that `member add` has prepared in a cluster of etcd. */
+  | { readonly kind: "enter"; readonly cluster: RemoteCluster; readonly id: MemberId }
+  | { readonly kind: "await"; readonly need: Need }
+  | { readonly kind: "stop"; readonly why: string };
+
+const awaiting = (need: Need): PeersAction => ({ kind: "await", need });
+
+function isDecided(pledge: Pledge, reports: readonly At[]): boolean {
+  const pledges = [pledge, ...ofKind(reports, "waiting").map((one) => one.pledge)];
+  const { clusterId } = clusterOf(pledge);
+  return (
+    pledges.some((one) => one?.id === pledge.id && one.isDecided) ||
+    clustersIn(reports).some((cluster) => cluster.clusterId === clusterId)
+  );
+}
+
+function placeAmongForeign({ reports, peerUrls, condition }: PeersFacts): PeersAction {
+  const places = ofKind(reports, "foreign").map((cluster) => ({
+    cluster,
+    self: cluster.members.find((member) => member.peerUrls.join() === peerUrls.join()),
+  }));
+  const { cluster, self } = places.find((place) => place.self !== undefined) ?? {};
+  const isNew = places.every((place) => (place.self?.name ?? "") === "");
+  if (cluster === undefined || self === undefined || !isNew || condition !== "empty")
+    return awaiting({ kind: "own-member" });
+  return { kind: "enter", cluster, id: self.id };
+}
+
+export function decideWithPeers(facts: PeersFacts): PeersAction {
+  const { condition, pledge, isInitActive, asideObstacle, reports } = facts;
+  if (condition === "empty" && pledge !== undefined && isDecided(pledge, reports))
+    return { kind: "keep-pledge", pledge };
+  const clusters = clustersIn(reports);
+  if (clusters.length > 1) return awaiting({ kind: "one-cluster", clusters });
+  if (clusters.length === 0 || isInitActive) return awaiting({ kind: condition === "empty" ? "init" : "quorum" });
+  const members = ofKind(reports, "member");
+  if (members.length === 0) return placeAmongForeign(facts);
+  const led = members.filter(isLed);
+  const leaders = led.filter(({ card }) => card.lead === card.id);
+  // Both sides of a recovery have one cluster ID. A deposed leader looks the same, but only for a moment.
+  if (leaders.length > 1)
+    return awaiting({ kind: "one-cluster", clusters: leaders.flatMap((leader) => clustersIn([leader])) });
+  const decider = leaders[0] ?? led[0];
+  if (decider === undefined) return awaiting({ kind: "quorum" });
+  if (decider.finding?.state === "removed") return awaiting({ kind: "operator" });
+  if (condition !== "empty" && asideObstacle !== undefined) return { kind: "stop", why: asideObstacle };
+  return { kind: "ask-leader", urls: [decider.url] };
+}

@@ -1,0 +1,138 @@
+/** The side of an empty machine in `quorate init`. `founding.ts` has the protocol. */
+import { DiskError, toHex } from "@quorate/base";
+import { diskErrorText } from "../data-dir/disk-error-text.ts";
+import { whyUnreachable } from "../operations/peer-check.ts";
+import type { MemberOptions, MemberPorts, PeersPort, Sha256 } from "../options.ts";
+import { receivedBackup, storedPledge, storePledge } from "./founding-files.ts";
+import { type Founding, pieceHeadBytes, type Pledge } from "./founding.ts";
+import { done, type Reply } from "./orders.ts";
+
+/** An init that was heard within this time still runs, so no other one takes its place. */
+const activeMs = 2000;
+/** The first two files of the log. */
+const logBytes = 128_000_000;
+
+const overtaken: Reply = { kind: "overtaken", why: "another quorate init is running" };
+
+export class Pledges {
+  pledge: Pledge | undefined;
+  /** Set while the machine asks a running cluster for a place. */
+  isApplying = false;
+  /** Called when the pledge is decided. */
+  onDecided: () => void = () => undefined;
+  readonly #options: MemberOptions;
+  readonly #ports: MemberPorts;
+  readonly #peers: PeersPort;
+  #heardMs: number = Number.NEGATIVE_INFINITY;
+  #isChanging = false;
+  #received: { readonly hash: Sha256; bytes: number } | undefined;
+
+  constructor(options: MemberOptions, ports: MemberPorts, peers: PeersPort) {
+    this.#options = options;
+    this.#ports = ports;
+    this.#peers = peers;
+    this.pledge = storedPledge(options, ports.disk);
+  }
+
+  get isActive(): boolean {
+    return this.#isChanging || this.#ports.clock.nowMs() - this.#heardMs < activeMs;
+  }
+
+  /** Runs one change at a time. */
+  async #change(work: () => Promise<Reply>): Promise<Reply> {
+    if (this.#isChanging || this.isApplying) return overtaken;
+    this.#isChanging = true;
+    try {
+      return await work();
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      return { kind: "refused", why: diskErrorText(error) ?? error.message };
+    } finally {
+      this.#isChanging = false;
+    }
+  }
+
+  /** @param replaces the pledge that the init has seen here, or 0. */
+  async accept(founding: Founding, replaces: bigint): Promise<Reply> {
+    if (this.isActive || this.pledge?.isDecided === true || (this.pledge?.id ?? 0n) !== replaces) return overtaken;
+    return await this.#change(async () => {
+      const why = this.#whyNoRoom(founding) ?? (await this.#whyUnreachable(founding));
+      if (why !== undefined) return { kind: "refused", why };
+      await this.#store({ ...founding, isDecided: false });
+      this.#ports.disk.remove(receivedBackup(this.#options));
+      this.#received = { hash: this.#peers.sha256(), bytes: 0 };
+      return done;
+    });
+  }
+
+  #whyNoRoom({ backup }: Founding): string | undefined {
+    const { dataDir } = this.#options;
+    const { disk } = this.#ports;
+    const earlier = disk.info(receivedBackup(this.#options))?.size ?? 0;
+    const free = (disk.freeBytes?.(dataDir) ?? Number.POSITIVE_INFINITY) + earlier;
+    const needed = 2 * (backup?.bytes ?? 0) + logBytes;
+    return backup === undefined || free >= needed
+      ? undefined
+      : `the restore needs ${needed} bytes in ${dataDir}, but only ${free} are free`;
+  }
+
+  async #whyUnreachable({ founders }: Founding): Promise<string | undefined> {
+    const failures = await Promise.all(
+      founders.map(async ({ name, peerUrls, token }) => {
+        const why = await whyUnreachable(this.#ports.directory, peerUrls, token);
+        return why && `it cannot reach ${name} at ${why}; check --initial-advertise-peer-urls there, and the firewall`;
+      }),
+    );
+    return failures.find((why) => why !== "");
+  }
+
+  async #store(pledge: Pledge): Promise<void> {
+    await storePledge(this.#options, this.#ports.disk, pledge);
+    this.pledge = pledge;
+    this.#heardMs = this.#ports.clock.nowMs();
+  }
+
+  /** Takes the next piece of the backup. A piece may arrive twice. */
+  async receive(piece: Uint8Array): Promise<Reply> {
+    const head = new DataView(piece.buffer, piece.byteOffset, piece.length);
+    const received = this.#received;
+    if (received === undefined || piece.length < pieceHeadBytes || head.getBigUint64(0) !== this.pledge?.id)
+      return overtaken;
+    if (Number(head.getBigUint64(8)) !== received.bytes) return done;
+    return await this.#change(async () => {
+      const bytes = piece.subarray(pieceHeadBytes);
+      const file = this.#ports.disk.open(receivedBackup(this.#options), "create");
+      await file.writeAllAt([bytes], received.bytes).finally(() => file.close());
+      received.hash.update(bytes);
+      received.bytes += bytes.length;
+      this.#heardMs = this.#ports.clock.nowMs();
+      return done;
+    });
+  }
+
+  /** Makes the backup durable, if it is the one with this SHA-256. */
+  async seal(id: bigint, sha256: string): Promise<Reply> {
+    const [pledge, received] = [this.pledge, this.#received];
+    if (pledge?.id !== id || received === undefined) return overtaken;
+    return await this.#change(async () => {
+      this.#received = undefined;
+      if (toHex(received.hash.digest()) !== sha256) return { kind: "refused", why: "the backup has arrived damaged" };
+      const file = this.#ports.disk.open(receivedBackup(this.#options), "write");
+      await file.sync().finally(() => file.close());
+      // This syncs the name of the backup too.
+      await this.#store(pledge);
+      return done;
+    });
+  }
+
+  async decide(id: bigint): Promise<Reply> {
+    const { pledge } = this;
+    if (pledge?.id !== id) return overtaken;
+    if (pledge.isDecided) return done;
+    return await this.#change(async () => {
+      await this.#store({ ...pledge, isDecided: true });
+      this.onDecided();
+      return done;
+    });
+  }
+}

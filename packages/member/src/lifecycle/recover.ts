@@ -1,0 +1,129 @@
+/**
+ * The side of the command in `quorate recover` (ADR 14):
+ *
+ * ```
+ *   1. each survivor notes from whom the cluster continues, so that a second command chooses nobody else
+ *   2. that member restarts, and appends the decision to its log in one write
+ *   3. the copies that are needed for a quorum restart, and trust their directories
+ * ```
+ *
+ * Raft does the rest. So a command that is interrupted has either changed nothing, or can be repeated.
+ */
+import { memberText } from "@quorate/api";
+import { compareIds } from "@quorate/base";
+import { LifecycleError, order, type Reply, sleep, type ToolPorts } from "./orders.ts";
+import { decideRecovery, type RecoverVerdict, type RecoveryPlan, type Survivor } from "./recover-verdict.ts";
+import { type At, ofKind, survey } from "./reports.ts";
+import { serves, whenAll } from "./serving.ts";
+import { silenceText } from "./waiting-text.ts";
+
+const retryMs = 250;
+/** Time for a restart, and for the transfer of the database to the other survivors. */
+const servingMs = 120_000;
+
+const refusal = (message: string, advice: string): LifecycleError =>
+  new LifecycleError(message, `Nothing was changed. ${advice}`);
+
+const historyText = (members: readonly Survivor[]): string =>
+  `${members.map(({ card }) => card.name).join(", ")} at revision ${members[0]?.card.revision}`;
+
+function refusalOf(verdict: Exclude<RecoverVerdict, RecoveryPlan>, reports: readonly At[]): LifecycleError {
+  switch (verdict.kind) {
+    case "has-quorum":
+      return refusal(
+        `the cluster has a quorum, as ${memberText(verdict.witness.card)} confirms`,
+        "`quoratectl member status` tells what it still needs.",
+      );
+    case "electing":
+      return refusal(
+        "enough voters for a quorum run",
+        "If they elect no leader, check the network between their peer URLs, and their logs.",
+      );
+    case "foreign":
+      return refusal(
+        `the members at ${verdict.urls.join(", ")} run etcd or an earlier release of Quorate`,
+        "Start this release on their directories, or take the steps that `quoratectl doctor` prints.",
+      );
+    case "hidden":
+      return refusal(
+        `${memberText(verdict.member)} does not answer here, but other members hear it`,
+        "Run this command on a machine that reaches all members, or stop that member.",
+      );
+    case "running":
+      return refusal(
+        `an earlier quorate recover continues from ${memberText(verdict.member)}, which does not answer`,
+        "Wait until it has started. If it is lost too, stop it for good, and restart the other members.",
+      );
+    case "choose":
+      return refusal(
+        `the members have different histories: ${verdict.histories.map(historyText).join(", and ")}`,
+        "Only you know which writes to keep. Stop the members of the other history, and run this command again.",
+      );
+    case "no-data":
+      return ofKind(reports, "silent").length === reports.length
+        ? refusal(`no answer from ${silenceText(reports)}`, "Start the survivors, and check --peers and the key.")
+        : refusal(
+            "no member that answers has data from which the cluster can continue",
+            "`quorateutl doctor DIR` tells what the directories still hold. `quorate init --from` restores a backup on empty ones.",
+          );
+  }
+}
+
+/**
+ * Asks all machines, and changes nothing.
+ *
+ * @param timeoutMs how long it waits for an election, a restart, or the end of a connection.
+ * @throws LifecycleError if the cluster needs no recovery, or if none is safe.
+ */
+export async function planRecovery(ports: ToolPorts, timeoutMs: number): Promise<RecoveryPlan> {
+  const { clock, directory } = ports;
+  for (const endMs = clock.nowMs() + timeoutMs; ; await sleep(clock, retryMs)) {
+    const reports = await survey(directory, await ports.contacts(), { confirm: true });
+    const verdict = decideRecovery(reports);
+    if ("from" in verdict) return verdict;
+    const mayPass = ["electing", "hidden", "running"].includes(verdict.kind);
+    if (!mayPass || clock.nowMs() >= endMs) throw refusalOf(verdict, reports);
+  }
+}
+
+function check(reply: Reply, { card }: Survivor): void {
+  if (reply.kind !== "done") throw refusal(`${memberText(card)}: ${reply.why}`, "Run this command again.");
+}
+
+/**
+ * Carries out a plan. Each member checks first that it is still as the plan has seen it.
+ *
+ * @returns the new revision, when all survivors serve. @throws LifecycleError
+ */
+export async function recoverCluster(ports: ToolPorts, plan: RecoveryPlan): Promise<number> {
+  const { from, survivors, trusted, missing } = plan;
+  const seen = ({ card: { badge, lastTerm, lastIndex } }: Survivor) => {
+    return { badge, lastTerm, lastIndex, from: from.card.id, missing: missing.map(({ id }) => id) };
+  };
+  for (const one of survivors.toSorted((a, b) => compareIds(a.card.id, b.card.id)))
+    check(await order(ports, one.url, { hold: { ...seen(one), replaces: one.recoversFrom } }), one);
+
+  const kept = plan.kind === "force" ? survivors.map(({ card }) => card.id) : undefined;
+  const recovery = { kept, term: Math.max(...survivors.map(({ card }) => card.term)) };
+  const reply = await order(ports, from.url, { recover: { ...seen(from), recovery } });
+  // The member may have closed its port before its answer.
+  if (reply.kind !== "unknown") check(reply, from);
+  const hasRecovered = (report: At): boolean => report.kind === "member" && report.card.foundedAt > from.card.lastIndex;
+  const copies = trusted.filter((one) => one !== from);
+  // They could elect a leader that has not raised the revision.
+  const [source] = copies.length === 0 ? [] : await whenAll(ports, [from.url], hasRecovered, servingMs);
+  if (source !== undefined && hasRecovered(source))
+    await Promise.all(copies.map((one) => order(ports, one.url, { recover: seen(one) })));
+
+  const voters = from.card.voters.filter((id) => from.card.laterVoters.includes(id) && !from.card.isJoint);
+  const hasVote = ({ card }: Survivor): boolean => card.voters.includes(card.id) || !voters.includes(card.id);
+  const isBack = (one: At): boolean => one.kind === "member" && hasRecovered(one) && serves(one) && hasVote(one);
+  const urls = survivors.map(({ url }) => url);
+  const reports = await whenAll(ports, urls, isBack, servingMs);
+  const late = survivors.filter((_one, at) => !isBack(reports[at] as At));
+  if (late.length === 0) return Math.max(...ofKind(reports, "member").map(({ card }) => card.revision));
+  throw new LifecycleError(
+    `these members do not serve yet: ${late.map(({ card }) => memberText(card)).join(", ")}`,
+    "Their logs say why. It is safe to run this command again.",
+  );
+}

@@ -1,0 +1,123 @@
+/** A machine with `quorate start` that runs no member. It answers on its peer port, and collects the facts for its start. */
+import { hexId } from "@quorate/base";
+import { whyNotAside } from "../data-dir/setting-aside.ts";
+import { Fields, readCard, toJson } from "../identity/card.ts";
+import type { Applicant } from "../identity/rejoin-messages.ts";
+import type { LeaseAnswer, MemberOptions, MemberPorts, PeersPort, WaitingHost } from "../options.ts";
+import type { EndedMark } from "./ended-mark.ts";
+import { readPledge } from "./founding.ts";
+import { type Reply, sleep } from "./orders.ts";
+import type { PeersFacts } from "./peers-verdict.ts";
+import { Pledges } from "./pledges.ts";
+import { type At, callersMax, type Condition, survey, type WaitingReport } from "./reports.ts";
+
+export interface IdleDirectory extends Partial<EndedMark> {
+  readonly condition: Condition;
+  /** For the operator. */
+  readonly text: string;
+}
+
+export class WaitingMachine implements WaitingHost {
+  reason = "It is asking its contacts.";
+  readonly pledges: Pledges;
+  readonly directory: IdleDirectory;
+  readonly applicant: Applicant;
+  readonly #options: MemberOptions;
+  readonly #ports: MemberPorts;
+  readonly #peers: PeersPort;
+  readonly #token: string;
+  #contacts: readonly string[];
+  /** The URLs of members that have called a former member here, or that it knew. `--peers` may not have them. */
+  #callers: readonly string[];
+
+  /** @param contacts the first result of `peers.contacts`. `quorate init` must learn them from the first report on. */
+  constructor(
+    options: MemberOptions,
+    ports: MemberPorts & { readonly peers: PeersPort },
+    directory: IdleDirectory,
+    contacts: readonly string[],
+  ) {
+    this.#options = options;
+    this.#ports = ports;
+    this.#peers = ports.peers;
+    this.#contacts = contacts;
+    this.#callers = directory.contacts ?? [];
+    this.#token = hexId(ports.random.u64());
+    this.directory = directory;
+    this.pledges = new Pledges(options, ports, ports.peers);
+    const start = { token: this.#token, former: directory.former };
+    this.applicant = { name: options.name, peerUrls: options.advertisePeerUrls, start };
+  }
+
+  /** Ends a wait early, with undefined, when `quorate init` has decided. */
+  #unlessDecided<T>(wait: () => Promise<T>): Promise<T | undefined> {
+    return new Promise((resolve, reject) => {
+      if (this.pledges.pledge?.isDecided === true) return resolve(undefined);
+      this.pledges.onDecided = () => resolve(undefined);
+      wait().then(resolve, reject);
+    });
+  }
+
+  async #askContacts(): Promise<At[]> {
+    this.#contacts = await this.#peers.contacts();
+    const founders = this.pledges.pledge?.founders.flatMap(({ peerUrls }) => peerUrls) ?? [];
+    return await survey(this.#ports.directory, [...this.#contacts, ...this.#callers, ...founders], {
+      applicant: this.applicant,
+    });
+  }
+
+  async facts(): Promise<PeersFacts> {
+    const reports = (await this.#unlessDecided(() => this.#askContacts())) ?? [];
+    return {
+      line: "start",
+      condition: this.directory.condition,
+      peerUrls: this.#options.advertisePeerUrls,
+      pledge: this.pledges.pledge,
+      isInitActive: this.pledges.isActive,
+      asideObstacle: whyNotAside(this.#ports.disk, this.#options.dataDir),
+      reports,
+    };
+  }
+
+  async pause(reason: string): Promise<void> {
+    this.reason = reason;
+    this.pledges.isApplying = false;
+    await this.#unlessDecided(() => sleep(this.#ports.clock, Math.min(1000, this.#options.electionMs)));
+  }
+
+  #report(): WaitingReport {
+    const { name, zone = "", advertisePeerUrls: peerUrls } = this.#options;
+    const [{ condition }, { pledge }] = [this.directory, this.pledges];
+    return {
+      kind: "waiting",
+      token: this.#token,
+      name,
+      zone,
+      peerUrls,
+      contacts: [...this.#contacts, ...this.#callers],
+      condition,
+      pledge,
+    };
+  }
+
+  #obey(f: Fields): Promise<Reply> | undefined {
+    if (this.directory.condition !== "empty") return undefined;
+    return (
+      f.optional("pledge", (one) => this.pledges.accept(readPledge(one), one.id("replaces"))) ??
+      f.optional("seal", (one) => this.pledges.seal(one.id("id"), one.text("sha256"))) ??
+      f.optional("found", (one) => this.pledges.decide(one.id("id")))
+    );
+  }
+
+  /** Each request but those of `quorate init` gets the report. Its token proves the address. */
+  async answer(body: string): Promise<string> {
+    const urls = Fields.parse(body, (fields) => fields.object("card", readCard).peerUrls) ?? [];
+    this.#callers = [...new Set([...this.#callers, ...urls])].slice(-callersMax);
+    return toJson((await Fields.parse(body, (fields) => this.#obey(fields))) ?? this.#report());
+  }
+
+  async receive(piece: Uint8Array): Promise<LeaseAnswer> {
+    const reply = await this.pledges.receive(piece);
+    return reply.kind === "done" ? { status: 200, body: "" } : { status: 409, body: reply.why };
+  }
+}

@@ -1,0 +1,35 @@
+/** Tells an operator what a machine with `quorate start` waits for. */
+import { shellCommand } from "@quorate/api";
+import { hexId } from "@quorate/base";
+import type { MemberOptions } from "../options.ts";
+import type { Need } from "./peers-verdict.ts";
+import { type At, ofKind, type SeenCluster } from "./reports.ts";
+
+export const clustersText = (clusters: readonly SeenCluster[]): string =>
+  clusters.map(({ clusterId, urls }) => `${hexId(clusterId)} at ${urls.join(", ")}`).join(", and ");
+
+export const silenceText = (reports: readonly At[]): string =>
+  ofKind(reports, "silent")
+    .map(({ url, why }) => `${url} (${why})`)
+    .join(", ");
+
+function needText({ name, advertisePeerUrls }: MemberOptions, need: Need): string {
+  const urls = advertisePeerUrls.join();
+  switch (need.kind) {
+    case "init":
+      return "No contact knows a cluster. To found a new one, run `quorate init` once, with the same --peers.";
+    case "quorum":
+      return "No contact has a quorum. Start the missing members. If they are lost for good, run `quorate recover` with the same --peers.";
+    case "one-cluster":
+      return `The contacts belong to ${need.clusters.length} clusters: ${clustersText(need.clusters)}. Stop the one that you do not want, or correct --peers.`;
+    case "own-member":
+      return `All members that answer run etcd or an earlier release, which add no machine by themselves. Upgrade one of them, or run \`${shellCommand("quoratectl", "member", "add", name, `--peer-urls=${urls}`)}\` for an empty directory.`;
+    case "operator":
+      return `This member was removed, and stays out. To add it again, run \`${shellCommand("quoratectl", "member", "apply", "--add", `${name}=${urls}`)}\`.`;
+  }
+}
+
+export function waitingText(options: MemberOptions, need: Need, reports: readonly At[]): string {
+  const silence = need.kind === "init" || need.kind === "quorum" ? silenceText(reports) : "";
+  return `${needText(options, need)}${silence === "" ? "" : ` No answer from ${silence}.`}`;
+}

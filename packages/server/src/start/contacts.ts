@@ -1,0 +1,67 @@
+/** `--peers`: hosts, `host:port` or peer URLs. One name may stand for many machines. */
+import { isIP } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+import { settingItems } from "@quorate/base";
+import { hostLookups } from "@quorate/platform";
+import { ValueError } from "../flags/index.ts";
+import { urlText } from "../join/addresses.ts";
+
+export interface Contact {
+  readonly scheme: "http" | "https";
+  readonly host: string;
+  readonly port: number;
+}
+
+const [clientPort, peerPort] = [2379, 2380];
+const pattern = /^(?:(?<scheme>https?):\/\/)?(?:\[(?<v6>[\da-f:.]+)\]|(?<name>\w[\w.-]*))(?::(?<port>\d{1,5}))?\/?$/;
+
+function parseContact(text: string, isTls: boolean): Contact {
+  const wanted = isTls ? "https" : "http";
+  const refuse = (why: string): never => {
+    throw new ValueError(`--peers has ${JSON.stringify(text)}, ${why}`);
+  };
+  if (text.includes("=")) refuse("but takes no names; write only the hosts or the peer URLs");
+  const groups = pattern.exec(isIP(text) === 6 ? `[${text.toLowerCase()}]` : text.toLowerCase())?.groups;
+  const [host, port] = [groups?.["v6"] ?? groups?.["name"], Number(groups?.["port"] ?? peerPort)];
+  if (host === undefined || port < 1 || port > 65_535) return refuse("which is no host, host:port or peer URL");
+  if (port === clientPort)
+    refuse(`but ${clientPort} is the port for clients; write the peer port, by default ${peerPort}`);
+  if ((groups?.["scheme"] ?? wanted) !== wanted)
+    refuse(isTls ? "but the members use TLS; write https://" : "but the members use no TLS; write http://");
+  return { scheme: wanted, host, port };
+}
+
+/** Commas and spaces separate the contacts. @throws ValueError */
+export function parseContacts(text: string, isTls: boolean): Contact[] {
+  const items = settingItems(text).flatMap((item) => item.split(/\s+/));
+  if (items.length === 0) throw new ValueError("--peers is missing; list the hosts of the members, such as a,b,c");
+  return items.map((item) => parseContact(item, isTls));
+}
+
+/** Puts a list of peers together again that the shell has split at its spaces. */
+export function withWholePeers(args: readonly string[]): string[] {
+  const at = args.findIndex((arg) => /^--?peers(=|$)/.test(arg));
+  const first = args[at]?.includes("=") === true ? at : at + 1;
+  const next = args.findIndex((arg, i) => i > at && arg.startsWith("-"));
+  const end = next < 0 ? args.length : next;
+  return at < 0 || first >= end ? [...args] : args.toSpliced(first, end - first, args.slice(first, end).join());
+}
+
+/** DNS may drop the queries for dead machines, which must not delay the others. */
+const lookupMs = 1000;
+
+/** Returns the addresses of a host in one family, because a machine with both may listen in only one. Never rejects. */
+export async function addressesOf(host: string, timeoutMs: number = lookupMs): Promise<string[]> {
+  const all = await Promise.race([hostLookups.addressesOf(host).catch(() => []), sleep(timeoutMs, [], { ref: false })]);
+  const family = all.some((one) => one.family === 4) ? 4 : 6;
+  return [...new Set(all.flatMap((one) => (one.family === family ? one.address : [])))].sort();
+}
+
+/** Returns one peer URL for each machine. The name of a single machine stays, because its certificate may have only that. */
+export async function resolveContacts(contacts: readonly Contact[], timeoutMs?: number): Promise<string[]> {
+  const lists = contacts.map(async ({ scheme, host, port }) => {
+    const addresses = await addressesOf(host, timeoutMs);
+    return (addresses.length > 1 ? addresses : [host]).map((one) => urlText(scheme, one, port));
+  });
+  return [...new Set((await Promise.all(lists)).flat())];
+}

@@ -1,0 +1,78 @@
+/** What `quorate start` requires of the flags, and its defaults. */
+import { isIP } from "node:net";
+import { hostName } from "@quorate/platform";
+import { type CompleteFlags, type GivenFlags, ValueError } from "../flags/index.ts";
+import { completeUrls, urlText } from "../join/addresses.ts";
+import { parseContacts } from "./contacts.ts";
+import { isLoopback, type Place } from "./own-address.ts";
+
+type Problem = ReturnType<CompleteFlags>;
+
+const byInit = "it finds its cluster through --peers, and `quorate init` founds one";
+const byItself = "it does that by itself";
+
+/** The flags that `quorate start` refuses, each with the reason. */
+const replaced: Readonly<Record<string, string>> = {
+  "initial-cluster": byInit,
+  "initial-cluster-state": byInit,
+  "initial-cluster-token": byInit,
+  discovery: byInit,
+  "discovery-srv": byInit,
+  "discovery-endpoints": byInit,
+  "force-new-cluster": "`quorate recover` continues a cluster that has lost its quorum",
+  rejoin: byItself,
+  "addresses-changed": byItself,
+};
+
+/** How the members know each other. `init` and `recover` take the same flags. */
+export interface Protection {
+  readonly hasKey: boolean;
+  readonly hasPeerTls: boolean;
+  readonly isInsecure: boolean;
+}
+
+/** Returns why the flags do not say how the peer port is protected, or undefined. */
+export function protectionProblem({ hasKey, hasPeerTls, isInsecure }: Protection): string | undefined {
+  if (isInsecure && (hasKey || hasPeerTls))
+    return `--insecure contradicts ${hasKey ? "--cluster-key" : "the TLS flags for peers"}; leave one out`;
+  if (isInsecure || hasKey || hasPeerTls) return undefined;
+  return (
+    "choose how the members know each other: --cluster-key FILE, which `quorateutl cluster-key new FILE` makes, or etcd's " +
+    "--peer-cert-file, --peer-key-file and --peer-trusted-ca-file. With --insecure, everyone who reaches the ports has all rights"
+  );
+}
+
+function peersProblem(flags: GivenFlags, isTls: boolean): Problem {
+  try {
+    const own = flags.urls("advertise-client-urls");
+    const contacts = parseContacts(flags.string("peers"), isTls);
+    const url = own.find((one) => contacts.some(({ host, port }) => host === one.host && port === one.port));
+    return url && { flag: "--peers", message: `--peers has the client URL ${url.text}; write the peer ports` };
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
+    return { flag: "--peers", message: error.message };
+  }
+}
+
+/** @param place where the others reach this machine, if that is known. */
+export function completeStartFlags(flags: GivenFlags, place: Place | undefined): Problem {
+  for (const [name, why] of Object.entries(replaced)) {
+    if (flags.isGiven(name))
+      return { flag: `--${name}`, message: `quorate start takes no --${name}, because ${why}; remove the setting` };
+  }
+  const hasKey = flags.string("cluster-key") !== "";
+  const hasPeerTls = flags.string("peer-cert-file") !== "" || flags.bool("peer-auto-tls");
+  const message = protectionProblem({ hasKey, hasPeerTls, isInsecure: flags.bool("insecure") });
+  if (message !== undefined) return { flag: "--insecure", message };
+  if (!flags.isGiven("name") || flags.string("name") === "") flags.set("name", hostName());
+  const hasClientUrls = flags.isGiven("listen-client-urls") || flags.isGiven("advertise-client-urls");
+  const isClientTls = hasKey || flags.string("cert-file") !== "" || flags.bool("auto-tls");
+  const problem = completeUrls(flags, place, isClientTls) ?? peersProblem(flags, hasKey || hasPeerTls);
+  if (problem !== undefined) return problem;
+  const [client] = flags.urls("advertise-client-urls");
+  // The tools ask 127.0.0.1 by default. With a host name, the member listens at all addresses.
+  if (!hasClientUrls && client !== undefined && isIP(client.host) !== 0 && !isLoopback(client.host))
+    flags.set("listen-client-urls", `${client.text},${urlText(client.scheme, "127.0.0.1", client.port)}`);
+  flags.set("initial-cluster-state", "existing");
+  return undefined;
+}

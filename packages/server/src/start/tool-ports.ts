@@ -1,0 +1,60 @@
+/** Connects `quorate init` and `quorate recover` to the peer ports, with the credentials of a member. */
+import { errorText, newScheduler, silentLogger } from "@quorate/base";
+import type { ToolPorts } from "@quorate/member";
+import { NodeClock, NodeRandom, type TlsPolicy, TlsFiles } from "@quorate/platform";
+import { createDirectory } from "../directory.ts";
+import { ValueError } from "../flags/index.ts";
+import { parseContacts, resolveContacts } from "./contacts.ts";
+import { protectionProblem } from "./start-flags.ts";
+
+/** The flags of `quorate start` that these commands need. An empty text means "not given". */
+export interface PeerAccess {
+  readonly peers: string;
+  readonly clusterKey: string;
+  readonly isInsecure: boolean;
+  readonly certFile: string;
+  readonly keyFile: string;
+  readonly trustedCaFile: string;
+  /** The members have self-signed certificates, and ask for none. */
+  readonly isAutoTls: boolean;
+}
+
+async function policyOf({ certFile, keyFile, trustedCaFile, isAutoTls }: PeerAccess): Promise<TlsPolicy> {
+  if ((certFile === "") !== (keyFile === "")) throw new Error("--peer-cert-file and --peer-key-file need each other");
+  const files = new TlsFiles(
+    { certFile, keyFile, trustedCaFile, clientCertFile: "", clientKeyFile: "", crlFile: "" },
+    {
+      versions: { minVersion: "TLSv1.2", maxVersion: undefined, ciphers: undefined },
+      verifies: !isAutoTls,
+      events: { onRenewed: () => undefined, onProblem: () => undefined },
+    },
+  );
+  return {
+    material: () => files.current(),
+    requireClientCertificate: false,
+    allowedCommonNames: [],
+    allowedHostnames: [],
+    checkClientAddress: false,
+    trustAnyServer: isAutoTls,
+  };
+}
+
+/** @throws ValueError for a wrong flag or file. */
+export async function openToolPorts(access: PeerAccess): Promise<ToolPorts> {
+  const { peers, clusterKey, isInsecure, certFile, trustedCaFile, isAutoTls } = access;
+  const hasPeerTls = certFile !== "" || trustedCaFile !== "" || isAutoTls;
+  const problem = protectionProblem({ hasKey: clusterKey !== "", hasPeerTls, isInsecure });
+  if (problem !== undefined) throw new ValueError(problem);
+  const contacts = parseContacts(peers, !isInsecure);
+  const refuse = (error: unknown): never => {
+    throw new ValueError(errorText(error));
+  };
+  const tls = isInsecure ? undefined : await policyOf(access).catch(refuse);
+  const clock = new NodeClock();
+  return {
+    clock,
+    random: new NodeRandom(),
+    directory: createDirectory(newScheduler(clock), silentLogger, { tls }),
+    contacts: (timeoutMs) => resolveContacts(contacts, timeoutMs),
+  };
+}

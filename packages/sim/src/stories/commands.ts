@@ -1,0 +1,82 @@
+/** Runs `quorate init` and `quorate recover` on the operator's machine. */
+import { createHash } from "node:crypto";
+import {
+  type InitBackup,
+  initCluster,
+  LifecycleError,
+  planRecovery,
+  recoverCluster,
+  type ToolPorts,
+} from "@quorate/member";
+import { directoryFor } from "../network/cluster-directory.ts";
+import { ProcessClock } from "../time/clock.ts";
+import { RandomStream } from "../time/random-stream.ts";
+import { SimProcess } from "../time/scheduler.ts";
+import type { Machine } from "./machine.ts";
+import type { Site } from "./site.ts";
+
+const timeoutMs = 4000;
+/** The operator presses Ctrl-C after this time. */
+const patienceMs = 12_000;
+
+export interface CommandRun {
+  readonly contacts: readonly Machine[];
+  /** The command is killed when it has sent this number of requests that change a machine. */
+  readonly cut?: number | undefined;
+}
+
+/** Returns whether the command has succeeded. */
+async function run(
+  site: Site,
+  { contacts, cut }: CommandRun,
+  command: (ports: ToolPorts) => Promise<unknown>,
+): Promise<boolean> {
+  const { network, scheduler, plan, workstation } = site;
+  const process = new SimProcess(workstation.number);
+  const random = new RandomStream(plan.seed, `command ${++workstation.boots}`);
+  const directory = directoryFor(network, workstation, process);
+  let sent = 0;
+  const identity: typeof directory.identity = (urls, body, ms) => {
+    if (!process.alive) return new Promise(() => undefined);
+    const answer = directory.identity(urls, body, ms);
+    if (!body.startsWith('{"report"') && ++sent === cut) process.alive = false;
+    return answer;
+  };
+  let hasSucceeded = false;
+  void command({
+    directory: { ...directory, identity },
+    clock: new ProcessClock(scheduler, process, workstation.time, random, workstation.speed),
+    random,
+    contacts: async () => contacts.map(({ url }) => url),
+  })
+    .then(
+      () => void (hasSucceeded = true),
+      (error: unknown) => {
+        if (error instanceof LifecycleError) site.note(`  the command has failed: ${error.message}`);
+        else site.failure ??= new Error(`a command broke: ${String(error)}`, { cause: error });
+      },
+    )
+    .finally(() => void (process.alive = false));
+  await site.until(() => !process.alive, patienceMs);
+  process.alive = false;
+  return hasSucceeded;
+}
+
+export function init(site: Site, how: CommandRun, bytes?: Buffer): Promise<boolean> {
+  const backup: InitBackup | undefined = bytes && {
+    file: { size: () => bytes.length, readAt: (target, position) => bytes.copy(target, 0, position) },
+    bump: 1000,
+    sha256: () => createHash("sha256"),
+  };
+  return run(site, how, (ports) => initCluster(ports, { timeoutMs, backup }));
+}
+
+/** @param onPlan called when the operator confirms the plan. */
+export function recover(site: Site, how: CommandRun, onPlan: () => void = () => undefined): Promise<boolean> {
+  return run(site, how, async (ports) => {
+    const plan = await planRecovery(ports, timeoutMs);
+    site.note(`  recover: ${plan.kind} from ${plan.from.card.name}`);
+    onPlan();
+    await recoverCluster(ports, plan);
+  });
+}

@@ -1,0 +1,23 @@
+import type { Judge } from "./judge.ts";
+import type { Machine } from "./machine.ts";
+import type { Site } from "./site.ts";
+import type { Step } from "./story.ts";
+
+/** The backup from the beginning of a story. */
+export interface Backup {
+  readonly bytes: Buffer;
+  readonly writes: readonly string[];
+}
+
+export interface StepContext {
+  readonly site: Site;
+  readonly judge: Judge;
+  readonly backup: Backup;
+  readonly step: Step;
+  readonly machines: readonly Machine[];
+  /** The first of `machines`. */
+  readonly machine: Machine;
+}
+
+/** Returns false if the cluster has refused the step. The story then ends. */
+export type Action = (context: StepContext) => Promise<boolean>;
