@@ -10,6 +10,8 @@ import { MetricsWriter } from "../metrics/exposition.ts";
 
 function answerTo(path: string, reason: string): [status: number, text: string] {
   if (/^\/livez(\/|$)/.test(path)) return [200, "ok\n"];
+  // As at a member, so that a client port in --peers is noticed.
+  if (path === identityPath) return [404, "404 page not found\n"];
   if (path === "/health") return [503, `${JSON.stringify({ health: "false", reason: `NOT READY: ${reason}` })}\n`];
   if (path !== "/metrics") return [503, `not ready: ${reason}\n`];
   const metrics = new MetricsWriter();
