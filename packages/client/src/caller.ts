@@ -104,6 +104,11 @@ export class Caller {
     return this.#login !== undefined;
   }
 
+  /** True if the client has a user, and has not logged in yet. */
+  get lacksToken(): boolean {
+    return this.#login !== undefined && this.#login.fields === undefined;
+  }
+
   /** Gets a new token, if the client has a user. */
   async logIn(): Promise<void> {
     await this.#login?.renew();

@@ -20,6 +20,15 @@ export function isStaleToken(error: unknown): boolean {
   return error instanceof KvError && stale.has(error.code);
 }
 
+/** Tells whether a refused watch is worth a new login. etcd 3.4 answers an expired token with "permission denied". */
+export function mayNeedNewToken(
+  refusal: unknown,
+  token: { readonly isNew: boolean; readonly hasWorked: boolean },
+): boolean {
+  if (isStaleToken(refusal)) return !token.isNew || token.hasWorked;
+  return !token.isNew && refusal instanceof KvError && refusal.code === "permissionDenied";
+}
+
 export class Login {
   readonly #user: User;
   readonly #ask: (path: string, message: Uint8Array) => Promise<Uint8Array>;

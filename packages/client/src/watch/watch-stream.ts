@@ -19,7 +19,7 @@ import {
 import type { Caller } from "../caller.ts";
 import type { CallerStream } from "../calling/stream.ts";
 import { ClientError, isTemporary, toError } from "../errors.ts";
-import { isStaleToken } from "../login.ts";
+import { mayNeedNewToken } from "../login.ts";
 import { roundPauseMs } from "../repeating.ts";
 import { type Fields, requireLeader } from "../transport.ts";
 import { ProgressOrder } from "./progress-order.ts";
@@ -106,8 +106,10 @@ export class WatchStream implements WatchOwner {
   #learners = 0;
   /** True while a pause or a login delays the next stream. */
   #pausing = false;
-  /** True if the token is new enough for another stream. */
-  #isLoggedIn: boolean;
+  /** True if a member has refused the token, so that the next stream needs a login. */
+  #isTokenRefused = false;
+  /** True if the client has logged in for the current stream, and has added no watch long after that. */
+  #isTokenNew = false;
   /** True if the current stream has created a watch. */
   #hasServed = false;
   /** Tells whether the member of the current stream may be asked for progress. Undefined before the first request. */
@@ -126,13 +128,13 @@ export class WatchStream implements WatchOwner {
   constructor(caller: Caller, metadata: Fields = []) {
     this.#caller = caller;
     this.#metadata = [requireLeader, ...metadata];
-    this.#isLoggedIn = !caller.hasUser;
   }
 
   /** Starts a watch at once. Its batches wait for the reader. */
   watch(request: WatchRequest, options: WatchOptions): AsyncIterableIterator<WatchBatch, undefined> {
     const watcher = new Watcher(request, options, this);
     this.#watchers.add(watcher);
+    if (this.#isTokenNew && this.#caller.nowMs() - this.#openedAtMs >= stableMs) this.#isTokenNew = false;
     this.resume(watcher);
     return watcher.batches();
   }
@@ -225,7 +227,7 @@ export class WatchStream implements WatchOwner {
 
   #create(): void {
     if (this.#pausing || this.#waiting.size === 0) return;
-    if (this.#stream === undefined && !this.#isLoggedIn) {
+    if (this.#stream === undefined && (this.#isTokenRefused || this.#caller.lacksToken)) {
       this.#logIn();
       return;
     }
@@ -249,7 +251,8 @@ export class WatchStream implements WatchOwner {
     this.#caller.logIn().then(
       () => {
         this.#pausing = false;
-        this.#isLoggedIn = this.#waiting.size > 0;
+        this.#isTokenRefused = false;
+        this.#isTokenNew = this.#waiting.size > 0;
         this.#create();
       },
       (error: unknown) => {
@@ -263,7 +266,9 @@ export class WatchStream implements WatchOwner {
     const listener = {
       leavesSilentMember: true,
       message: (message: Uint8Array) => this.#onMessage(message),
-      ended: (error: KvError | ClientError, isResumable: boolean) => this.#onEnded(error, isResumable),
+      ended: (error: KvError | ClientError, isResumable: boolean) => {
+        if (!this.#maybeRenewToken(error)) this.#onEnded(error, isResumable);
+      },
     };
     this.#openedAtMs = this.#caller.nowMs();
     return this.#caller.stream(WatchMethods.watch, listener, this.#metadata);
@@ -271,7 +276,7 @@ export class WatchStream implements WatchOwner {
 
   #forgetStream(): void {
     this.#stream = undefined;
-    this.#isLoggedIn = !this.#caller.hasUser;
+    this.#isTokenNew = false;
     this.#hasServed = false;
     this.#answersInOrder = undefined;
     this.#progress = new ProgressOrder();
@@ -309,14 +314,19 @@ export class WatchStream implements WatchOwner {
     if (isOwed) this.#askProgress(true);
   }
 
+  /** If the token of the stream may have expired, all watches continue on a new stream with a new token. */
+  #maybeRenewToken(refusal: unknown): boolean {
+    if (!this.#caller.hasUser || !mayNeedNewToken(refusal, { isNew: this.#isTokenNew, hasWorked: this.#hasServed }))
+      return false;
+    this.#isTokenRefused = true;
+    this.#stream?.cancel();
+    this.#onEnded(refusal, true);
+    return true;
+  }
+
   #onCreated(response: WatchResponse): void {
     const refusal = response.canceled ? cancelError(response) : undefined;
-    if (this.#hasServed && this.#caller.hasUser && isStaleToken(refusal)) {
-      // The token of this stream has expired. All watches continue on a new stream.
-      this.#stream?.cancel();
-      this.#onEnded(refusal, true);
-      return;
-    }
+    if (this.#maybeRenewToken(refusal)) return;
     this.#leaderlessAtMs = undefined;
     const creating = this.#creating.shift();
     if (creating === undefined) return;

@@ -702,6 +702,29 @@ test(
   }),
 );
 
+test.each(["etcdserver: invalid auth token", "etcdserver: permission denied"])(
+  "watches that follow each other share one login, and log in once more after %s",
+  inNetwork(async (net, cancelReason) => {
+    const streams = serveWatches(net, { isManual: true });
+    let tokens = 0;
+    net.on("Auth/Authenticate", () => answer(encodeAuthenticateResponse({ token: `t${++tokens}` })));
+    const client = net.client({ user: { name: "u", password: "p" } });
+    for (const _ of [1, 2]) {
+      const watch = client.watch({ key });
+      await net.sleep(10);
+      await watch.return?.();
+    }
+    const { end } = collect(client.watch({ key }));
+    for (const _ of [1, 2]) {
+      await net.sleep(100);
+      streams.at(-1)?.send({ created: true, canceled: true, cancelReason }, 10);
+    }
+    await net.sleep(100);
+    expect(streams.map(({ metadata }) => metadata[0]?.[1])).toEqual(["t1", "t1", "t1", "t2"]);
+    expect(end.error).toMatchObject({ message: cancelReason });
+  }),
+);
+
 test(
   "a watch fails if its login is refused, or if the server refuses a token that the client cannot renew",
   inNetwork(async (net) => {
