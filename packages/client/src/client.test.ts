@@ -16,15 +16,8 @@ import {
 import { expect, test, vi } from "vitest";
 import { Client, prefixEnd } from "./client.ts";
 import { parseEndpoint } from "./endpoint.ts";
-import {
-  ClientError,
-  closedError,
-  explanationIn,
-  isOutcomeUnknown,
-  isTemporary,
-  toError,
-  withOutcome,
-} from "./errors.ts";
+import { ClientError, closedError, explanationIn, isTemporary, toError, withOutcome } from "./errors.ts";
+import { isOutcomeUnknown } from "./outcome.ts";
 import { firstOf, unlessAborted } from "./signals.ts";
 import { failed, fakeConnect } from "./testing/index.ts";
 import { hang, inNetwork, listenersOf } from "./testing/test-network.ts";
@@ -338,6 +331,8 @@ test.each<[string, unknown, boolean, boolean]>([
   ["a member that has stopped", new KvError("stopped"), true, true],
   ["no leader", new KvError("noLeader"), true, false],
   ["a missing permission", new KvError("permissionDenied"), false, false],
+  ["a full database", new KvError("noSpace"), false, true],
+  ["a reset stream", toError(failed(Status.internal, "RST_STREAM"), "a:1"), true, true],
   ["a deadline", withStatus(Status.deadlineExceeded), true, true],
   ["a lost connection", withStatus(Status.unavailable), true, true],
   ["a lost connection before the write", withOutcome(withStatus(Status.unavailable), "not-applied"), true, false],

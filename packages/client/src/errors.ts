@@ -103,18 +103,6 @@ export function isTemporary(error: unknown): error is KvError | ClientError {
   return (error instanceof KvError || error instanceof ClientError) && temporary.has(error.status);
 }
 
-/** Tells whether a write that failed with this error may still have been applied. */
-export function isOutcomeUnknown(error: unknown): boolean {
-  const { outcome } = (error ?? {}) as { readonly outcome?: WriteOutcome };
-  if (outcome !== undefined) return outcome === "unknown";
-  if (error instanceof KvError) {
-    return error.code.startsWith("timeout") || error.code === "leaderChanged" || error.code === "stopped";
-  }
-  return (
-    error instanceof ClientError && (error.status === Status.deadlineExceeded || error.status === Status.unavailable)
-  );
-}
-
 export function withOutcome<E extends object>(error: E, outcome: WriteOutcome): E {
   return Object.assign(error, { outcome });
 }

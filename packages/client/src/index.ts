@@ -109,7 +109,8 @@ export { requireLeader } from "./transport.ts";
 export { Client, prefixEnd } from "./client.ts";
 export { readClusterStatus } from "./cluster-status.ts";
 export { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
-export { ClientError, codeOfMessage, explanationIn, failureOf, isOutcomeUnknown, isTemporary } from "./errors.ts";
+export { ClientError, codeOfMessage, explanationIn, failureOf, isTemporary } from "./errors.ts";
+export { isOutcomeUnknown } from "./outcome.ts";
 export { grpcConnect, type NodeTlsOptions, toNodeTls } from "./grpc-transport.ts";
 export type { KeepAliveOptions } from "./keep-alive.ts";
 export { type ChangeRequest, type Edit, isUnsupported, Membership } from "./membership/membership.ts";
@@ -142,6 +143,7 @@ export {
   bytes,
   type Codec,
   json,
+  type JsonOptions,
   type StandardSchema,
   text,
   type SchemaResult,

@@ -1,13 +1,16 @@
 /** Optimistic transactions: read at one revision, write if no read key has changed, and otherwise start again. */
 import { decodeKeyValue, type KeyValue, KvError, newRequestOp, type RequestOp } from "@quorate/api";
+import type { LeaseId } from "@quorate/base";
+import { withOutcome } from "../errors.ts";
+import { isCallError } from "../outcome.ts";
 import { within } from "../limits.ts";
 import { throwIfAborted, unlessAborted } from "../signals.ts";
 import type { Calls } from "./calls.ts";
-import { type Entry, entryIn, keyIn, type Space } from "./entries.ts";
-import { ConditionError, InputError } from "./errors.ts";
+import { encodeIn, type Entry, entryIn, keyIn, type Space } from "./entries.ts";
+import { ConditionError, InputError, InvalidValueError } from "./errors.ts";
 import { type CallLimits, checkFunction, checkOptions, demand, limitNames } from "./input.ts";
-import { type Condition, type DeleteOp, type LeaseOwner, opsOf, type PutOp } from "./operations.ts";
-import { isUnchanged, throwForLease, toCompares, toRequest } from "./txn.ts";
+import { type Condition, type LeaseOwner, opsOf, type PutOp } from "./operations.ts";
+import { isUnchanged, leaseOf, putOp, throwForLease, toCompares, toRequest } from "./txn.ts";
 
 export interface AtomicOptions extends CallLimits {
   /** Limits all attempts together. By default, only each request has a timeout. */
@@ -20,6 +23,7 @@ export interface AtomicOptions extends CallLimits {
 export interface Atomic {
   /** Also sees the writes of this attempt. Their entries have the revisions and the version 0. */
   get<Value>(keyspace: Space<Value>, key: string): Promise<Entry<Value> | undefined>;
+  /** A key that this attempt has read keeps its lease, unless you name a session or delete the key first. */
   put<Input>(
     keyspace: Space<unknown, Input>,
     key: string,
@@ -38,6 +42,8 @@ class Attempt implements Atomic {
   #revision: Promise<number> | undefined;
   readonly #reads: Map<string, Promise<KeyValue | undefined>> = new Map();
   readonly #writes: Map<string, Promise<RequestOp>> = new Map();
+  /** The values that `get` has returned. */
+  readonly #values: Map<string, { readonly codec: unknown; readonly value: unknown }> = new Map();
   isOver = false;
   /** A compaction has removed the revision of the reads. */
   isCompacted = false;
@@ -54,16 +60,21 @@ class Attempt implements Atomic {
 
   async get<Value>(keyspace: Space<Value>, key: string): Promise<Entry<Value> | undefined> {
     this.#check(keyspace);
-    const bytes = keyIn(keyspace, key);
     const name = keyspace.prefix + key;
+    const kv = await this.#current(name, keyIn(keyspace, key));
+    const entry = kv && (await entryIn(keyspace, kv));
+    if (entry !== undefined) this.#values.set(name, { codec: keyspace.codec, value: entry.value });
+    return entry;
+  }
+
+  async #current(name: string, key: Uint8Array): Promise<KeyValue | undefined> {
     const written = this.#writes.get(name);
     if (written !== undefined) {
       const put = (await written).requestPut;
-      return put && (await entryIn(keyspace, { ...put, modRevision: 0, createRevision: 0, version: 0 }));
+      return put && { ...put, modRevision: 0, createRevision: 0, version: 0 };
     }
-    if (!this.#reads.has(name)) this.#reads.set(name, this.#read(name, bytes));
-    const kv = await this.#reads.get(name);
-    return kv && (await entryIn(keyspace, kv));
+    if (!this.#reads.has(name)) this.#reads.set(name, this.#read(name, key));
+    return await this.#reads.get(name);
   }
 
   async #read(name: string, key: Uint8Array): Promise<KeyValue | undefined> {
@@ -87,19 +98,36 @@ class Attempt implements Atomic {
     options?: { readonly session?: LeaseOwner | undefined },
   ): void {
     this.#check(keyspace);
-    this.#write(opsOf(keyspace).put(key, value, options));
+    this.#write(keyspace.prefix + key, this.#toPut(opsOf(keyspace).put(key, value, options)));
+  }
+
+  async #toPut(op: PutOp): Promise<RequestOp> {
+    const name = op.prefix + op.key;
+    const read = this.#values.get(name);
+    const key = keyIn(op, op.key);
+    const [value, kept] = await Promise.all([
+      encodeIn(op, op.key, op.value as never, read?.codec === op.codec ? read : undefined),
+      this.#leaseOf(name),
+    ]);
+    return putOp({ key, value, lease: op.session === undefined ? kept : leaseOf(op.session) });
+  }
+
+  /** If the lease ends before the commit, its key is deleted, and the attempt starts again. */
+  async #leaseOf(name: string): Promise<LeaseId> {
+    const written = this.#writes.get(name);
+    const known = written === undefined ? await this.#reads.get(name) : (await written).requestPut;
+    return known?.lease ?? (0n as LeaseId);
   }
 
   delete(keyspace: Space, key: string): void {
     this.#check(keyspace);
-    this.#write(opsOf(keyspace).delete(key));
+    this.#write(keyspace.prefix + key, toRequest(opsOf(keyspace).delete(key)));
   }
 
-  #write(op: PutOp | DeleteOp): void {
-    const request = toRequest(op);
+  #write(name: string, request: Promise<RequestOp>): void {
     // `commit` throws the error.
     request.catch(() => undefined);
-    this.#writes.set(op.prefix + op.key, request);
+    this.#writes.set(name, request);
   }
 
   /** @returns false if a key has changed since it was read. */
@@ -124,6 +152,12 @@ class Attempt implements Atomic {
   }
 }
 
+/** Only the commit writes, and its errors have their outcome already. Errors of the program stay as they are. */
+function throwWithOutcome(error: unknown): never {
+  const isOwn = isCallError(error) || error instanceof InvalidValueError;
+  throw isOwn && !("outcome" in error) ? withOutcome(error, "not-applied") : error;
+}
+
 export async function atomically<Result>(
   calls: Calls,
   work: (attempt: Atomic) => Result | Promise<Result>,
@@ -145,5 +179,5 @@ export async function atomically<Result>(
       }
       await calls.caller.pause(Math.random() * Math.min(2 ** round, pauseMsMax), signal);
     }
-  });
+  }).catch(throwWithOutcome);
 }

@@ -1,14 +1,14 @@
 /** What the calls of one `connect()` share: the client, tracing, the outcome of writes, and the things to close. */
 import { tracingChannel } from "node:diagnostics_channel";
-import { KvError, Status } from "@quorate/api";
-import { AbortError, type Timer, type WriteOutcome } from "@quorate/base";
+import { encodeLeaseRevokeRequest, LeaseMethods } from "@quorate/api";
+import type { LeaseId, Timer } from "@quorate/base";
 import type { Caller } from "../caller.ts";
 import type { CallerRequest } from "../calling/options.ts";
 import { requireLeader } from "../transport.ts";
 import { Client } from "../client.ts";
-import { ClientError, failureOf, isTemporary, withOutcome } from "../errors.ts";
+import { isTemporary, withOutcome } from "../errors.ts";
 import { within } from "../limits.ts";
-import { foundNoLeader } from "../repeating.ts";
+import { isCallError, outcomeOf } from "../outcome.ts";
 import { throwIfAborted, unlessAborted } from "../signals.ts";
 import type { Time } from "../time.ts";
 import type { CallLimits } from "./input.ts";
@@ -33,15 +33,12 @@ const atLeader: CallerRequest = { metadata: [requireLeader], waitsForLeader: tru
 
 /** Interval of the requests that keep quiet watches ahead of compactions. */
 const progressMs = 5000;
+/** Without a quorum, a lease is left to its end after this time. */
+const revokeMs = 2000;
+/** A call that has failed waits this long for the removal of its key or lease. */
+export const cleanUpMs = 300;
 const pauseMsMin = 50;
 const pauseMsMax = 2000;
-
-function outcomeOf(error: Error): WriteOutcome {
-  if (error instanceof AbortError) return "unknown";
-  const failure = failureOf(error);
-  if (failure === undefined || failure.unsent || foundNoLeader(failure)) return "not-applied";
-  return isTemporary(error) || failure.status === Status.dataLoss ? "unknown" : "not-applied";
-}
 
 export class Calls {
   readonly client: Client;
@@ -113,7 +110,7 @@ export class Calls {
         isSent = true;
         return await send(request);
       } catch (error) {
-        if (!(error instanceof KvError || error instanceof ClientError || error instanceof AbortError)) throw error;
+        if (!isCallError(error)) throw error;
         throw withOutcome(error, isSent ? outcomeOf(error) : "not-applied");
       }
     });
@@ -139,6 +136,13 @@ export class Calls {
       }
       await this.backOff(round, signal);
     }
+  }
+
+  /** Revokes a lease if the cluster answers soon. A second revocation does no harm, so it is repeated like a read. */
+  async revoke(id: LeaseId): Promise<void> {
+    const request = this.request({ timeoutMs: Math.min(revokeMs, this.caller.timeoutMs) });
+    const message = encodeLeaseRevokeRequest({ id });
+    await this.caller.call(LeaseMethods.leaseRevoke, message, "read", request).catch(() => undefined);
   }
 
   /** Pauses longer in each round. */

@@ -2,13 +2,22 @@
 import { isUtf8 } from "node:buffer";
 import { types } from "node:util";
 import { copyBytes } from "@quorate/base";
-import { checkText, demand } from "./input.ts";
+import { checkFunction, checkNames, checkText, demand } from "./input.ts";
+import { drifts, driftText } from "./schema-drift.ts";
 
-/** Both methods throw an error that says what is wrong. The keyspace adds the key. */
+/** The methods throw an error that says what is wrong. The keyspace adds the key. */
 export interface Codec<Value, Input = Value> {
   encode(value: Input): Uint8Array | Promise<Uint8Array>;
   /** @param bytes part of a larger buffer. Copy them if you keep them. */
   decode(bytes: Uint8Array): Value | Promise<Value>;
+  /** `replace` and `atomically` call this instead of `encode` for a key whose value the program has `read`. */
+  encodeAfter?(read: unknown, value: Input): Uint8Array | Promise<Uint8Array>;
+}
+
+/** For a schema that transforms values. */
+export interface JsonOptions<Input, Value> {
+  /** The inverse of the schema. It converts a value of the program to the form that is stored. */
+  readonly encode: (value: Value) => Input | Promise<Input>;
 }
 
 export interface SchemaIssue {
@@ -94,22 +103,66 @@ function valueOf<Value>(result: SchemaResult<Value>): Value {
   throw new Error(Array.from(result.issues, issueText).join("; "), { cause: result.issues });
 }
 
+/** Editors on Windows begin a file with a byte order mark, and `etcdctl put KEY < FILE` stores it. */
+const jsonIn = (stored: Uint8Array): string => decodeText(stored).replace(/^\ufeff/, "");
+
+/** Applies a schema to a JSON text. */
+type Read = (written: string) => unknown;
+
+function withInverse(read: Read, options: JsonOptions<unknown, unknown>): Codec<unknown> {
+  checkNames("json", options, ["encode"]);
+  checkFunction("encode", options.encode, true);
+  return {
+    encode: async (value) => {
+      const written = await andThen(options.encode(value), toJson);
+      await read(written);
+      return Buffer.from(written);
+    },
+    decode: (stored) => read(jsonIn(stored)),
+  };
+}
+
+function withoutInverse(read: Read): Codec<unknown> {
+  // A plain write may or may not come from a read, so it only causes a warning. Only the first one is examined.
+  let stage: "unread" | "read" | "examined" = "unread";
+  const examine = async (result: unknown): Promise<void> => {
+    stage = "examined";
+    if (await drifts(result, read)) process.emitWarning(driftText);
+  };
+  return {
+    encode: (value) => {
+      const written = toJson(value);
+      const checked = andThen(read(written), (result) => (stage === "read" ? examine(result) : undefined));
+      return andThen<unknown, Uint8Array>(checked, () => Buffer.from(written));
+    },
+    encodeAfter: async (before, value) => {
+      const written = toJson(value);
+      if ((await drifts(await read(written), read)) || (await drifts(before, read))) throw new Error(driftText);
+      return Buffer.from(written);
+    },
+    decode: (stored) => {
+      if (stage === "unread") stage = "read";
+      return read(jsonIn(stored));
+    },
+  };
+}
+
 /** JSON values, unchecked. */
 export function json<Value = unknown>(): Codec<Value>;
 /** JSON values that the schema checks when they are read. A write is refused if it could not be read again. */
 export function json<Input, Value>(schema: StandardSchema<Input, Value>): Codec<Value, Input | Value>;
-export function json(...schemas: StandardSchema<unknown, unknown>[]): Codec<unknown> {
-  // Editors on Windows begin a file with a byte order mark, and `etcdctl put KEY < FILE` stores it.
-  const parse = (stored: Uint8Array): unknown => JSON.parse(decodeText(stored).replace(/^\ufeff/, ""));
-  if (schemas.length === 0) return { encode: (value) => Buffer.from(toJson(value)), decode: parse };
-  const standard = schemas[0]?.["~standard"];
-  demand(typeof standard?.validate === "function", "the argument of json()", "a Standard Schema", schemas[0]);
-  const check = (value: unknown): unknown => andThen(standard.validate(value), valueOf);
-  return {
-    encode: (value) => {
-      const written = toJson(value);
-      return andThen(check(JSON.parse(written)), () => Buffer.from(written));
-    },
-    decode: (stored) => check(parse(stored)),
-  };
+/** JSON values that the schema transforms when they are read. Writes take the same form that reads return. */
+export function json<Input, Value>(
+  schema: StandardSchema<Input, Value>,
+  options: JsonOptions<NoInfer<Input>, NoInfer<Value>>,
+): Codec<Value>;
+export function json(...given: [StandardSchema<unknown, unknown>?, JsonOptions<unknown, unknown>?]): Codec<unknown> {
+  if (given.length === 0)
+    return { encode: (value) => Buffer.from(toJson(value)), decode: (stored) => JSON.parse(jsonIn(stored)) };
+  const [schema, options] = given;
+  const standard = schema?.["~standard"];
+  demand(typeof standard?.validate === "function", "the argument of json()", "a Standard Schema", schema);
+  const read: Read = (written) => andThen(standard.validate(JSON.parse(written)), valueOf);
+  // `schemas.map(json)` passes an index.
+  return options === undefined || typeof options === "number" ? withoutInverse(read) : withInverse(read, options);
 }

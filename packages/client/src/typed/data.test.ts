@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { SessionLostError } from "../concurrency/session.ts";
 import { failed } from "../testing/index.ts";
 import { withMember } from "../testing/test-members.ts";
-import { hang, listenersOf, lost, refusal, refused, type TestNetwork, track } from "../testing/test-network.ts";
+import { answer, hang, listenersOf, lost, refusal, refused, type TestNetwork, track } from "../testing/test-network.ts";
 import { CompactedError } from "../watch/watch-stream.ts";
 import type { Atomic } from "./atomically.ts";
 import { bytes, json } from "./codecs.ts";
@@ -195,6 +195,13 @@ describe("outcomes of writes", () => {
         [hang, "unknown"],
         [refusal("timeout"), "unknown"],
         [failed(Status.dataLoss, "damaged"), "unknown"],
+        [refusal("noSpace"), "unknown"],
+        [refusal("responseTooLarge"), "unknown"],
+        [failed(Status.resourceExhausted, "grpc: received message larger than max (9 vs. 8)"), "unknown"],
+        [failed(Status.failedPrecondition, "an error of a later version"), "unknown"],
+        [answer(Uint8Array.of(0xff)), "unknown"],
+        [refusal("tooManyRequests"), "not-applied"],
+        [refusal("requestTooLarge"), "not-applied"],
         [refused, "not-applied"],
         [refusal("noLeader"), "not-applied"],
         [failed(Status.unknown, "raft proposal dropped"), "not-applied"],

@@ -2,7 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { types } from "node:util";
 import type { KeyValue } from "@quorate/api";
-import { errorText, type LeaseId, utf8Encode } from "@quorate/base";
+import { errorText, hexId, type LeaseId, utf8Encode } from "@quorate/base";
 import { prefixEnd } from "../client.ts";
 import { andThen, type Codec, isPromise, toText } from "./codecs.ts";
 import { InputError, InvalidValueError } from "./errors.ts";
@@ -18,7 +18,7 @@ export interface Entry<Value> {
   readonly createRevision: number;
   /** The number of writes since the key was created. */
   readonly version: number;
-  /** Only for a key that ends with a lease. */
+  /** Only for a key that ends with a lease. `JSON.stringify` writes it in hexadecimal. */
   readonly leaseId?: LeaseId;
 }
 
@@ -70,20 +70,35 @@ function guarded<T>(run: () => T | Promise<T>, key: () => string, revision?: num
   }
 }
 
-/** @throws InvalidValueError */
+/**
+ * @param read the entry that the value replaces, if the program has read it.
+ * @throws InvalidValueError
+ */
 export function encodeIn<Input>(
   space: Space<unknown, Input>,
   key: string,
   value: Input,
+  read?: { readonly value: unknown },
 ): Uint8Array | Promise<Uint8Array> {
   const checked = (encoded: Uint8Array): Uint8Array => {
     demand(types.isUint8Array(encoded), "the result of encode", "a Uint8Array", encoded);
     return encoded;
   };
   return guarded(
-    () => andThen(space.codec.encode(value), checked),
+    () => andThen((read && space.codec.encodeAfter?.(read.value, value)) ?? space.codec.encode(value), checked),
     () => space.prefix + key,
   );
+}
+
+const hiddenToJson: PropertyDescriptor = {
+  value(this: { readonly leaseId: LeaseId }): object {
+    return { ...this, leaseId: hexId(this.leaseId) };
+  },
+};
+
+/** Lets `JSON.stringify` write an object that has a `leaseId`, which is a bigint. */
+export function printable<T extends object>(result: T): T {
+  return "leaseId" in result ? Object.defineProperty(result, "toJSON", hiddenToJson) : result;
 }
 
 /** @throws InvalidValueError */
@@ -98,7 +113,7 @@ export function entryIn<Value>(space: Space<Value>, kv: KeyValue): Entry<Value> 
   return andThen(decoded, (value) =>
     lease === 0n
       ? { key, value, modRevision, createRevision, version }
-      : { key, value, modRevision, createRevision, version, leaseId: lease },
+      : printable({ key, value, modRevision, createRevision, version, leaseId: lease }),
   );
 }
 

@@ -43,6 +43,7 @@ export class RestoredError extends Error {
 /** A condition in the option `if` of `atomically` was false. Nothing was written. */
 export class ConditionError extends Error {
   override readonly name = "ConditionError";
+  readonly outcome: WriteOutcome = "not-applied";
 }
 
 /** A change of members has failed or was cancelled. */

@@ -7,7 +7,7 @@ import { firstOf, throwIfAborted } from "../signals.ts";
 import { CompactedError } from "../watch/watch-stream.ts";
 import type { WatchEvent } from "../watch/watcher.ts";
 import { type Calls, report } from "./calls.ts";
-import { type Entry, entryOrError, keyOf, rangeIn, type Space } from "./entries.ts";
+import { type Entry, entryOrError, keyOf, printable, rangeIn, type Space } from "./entries.ts";
 import { InvalidValueError, RestoredError } from "./errors.ts";
 import { History, type KnownKeys } from "./history.ts";
 import { type CallLimits, checkFunction, checkOptions, checkText, limitNames } from "./input.ts";
@@ -200,7 +200,7 @@ export class Follower<Value> implements AsyncIterable<Changes<Value>>, AsyncDisp
     const changes = [...before].map(([key, previous]): Change<Value> => {
       const entry = this.#current.get(key);
       const change: Change<Value> = entry === undefined ? { type: "delete", key } : { type: "put", ...entry };
-      return previous === undefined ? change : { ...change, previous };
+      return printable(previous === undefined ? change : { ...change, previous });
     });
     before.clear();
     return changes;

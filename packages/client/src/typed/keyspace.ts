@@ -1,9 +1,10 @@
 /** A prefix with a codec: the namespace, the type and the unit of watching at once. */
-import { decodeKeyValue, type PutRequest, type RequestOp } from "@quorate/api";
+import { decodeKeyValue, type KeyValue, type PutRequest, type RequestOp } from "@quorate/api";
 import type { LeaseId } from "@quorate/base";
 import type { CallerRequest } from "../calling/options.ts";
 import { withOutcome } from "../errors.ts";
-import type { Calls } from "./calls.ts";
+import { isOutcomeUnknown } from "../outcome.ts";
+import { type Calls, cleanUpMs } from "./calls.ts";
 import type { Codec } from "./codecs.ts";
 import {
   type Entry,
@@ -138,28 +139,28 @@ export class Keyspace<Value, Input = Value> implements Space<Value, Input> {
     const { client } = this.#calls;
     const { header } = await this.#calls
       .write("put", this.prefix + key, options, (request) => client.put(put, request))
-      .catch(throwForLease);
+      .catch((error: unknown) => this.#failPut(error, put.lease, options));
     return { revision: header?.revision ?? 0 };
   }
 
   /** Writes a key that does not exist. Returns undefined if it does. */
   async create(key: string, value: Input, options?: PutOptions): Promise<Entry<Value> | undefined> {
     const put = await this.#toPut("create", key, value, options);
-    const revision = await this.#writeIf("create", key, 0, putOp(put), options);
+    const revision = await this.#putIf("create", key, 0, put, options);
     return revision === undefined
       ? undefined
-      : entryIn(this, { ...put, modRevision: revision, createRevision: revision, version: 1 });
+      : this.#written({ ...put, modRevision: revision, createRevision: revision, version: 1 });
   }
 
   /** Writes a key that has not changed since `entry` was read. Otherwise returns undefined. The key keeps its lease. */
   async replace(entry: Entry<Value>, value: Input, options?: PutOptions): Promise<Entry<Value> | undefined> {
     checkEntry(entry);
     const { key, createRevision, version, leaseId } = entry;
-    const put = await this.#toPut("replace", key, value, options);
-    const op = putOp({ ...put, ignoreLease: put.lease === 0n && leaseId !== undefined });
-    const modRevision = await this.#writeIf("replace", key, entry.modRevision, op, options);
+    const put = await this.#toPut("replace", key, value, options, entry);
+    const ignoreLease = put.lease === 0n && leaseId !== undefined;
+    const modRevision = await this.#putIf("replace", key, entry.modRevision, { ...put, ignoreLease }, options);
     if (modRevision === undefined) return undefined;
-    return entryIn(this, {
+    return this.#written({
       ...put,
       lease: put.lease || (leaseId ?? put.lease),
       modRevision,
@@ -218,10 +219,11 @@ export class Keyspace<Value, Input = Value> implements Space<Value, Input> {
     name: string,
     input: Input,
     options: PutOptions | undefined,
+    read?: Entry<Value>,
   ): Promise<Pick<PutRequest, "key" | "value" | "lease">> {
     checkOptions(method, options, putNames);
     const key = keyIn(this, name);
-    const value = await encodeIn(this, name, input);
+    const value = await encodeIn(this, name, input, read);
     return {
       key,
       value,
@@ -245,6 +247,38 @@ export class Keyspace<Value, Input = Value> implements Space<Value, Input> {
     }
   }
 
+  /** Revokes the lease that was granted for a put that has not happened. */
+  async #dropGrant(lease: LeaseId, options: PutOptions | undefined): Promise<void> {
+    if (options?.ttlSeconds !== undefined) await this.#calls.waitAtMost(cleanUpMs, this.#calls.revoke(lease));
+  }
+
+  async #failPut(error: unknown, lease: LeaseId, options: PutOptions | undefined): Promise<never> {
+    if (!isOutcomeUnknown(error)) await this.#dropGrant(lease, options);
+    return throwForLease(error);
+  }
+
+  async #putIf(
+    method: string,
+    key: string,
+    modRevision: number,
+    put: Partial<PutRequest> & Pick<PutRequest, "lease">,
+    options: PutOptions | undefined,
+  ): Promise<number | undefined> {
+    const revision = await this.#writeIf(method, key, modRevision, putOp(put), options).catch((error: unknown) =>
+      this.#failPut(error, put.lease, options),
+    );
+    if (revision === undefined) await this.#dropGrant(put.lease, options);
+    return revision;
+  }
+
+  async #written(kv: KeyValue): Promise<Entry<Value>> {
+    try {
+      return await entryIn(this, kv);
+    } catch (error) {
+      throw error instanceof Error ? withOutcome(error, "applied") : error;
+    }
+  }
+
   /** Returns the revision of the write. Undefined if the key has another `modRevision`. */
   async #writeIf(
     method: string,
@@ -255,9 +289,9 @@ export class Keyspace<Value, Input = Value> implements Space<Value, Input> {
   ): Promise<number | undefined> {
     const txn = { compare: [isUnchanged(keyIn(this, key), modRevision)], success: [op] };
     const { client } = this.#calls;
-    const { succeeded, header } = await this.#calls
-      .write(method, this.prefix + key, options, (request) => client.txn(txn, request))
-      .catch(throwForLease);
+    const { succeeded, header } = await this.#calls.write(method, this.prefix + key, options, (request) =>
+      client.txn(txn, request),
+    );
     return succeeded ? header?.revision : undefined;
   }
 

@@ -2,7 +2,17 @@
 import { throwIfAborted } from "../signals.ts";
 import type { Calls } from "./calls.ts";
 import { isPromise } from "./codecs.ts";
-import { type Entry, entryOrError, entryOrSkip, keyIn, keyOf, type OnInvalid, rangeIn, type Space } from "./entries.ts";
+import {
+  type Entry,
+  entryOrError,
+  entryOrSkip,
+  keyIn,
+  keyOf,
+  type OnInvalid,
+  printable,
+  rangeIn,
+  type Space,
+} from "./entries.ts";
 import { InputError, InvalidValueError } from "./errors.ts";
 import { History } from "./history.ts";
 import { type CallLimits, checkFunction, checkInteger, checkOptions, limitNames } from "./input.ts";
@@ -43,7 +53,7 @@ export interface Watch<Value> extends AsyncIterableIterator<Changes<Value>>, Asy
 /** A spread would take several times as long. */
 function toPut<Value>({ key, value, modRevision, createRevision, version, leaseId }: Entry<Value>): Change<Value> {
   const put = { type: "put", key, value, modRevision, createRevision, version } as const;
-  return leaseId === undefined ? put : { ...put, leaseId };
+  return leaseId === undefined ? put : printable({ ...put, leaseId });
 }
 
 async function* changesIn<Value>(
@@ -63,7 +73,7 @@ async function* changesIn<Value>(
           type === "put" ? entry && toPut(entry) : { type, key: keyOf(space, kv) };
         const previous = prevKv && (await entryOrError(space, prevKv));
         const hasPrevious = previous !== undefined && !(previous instanceof InvalidValueError);
-        if (change !== undefined) changes.push(hasPrevious ? { ...change, previous } : change);
+        if (change !== undefined) changes.push(hasPrevious ? printable({ ...change, previous }) : change);
         if (changes.length === 0 || events[at]?.kv.modRevision === kv.modRevision) continue;
         throwIfAborted(signal);
         yield { revision: kv.modRevision, changes };
