@@ -1,5 +1,6 @@
 /** The calls and streams of a client: their credentials, limits and time. The parts in `calling/` send them. */
 import { AuthMethods, type Explained, Status } from "@quorate/api";
+import type { Contact } from "./calling/contact.ts";
 import { type Attempt, Failover } from "./calling/failover.ts";
 import type { CallerOptions, CallerRequest, RequestOptions } from "./calling/options.ts";
 import { RepeatedCall } from "./calling/repeated-call.ts";
@@ -20,7 +21,7 @@ const timeoutMsDefault = 5000;
 /** Sends calls. Starts with the first endpoint, and changes to the next one after a failure. */
 export class Caller {
   /** Why calls have failed since the last one that reached a quorum. It explains the deadline of a call with several steps. */
-  lastFailure: Pick<Failure, "explanation" | "reason" | "details"> | undefined;
+  lastFailure: Pick<Failure, "explanation" | "reason" | "details" | "lastError"> | undefined;
   readonly time: Time;
   readonly #options: CallerOptions;
   readonly #failover: Failover;
@@ -44,6 +45,16 @@ export class Caller {
   /** The addresses in use: those from the caller as they were written, and those of other members. */
   get endpoints(): readonly string[] {
     return this.#failover.connections.all.map(({ endpoint }) => endpoint.text);
+  }
+
+  /** @internal */
+  get contact(): Contact {
+    return this.#failover.contact;
+  }
+
+  /** Returns what the message of a later deadline says about a failed connection. @internal */
+  nameError(endpoint: string, { message }: { readonly message: string }): Pick<Failure, "lastError"> {
+    return this.#options.namesLastError === true ? { lastError: `${endpoint}: ${message}` } : {};
   }
 
   /** Fires when the client closes. */

@@ -9,7 +9,7 @@ import {
 import type { Caller } from "./caller.ts";
 import type { CallerRequest } from "./calling/options.ts";
 import type { Endpoint } from "./endpoint.ts";
-import { ClientError, isTemporary, noEndpointsError, toError } from "./errors.ts";
+import { ClientError, deadlineError, failureOf, isTemporary, noEndpointsError, toError } from "./errors.ts";
 import { statusFromEtcd, withLagFromEtcd } from "./etcd-status.ts";
 import { throwIfAborted } from "./signals.ts";
 import { StatusCalls } from "./status-calls.ts";
@@ -63,19 +63,18 @@ export async function readClusterStatus(caller: Caller, request: CallerRequest =
     const [first = noEndpointsError()] = result;
     const lasting = result.filter((error) => !isTemporary(error));
     if (lasting.length === result.length || timeoutMs === Number.POSITIVE_INFINITY) throw first;
-    if (caller.nowMs() + retryMs >= deadlineMs) throw lasting.length > 0 ? lasting[0] : noAnswer(result);
+    if (caller.nowMs() + retryMs >= deadlineMs) throw lasting.length > 0 ? lasting[0] : noAnswer(caller, result);
     await caller.pause(retryMs, request.signal);
   }
 }
 
-function noAnswer(errors: readonly unknown[]): ClientError {
+function noAnswer(caller: Caller, errors: readonly unknown[]): ClientError {
   const failures = errors.filter((error) => error instanceof ClientError);
   const causes = failures.map(({ endpoint, message }) => `\n  ${endpoint}: ${message}`).join("");
   const explanation = `No endpoint answers. Start a member, or give the client URL of one that runs.${causes}`;
-  return new ClientError(
-    Status.deadlineExceeded,
-    "context deadline exceeded",
-    failures[0]?.endpoint ?? "",
+  const unsent = failures.find((error) => failureOf(error)?.unsent);
+  return deadlineError(failures[0]?.endpoint, {
     explanation,
-  );
+    ...(unsent && caller.nameError(unsent.endpoint, unsent)),
+  });
 }

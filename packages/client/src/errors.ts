@@ -13,7 +13,7 @@ import type { Failure } from "./transport.ts";
 
 /** A call failed with an error that is not in etcd's table: a connection, a deadline, or an unknown server error. */
 export class ClientError extends Error {
-  override readonly name = "ClientError";
+  override readonly name: "ClientError" | "LockBusyError" = "ClientError";
   /** gRPC status code. */
   readonly status: number;
   /** The endpoint that received the last attempt. */
@@ -46,9 +46,10 @@ export function noEndpointsError(): ClientError {
   return new ClientError(Status.unavailable, "no endpoints", "");
 }
 
-/** Has the same text as a deadline that a server reports. */
-export function deadlineError(endpoint = "", why: Explained = {}): ClientError {
-  return new ClientError(Status.deadlineExceeded, "context deadline exceeded", endpoint, why.explanation, why);
+/** Begins with the same text as a deadline that a server reports. */
+export function deadlineError(endpoint = "", why: Explained & Pick<Failure, "lastError"> = {}): ClientError {
+  const cause = why.lastError === undefined ? "" : `; last error, from ${why.lastError}`;
+  return new ClientError(Status.deadlineExceeded, `context deadline exceeded${cause}`, endpoint, why.explanation, why);
 }
 
 const codeOfText: ReadonlyMap<string, KvErrorCode> = new Map(
@@ -80,8 +81,8 @@ export function toError(failure: Failure, endpoint: string): KvError | ClientErr
 function convert(failure: Failure, endpoint: string): KvError | ClientError {
   const code = codeOfMessage(failure.message);
   if (code !== undefined) return new KvError(code, failure);
-  const message = failure.status === Status.deadlineExceeded ? "context deadline exceeded" : failure.message;
-  return new ClientError(failure.status, message, endpoint, failure.explanation, failure);
+  if (failure.status === Status.deadlineExceeded) return deadlineError(endpoint, failure);
+  return new ClientError(failure.status, failure.message, endpoint, failure.explanation, failure);
 }
 
 /** Tells whether an error names the members that are missing for a quorum. */

@@ -103,6 +103,7 @@ export {
 } from "@quorate/base";
 export { Auth, type AuthChange } from "./auth.ts";
 export { Caller } from "./caller.ts";
+export type { Contact, ContactEvent } from "./calling/contact.ts";
 export type { CallerOptions, CallerRequest, RequestOptions } from "./calling/options.ts";
 export type { CallerStream, CallerStreamListener } from "./calling/stream.ts";
 export { requireLeader } from "./transport.ts";
@@ -150,12 +151,28 @@ export {
   type SchemaIssue,
 } from "./typed/codecs.ts";
 export type { Entry, Space, OnInvalid } from "./typed/entries.ts";
-export { ConditionError, InputError, InvalidValueError, OperationError, RestoredError } from "./typed/errors.ts";
+export {
+  ConditionError,
+  InputError,
+  InvalidValueError,
+  LockBusyError,
+  NameConflictError,
+  OperationError,
+  RestoredError,
+} from "./typed/errors.ts";
 export { connect, type Etcd } from "./typed/etcd.ts";
 export type { Follower, FollowOptions } from "./typed/follow.ts";
 export type { CallLimits } from "./typed/input.ts";
 export type { GetOptions, Keyspace, PutOptions } from "./typed/keyspace.ts";
-export type { CurrentLeader, LeadOptions, Term } from "./typed/lead.ts";
+export type { CurrentLeader, LeadOptions } from "./typed/lead.ts";
+export type { Term, WithLockOptions } from "./typed/term.ts";
+export type { Connection, ConnectionListener, ConnectionState } from "./typed/connection.ts";
+export type { OnError } from "./typed/handlers.ts";
+export type { RegisterOptions } from "./typed/lasting-registration.ts";
+export type { LiveSessionOptions } from "./typed/leases.ts";
+export type { LockOptions } from "./typed/lock-request.ts";
+export type { LockOwner, LockStatus } from "./typed/lock-status.ts";
+export type { NewInstance, Registration } from "./typed/registrations.ts";
 export type { KeysOptions, Listing, ListOptions } from "./typed/listing.ts";
 export type { Lock } from "./typed/locks.ts";
 export type { SavedSnapshot, Maintenance } from "./typed/maintenance.ts";
@@ -179,7 +196,7 @@ export type {
   ResultOf,
 } from "./typed/operations.ts";
 export type { Instance, Services } from "./typed/services.ts";
-export type { LiveSession, LiveSessionOptions, Registration } from "./typed/session.ts";
+export type { LiveSession } from "./typed/session.ts";
 export type { ConnectOptions, TlsSettings } from "./typed/settings.ts";
 export type { Txn, TxnResult, Results } from "./typed/txn.ts";
 export type { Change, Changes, ChangesOptions, Watch } from "./typed/watch.ts";

@@ -68,7 +68,7 @@ export function isShutOut({ unsent, message }: Failure, elapsedMs: number): bool
 }
 
 /** Explains the deadline of a call. */
-export type Why = Pick<Failure, "explanation" | "reason" | "details">;
+export type Why = Pick<Failure, "explanation" | "reason" | "details" | "lastError">;
 
 /**
  * Returns what explains the deadline after one more failure: the last error, or the last one that named an outage.

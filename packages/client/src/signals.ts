@@ -1,6 +1,7 @@
 /** Abort signals that many calls share. */
 import { setMaxListeners } from "node:events";
-import { AbortError } from "@quorate/base";
+import { AbortError, type Timer } from "@quorate/base";
+import type { Time } from "./time.ts";
 
 /** @throws AbortError if the signal has fired. */
 export function throwIfAborted(signal: AbortSignal | undefined): void {
@@ -25,6 +26,21 @@ export function firstOf(...sources: readonly (AbortSignal | undefined)[]): {
   if (given.some((source) => source.aborted)) onAbort();
   const release = (): void => {
     for (const source of given) source.removeEventListener("abort", onAbort);
+  };
+  return { signal: controller.signal, release };
+}
+
+/** Returns a signal that fires `ms` after `source`, which has not fired yet. Call `release` as for `firstOf`. */
+export function delayed(source: AbortSignal, time: Time, ms: number): ReturnType<typeof firstOf> {
+  const controller = new AbortController();
+  let timer: Timer | undefined;
+  const onAbort = (): void => {
+    timer = time.later(ms, () => controller.abort(source.reason));
+  };
+  source.addEventListener("abort", onAbort, { once: true });
+  const release = (): void => {
+    timer?.cancel();
+    source.removeEventListener("abort", onAbort);
   };
   return { signal: controller.signal, release };
 }

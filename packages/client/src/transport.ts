@@ -16,6 +16,8 @@ export interface Failure extends Explained {
   readonly explanation: string | undefined;
   /** True if the server has certainly not received the request, so that repeating it is safe. */
   readonly unsent: boolean;
+  /** For a deadline: why the last attempt to connect has failed. It becomes part of the message. */
+  readonly lastError?: string | undefined;
 }
 
 /** How a call ended. */

@@ -24,6 +24,8 @@ export class Clients {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all([...this.#all].map((etcd) => etcd.close()));
+    // A client would wait for the locks that a test has not released. They end with the cluster anyway.
+    const sessions = this.#owner === "cluster" ? this.sessions : [];
+    await Promise.all([...sessions, ...this.#all].map((one) => one.close()));
   }
 }

@@ -6,6 +6,7 @@ import { MemberList } from "../member-list.ts";
 import { SilenceMonitor } from "../silence-monitor.ts";
 import type { Time } from "../time.ts";
 import type { CallOptions, Fields, Outcome, StreamTransport } from "../transport.ts";
+import { Contact } from "./contact.ts";
 import { Dialer } from "./dialer.ts";
 import type { CallerOptions } from "./options.ts";
 
@@ -23,6 +24,7 @@ export interface Attempt {
 }
 
 export class Failover {
+  readonly contact: Contact = new Contact();
   readonly dialer: Dialer;
   readonly connections: Connections;
   readonly silence: SilenceMonitor;
@@ -50,6 +52,7 @@ export class Failover {
 
   #connect(connection: Connection): StreamTransport {
     const transport = this.dialer.dial(connection.endpoint, {}, () => {
+      this.onTrouble(connection);
       this.connections.leave(connection);
       this.#members?.onLost();
     });
@@ -73,6 +76,11 @@ export class Failover {
   /** Called after a successful call, and after each message of a stream. */
   onAnswer(connection: Connection): void {
     this.#members?.onAnswer(connection);
+  }
+
+  /** Called before the client leaves a connection. @param isLate only a deadline has passed, which may have been short. */
+  onTrouble(connection: Connection, isLate = false): void {
+    this.contact.report(isLate || connection !== this.connections.current ? "doubt" : "lost");
   }
 
   /** Tells whether a member has answered recently. Always false if the client does not follow the members. */

@@ -19,6 +19,8 @@ export interface CallerOptions {
    * the one that most endpoints belong to. Default: false.
    */
   readonly oneCluster?: boolean | bigint;
+  /** Adds the last error of connecting to etcd's text "context deadline exceeded". Default: false. */
+  readonly namesLastError?: boolean;
   /** Default: `grpcConnect`. */
   readonly connect?: Connect;
   readonly tls?: TlsOptions | undefined;

@@ -12,6 +12,7 @@ import type { CallerRequest } from "./options.ts";
 export interface CallOwner {
   lastFailure: Why | undefined;
   readonly explainOutage: ((endpoint: string) => Explained | undefined) | undefined;
+  nameError(endpoint: string, failure: Failure): Pick<Why, "lastError">;
   nowMs(): number;
   throwIfClosed(): void;
   backOff(ms: number, signal?: AbortSignal): Promise<void>;
@@ -57,6 +58,7 @@ export class RepeatedCall {
       const { connection, outcome } = attempts === 1 && first !== undefined ? first : await this.#attempt();
       if (outcome.ok) {
         this.#failover.onAnswer(connection);
+        if (this.#parts.metadata.some(isLeaderField)) this.#failover.contact.onServed();
         if (waitsForLeader === true) this.#owner.lastFailure = undefined;
         return outcome.message;
       }
@@ -100,6 +102,7 @@ export class RepeatedCall {
       waitsForOthers: request.mayWait === true && this.#failover.isAnswering(connection),
     });
     if (leavesMember) {
+      this.#failover.onTrouble(connection, next === "time-out");
       this.#failover.leave(connection, failure.unsent);
       this.#moves += 1;
     }
@@ -109,6 +112,7 @@ export class RepeatedCall {
     if (next === "fail") throw toError(failure, endpoint);
     const outage = isShutOut(failure, this.#elapsedMs) ? this.#owner.explainOutage?.(endpoint) : undefined;
     this.#why = explainDeadline(this.#why, outage ?? failure, `${endpoint}: ${failure.message}`);
+    if (failure.unsent) this.#why = { ...this.#why, ...this.#owner.nameError(endpoint, failure) };
     this.#owner.lastFailure = this.#why;
   }
 

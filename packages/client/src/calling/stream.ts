@@ -69,6 +69,7 @@ export function openStream(
   const { silence } = failover;
   const connection = failover.connections.current;
   if (connection === undefined) throw noEndpointsError();
+  const needsLeader = metadata.some(isLeaderField);
   let cancelled = false;
   const end = (failure: Failure, isResumable: boolean): void =>
     listener.ended(toError(failure, connection.endpoint.text), isResumable);
@@ -77,6 +78,7 @@ export function openStream(
       if (cancelled) return;
       silence.onAnswer(connection);
       failover.onAnswer(connection);
+      if (needsLeader) failover.contact.onServed();
       try {
         listener.message(message);
       } catch (error) {
@@ -97,6 +99,7 @@ export function openStream(
       }
       const failure = outcome.ok ? streamEnded : outcome;
       const isResumable = mayResume(failure);
+      if (isResumable) failover.onTrouble(connection);
       if (isResumable) failover.leave(connection, failure.unsent);
       end(failure, isResumable);
     },

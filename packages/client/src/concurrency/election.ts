@@ -11,8 +11,9 @@ import {
 import { utf8Encode } from "@quorate/base";
 import type { Client } from "../client.ts";
 import { CompactedError } from "../watch/watch-stream.ts";
-import { oldestOrNewest, retryRead, QueueKey, type WaitOptions } from "./queue.ts";
+import { oldestOrNewest, QueueKey, type WaitOptions } from "./queue.ts";
 import { type Session, SessionLostError } from "./session.ts";
+import { retryRead } from "./waiting.ts";
 
 /** The current leader. `kv.value` is the value that it proclaims. */
 export interface Leader {

@@ -1,14 +1,16 @@
 /**
- * The queue of clients that wait for a lock or a leadership. Each session has the key `<name>/<lease ID in hex>`. The
- * key that was created first holds the lock. Go's `concurrency` package and etcd's Lock and Election services use the
- * same keys, so all of them exclude each other.
+ * One place in the queue for a lock or a leadership. `queue-rules.ts` has the keys and their order.
+ *
+ * Any request that has failed may still arrive, at any later time. Two rules make that harmless for the next holder:
+ *
+ * - Each deletion names the create revision of its key.
+ * - A session never takes over a key that it has given up before. It deletes that key, and creates a new one.
  */
 import {
   type Compare,
   CompareResult,
   CompareTarget,
   decodeKeyValue,
-  FilterType,
   type KeyValue,
   newCompare,
   newDeleteRangeRequest,
@@ -17,18 +19,19 @@ import {
   newRequestOp,
   type PutRequest,
   type RangeRequest,
+  type RangeResponse,
   type ResponseHeader,
   SortOrder,
   SortTarget,
 } from "@quorate/api";
-import { AbortError, utf8Encode } from "@quorate/base";
+import { utf8Encode } from "@quorate/base";
 import type { RequestOptions } from "../calling/options.ts";
-import { type Client, prefixEnd } from "../client.ts";
-import { isTemporary } from "../errors.ts";
-import { firstOf } from "../signals.ts";
-import { realTime, sleep } from "../time.ts";
-import { CompactedError } from "../watch/watch-stream.ts";
-import type { WatchRequest } from "../watch/watcher.ts";
+import { prefixEnd } from "../client.ts";
+import { outcomeOf } from "../outcome.ts";
+import { delayed, firstOf, throwIfAborted } from "../signals.ts";
+import { blockersOf, type Claim, exclusive, queueKeyOf, roomOf } from "./queue-rules.ts";
+import { releasedKeysOf } from "./released-keys.ts";
+import { retryRead, untilDeleted } from "./waiting.ts";
 import { type Session, SessionLostError } from "./session.ts";
 
 /** Options of a single call. */
@@ -45,46 +48,23 @@ export function oldestOrNewest(
   return { key, rangeEnd: prefixEnd(key), limit: 1, sortOrder, sortTarget: SortTarget.CREATE };
 }
 
-/** Pause after a failed read. */
-const retryMs = 100;
-
-/** Repeats a read until it succeeds or fails for good. So a client keeps its place in the queue during an outage. */
-export async function retryRead<T>(read: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  for (;;) {
-    try {
-      return await read();
-    } catch (error) {
-      if (signal?.aborted === true || !isTemporary(error)) throw error;
-    }
-    await sleep(realTime, retryMs * (1 - Math.random() / 2), signal);
-  }
-}
-
-/** Waits until the key that existed at `revision` is deleted. May return earlier, like `untilEvent`. */
-export function untilDeleted(client: Client, key: Uint8Array, revision: number, signal: AbortSignal): Promise<void> {
-  return untilEvent(client, { key, startRevision: revision + 1, filters: [FilterType.NOPUT] }, signal);
-}
-
-/**
- * Waits for the first event of a watch. Also returns if its history was compacted, or if a backup may have been restored,
- * which needs a new stream. So the caller must read again.
- */
-export async function untilEvent(client: Client, request: WatchRequest, signal: AbortSignal): Promise<void> {
-  try {
-    let starts = 0;
-    for await (const { header, events, isStart } of client.watch(request, { signal, announcesStarts: true })) {
-      if (events.length > 0) return;
-      const mayBeRestored = isStart === true && (++starts > 1 || header.revision + 1 < (request.startRevision ?? 0));
-      // The pause is for a member that only lags.
-      if (mayBeRestored) return await sleep(realTime, retryMs, signal);
-    }
-  } catch (error) {
-    if (!(error instanceof CompactedError)) throw error;
-  }
-}
-
 /** No key has this create revision. A missing key has 0. */
 const noRevision = -1;
+/** After an abort, the request that creates the key has this time to end. Its response removes all doubt. */
+const answerMs = 1000;
+
+export interface QueueKeyOptions {
+  /** The options of each call. */
+  readonly request?: RequestOptions;
+  /** Default: exclusive. */
+  readonly claim?: Claim;
+  /** Tells apart the shared claims of one session. */
+  readonly serial?: number;
+  /** Called with each key that the request finds in its way. If it throws, the request fails. */
+  readonly onBlocked?: (kv: KeyValue) => void;
+  /** Called if a request to create the key had no clear end, so that the key may appear at any time. */
+  readonly onDoubt?: () => void;
+}
 
 /** The key of one session in the queue. */
 export class QueueKey {
@@ -92,33 +72,50 @@ export class QueueKey {
   readonly #session: Session;
   readonly #name: string;
   readonly #keyBytes: Uint8Array;
+  readonly #claim: Claim;
+  readonly #options: QueueKeyOptions;
   /** Create revision of the key. */
   #revision = noRevision;
-  /** "unknown": deleting the key failed, so it may still exist. */
-  #state: "absent" | "present" | "unknown" = "absent";
+  /** True from a request that may have created the key until its deletion. */
+  #mayExist = false;
+  /** True while the session keeps other tasks from using the key. */
+  #isReserved = false;
+  /** Counts the calls of `acquire`. */
+  #attempts = 0;
+  #releasing: Promise<void> | undefined;
 
-  readonly #request: RequestOptions;
-  /** A request to create the key had no clear end, so the key may appear at any time. */
-  mayAppear = false;
-
-  /** @param request the options of each call. */
-  constructor(session: Session, name: string, request: RequestOptions = {}) {
-    this.#request = request;
+  constructor(session: Session, name: string, options: QueueKeyOptions = {}) {
+    this.#options = options;
     this.#session = session;
     this.#name = name;
-    this.key = `${name}/${session.leaseId.toString(16)}`;
+    this.#claim = options.claim ?? exclusive;
+    this.key = queueKeyOf(name, session.leaseId, this.#claim, options.serial ?? 0);
     this.#keyBytes = utf8Encode(this.key);
   }
 
-  /** The create revision of the key. Each holder has a higher one than the holders before it. */
+  /** The create revision of the key. Each holder has a higher one than the holders that it has waited for. */
   get revision(): number {
     return this.#revision;
   }
 
   /** Returns a comparison for transactions: the key still exists since `acquire`. */
   isHeld(): Compare {
-    const target = { target: CompareTarget.CREATE, createRevision: this.#revision };
-    return { ...newCompare(), key: this.#keyBytes, result: CompareResult.EQUAL, ...target };
+    return this.#createdAt(this.#revision);
+  }
+
+  /** Tells whether a stored key is that of the last `acquire`. True as long as that is not known. */
+  mayBe({ createRevision }: KeyValue): boolean {
+    return this.#revision === noRevision || this.#revision === createRevision;
+  }
+
+  #createdAt(createRevision: number): Compare {
+    return {
+      ...newCompare(),
+      key: this.#keyBytes,
+      result: CompareResult.EQUAL,
+      target: CompareTarget.CREATE,
+      createRevision,
+    };
   }
 
   /** Returns the request that writes the key. */
@@ -126,97 +123,170 @@ export class QueueKey {
     return { ...newPutRequest(), key: this.#keyBytes, value, lease: this.#session.leaseId };
   }
 
-  /**
-   * Creates the key.
-   *
-   * @returns the existing pair if the same lease had created the key before, and whether the key is the oldest.
-   */
-  async #create(
-    value: Uint8Array,
-    signal: AbortSignal,
-  ): Promise<{ header: ResponseHeader | undefined; before: KeyValue | undefined; isOldest: boolean }> {
-    const isNew = { ...newCompare(), key: this.#keyBytes, target: CompareTarget.CREATE, createRevision: 0 };
+  /** Creates the key unless it exists. Also returns the oldest key of the queue. */
+  async #create(value: Uint8Array, signal: AbortSignal): Promise<Entered> {
+    throwIfAborted(signal);
+    const { client } = this.#session;
     const first = {
       ...newRequestOp(),
       requestRange: { ...newRangeRequest(), ...oldestOrNewest(this.#name, SortOrder.ASCEND) },
     };
     const own = { ...newRequestOp(), requestRange: { ...newRangeRequest(), key: this.#keyBytes } };
     const put = { ...newRequestOp(), requestPut: this.put(value) };
-    const request = { compare: [isNew], success: [put, first], failure: [own, first] };
-    const { header, succeeded, responses } = await this.#session.client
-      .txn(request, { ...this.#request, signal })
-      .catch((error: unknown) => {
-        this.mayAppear ||= error instanceof AbortError || isTemporary(error);
-        throw error;
+    const request = { compare: [this.#createdAt(0)], success: [put, first], failure: [own, first] };
+    const end = delayed(signal, client.time, answerMs);
+    try {
+      const { header, succeeded, responses } = await client.txn(request, {
+        ...this.#options.request,
+        signal: end.signal,
       });
-    const [mine, oldest] = responses.map((response) => response.responseRange?.kvs[0]);
-    const before = succeeded || mine === undefined ? undefined : decodeKeyValue(mine);
-    this.#revision = before?.createRevision ?? header?.revision ?? noRevision;
-    const isOldest = oldest === undefined || decodeKeyValue(oldest).createRevision === this.#revision;
-    return { header, before, isOldest };
+      this.#mayExist = true;
+      const [mine, oldest] = responses
+        .map(({ responseRange }) => responseRange?.kvs[0])
+        .map((kv) => kv && decodeKeyValue(kv));
+      return { header, before: succeeded ? undefined : mine, oldest };
+    } catch (error) {
+      if (outcomeOf(error as Error) === "unknown") {
+        this.#mayExist = true;
+        this.#options.onDoubt?.();
+      }
+      throw error;
+    } finally {
+      end.release();
+    }
   }
 
-  async #untilOldest(signal: AbortSignal): Promise<void> {
-    const { client } = this.#session;
-    const older = { ...oldestOrNewest(this.#name, SortOrder.DESCEND), maxCreateRevision: this.#revision - 1 };
+  /** Creates the key, or takes over the one that the lease had before this session. */
+  async #enter(value: Uint8Array, signal: AbortSignal): Promise<Entered> {
     for (;;) {
-      const { header, kvs } = await retryRead(() => client.range(older, { ...this.#request, signal }), signal);
-      const [next] = kvs;
-      if (next === undefined) return;
-      await untilDeleted(client, decodeKeyValue(next).key, header?.revision ?? 0, signal);
+      const entered = await this.#create(value, signal);
+      if (entered.before === undefined) return entered;
+      if (this.#claim.mode === "write" && !releasedKeysOf(this.#session).mayHave(this.key)) return entered;
+      await this.#delete(entered.before.createRevision);
+    }
+  }
+
+  #read(range: Partial<RangeRequest>, signal: AbortSignal): Promise<RangeResponse> {
+    return retryRead(() => this.#session.client.range(range, { ...this.#options.request, signal }), signal);
+  }
+
+  /** @returns false if an older key is in the way, and `waits` is false. */
+  async #untilAdmitted(revision: number, oldest: KeyValue, waits: boolean, signal: AbortSignal): Promise<boolean> {
+    const { onBlocked } = this.#options;
+    if (blockersOf(this.#claim, [oldest]).length > 0) {
+      onBlocked?.(oldest);
+      if (!waits) return false;
+    }
+    const room = roomOf(this.#claim);
+    const older = {
+      ...oldestOrNewest(this.#name, SortOrder.DESCEND),
+      limit: Number.isFinite(room) ? room : 0,
+      maxCreateRevision: revision - 1,
+    };
+    for (;;) {
+      const { header, kvs } = await this.#read(older, signal);
+      const blockers = blockersOf(
+        this.#claim,
+        kvs.map((kv) => decodeKeyValue(kv)),
+      );
+      if (blockers.length === 0) return true;
+      for (const kv of blockers) onBlocked?.(kv);
+      if (!waits) return false;
+      await untilDeleted(
+        this.#session.client,
+        blockers.map(({ key }) => key),
+        header?.revision ?? 0,
+        signal,
+      );
     }
   }
 
   /**
-   * Creates the key and waits until it is the oldest. If this fails, deletes the key again.
+   * Creates the key and waits until no older key is in its way. If this fails, deletes the key again.
    *
    * @param waits false: give up at once if another client holds the lock.
    * @returns undefined if another client holds the lock and `waits` is false.
    * @throws SessionLostError if the lease or the key is lost, AbortError when the caller's signal fires.
    */
   async acquire(value: Uint8Array, waits: boolean, options: WaitOptions): Promise<Acquired | undefined> {
-    const { client, signal: lost } = this.#session;
+    const lost = this.#session.signal;
     lost.throwIfAborted();
-    if (this.#state !== "unknown") this.#session.reserve(this.key);
-    this.#state = "present";
+    this.#session.reserve(this.key);
+    this.#isReserved = true;
     this.#revision = noRevision;
+    const attempt = ++this.#attempts;
     const { signal, release } = firstOf(lost, options.signal);
     try {
-      const { header, before, isOldest } = await this.#create(value, signal);
-      if (isOldest) return { header, before };
-      if (!waits) {
+      const { header, before, oldest } = await this.#enter(value, signal);
+      const revision = before?.createRevision ?? header?.revision ?? noRevision;
+      this.#revision = revision;
+      throwIfAborted(signal);
+      if (!this.#isReserved)
+        throw new SessionLostError(`the key ${this.key} was released while this client asked for it`);
+      if (oldest === undefined || oldest.createRevision === revision) return { header, before };
+      if (!(await this.#untilAdmitted(revision, oldest, waits, signal))) {
         await this.release();
         return undefined;
       }
-      await this.#untilOldest(signal);
-      const own = await retryRead(() => client.range({ key: this.#keyBytes }, { ...this.#request, signal }), signal);
+      // A key that was deleted and created again has lost its place.
+      const own = await this.#read(
+        { key: this.#keyBytes, minCreateRevision: revision, maxCreateRevision: revision },
+        signal,
+      );
       if (own.kvs.length === 0)
         throw new SessionLostError(`the key ${this.key} was deleted while this client waited; try again`);
       return { header: own.header, before };
     } catch (error) {
       // If this fails too, the next `acquire` or `release` deletes the key, or it is deleted when the lease ends.
-      await this.release().catch(() => {
-        this.#state = "unknown";
-      });
+      if (attempt === this.#attempts) await this.release().catch(() => undefined);
       throw lost.aborted ? lost.reason : error;
     } finally {
       release();
     }
   }
 
-  /** Deletes the key. */
-  async release(): Promise<void> {
-    if (this.#state === "absent") return;
-    const { client, signal } = this.#session;
-    const requestDeleteRange = { ...newDeleteRangeRequest(), key: this.#keyBytes };
-    // A request that has timed out may arrive after the next `acquire`, and must not delete the new key.
-    const compare = this.#revision === noRevision ? [] : [this.isHeld()];
-    if (!signal.aborted)
-      await client.txn({ compare, success: [{ ...newRequestOp(), requestDeleteRange }] }, this.#request);
-    this.#revision = noRevision;
-    this.#state = "absent";
-    this.#session.free(this.key);
+  /** Deletes the key. If this fails, it may be called again, and the session may ask for the lock again. */
+  release(): Promise<void> {
+    this.#releasing ??= this.#release().finally(() => {
+      this.#releasing = undefined;
+    });
+    return this.#releasing;
   }
+
+  async #release(): Promise<void> {
+    const session = this.#session;
+    if (!this.#isReserved) {
+      // Another task that has asked for the lock since a failed release replaces the key by itself.
+      if (!this.#mayExist || session.isReserved(this.key)) return;
+      session.reserve(this.key);
+    }
+    try {
+      if (this.#mayExist && !session.signal.aborted) {
+        if (this.#claim.mode === "write") releasedKeysOf(session).add(this.key);
+        const revision = this.#revision === noRevision ? await this.#storedRevision() : this.#revision;
+        if (revision !== undefined) await this.#delete(revision);
+      }
+      this.#revision = noRevision;
+      this.#mayExist = false;
+    } finally {
+      this.#isReserved = false;
+      session.free(this.key);
+    }
+  }
+
+  async #storedRevision(): Promise<number | undefined> {
+    const { kvs } = await this.#session.client.range({ key: this.#keyBytes }, this.#options.request);
+    return kvs[0] && decodeKeyValue(kvs[0]).createRevision;
+  }
+
+  async #delete(createRevision: number): Promise<void> {
+    const success = [{ ...newRequestOp(), requestDeleteRange: { ...newDeleteRangeRequest(), key: this.#keyBytes } }];
+    await this.#session.client.txn({ compare: [this.#createdAt(createRevision)], success }, this.#options.request);
+  }
+}
+
+interface Entered extends Acquired {
+  readonly oldest: KeyValue | undefined;
 }
 
 /** The result of `acquire`. */

@@ -151,8 +151,19 @@ export class Session {
     this.#keys.add(key);
   }
 
+  isReserved(key: string): boolean {
+    return this.#keys.has(key);
+  }
+
   free(key: string): void {
     this.#keys.delete(key);
+  }
+
+  /** Ends the session, but leaves its lease, with its keys and locks, to expire. */
+  async orphan(): Promise<void> {
+    this.#ended.abort(new AbortError("the session was closed"));
+    this.#renewing.abort();
+    await this.#keptAlive;
   }
 
   /**
@@ -161,9 +172,7 @@ export class Session {
    */
   async close(options?: RequestOptions): Promise<void> {
     const isLost = this.#ended.signal.aborted;
-    this.#ended.abort(new AbortError("the session was closed"));
-    this.#renewing.abort();
-    await this.#keptAlive;
+    await this.orphan();
     if (isLost) return;
     try {
       await this.client.leaseRevoke(this.leaseId, options);

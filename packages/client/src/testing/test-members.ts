@@ -1,6 +1,7 @@
 /** Real members with all their services, as the servers of a `TestNetwork`. Their hosts are `m1`, `m2`, and so on. */
 import { decodeStatusDetails } from "@quorate/api";
 import { type Call as ServerCall, concatBytes, type MemberId, type StreamCall, type UnaryCall } from "@quorate/base";
+import { MemoryDisk } from "@quorate/base/testing";
 import type { ServerStream, UnaryHandler } from "@quorate/grpc";
 import type { Member, MemberOptions } from "@quorate/member";
 // The index of the server's helpers would also load its gateway and its JWT library.
@@ -73,6 +74,20 @@ function serveUnary(served: ServedMember, from: Call): Promise<Outcome> {
   });
 }
 
+function copyTree(from: MemoryDisk, to: MemoryDisk, path: string): void {
+  if (from.info(path)?.kind === "directory") {
+    to.makeDirectory(path);
+    for (const name of from.list(path)) copyTree(from, to, `${path}/${name}`);
+    return;
+  }
+  const [source, target] = [from.open(path, "read"), to.open(path, "create")];
+  // The log is allocated in advance, and tests fill only its start.
+  const bytes = new Uint8Array(path.includes("/wal/") ? Math.min(source.size(), 2 ** 20) : source.size());
+  source.readAt(bytes, 0);
+  target.writeAt(bytes, 0);
+  for (const file of [source, target]) file.close();
+}
+
 export class TestMembers {
   readonly net: TestNetwork;
   readonly cluster: TestCluster;
@@ -112,6 +127,22 @@ export class TestMembers {
   kill(name: string): void {
     this.net.stop(name);
     this.cluster.kill(name);
+  }
+
+  /** Starts a killed member from its disk. */
+  async restart(name: string): Promise<void> {
+    this.#serve(await this.net.time.handOver(() => this.cluster.boot(name)));
+  }
+
+  /** Copies the disk of the only member. @returns a function that restarts the member from the copy. */
+  backUp(): () => Promise<void> {
+    const copy = new MemoryDisk();
+    copyTree(this.cluster.node("m1").disk, copy, "/data");
+    return async () => {
+      this.kill("m1");
+      this.cluster.nodes.set("m1", new Node("m1", copy));
+      await this.restart("m1");
+    };
   }
 
   /** Starts a member that the cluster has added. */

@@ -1,7 +1,7 @@
 /** What the calls of one `connect()` share: the client, tracing, the outcome of writes, and the things to close. */
 import { tracingChannel } from "node:diagnostics_channel";
-import { encodeLeaseRevokeRequest, LeaseMethods } from "@quorate/api";
-import type { LeaseId, Timer } from "@quorate/base";
+import { decodeKeyValue, encodeLeaseRevokeRequest, type KeyValue, LeaseMethods } from "@quorate/api";
+import { AbortError, type LeaseId, type Timer } from "@quorate/base";
 import type { Caller } from "../caller.ts";
 import type { CallerRequest } from "../calling/options.ts";
 import { requireLeader } from "../transport.ts";
@@ -11,7 +11,10 @@ import { within } from "../limits.ts";
 import { isCallError, outcomeOf } from "../outcome.ts";
 import { throwIfAborted, unlessAborted } from "../signals.ts";
 import type { Time } from "../time.ts";
+import { type Connection, ConnectionMonitor } from "./connection.ts";
+import { type OnError, report } from "./handlers.ts";
 import type { CallLimits } from "./input.ts";
+import { isInWorkOf } from "./running-work.ts";
 
 /** What subscribers of the tracing channel `quorate:call` receive. */
 export interface TracedCall {
@@ -21,9 +24,11 @@ export interface TracedCall {
   readonly key: string;
 }
 
-/** Something that `close()` of the client ends. */
+/** Something that `close()` of the client ends. @internal */
 export interface Resource {
   close(): Promise<void>;
+  /** The client calls this instead of `close`. */
+  closeWithClient?(): Promise<void>;
 }
 
 const channel = tracingChannel<unknown, TracedCall>("quorate:call");
@@ -40,22 +45,28 @@ export const cleanUpMs = 300;
 const pauseMsMin = 50;
 const pauseMsMax = 2000;
 
+/** @internal */
 export class Calls {
   readonly client: Client;
   readonly caller: Caller;
   readonly time: Time;
+  readonly connection: Connection;
   readonly resources: Set<Resource> = new Set();
   readonly #closing: AbortController = new AbortController();
   /** Each resolves when a watch without a start revision has begun. */
   readonly #starts: Set<Promise<unknown>> = new Set();
   #watches = 0;
   #progress: Timer | undefined;
+  /** The running calls of `lead` and `withLock`. */
+  readonly #works: Set<Promise<unknown>> = new Set();
+  #resourcesClosed: Promise<unknown> | undefined;
   #closed: Promise<void> | undefined;
 
   constructor(caller: Caller) {
     this.caller = caller;
     this.client = new Client(caller);
     this.time = caller.time;
+    this.connection = new ConnectionMonitor(caller, this.closing);
   }
 
   /** Fires when `close` begins. Single requests still work until the resources are closed. */
@@ -138,6 +149,36 @@ export class Calls {
     }
   }
 
+  /**
+   * Repeats a step in the background, until it returns "done" or the signal fires. No error ends this. A refusal is
+   * reported once while it lasts.
+   */
+  keepUp(signal: AbortSignal, step: () => Promise<"again" | "done">, onError: OnError | undefined): void {
+    const isOver = (): boolean => signal.aborted || this.caller.isClosed;
+    const run = async (): Promise<void> => {
+      let [failures, refusal] = [0, ""];
+      while (!isOver()) {
+        try {
+          if ((await step()) === "done") return;
+          [failures, refusal] = [0, ""];
+        } catch (error) {
+          if (!isOver() && !isTemporary(error) && String(error) !== refusal) {
+            refusal = String(error);
+            report(onError, error as Error);
+          }
+          await this.backOff(failures++, signal);
+        }
+      }
+    };
+    run().catch((error: unknown) => report(onError, error as Error));
+  }
+
+  /** Reads one key, and the revision of the store. */
+  async readKey(key: Uint8Array, signal: AbortSignal): Promise<{ kv: KeyValue | undefined; revision: number }> {
+    const { header, kvs } = await this.client.range({ key }, this.request({ signal }));
+    return { kv: kvs[0] && decodeKeyValue(kvs[0]), revision: header?.revision ?? 0 };
+  }
+
   /** Revokes a lease if the cluster answers soon. A second revocation does no harm, so it is repeated like a read. */
   async revoke(id: LeaseId): Promise<void> {
     const request = this.request({ timeoutMs: Math.min(revokeMs, this.caller.timeoutMs) });
@@ -175,21 +216,25 @@ export class Calls {
     }
   }
 
-  close(): Promise<void> {
+  /** Lets `close` wait for a call that runs work of the program. */
+  closeAfter<T>(work: Promise<T>): Promise<T> {
+    this.#works.add(work);
+    return work.finally(() => this.#works.delete(work));
+  }
+
+  async close(): Promise<void> {
     this.#closed ??= this.#close();
-    return this.#closed;
+    await (isInWorkOf(this) ? this.#resourcesClosed : this.#closed);
   }
 
   async #close(): Promise<void> {
-    this.#closing.abort();
-    await Promise.allSettled([...this.resources].map((resource) => resource.close()));
+    this.#closing.abort(new AbortError("the client was closed"));
+    this.#resourcesClosed = Promise.allSettled(
+      [...this.resources].map((one) => one.closeWithClient?.() ?? one.close()),
+    );
+    // If work does not stop, its lease is left to expire. A revocation would let another process start at once.
+    if (this.#works.size > 0) await this.waitAtMost(this.caller.timeoutMs, Promise.allSettled(this.#works));
+    await this.#resourcesClosed;
     await this.client.close();
   }
-}
-
-/** Reports a problem of work in the background: to the program's handler, or as a warning of the process. */
-export function report(onError: ((error: Error) => unknown) | undefined, error: Error): void {
-  const warn = (thrown: unknown): void => process.emitWarning(thrown instanceof Error ? thrown : String(thrown));
-  // The handler may throw or reject.
-  new Promise((resolve) => resolve((onError ?? warn)(error))).catch(warn);
 }

@@ -158,7 +158,7 @@ export function json<Input, Value>(
 ): Codec<Value>;
 export function json(...given: [StandardSchema<unknown, unknown>?, JsonOptions<unknown, unknown>?]): Codec<unknown> {
   if (given.length === 0)
-    return { encode: (value) => Buffer.from(toJson(value)), decode: (stored) => JSON.parse(jsonIn(stored)) };
+    return { encode: (value) => Buffer.from(toJson(value)), decode: (stored): unknown => JSON.parse(jsonIn(stored)) };
   const [schema, options] = given;
   const standard = schema?.["~standard"];
   demand(typeof standard?.validate === "function", "the argument of json()", "a Standard Schema", schema);

@@ -1,6 +1,7 @@
 /** The errors that only a client from `connect()` has. */
-import type { Operation } from "@quorate/api";
+import { type Operation, Status } from "@quorate/api";
 import type { WriteOutcome } from "@quorate/base";
+import { ClientError } from "../errors.ts";
 
 /** An argument or an option is wrong. Nothing was sent. */
 export class InputError extends TypeError {
@@ -44,6 +45,41 @@ export class RestoredError extends Error {
 export class ConditionError extends Error {
   override readonly name = "ConditionError";
   readonly outcome: WriteOutcome = "not-applied";
+}
+
+/** Others have held a lock or a leadership until the timeout. Its `status` is that of a deadline. */
+export class LockBusyError extends ClientError {
+  override readonly name = "LockBusyError";
+  /** The key that the request has waited for last. It holds the lock, or is ahead in the queue. */
+  readonly key: string;
+  /** The label of that key. */
+  readonly label: string;
+
+  constructor(lock: string, key: string, label: string) {
+    const owner = label === "" ? key : `${JSON.stringify(label)} (${key})`;
+    super(
+      Status.deadlineExceeded,
+      `context deadline exceeded; the lock ${JSON.stringify(lock)} is busy, and this request has waited for ${owner}`,
+      "",
+    );
+    this.key = key;
+    this.label = label;
+  }
+}
+
+/** A key below the name of a lock or an election is not part of its queue, but blocks it. */
+export class NameConflictError extends Error {
+  override readonly name = "NameConflictError";
+  /** The key that blocks. */
+  readonly key: string;
+
+  constructor(lock: string, key: string, what: string) {
+    super(
+      `the key ${JSON.stringify(key)} blocks the lock or election ${JSON.stringify(lock)}: it is ${what}, but each key ` +
+        `below ${JSON.stringify(`${lock}/`)} counts as a holder; choose a name that has no other keys below it`,
+    );
+    this.key = key;
+  }
 }
 
 /** A change of members has failed or was cancelled. */

@@ -5,15 +5,19 @@ import type { Client } from "../client.ts";
 import { type Atomic, atomically, type AtomicOptions } from "./atomically.ts";
 import { Calls } from "./calls.ts";
 import { type Codec, text } from "./codecs.ts";
+import type { Connection } from "./connection.ts";
 import { type CallLimits, checkInteger, checkOptions, limitNames } from "./input.ts";
 import { Keyspace } from "./keyspace.ts";
-import { type CurrentLeader, lead, type LeadOptions, readLeader, type Term } from "./lead.ts";
+import { type CurrentLeader, lead, type LeadOptions, readLeader } from "./lead.ts";
+import { type LiveSessionOptions, openSession } from "./leases.ts";
+import { type LockStatus, readLockStatus } from "./lock-status.ts";
 import { Maintenance } from "./maintenance.ts";
 import { Members } from "./members.ts";
 import type { AnyOp } from "./operations.ts";
 import { Services } from "./services.ts";
-import { LiveSession, type LiveSessionOptions, openSession } from "./session.ts";
+import { LiveSession } from "./session.ts";
 import { callerOptionsOf, type ConnectOptions } from "./settings.ts";
+import { type Term, withLock, type WithLockOptions } from "./term.ts";
 import { Turns } from "./turns.ts";
 import { runTxn, type Txn, type TxnResult } from "./txn.ts";
 
@@ -31,19 +35,22 @@ export function connect(options: ConnectOptions = {}): Etcd {
  * an `outcome`: `not-applied` or `unknown`.
  */
 export class Etcd implements AsyncDisposable {
+  /** The state of the connection, as a value and as events. */
+  readonly connection: Connection;
   readonly services: Services;
   readonly members: Members;
   readonly maintenance: Maintenance;
   /** The messages of etcd's API, over the same connections. It also manages users and roles. */
   readonly client: Client;
   readonly #calls: Calls;
-  readonly #leaderships: Turns = new Turns();
+  readonly #terms: Turns = new Turns();
 
-  /** Use `connect()`. */
+  /** Use `connect()`. @internal */
   constructor(caller: Caller) {
     const calls = new Calls(caller);
     this.#calls = calls;
     this.client = calls.client;
+    this.connection = calls.connection;
     this.services = new Services(calls);
     this.members = new Members(calls);
     this.maintenance = new Maintenance(calls);
@@ -81,6 +88,25 @@ export class Etcd implements AsyncDisposable {
   }
 
   /**
+   * Waits for a lock, runs `work`, and releases the lock after the work has ended. The lock is not reentrant.
+   *
+   * @throws the error of `work`, SessionLostError if the lock was lost during the work, LockBusyError at the timeout, and
+   * NameConflictError.
+   */
+  withLock<Result>(
+    name: string,
+    work: (lock: Term) => Result | Promise<Result>,
+    options: WithLockOptions = {},
+  ): Promise<Result> {
+    return withLock(this.#calls, this.#terms, name, work, options);
+  }
+
+  /** Returns who holds a lock or leads an election, and who waits. */
+  lockStatus(name: string, options?: CallLimits): Promise<LockStatus> {
+    return readLockStatus(this.#calls, name, options);
+  }
+
+  /**
    * Campaigns, and runs `work` while this process leads. After a loss, it waits for the end of `work`, and campaigns
    * again. If `work` ends during its term, `lead` resigns, and returns its result or throws its error.
    *
@@ -91,7 +117,7 @@ export class Etcd implements AsyncDisposable {
     work: (term: Term) => Result | Promise<Result>,
     options: LeadOptions = {},
   ): Promise<Result | undefined> {
-    return lead(this.#calls, this.#leaderships, name, work, options);
+    return lead(this.#calls, this.#terms, name, work, options);
   }
 
   /** The sessions from `session()` that are neither closed nor lost. */
@@ -104,7 +130,11 @@ export class Etcd implements AsyncDisposable {
     return readLeader(this.#calls, name, options);
   }
 
-  /** Ends watches and campaigns, closes the sessions, waits for requests that have been sent, and disconnects. Idempotent. */
+  /**
+   * Ends watches and campaigns, fires the signals of all locks, closes the sessions, and disconnects. A lock whose work
+   * does not stop in time is left to expire. Within the work of `lead` or `withLock`, it does not wait for any work, and
+   * the client disconnects later. Idempotent.
+   */
   close(): Promise<void> {
     return this.#calls.close();
   }

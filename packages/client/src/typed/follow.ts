@@ -4,11 +4,13 @@ import type { KeyValue } from "@quorate/api";
 import { AbortError } from "@quorate/base";
 import { closedError, isTemporary } from "../errors.ts";
 import { firstOf, throwIfAborted } from "../signals.ts";
+import { soon } from "../time.ts";
 import { CompactedError } from "../watch/watch-stream.ts";
 import type { WatchEvent } from "../watch/watcher.ts";
-import { type Calls, report } from "./calls.ts";
+import type { Calls } from "./calls.ts";
 import { type Entry, entryOrError, keyOf, printable, rangeIn, type Space } from "./entries.ts";
 import { InvalidValueError, RestoredError } from "./errors.ts";
+import { notify, report } from "./handlers.ts";
 import { History, type KnownKeys } from "./history.ts";
 import { type CallLimits, checkFunction, checkOptions, checkText, limitNames } from "./input.ts";
 import { pagesOf } from "./listing.ts";
@@ -23,6 +25,8 @@ export interface FollowOptions extends CallLimits {
    * default, they are warnings of the process.
    */
   readonly onError?: ((error: Error) => unknown) | undefined;
+  /** Called when `isStale` changes, between the first list and the end. */
+  readonly onStale?: ((isStale: boolean) => unknown) | undefined;
 }
 
 /** The new state of a key. Undefined if it is deleted. */
@@ -35,6 +39,7 @@ interface Reader<Value> {
   wake: (() => void) | undefined;
 }
 
+/** A copy of a keyspace that stays current. `keyspace.follow()` creates it. */
 export class Follower<Value> implements AsyncIterable<Changes<Value>>, AsyncDisposable {
   /** Resolves when `current` has the first list. If it rejects, the follower has ended. */
   readonly ready: Promise<void>;
@@ -50,11 +55,26 @@ export class Follower<Value> implements AsyncIterable<Changes<Value>>, AsyncDisp
   #revision = 0;
   /** The last reported refusal. It is not reported again while it lasts. */
   #refusal = "";
+  /** True while the watch works, and has delivered what it had missed. */
+  #isCurrent = false;
+  /** The last argument of `onStale`. */
+  #wasStale = false;
+  readonly #announce = (): void => {
+    if (this.#end.aborted || this.isStale === this.#wasStale) return;
+    this.#wasStale = this.isStale;
+    notify(this.#options.onStale, this.#wasStale);
+  };
+  readonly #onCurrent = (isCurrent: boolean): void => {
+    this.#isCurrent = isCurrent;
+    soon(this.#announce);
+  };
 
+  /** @internal */
   constructor(calls: Calls, space: Space<Value>, options: FollowOptions) {
-    checkOptions("follow", options, [...limitNames, "prefix", "onError"]);
+    checkOptions("follow", options, [...limitNames, "prefix", "onError", "onStale"]);
     checkText("prefix", options.prefix ?? "");
     checkFunction("onError", options.onError);
+    checkFunction("onStale", options.onStale);
     if (calls.closing.aborted) throw closedError();
     this.#calls = calls;
     this.#space = space;
@@ -71,6 +91,7 @@ export class Follower<Value> implements AsyncIterable<Changes<Value>>, AsyncDisp
       )
       .finally(() => {
         end.release();
+        calls.connection.off("change", this.#announce);
         for (const reader of this.#readers) reader.wake?.();
       });
   }
@@ -90,12 +111,28 @@ export class Follower<Value> implements AsyncIterable<Changes<Value>>, AsyncDisp
     return this.#revision;
   }
 
+  /**
+   * True while `current` may lack changes: before `ready`, from the loss of its member until it has caught up, and after
+   * the end. A cluster that hangs is noticed within seven seconds.
+   */
+  get isStale(): boolean {
+    return !this.#isCurrent || this.#end.aborted || this.#calls.connection.error !== undefined;
+  }
+
   async #run(first: KnownKeys): Promise<void> {
+    this.#isCurrent = true;
+    this.#calls.connection.on("change", this.#announce);
     let failures = 0;
     for (let known: KnownKeys | undefined = first; !this.#end.aborted; known = undefined) {
       try {
         known ??= await this.#list();
-        const options = { from: this.#revision + 1, known, signal: this.#end, timeoutMs: Number.POSITIVE_INFINITY };
+        const options = {
+          from: this.#revision + 1,
+          known,
+          onCurrent: this.#onCurrent,
+          signal: this.#end,
+          timeoutMs: Number.POSITIVE_INFINITY,
+        };
         const history = new History(this.#calls, rangeIn(this.#space, this.#options.prefix), options);
         for (let events = await history.next(); events !== undefined; events = await history.next()) {
           await this.#onEvents(events);
@@ -103,6 +140,7 @@ export class Follower<Value> implements AsyncIterable<Changes<Value>>, AsyncDisp
         }
       } catch (error) {
         if (this.#end.aborted) return;
+        this.#onCurrent(false);
         const isExpected = error instanceof CompactedError || error instanceof RestoredError || isTemporary(error);
         if (!isExpected && error instanceof Error && (error.message !== this.#refusal || failures === 0)) {
           this.#refusal = error.message;

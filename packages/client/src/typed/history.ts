@@ -6,9 +6,11 @@ import {
   type RangeRequest,
   type RangeResponse,
   type ResponseHeader,
+  SortOrder,
+  SortTarget,
 } from "@quorate/api";
 import { AbortError, equalBytes } from "@quorate/base";
-import { closedError, deadlineError } from "../errors.ts";
+import { ClientError, closedError, deadlineError, failureOf } from "../errors.ts";
 import { firstOf } from "../signals.ts";
 import type { WatchBatch, WatchEvent } from "../watch/watcher.ts";
 import type { Calls } from "./calls.ts";
@@ -30,6 +32,21 @@ export interface HistoryOptions extends CallLimits {
   readonly from?: number | undefined;
   readonly prevKv?: boolean | undefined;
   readonly known?: KnownKeys | undefined;
+  /** Needs `known`. Called with false when the stream fails, and with true when the reader has caught up after that. */
+  readonly onCurrent?: ((isCurrent: boolean) => void) | undefined;
+}
+
+/** The range at one revision, as far as a reader needs it to know that it has caught up. */
+interface Goal {
+  readonly revision: number;
+  /** The highest `modRevision`, or 0 if the reader has seen it. */
+  readonly lastWrite: number;
+  readonly count: number;
+}
+
+/** After the last write, only deletions can be missing, and those show in the number of keys. */
+function hasCaughtUp(goal: Goal, revision: number, count: number): boolean {
+  return revision >= goal.revision || (revision >= goal.lastWrite && count === goal.count);
 }
 
 const isSame = (a: KeyValue, b: KeyValue | undefined): boolean =>
@@ -51,6 +68,10 @@ export class History {
   #since = 1;
   /** Events that end with the last changed revision. */
   #last: readonly WatchEvent[];
+  readonly #onCurrent: HistoryOptions["onCurrent"];
+  /** Why the last stream has failed. */
+  #interruption: { readonly error: unknown } | undefined;
+  #goal: Goal | undefined;
 
   constructor(calls: Calls, range: KeyRange, options: HistoryOptions) {
     const { from = 0, prevKv = false, known, signal } = options;
@@ -60,7 +81,13 @@ export class History {
     this.#known = known;
     this.#last = known?.newest.map((kv) => ({ type: "put", kv, prevKv: undefined })) ?? [];
     const request = { ...range, startRevision: from, prevKv, progressNotify: true };
-    this.#batches = calls.client.watch(request, { signal, announcesStarts: true, joinsBatches: true });
+    this.#onCurrent = options.onCurrent;
+    const onInterrupted = (error: unknown): void => {
+      this.#interruption = { error };
+      this.#goal = undefined;
+      this.#onCurrent?.(false);
+    };
+    this.#batches = calls.client.watch(request, { signal, announcesStarts: true, joinsBatches: true, onInterrupted });
     this.#end = firstOf(signal, calls.closing, this.#closing.signal);
     calls.countWatch(1);
     const onEnd = (): void => {
@@ -85,7 +112,16 @@ export class History {
     const { value } = await this.#batches.next().finally(() => timer.cancel());
     if (!isLate) return value?.header;
     const endpoints = this.#calls.client.endpoints.join(", ");
-    throw deadlineError("", { explanation: `No member with a leader has accepted the watch at ${endpoints}.` });
+    const error = this.#interruption?.error;
+    const isUnsent = error instanceof ClientError && failureOf(error)?.unsent === true;
+    // With a user, the watch still waits for its login.
+    const { lastError } = isUnsent
+      ? this.#calls.caller.nameError(error.endpoint, error)
+      : (this.#calls.lastFailure ?? {});
+    throw deadlineError("", {
+      lastError,
+      explanation: `No member with a leader has accepted the watch at ${endpoints}.`,
+    });
   }
 
   async #begin(header: ResponseHeader, from: number): Promise<void> {
@@ -106,6 +142,10 @@ export class History {
     try {
       await this.started;
       for (;;) {
+        if (this.#goal !== undefined && hasCaughtUp(this.#goal, this.#revision, this.#known?.count() ?? 0)) {
+          this.#goal = undefined;
+          this.#onCurrent?.(true);
+        }
         const { value: batch } = await this.#batches.next();
         if (batch === undefined) return undefined;
         const last = batch.events.at(-1);
@@ -127,11 +167,22 @@ export class History {
 
   /** A restored cluster may have passed the revision again, so this also compares what the range was at it. */
   async #verify(): Promise<void> {
+    const interruption = this.#interruption;
     const { header } = await this.#read({ key: this.#range.key, countOnly: true });
     const { revision = 0, clusterId = 0n } = header ?? {};
     const isOther = clusterId !== this.#clusterId && clusterId !== 0n && this.#clusterId !== 0n;
     if (isOther || revision < this.#revision || !(await this.#hasSameKeys()))
       throw new RestoredError(this.#revision, revision);
+    if (this.#onCurrent === undefined) return;
+    // Without an interruption, the reader has just listed the keys.
+    const goal = interruption === undefined ? { revision: 0, lastWrite: 0, count: 0 } : await this.#readGoal();
+    if (interruption === this.#interruption) this.#goal = goal;
+  }
+
+  async #readGoal(): Promise<Goal> {
+    const newest = { sortTarget: SortTarget.MOD, sortOrder: SortOrder.DESCEND, limit: 1, keysOnly: true };
+    const { header, kvs, count } = await this.#read({ ...this.#range, ...newest, minModRevision: this.#revision + 1 });
+    return { revision: header?.revision ?? 0, lastWrite: kvs[0] ? decodeKeyValue(kvs[0]).modRevision : 0, count };
   }
 
   async #hasSameKeys(): Promise<boolean> {

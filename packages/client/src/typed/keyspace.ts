@@ -76,7 +76,7 @@ export class Keyspace<Value, Input = Value> implements Space<Value, Input> {
   readonly op: Ops<Value, Input>;
   readonly #calls: Calls;
 
-  /** Use `keyspace()` of the client. */
+  /** Use `keyspace()` of the client. @internal */
   constructor(calls: Calls, prefix: string, codec: Codec<Value, Input>) {
     checkText("the prefix of a keyspace", prefix);
     const isCodec =

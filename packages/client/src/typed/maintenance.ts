@@ -23,6 +23,7 @@ async function syncDirectory(path: string): Promise<void> {
 export class Maintenance {
   readonly #calls: Calls;
 
+  /** @internal */
   constructor(calls: Calls) {
     this.#calls = calls;
   }

@@ -50,6 +50,7 @@ function checkEdits(edits: readonly Edit[]): void {
 export class Members {
   readonly #calls: Calls;
 
+  /** @internal */
   constructor(calls: Calls) {
     this.#calls = calls;
   }

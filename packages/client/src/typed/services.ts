@@ -3,8 +3,10 @@ import type { Calls } from "./calls.ts";
 import { json, type StandardSchema } from "./codecs.ts";
 import type { Entry } from "./entries.ts";
 import type { FollowOptions } from "./follow.ts";
-import { type CallLimits, checkName, checkOptions, limitNames } from "./input.ts";
+import { type CallLimits, checkFunction, checkInteger, checkName, checkOptions, limitNames } from "./input.ts";
 import { Keyspace } from "./keyspace.ts";
+import { type RegisterOptions, stayRegistered } from "./lasting-registration.ts";
+import { type NewInstance, type Registration, toRecord } from "./registrations.ts";
 
 /** One process that offers a service. */
 export interface Instance {
@@ -31,7 +33,7 @@ const schema: StandardSchema<Stored, Stored> = {
   },
 };
 
-export function serviceKeys(calls: Calls, service: string): Keyspace<Stored> {
+function serviceKeys(calls: Calls, service: string): Keyspace<Stored> {
   checkName("the name of the service", service);
   return new Keyspace(calls, `${service}/`, json(schema));
 }
@@ -39,14 +41,27 @@ export function serviceKeys(calls: Calls, service: string): Keyspace<Stored> {
 const toInstance = ({ key: id, value: { Addr: address, Metadata: metadata } }: Entry<Stored>): Instance =>
   metadata === null || metadata === undefined ? { id, address } : { id, address, metadata };
 
-/** Finds the instances that sessions have registered. Keys with other values are left out. */
+/** Registers and finds the instances of services. Keys with other values are left out. */
 export class Services {
   readonly #calls: Calls;
 
+  /** @internal */
   constructor(calls: Calls) {
     this.#calls = calls;
   }
 
+  /**
+   * Announces an instance until the registration or the client is closed. It returns by itself after its lease or its key
+   * was lost. The call resolves after the first registration.
+   */
+  async register(service: string, instance: NewInstance, options: RegisterOptions = {}): Promise<Registration> {
+    checkOptions("services.register", options, [...limitNames, "ttlSeconds", "onError"]);
+    checkInteger("ttlSeconds", options.ttlSeconds, 1);
+    checkFunction("onError", options.onError);
+    return await stayRegistered(this.#calls, await toRecord(service, instance), options);
+  }
+
+  /** Returns the instances that are registered now. */
   async list(service: string, options?: CallLimits): Promise<Instance[]> {
     checkOptions("services.list", options);
     const entries = serviceKeys(this.#calls, service).list({ ...options, onInvalid: () => undefined });
@@ -58,7 +73,7 @@ export class Services {
     service: string,
     options: Omit<FollowOptions, "prefix"> = {},
   ): AsyncGenerator<Instance[], void, undefined> {
-    checkOptions("services.follow", options, [...limitNames, "onError"]);
+    checkOptions("services.follow", options, [...limitNames, "onError", "onStale"]);
     const follower = serviceKeys(this.#calls, service).follow(options);
     try {
       for await (const _ of follower) {

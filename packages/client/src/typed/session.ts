@@ -1,94 +1,42 @@
 /** A lease that lives as long as this process, with its locks and registrations. */
-import { CompareTarget, KvError, newCompare } from "@quorate/api";
 import type { LeaseId } from "@quorate/base";
-import { Session } from "../concurrency/session.ts";
-import { isTemporary } from "../errors.ts";
+import type { Session } from "../concurrency/session.ts";
 import { within } from "../limits.ts";
 import type { Calls } from "./calls.ts";
-import { keyIn } from "./entries.ts";
-import { type CallLimits, checkName, checkNames, checkOptions } from "./input.ts";
+import { type CallLimits, checkOptions } from "./input.ts";
+import { closeSession, renewSession } from "./leases.ts";
+import { lockNames, type LockOptions, LockRequest } from "./lock-request.ts";
 import { type Lock, SessionLocks } from "./locks.ts";
-import { type Instance, serviceKeys } from "./services.ts";
-import { deleteOp } from "./txn.ts";
+import { type NewInstance, type Registration, Registrations, toRecord } from "./registrations.ts";
+import { Strays } from "./strays.ts";
 
-export interface LiveSessionOptions extends CallLimits {
-  /** The keys and locks of a crashed process stay for this time. Default: 15. */
-  readonly ttlSeconds?: number | undefined;
-}
+/** A client that closes waits this long for the program to release its locks. */
+const releaseMs = 1000;
 
-/** An instance of a service. It ends with its session, or with `close`. */
-export interface Registration extends AsyncDisposable {
-  readonly key: string;
-  close(): Promise<void>;
-}
-
-const ttlSecondsDefault = 15;
-/** For late timers, clocks that run at different rates, and the time that work needs to stop. */
-const margin = 0.1;
-/** Without a quorum, `close` leaves the lease to its end after this time. */
-const revokeMs = 2000;
-const retryMs = 100;
-
-/** Grants a lease, and keeps it alive. A second grant does no harm, so a failed one is repeated. */
-export async function openSession(calls: Calls, options: LiveSessionOptions): Promise<Session> {
-  const { ttlSeconds = ttlSecondsDefault, timeoutMs = calls.caller.timeoutMs, signal } = options;
-  const deadlineMs = calls.time.nowMs() + timeoutMs;
-  const open = async (end: AbortSignal): Promise<Session> => {
-    for (;;) {
-      // A member that hangs must not use up all the time.
-      const request = calls.request({
-        signal: end,
-        timeoutMs: Math.min(timeoutMs / 2, deadlineMs - calls.time.nowMs()),
-      });
-      try {
-        return await Session.open(calls.client, { ttlSeconds, margin }, request);
-      } catch (error) {
-        if (!isTemporary(error) || calls.time.nowMs() + retryMs >= deadlineMs) throw error;
-      }
-      await calls.caller.backOff(retryMs, end);
-    }
-  };
-  return await calls.traced("session", "", () => within(calls, { signal }, open));
-}
-
-/** Stops the renewals, and revokes the lease. A lost lease may still exist, and keep other processes waiting. */
-export async function closeSession(calls: Calls, session: Session): Promise<void> {
-  const isLost = session.signal.aborted;
-  const request = calls.request({ timeoutMs: Math.min(revokeMs, calls.caller.timeoutMs) });
-  await session.close(request);
-  if (isLost) await calls.client.leaseRevoke(session.leaseId, request).catch(() => undefined);
-}
-
-/** Renews a lease now. @throws SessionLostError if it has ended. */
-export async function renewSession(calls: Calls, session: Session, limits?: CallLimits): Promise<void> {
-  session.signal.throwIfAborted();
-  try {
-    await calls.client.leaseKeepAliveOnce(session.leaseId, limits);
-  } catch (error) {
-    if (!(error instanceof KvError && error.code === "leaseNotFound")) throw error;
-    session.lose();
-    throw session.signal.reason;
-  }
-}
-
+/** A lease that lives as long as this process, with its locks and registrations. `etcd.session()` opens it. */
 export class LiveSession implements AsyncDisposable {
   readonly leaseId: LeaseId;
   readonly #calls: Calls;
   readonly #session: Session;
   readonly #locks: SessionLocks;
-  /** The newest registration of each key. Closing an older one must not delete the key. */
-  readonly #registrations: Map<string, object> = new Map();
+  readonly #registrations: Registrations;
   #closed: Promise<void> | undefined;
 
-  /** Use `session()` of the client. */
+  /** Use `session()` of the client. @internal */
   constructor(calls: Calls, session: Session) {
     this.leaseId = session.leaseId;
     this.#calls = calls;
     this.#session = session;
-    this.#locks = locksOf(calls, session);
+    const strays = new Strays(calls, session);
+    this.#locks = new SessionLocks(calls, session, strays);
+    this.#registrations = new Registrations(calls, session, strays);
     calls.resources.add(this);
     // The program may drop a lost session without closing it.
-    session.signal.addEventListener("abort", () => calls.resources.delete(this), { once: true });
+    const onEnd = (): void => {
+      strays.stop();
+      calls.resources.delete(this);
+    };
+    session.signal.addEventListener("abort", onEnd, { once: true });
   }
 
   /**
@@ -109,67 +57,45 @@ export class LiveSession implements AsyncDisposable {
    * Waits for a lock, by default without a timeout. Processes get it in the order of their requests. It also excludes
    * other tasks of this session, `etcdctl lock`, and Go's `concurrency.Mutex`.
    *
-   * @throws SessionLostError if the session is lost meanwhile.
+   * @throws SessionLostError if the session is lost meanwhile, LockBusyError at the timeout, and NameConflictError.
    */
-  async lock(name: string, options: CallLimits = {}): Promise<Lock> {
-    checkOptions("lock", options);
+  async lock(name: string, options: LockOptions = {}): Promise<Lock> {
+    checkOptions("lock", options, lockNames);
     return (await this.#take("lock", name, options)) as Lock;
   }
 
   /** Takes a lock if it is free. Otherwise returns undefined. */
-  async tryLock(name: string, options: CallLimits = {}): Promise<Lock | undefined> {
-    checkOptions("tryLock", options);
-    return await this.#take("tryLock", name, this.#calls.withTimeout(options));
+  async tryLock(name: string, options: LockOptions = {}): Promise<Lock | undefined> {
+    checkOptions("tryLock", options, lockNames);
+    return await this.#take("tryLock", name, { ...options, ...this.#calls.withTimeout(options) });
   }
 
-  #take(method: "lock" | "tryLock", name: string, limits: CallLimits): Promise<Lock | undefined> {
-    checkName("the name of the lock", name);
+  #take(method: "lock" | "tryLock", name: string, options: LockOptions): Promise<Lock | undefined> {
+    const request = new LockRequest(name, options);
     const calls = this.#calls;
     return calls.traced(method, name, () =>
-      within(calls, limits, (end) => this.#locks.take(name, method === "lock", end)),
+      request.inTime(calls, (end) => this.#locks.take(request, method === "lock", end)),
     );
   }
 
-  /** Announces an instance of a service to `services` and to Go's resolver. Its `id` is the address by default. */
-  async register(
-    service: string,
-    instance: Omit<Instance, "id"> & { readonly id?: string | undefined },
-    options?: CallLimits,
-  ): Promise<Registration> {
+  /** Announces an instance of a service until this session ends. `etcd.services.register` also outlasts a lost session. */
+  async register(service: string, instance: NewInstance, options?: CallLimits): Promise<Registration> {
     checkOptions("register", options);
-    checkNames("an instance", instance, ["address", "metadata", "id"]);
-    const { address, id = address, metadata = null } = instance;
-    checkName("the address", address);
-    checkName("the id", id);
     const calls = this.#calls;
-    const keys = serviceKeys(calls, service);
-    const key = keyIn(keys, id);
-    const value = { Op: 0, Addr: address, Metadata: metadata };
-    const own = await within(calls, calls.withTimeout(options), (signal) =>
-      calls.persist(signal, () => keys.put(id, value, { session: this, signal })),
-    );
-    const name = keys.prefix + id;
-    this.#registrations.set(name, own);
-    // A new process at the same address may have taken over the key.
-    const isOwn = { ...newCompare(), key, target: CompareTarget.LEASE, lease: this.leaseId };
-    const remove = async (): Promise<void> => {
-      if (this.#registrations.get(name) !== own) return;
-      await calls.client.txn(
-        { compare: [isOwn], success: [deleteOp({ key })] },
-        calls.request({ signal: this.signal }),
-      );
-      if (this.#registrations.get(name) === own) this.#registrations.delete(name);
-    };
-    let closed: Promise<void> | undefined;
-    const close = (): Promise<void> => {
-      closed ??= calls
-        .waitAtMost(calls.caller.timeoutMs, calls.persist(this.signal, remove))
-        .catch((error: unknown) => {
-          if (!this.signal.aborted) throw error;
-        });
-      return closed;
-    };
-    return { key: name, close, [Symbol.asyncDispose]: close };
+    const record = await toRecord(service, instance);
+    return await within(calls, calls.withTimeout(options), (signal) => this.#registrations.add(record, signal));
+  }
+
+  /**
+   * The work under a lock may still run, so the lease is revoked only if the program has released all locks.
+   *
+   * @internal
+   */
+  async closeWithClient(): Promise<void> {
+    if (this.#closed !== undefined) return await this.#closed;
+    if ((await this.#locks.untilReleased(releaseMs)) || this.#closed !== undefined) return await this.close();
+    await this.#calls.waitAtMost(releaseMs, this.#registrations.close());
+    await this.#session.orphan();
   }
 
   /** Revokes the lease, which deletes its keys and releases its locks. Without a quorum, the lease ends by itself. */
@@ -184,8 +110,4 @@ export class LiveSession implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
-}
-
-export function locksOf(calls: Calls, session: Session): SessionLocks {
-  return new SessionLocks(calls, session, () => void renewSession(calls, session).catch(() => undefined));
 }

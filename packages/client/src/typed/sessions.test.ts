@@ -5,26 +5,11 @@ import { describe, expect, test } from "vitest";
 import { Election, findLeader, observeLeaders } from "../concurrency/election.ts";
 import { Mutex } from "../concurrency/mutex.ts";
 import { Session, SessionLostError } from "../concurrency/session.ts";
+import { delay, holds, keysOf, leasesOf, untilAborted } from "../testing/lock-steps.ts";
 import { withMember } from "../testing/test-members.ts";
-import {
-  answer,
-  type Call,
-  collect,
-  hang,
-  listenersOf,
-  lost,
-  refusal,
-  type TestNetwork,
-  track,
-} from "../testing/test-network.ts";
-import type { Etcd } from "./etcd.ts";
-import type { Term } from "./lead.ts";
-import type { Condition } from "./operations.ts";
+import { answer, collect, hang, listenersOf, lost, refusal, type TestNetwork, track } from "../testing/test-network.ts";
+import type { Term } from "./term.ts";
 
-const keysOf = (etcd: Etcd) => etcd.keyspace("").keys().toArray();
-const leasesOf = async (etcd: Etcd) => (await etcd.client.leases()).leases.map(({ id }) => id);
-const holds = async (etcd: Etcd, held: Condition) => (await etcd.txn({ if: [held] })).succeeded;
-const untilAborted = (signal: AbortSignal) => new Promise((resolve) => signal.addEventListener("abort", resolve));
 const noQuorum = { ...refusal("noLeader"), reason: "NO_QUORUM", explanation: "Start m2." } as const;
 
 /** Moves the clock as a blocked program sees it: no timer fires. */
@@ -33,20 +18,6 @@ function block(net: TestNetwork, ms: number) {
   const nowMs = clock.nowMs() + ms;
   clock.nowMs = () => nowMs;
   return () => Reflect.deleteProperty(clock, "nowMs");
-}
-
-/** The next transaction fails at the client. @returns a function that lets it arrive at the member. */
-function delayTxn(net: TestNetwork) {
-  let delayed: Call | undefined;
-  net.on(
-    "KV/Txn",
-    (call) => {
-      delayed = call;
-      return lost;
-    },
-    1,
-  );
-  return () => delayed?.forward();
 }
 
 describe("sessions", () => {
@@ -302,7 +273,7 @@ describe("locks", () => {
       expect(await keysOf(etcd)).toEqual([lock.key]);
       await lock.close();
       expect(await session.tryLock("l")).toBeDefined();
-      net.on("KV/Txn", hang);
+      for (const method of ["KV/Txn", "KV/Range"]) net.on(method, hang);
       // The deadline, and the time for deleting the key.
       expect(await net.failure(session.tryLock("m"))).toMatchObject({
         error: { status: Status.deadlineExceeded },
@@ -397,7 +368,7 @@ describe("locks", () => {
       const session = await etcd.session();
       const arrivals = [];
       for (let round = 0; round < 2; round++) {
-        arrivals.push(delayTxn(net));
+        arrivals.push(delay(net));
         await (await session.lock("l")).close();
       }
       for (const arrive of arrivals) {
@@ -417,7 +388,7 @@ describe("locks", () => {
     withMember(async ({ etcd, net }) => {
       const session = await etcd.session();
       const first = await session.lock("l");
-      const arrive = delayTxn(net);
+      const arrive = delay(net);
       await first.close();
       const second = await session.lock("l");
       await arrive();

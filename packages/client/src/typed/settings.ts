@@ -112,6 +112,7 @@ export function callerOptionsOf(options: ConnectOptions): CallerOptions {
     tls: tls && tlsOf(tls),
     user,
     oneCluster,
+    namesLastError: true,
     followMembers,
     ...(timeoutMs !== undefined && { timeoutMs }),
     ...(requestBytesMax !== undefined && { requestBytesMax }),

@@ -7,7 +7,15 @@ import { AbortError } from "@quorate/base";
 import { SessionLostError } from "../concurrency/session.ts";
 import { ClientError } from "../errors.ts";
 import { CompactedError } from "../watch/watch-stream.ts";
-import { ConditionError, InputError, InvalidValueError, OperationError, RestoredError } from "./errors.ts";
+import {
+  ConditionError,
+  InputError,
+  InvalidValueError,
+  LockBusyError,
+  NameConflictError,
+  OperationError,
+  RestoredError,
+} from "./errors.ts";
 
 const classes = {
   AbortError,
@@ -17,6 +25,8 @@ const classes = {
   InputError,
   InvalidValueError,
   KvError,
+  LockBusyError,
+  NameConflictError,
   OperationError,
   RestoredError,
   SessionLostError,

@@ -367,6 +367,7 @@ export class WatchStream implements WatchOwner {
     const leaderlessMs = isLeaderless ? this.#caller.nowMs() - (this.#leaderlessAtMs ?? 0) : -1;
     for (const watcher of [...this.#watchers]) {
       if (isFinal || leaderlessMs >= watcher.leaderTimeoutMs) watcher.fail(error);
+      else watcher.onInterrupted?.(error);
     }
     this.#waiting = new Set([...this.#watchers].filter((watcher) => !watcher.isParked));
     if (this.#losses % endpoints !== 0) {

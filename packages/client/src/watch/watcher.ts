@@ -49,6 +49,8 @@ export interface WatchOptions {
   readonly announcesStarts?: boolean | undefined;
   /** Joins the events of unread batches into one batch, which costs less CPU to read. */
   readonly joinsBatches?: boolean | undefined;
+  /** Called each time that a stream fails, before the watch tries the next one. It must not throw. */
+  readonly onInterrupted?: ((error: unknown) => void) | undefined;
 }
 
 /** The stream that several watchers share. */
@@ -82,6 +84,7 @@ const done: IteratorResult<WatchBatch, undefined> = { done: true, value: undefin
 
 export class Watcher {
   readonly leaderTimeoutMs: number;
+  readonly onInterrupted: WatchOptions["onInterrupted"];
   /** The `watch_id` on the current stream. Undefined unless the watch is live. */
   id: number | undefined = undefined;
   /** The start revision in the last create request. */
@@ -115,6 +118,7 @@ export class Watcher {
     this.#request = request;
     this.#signal = options.signal;
     this.#owner = owner;
+    this.onInterrupted = options.onInterrupted;
     this.#announcesStarts = options.announcesStarts === true;
     this.#joinsBatches = options.joinsBatches === true;
     this.#nextRevision = request.startRevision ?? 0;

@@ -1,0 +1,83 @@
+/**
+ * The keys of a lock's queue, and who must wait for whom. The order of the queue is that of the create revisions.
+ *
+ * ```
+ *   NAME/LEASE            excludes all others. Go's `concurrency` package and etcd's services use this key too.
+ *   NAME/LEASE.read.N     shares the lock with other readers.
+ *   NAME/LEASE.of3.N      shares it with two other permits.
+ * ```
+ *
+ * LEASE is in hexadecimal, and N counts the requests of a session. Clients that know only the first form wait for every
+ * older key, so they exclude readers and permits too.
+ */
+import type { KeyValue } from "@quorate/api";
+import { type LeaseId, utf8Decode } from "@quorate/base";
+
+/** With whom a request shares its lock. */
+export type Claim = { readonly mode: "write" | "read" } | { readonly mode: "permit"; readonly permits: number };
+
+export const exclusive: Claim = { mode: "write" };
+
+type Queued = Pick<KeyValue, "key" | "lease">;
+
+export function queueKeyOf(name: string, lease: LeaseId, claim: Claim, serial: number): string {
+  const key = `${name}/${lease.toString(16)}`;
+  if (claim.mode === "write") return key;
+  return `${key}.${claim.mode === "permit" ? `of${claim.permits}` : "read"}.${serial}`;
+}
+
+/** A key of an unknown form excludes all others. */
+export function claimOf({ key, lease }: Queued): Claim {
+  const [, owner, permits] = /\/(-?[\da-f]+)\.(?:read|of([1-9]\d*))\.\d+$/.exec(utf8Decode(key)) ?? [];
+  if (owner !== lease.toString(16)) return exclusive;
+  return permits === undefined ? { mode: "read" } : { mode: "permit", permits: Number(permits) };
+}
+
+/** Returns how many holders a claim accepts, including itself. */
+export function roomOf(claim: Claim): number {
+  if (claim.mode === "permit") return claim.permits;
+  return claim.mode === "read" ? Number.POSITIVE_INFINITY : 1;
+}
+
+/**
+ * Returns keys of which at least one must go before a request holds the lock. Empty if it holds it. If permits disagree
+ * about their number, the lowest one counts, so that no holder has more company than it has accepted.
+ *
+ * @param older the older keys, newest first. The first `roomOf(claim)` are enough.
+ */
+export function blockersOf<Key extends Queued>(claim: Claim, older: readonly Key[]): readonly Key[] {
+  let room = roomOf(claim);
+  for (const [at, kv] of older.entries()) {
+    const other = claimOf(kv);
+    if (other.mode !== claim.mode) return [kv];
+    room = Math.min(room, roomOf(other));
+    if (at + 1 >= room) return older.slice(0, at + 1);
+  }
+  return [];
+}
+
+/** Returns how many keys at the start of a queue hold the lock. */
+export function holderCount(queue: readonly Queued[]): number {
+  const claims = queue.map(claimOf);
+  let room = Number.POSITIVE_INFINITY;
+  for (const [at, claim] of claims.entries()) {
+    room = Math.min(room, roomOf(claim));
+    if (claim.mode !== claims[0]?.mode || at >= room) return at;
+  }
+  return claims.length;
+}
+
+/**
+ * What a key below `NAME/` is. Nobody will release `data` or a `registration`. An `unknown` key has a lease, and may be
+ * the lock of another library, or one with a nested name.
+ */
+export type KeyKind = "request" | "data" | "registration" | "unknown";
+
+export function kindOf(name: string, kv: Pick<KeyValue, "key" | "lease" | "value">): KeyKind {
+  if (kv.lease === 0n) return "data";
+  const rest = utf8Decode(kv.key).slice(name.length + 1);
+  // The elections of npm `etcd3` write the lease in decimal.
+  if (rest === kv.lease.toString(16) || rest === kv.lease.toString()) return "request";
+  if (!rest.includes("/") && claimOf(kv).mode !== "write") return "request";
+  return /^\{"Op":\d,"Addr":/.test(utf8Decode(kv.value.subarray(0, 16))) ? "registration" : "unknown";
+}
