@@ -281,6 +281,7 @@ describe.each(programs)("%s", (program) => {
       true,
       false,
     ]);
+    await again?.close();
   });
 
   test("the holder of a lock and its waiters notice at once that their lease was revoked", async () => {
@@ -405,8 +406,8 @@ describe.each(programs)("%s", (program) => {
     const keys = client.keyspace("closed/");
     await keys.put("k", "", { session: await client.session() });
     const [watch, follower] = [keys.watch({ key: "other" }), keys.follow()];
-    const leading = client.lead("closed", ({ signal }) => whenAborted(signal));
-    await waitFor("the election", () => etcd.leader("closed"));
+    const leading = client.lead("closed/e", ({ signal }) => whenAborted(signal));
+    await waitFor("the election", () => etcd.leader("closed/e"));
     await Promise.all([watch.ready, follower.ready]);
     await client.close();
     expect([(await watch.next()).done, await leading, await etcd.keyspace("closed/").count()]).toEqual([
@@ -457,6 +458,7 @@ describe.each(programs)("%s", (program) => {
     await keys.put("a", "2");
     await waitFor("the follower", () => follower.current.get("a")?.value === "2");
     expect([lock.signal.aborted, (await keys.get("a"))?.version]).toEqual([false, 2]);
+    await lock.close();
     const wrong = clientOfTest({ endpoints: cluster.endpoints, user: { ...app, password: "wrong" } });
     await expect(wrong.keyspace("app/").follow().ready).rejects.toThrow("authentication failed");
   });

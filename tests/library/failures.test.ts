@@ -41,6 +41,11 @@ test.each(["pause", "partition"] as const)("reads and sessions move on when thei
   expect(session.signal.aborted).toBe(false);
 });
 
+test("the error of a client that lacks the authority of its cluster names the certificate", async () => {
+  const { endpoints } = await clusterOfTest({ tls: true });
+  await expect(clientOfTest({ endpoints, timeoutMs: 1500 }).keyspace("").get("a")).rejects.toThrow(/certificate/);
+});
+
 test("a session opens although its member hangs", async () => {
   const cluster = await clusterOfTest({ members: 3 });
   const etcd = cluster.client();

@@ -8,7 +8,7 @@ import { clientOfTest, clusterOfTest, errorOf, programs, scopeOfTest, take, valu
 
 const flags = ["--heartbeat-interval=20", "--election-timeout=200"];
 
-async function restore(member: ServerMember, backup: string, token: string): Promise<void> {
+async function restore(member: ServerMember, backup: string, token: string, ...more: string[]): Promise<void> {
   await member.kill();
   rmSync(member.dataDir, { recursive: true });
   const own = member.flags.filter((flag) =>
@@ -20,6 +20,7 @@ async function restore(member: ServerMember, backup: string, token: string): Pro
     backup,
     ...own,
     `--initial-cluster-token=${token}`,
+    ...more,
   ]);
   expect(code, stderr).toBe(0);
 }
@@ -81,6 +82,24 @@ describe.each(programs.filter((program) => ["quorate", "etcd-3.6"].includes(prog
     expect(await holder.tryLock("l")).toBeUndefined();
     await lock.close();
     expect(await waiter.tryLock("l")).toBeDefined();
+    await waiter.close();
+  });
+
+  test("after a restore that raises the revision, a lock that the backup has is free, and its next token is higher", async () => {
+    const scope = scopeOfTest();
+    const cluster = await ServerCluster.start(scope, { program, members: 1, flags });
+    const [member] = cluster.members as [ServerMember];
+    const etcd = clientOfTest({ endpoints: cluster.endpoints });
+    const lock = await (await etcd.session({ ttlSeconds: 600 })).lock("l");
+    const backup = join(scope.dir(), "backup.db");
+    await etcd.maintenance.saveSnapshot(backup);
+    await lock.close();
+    const nextToken = () => etcd.withLock("l", ({ token }) => token, { timeoutMs: 25_000, onError: () => undefined });
+    const before = await nextToken();
+    await restore(member, backup, "new", "--bump-revision=1000", "--mark-compacted");
+    member.start();
+    expect(await nextToken()).toBeGreaterThan(before);
+    expect([(await etcd.txn({ if: [lock.held] })).succeeded, etcd.sessions.length]).toEqual([false, 1]);
   });
 
   test("a cluster that takes over the address and the name of one member is never used", async () => {
