@@ -23,6 +23,7 @@ const steps = [
   { name: "format", command: tool("biome"), args: ["check", "."] },
   { name: "robustness", command: process.execPath, args: [script("robustness.mjs"), "--check"] },
   { name: "reference", command: process.execPath, args: [script("reference.mjs"), "--check"] },
+  { name: "api", command: process.execPath, args: [script("api-reference.mjs"), "--check"] },
   { name: "documents", command: process.execPath, args: [script("documents.mjs")] },
   { name: "generated", command: process.execPath, args: [script("gen-proto.mjs"), "--check"] },
 ];

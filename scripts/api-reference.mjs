@@ -1,0 +1,40 @@
+// npm run api-reference: lets TypeDoc write docs/client-api.md from the types of the client.
+//
+//   npm run api-reference -- --check    only tells whether the page is up to date
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Application } from "typedoc";
+import { fail, parseArgs, root } from "./lib/run.mjs";
+
+const { options } = parseArgs(process.argv.slice(2), [], ["check"]);
+const page = "docs/client-api.md";
+const head = `# Reference of @quorate/client
+
+<!-- npm run api-reference writes this page from the types of the client. -->
+
+Start with the [guide](client.md). [\`connect\`](#connect) returns an [\`Etcd\`](#etcd), which leads to everything else. The messages of etcd's API are left out. They have the fields of their protobuf definitions, in camel case.
+
+`;
+
+/** These sections only repeat the signature above them. Those with a description stay. */
+const repetitions = [
+  /^#+ (?:Returns|Implementation of|Inherited from|Overrides)\n\n.+\n\n(?=#|\*\*\*)/gm,
+  /^#+ (?:Type )?Parameters\n\n(?!.*Description)(?:\|.*\n)+\n/gm,
+];
+
+async function generate(out) {
+  const app = await Application.bootstrapWithPlugins({ options: join(root, "packages/client/typedoc.json"), out });
+  const project = await app.convert();
+  if (project !== undefined) await app.generateOutputs(project);
+  if (app.logger.hasErrors()) throw new Error("TypeDoc has failed");
+  return (
+    head +
+    repetitions.reduce((text, section) => text.replaceAll(section, ""), readFileSync(join(out, "README.md"), "utf8"))
+  );
+}
+
+const out = mkdtempSync(join(tmpdir(), "quorate-api-"));
+const wanted = await generate(out).finally(() => rmSync(out, { recursive: true }));
+if (options["check"] !== true) writeFileSync(join(root, page), wanted);
+else if (readFileSync(join(root, page), "utf8") !== wanted) fail(`${page} is outdated; run \`npm run api-reference\``);
