@@ -34,13 +34,7 @@ function anchorsIn(file) {
   const known = anchors.get(file);
   if (known !== undefined) return known;
   const text = withoutCode(read(file));
-  const found = new Set();
-  for (const [, heading] of text.matchAll(/^#+ (.+)$/gm)) {
-    // Viewers number the repetitions of a heading.
-    let anchor = anchorOf(heading);
-    for (let count = 1; found.has(anchor); count++) anchor = `${anchorOf(heading)}-${count}`;
-    found.add(anchor);
-  }
+  const found = new Set([...text.matchAll(/^#+ (.+)$/gm)].map(([, heading]) => anchorOf(heading)));
   anchors.set(file, found);
   return found;
 }
