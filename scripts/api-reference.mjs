@@ -19,7 +19,7 @@ Start with the [guide](client.md). [\`connect\`](#connect) returns an [\`Etcd\`]
 
 /** These sections only repeat the signature above them. Those with a description stay. */
 const repetitions = [
-  /^#+ (?:Returns|Implementation of|Inherited from|Overrides)\n\n.+\n\n(?=#|\*\*\*)/gm,
+  /^#+ (?:Returns|Implementation of|Inherited from|Overrides)\n\n.+\n\n(?=#|<a |\*\*\*)/gm,
   /^#+ (?:Type )?Parameters\n\n(?!.*Description)(?:\|.*\n)+\n/gm,
 ];
 

@@ -35,6 +35,7 @@ function anchorsIn(file) {
   if (known !== undefined) return known;
   const text = withoutCode(read(file));
   const found = new Set([...text.matchAll(/^#+ (.+)$/gm)].map(([, heading]) => anchorOf(heading)));
+  for (const [, id] of text.matchAll(/<a id="([^"]+)">/g)) found.add(id);
   anchors.set(file, found);
   return found;
 }
