@@ -17,7 +17,7 @@ import {
 import { withMembers } from "../../packages/client/src/testing/test-members.ts";
 import { addUsers, app, root } from "../e2e/support/users.ts";
 import { commitSeed } from "../support/index.ts";
-import { faultsOf, lateMs } from "./virtual-faults.ts";
+import { faultsOf, keepDeletions, lateMs } from "./virtual-faults.ts";
 
 const [first = 1, last = first] = process.env["LIBRARY_SEEDS"]?.split("..").map(Number) ?? [commitSeed()];
 const seeds = Array.from({ length: last - first + 1 }, (_, at) => first + at);
@@ -93,6 +93,8 @@ test.each(seeds)(
       return { ...claims[label], label, signal, onError, timeoutMs: [200, 1000, 5000][random.below(3)] };
     };
 
+    const deleteLate = keepDeletions(net, random);
+    let lateDeletions = 0;
     let mix = "wwwrp";
     const outcomes = new Map<string, string>();
     const followers: Follower<string>[] = [];
@@ -107,8 +109,10 @@ test.each(seeds)(
         const session = etcd.sessions[0] ?? (await etcd.session({ ttlSeconds: at === 0 ? 3 : 600 }));
         const options = draw(mix);
         const lock = await session[random.below(4) === 0 ? "tryLock" : "lock"]("app/lock", options);
-        if (lock !== undefined) await work(etcd, lock, options.label);
-        await lock?.close();
+        if (lock === undefined) return;
+        const [isDeleted] = await Promise.all([deleteLate(lock.key), work(etcd, lock, options.label)]);
+        if (isDeleted) lateDeletions += 1;
+        await lock.close();
       });
       repeat(async () => {
         const options = { ...draw(mix), ttlSeconds: 3 };
@@ -144,6 +148,8 @@ test.each(seeds)(
     // Each task succeeds again, and each kind of sharing occurs. Otherwise the virtual time runs out.
     while (working.size < tasks.length) await net.sleep(100);
     for (mix of ["w", "rr", "pp"]) while (!company.has(mix)) await net.sleep(100);
+    mix = "w";
+    while (lateDeletions < 3) await net.sleep(100);
     stop.abort();
     await Promise.all(tasks);
     await net.sleep(lateMs + 5000);

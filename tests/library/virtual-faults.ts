@@ -1,9 +1,9 @@
 /** Faults for three real members and their clients, under virtual time. */
-import { AlarmAction, KvError, Status } from "@quorate/api";
+import { AlarmAction, decodeTxnRequest, KvError, Status } from "@quorate/api";
 import type { SeededRandom } from "@quorate/base";
 import type { Etcd } from "../../packages/client/src/index.ts";
 import type { TestMembers } from "../../packages/client/src/testing/test-members.ts";
-import { type Call, hang, lost } from "../../packages/client/src/testing/test-network.ts";
+import { type Call, hang, lost, type TestNetwork } from "../../packages/client/src/testing/test-network.ts";
 import { app } from "../e2e/support/users.ts";
 
 /** Begins a fault, and returns a function that ends it. */
@@ -12,6 +12,26 @@ type Fault = () => Promise<() => unknown>;
 const writes = ["KV/Txn", "KV/Put", "Lease/LeaseGrant", "Lease/LeaseRevoke"];
 /** An abandoned request arrives within this time. */
 export const lateMs = 3000;
+
+/**
+ * Lets some deletions fail, and keeps them for the worst moment, which a random delay rarely hits.
+ *
+ * @returns a function that lets the kept deletion of a key arrive. It returns false if there is none.
+ */
+export function keepDeletions(net: TestNetwork, random: SeededRandom): (key: string) => Promise<boolean> {
+  const kept = new Map<string, Call>();
+  net.on("KV/Txn", (call) => {
+    const key = Buffer.from(decodeTxnRequest(call.message).success[0]?.requestDeleteRange?.key ?? []).toString();
+    if (key === "" || kept.has(key) || random.below(2) === 0) return undefined;
+    kept.set(key, call);
+    return lost;
+  });
+  return async (key) => {
+    const call = kept.get(key);
+    kept.delete(key);
+    return (await call?.forward())?.ok === true;
+  };
+}
 
 export function faultsOf(members: TestMembers, admin: Etcd, random: SeededRandom): Record<string, Fault> {
   const { net, cluster } = members;
