@@ -187,7 +187,7 @@ describe.skipIf(!haveCtl)("TLS for clients", () => {
       return (outcome.code !== 1 || outcome.stderr.includes("tls: ")) && outcome;
     });
     expect(bare.code).toBe(1);
-    expect(bare.stderr).toMatch(/: tls: \S+ alert certificate required"$/m);
+    expect(bare.stderr).toMatch(/: tls: \S+ alert certificate required: the server wants .* this client has none"$/m);
   });
 
   test("a watch over TLS gets every event, small and large", async () => {

@@ -16,6 +16,7 @@ export * from "./gen/quorate.gen.ts";
 export * from "./gen/raft_internal.gen.ts";
 export * from "./gen/rpc.gen.ts";
 export * from "./gen/schemas.gen.ts";
+export * from "./connection-faults.ts";
 export * from "./missing-quorum.ts";
 export * from "./planning/edits.ts";
 export * from "./planning/layout.ts";

@@ -2,6 +2,7 @@
 import { hexId, type MemberId } from "@quorate/base";
 import { ctlAdvice, memberText } from "./advice.ts";
 import { halvesOf } from "./cluster-status.ts";
+import { connectionErrorOf } from "./connection-faults.ts";
 import type { Explained } from "./errors.ts";
 import type { MemberHealth } from "./gen/quorate.gen.ts";
 import { lastResortText } from "./remedy/remedy-text.ts";
@@ -18,8 +19,9 @@ export function isMissing({ state }: MemberHealth): boolean {
 export function absenceText(row: MemberHealth): string {
   const { state, reason, peerUrls } = row;
   if (state === "fenced") return `${memberText(row)} is fenced, so it does not count: ${reason.replace(/\.$/, "")}.`;
-  const what = state === "unstarted" ? "has not started yet" : "is unreachable";
-  return `${memberText(row)} ${what} at ${peerUrls[0] ?? "its peer URL"}.`;
+  const error = connectionErrorOf(row);
+  const what = state === "unstarted" && error === undefined ? "has not started yet" : "is unreachable";
+  return `${memberText(row)} ${what} at ${peerUrls[0] ?? "its peer URL"}${error === undefined ? "" : ` (${error})`}.`;
 }
 
 /**

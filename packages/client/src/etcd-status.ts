@@ -232,6 +232,7 @@ export async function statusFromEtcd(calls: StatusCalls, from: Endpoint): Promis
     members,
     commitIndex,
     missingGuarantees: [...missingGuarantees],
+    connections: [],
     operation: "",
   };
 }

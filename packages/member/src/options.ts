@@ -173,6 +173,8 @@ export interface PeerLink {
   sendSnapshot(message: Message, database: OutgoingDatabase): void;
   /** Returns the time since which the peer is reachable without a failure, or 0 if it is not reachable. */
   activeSince(id: MemberId): number;
+  /** Returns why the peer cannot be dialled, for messages. Undefined if it can, or if nothing listens at its port. */
+  dialError?(id: MemberId): string | undefined;
 }
 
 /** A member in the member list of another member. */

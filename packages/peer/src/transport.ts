@@ -227,6 +227,11 @@ export class PeerTransport {
     return this.#peers.get(id)?.peer.context.activity.sinceMs() ?? 0;
   }
 
+  /** Returns why a peer cannot be dialled. Undefined if it can, or if nothing listens at its port. */
+  dialError(id: MemberId): string | undefined {
+    return this.#peers.get(id)?.peer.context.activity.dialError;
+  }
+
   /** Returns the bytes and failures of each peer since it was added, for metrics. */
   traffic(): (PeerTraffic & { readonly id: MemberId })[] {
     return [...this.#peers].map(([id, { peer }]) => ({ id, ...peer.context.traffic }));

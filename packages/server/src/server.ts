@@ -10,7 +10,14 @@ import {
   Storage,
   whyUnreachable,
 } from "@quorate/member";
-import { type DialSettings, identityPath, listenAsApplicant, peerMemory, PeerTransport } from "@quorate/peer";
+import {
+  checkConnection,
+  type DialSettings,
+  identityPath,
+  listenAsApplicant,
+  peerMemory,
+  PeerTransport,
+} from "@quorate/peer";
 import { NodeClock, NodeDisk, NodeRandom, peerConnectionsMax, processors, type ZapLogger } from "@quorate/platform";
 import { checkTokens, type OpenedTokens, openTokens } from "./auth/token-opening.ts";
 import { admitHttpAdmin } from "./auth/login.ts";
@@ -144,6 +151,8 @@ export class QuorateServer {
       logger,
       post: (...request) => ports.directory.lease(...request),
       activeSince: (id) => this.#transport.activeSince(id),
+      dialError: (id) => this.#transport.dialError(id),
+      checkConnection: (url) => checkConnection(url, dial),
       diskState: () => detector.state,
     });
     const stalls = new StallHandler(this.member, {

@@ -5,15 +5,19 @@ import { type ResponseHeader, readResponseHeader, writeResponseHeader } from "./
 
 /** `quoratepb.ClusterStatusRequest` */
 export interface ClusterStatusRequest {
+  checkConnections: boolean;
 }
 
 /** Returns a `ClusterStatusRequest` with every field at its default. */
 export function newClusterStatusRequest(): ClusterStatusRequest {
-  return {};
+  return {
+    checkConnections: false,
+  };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
-export function writeClusterStatusRequest(_w: Writer, _m: Partial<ClusterStatusRequest>): void {
+export function writeClusterStatusRequest(w: Writer, m: Partial<ClusterStatusRequest>): void {
+  w.boolField(8, m.checkConnections);
 }
 
 /** Returns the encoded message in a new buffer. */
@@ -29,9 +33,15 @@ export function readClusterStatusRequest(r: Reader, end: number): ClusterStatusR
   let fields = 0;
   while (r.at < end) {
     const tag = r.tag(end);
-    r.skip(tag);
+    switch (tag) {
+      case 8:
+        m.checkConnections = r.bool();
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
     fields += 1;
-    if (fields > 0) r.countExtraField();
+    if (fields > 1) r.countExtraField();
   }
   r.expectEnd(end);
   return m;
@@ -42,6 +52,66 @@ export function decodeClusterStatusRequest(bytes: Uint8Array): ClusterStatusRequ
   const r = startReader(bytes);
   try {
     return readClusterStatusRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.ConnectionCheck` */
+export interface ConnectionCheck {
+  peerUrl: string;
+  error: string;
+}
+
+/** Returns a `ConnectionCheck` with every field at its default. */
+export function newConnectionCheck(): ConnectionCheck {
+  return {
+    peerUrl: "",
+    error: "",
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeConnectionCheck(w: Writer, m: Partial<ConnectionCheck>): void {
+  w.stringField(18, m.error);
+  w.stringField(10, m.peerUrl);
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeConnectionCheck(m: Partial<ConnectionCheck>): Uint8Array {
+  const w = startWriter();
+  writeConnectionCheck(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readConnectionCheck(r: Reader, end: number): ConnectionCheck {
+  const m = newConnectionCheck();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.peerUrl = r.string();
+        break;
+      case 18:
+        m.error = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeConnectionCheck(bytes: Uint8Array): ConnectionCheck {
+  const r = startReader(bytes);
+  try {
+    return readConnectionCheck(r, bytes.length);
   } finally {
     r.release();
   }
@@ -285,6 +355,7 @@ export interface ClusterStatusResponse {
   commitIndex: number;
   missingGuarantees: string[];
   operation: string;
+  connections: ConnectionCheck[];
 }
 
 /** Returns a `ClusterStatusResponse` with every field at its default. */
@@ -300,11 +371,20 @@ export function newClusterStatusResponse(): ClusterStatusResponse {
     commitIndex: 0,
     missingGuarantees: [],
     operation: "",
+    connections: [],
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeClusterStatusResponse(w: Writer, m: Partial<ClusterStatusResponse>): void {
+  if (m.connections !== undefined) {
+    for (let i = m.connections.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeConnectionCheck(w, m.connections[i] as ConnectionCheck);
+      w.uvarint(end - w.mark());
+      w.uvarint(90);
+    }
+  }
   w.stringField(82, m.operation);
   if (m.missingGuarantees !== undefined) {
     for (let i = m.missingGuarantees.length - 1; i >= 0; i--) {
@@ -383,8 +463,11 @@ export function readClusterStatusResponse(r: Reader, end: number): ClusterStatus
       case 82:
         m.operation = r.string();
         break;
+      case 90:
+        m.connections.push(readConnectionCheck(r, r.lengthEnd()));
+        continue;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
     }
     fields += 1;
     if (fields > 8) r.countExtraField();

@@ -1,6 +1,8 @@
 /** What `member status` tells an operator to do next. */
 import {
   type ClusterStatusResponse,
+  connectionAdvice,
+  connectionErrorOf,
   hungDiskAdvice,
   isCopyReason,
   lastResortText,
@@ -55,7 +57,13 @@ function stepsFor(member: MemberHealth, members: readonly MemberHealth[], start:
   const change = (verb: string, words: string): string[] =>
     start === undefined ? [] : [`${words}: \`${start} member ${verb} ${hexId(member.id)}\``];
   const urls = escapeControls(member.peerUrls.join(","));
-  const rejoin = start === undefined || member.isForeign ? [] : ["If its disk is lost, start it with --rejoin."];
+  const rejoin =
+    start === undefined || member.isForeign
+      ? []
+      : [
+          "If its disk is lost, start it with --rejoin.",
+          `If its machine is lost, start a new one with quorate join and --replace ${hexId(member.id)}.`,
+        ];
   switch (member.state) {
     case "unstarted":
       return [`Start it with the peer URL ${urls}.`, ...change("remove", "If it was added by mistake")];
@@ -105,8 +113,12 @@ function withoutQuorum({ members, quorum }: ClusterStatusResponse): string[] {
 export function adviceOn(status: ClusterStatusResponse, invocation: Invocation): string[][] {
   const start = status.hasQuorum ? commandStart(status, invocation) : undefined;
   const ofMembers = status.members.flatMap((member) => {
-    const steps = stepsFor(member, status.members, start);
-    const what = member.state === "healthy" ? `a ${member.role}` : member.state;
+    const error = connectionErrorOf(member);
+    const steps = [
+      ...(error === undefined ? [] : [`It may be running. ${connectionAdvice(error)} Otherwise:`]),
+      ...stepsFor(member, status.members, start),
+    ];
+    const what = member.state === "healthy" ? `a ${member.role}` : error === undefined ? member.state : "unreachable";
     const reason = member.reason === "" ? "" : `: ${escapeControls(member.reason).replace(/\.$/, "")}`;
     return steps.length === 0 ? [] : [[`${nameOf(member)} is ${what}${reason}.`, ...steps.map((step) => `  ${step}`)]];
   });

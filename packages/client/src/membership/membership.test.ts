@@ -244,7 +244,7 @@ describe("single steps", () => {
         allowLowerTolerance: true,
       };
       const change = likeEtcd(members).start(request);
-      await change.waitsFor("m4 has not started at http://m4:2380");
+      await change.waitsFor("m4 has not started at http://m4:2380, or cannot be reached there");
       await members.join("m4");
       const last = await change.last();
       expect(last).toMatchObject({

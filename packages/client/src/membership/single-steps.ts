@@ -201,7 +201,9 @@ export class SingleSteps {
     for (const { id, member, peerUrls } of learners) {
       const row = members.find((one) => one.id === id);
       if (row === undefined || row.state === "unstarted")
-        return { waitingFor: `${member} has not started at ${(row?.peerUrls ?? peerUrls).join()}` };
+        return {
+          waitingFor: `${member} has not started at ${(row?.peerUrls ?? peerUrls).join()}, or cannot be reached there`,
+        };
       if (row.state === "healthy") continue;
       if (row.state !== "catching-up") return { waitingFor: `${member} is ${row.state}: ${row.reason}` };
       return {

@@ -40,6 +40,10 @@ export class GuardedLink implements PeerLink {
     this.transport.sendSnapshot(message, database);
   }
 
+  dialError(id: MemberId): string | undefined {
+    return this.transport.dialError?.(id);
+  }
+
   activeSince(id: MemberId): number {
     return this.handshakes?.find(id)?.isFenced === true ? 0 : this.transport.activeSince(id);
   }

@@ -4,7 +4,14 @@ import { hexId, type MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { command, idsOf, label, labels, type Refusal, urlsText } from "./advice.ts";
-import { isReachable, notRunning, type ReconfigurationView, thenPromote, viewOf } from "./reconfiguration.ts";
+import {
+  isReachable,
+  notRunning,
+  type ReconfigurationView,
+  thenPromote,
+  viewOf,
+  whyUnreached,
+} from "./reconfiguration.ts";
 
 export const toError = ({ code, ...explained }: Refusal): KvError => new KvError(code, explained);
 
@@ -48,10 +55,11 @@ export const urlHolder = (
 
 function urlTaken(view: ReconfigurationView, code: KvErrorCode, holder: MemberRecord): Refusal {
   const remove = command(view, "remove", holder);
+  const absence = whyUnreached(view, holder) ?? "has not started.";
   const advice = isReachable(view, holder.id)
     ? `It is running. Choose another URL; ${command(view, "list")} shows those in use.`
     : holder.name === ""
-      ? `It was added, but has not started. Start it with --initial-cluster-state=existing, or undo its addition with ${remove} and try again.`
+      ? `It was added, but ${absence} Start it with --initial-cluster-state=existing, or undo its addition with ${remove} and try again.`
       : `It is not reachable. Start it, or if its data is lost, run ${remove} and try again.`;
   return {
     code,

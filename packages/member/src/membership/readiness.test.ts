@@ -14,6 +14,8 @@ test.each<[string, Partial<ReadyEvidence>, string | undefined]>([
   ["is at each limit", {}, undefined],
   ["runs etcd", { standing: "foreign" }, undefined],
   ["never connected", { isStarted: false, connectedMs: undefined }, "has not started"],
+  ["times out", { isStarted: false, connectedMs: undefined, dialError: "timeout" }, "cannot be reached (timeout)"],
+  ["has connected after a timeout", { dialError: "timeout" }, undefined],
   ["has stopped", { connectedMs: undefined }, "is not connected"],
   ["has not published", { isStarted: false }, "is still starting"],
   ["has just connected", { connectedMs: 199 }, "has no stable connection yet"],

@@ -10,6 +10,8 @@ export interface ReadyEvidence {
   readonly isStarted: boolean;
   /** Age of the connection. Undefined if there is none. */
   readonly connectedMs: number | undefined;
+  /** Why it cannot be dialled, unless its port is just closed. */
+  readonly dialError?: string | undefined;
   /** How often it has connected again. */
   readonly reconnections: number;
   /** `foreign`: etcd or an earlier release, whose disk has no identity. */
@@ -35,8 +37,9 @@ export const catchingUp = "is catching up";
 
 /** Returns why a member is not ready, as the end of a sentence about it. Undefined if it is ready. */
 export function whyNotReady(evidence: ReadyEvidence, timing: Timing): string | undefined {
-  const { isStarted, connectedMs, reconnections, standing, lagEntries, lagMs } = evidence;
+  const { isStarted, connectedMs, dialError, reconnections, standing, lagEntries, lagMs } = evidence;
   if (standing === "fenced") return "is fenced";
+  if (connectedMs === undefined && dialError !== undefined) return `cannot be reached (${dialError})`;
   if (connectedMs === undefined) return isStarted ? "is not connected" : "has not started";
   if (lagEntries > lagEntriesMax || lagMs > lagMsMax(timing)) return catchingUp;
   if (!isStarted) return "is still starting";
@@ -82,6 +85,7 @@ export class Readiness {
     const evidence: ReadyEvidence = {
       isStarted: (membership.get(id)?.name ?? "") !== "",
       connectedMs: sinceMs === 0 ? undefined : clock.nowMs() - sinceMs,
+      dialError: link.dialError?.(id),
       reconnections: this.#connections.get(id)?.earlier ?? 0,
       standing: id === localId ? "trusted" : identity.peer(id).standing,
       lagEntries: Math.max(0, node.commit - reached),

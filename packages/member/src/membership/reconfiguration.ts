@@ -1,4 +1,4 @@
-import { quorumOf } from "@quorate/api";
+import { quorumOf, connectionAdvice } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
@@ -27,6 +27,7 @@ export interface ReconfigurationView extends Contact {
   readonly nowMs: number;
   /** Returns the time since which a peer is reachable, or 0 if it is not. */
   activeSince(id: MemberId): number;
+  dialError?(id: MemberId): string | undefined;
 }
 
 /** Returns what this member knows about the cluster now. */
@@ -41,7 +42,14 @@ export function viewOf(context: MemberContext, nowMs: number = context.clock.now
     endpoint: options.advertiseClientUrls[0],
     nowMs,
     activeSince: (id) => link.activeSince(id),
+    dialError: (id) => link.dialError?.(id),
   };
+}
+
+/** Returns the end of a sentence about a member that may run behind a fault of the network, with advice. */
+export function whyUnreached(view: ReconfigurationView, { id }: MemberRecord): string | undefined {
+  const error = view.dialError?.(id);
+  return error && `cannot be reached (${error}). ${connectionAdvice(error)}`;
 }
 
 export const voters = (members: readonly MemberRecord[]): MemberRecord[] =>
@@ -62,8 +70,13 @@ export function adviceForMissing(view: ReconfigurationView, missing: readonly Me
   const all = voters(view.members);
   const fenced = missing.filter(({ id }) => view.fenced?.includes(id) === true);
   const [them, are] = missing.length === 1 ? ["it", "it is"] : ["them", "they are"];
+  const causes = missing.flatMap((member) => {
+    const why = whyUnreached(view, member);
+    return why === undefined ? [] : `Member ${label(member)} ${why} `;
+  });
   const start =
-    fenced.length === 0 ? `Start ${them}` : `Fenced: ${labels(fenced)}; the log there says why. Repair ${them}`;
+    causes.join("") +
+    (fenced.length === 0 ? `Start ${them}` : `Fenced: ${labels(fenced)}; the log there says why. Repair ${them}`);
   if (all.filter(({ id }) => isReachable(view, id)).length < quorumOf(all.length)) {
     return `${start}: without a quorum, the members cannot change. ${command(view, "status")} shows who is missing.`;
   }
@@ -180,9 +193,10 @@ export const thenPromote = (view: ReconfigurationView, learner: MemberRecord): s
 export function notRunning(view: ReconfigurationView, learner: MemberRecord): Refusal {
   const at = urlsText(learner.peerUrls);
   const start =
-    learner.name === ""
+    whyUnreached(view, learner) ??
+    (learner.name === ""
       ? `has not started. Start it at ${at} with --initial-cluster-state=existing.`
-      : `is not connected. Start it at ${at}.`;
+      : `is not connected. Start it at ${at}.`);
   return {
     code: "learnerNotReady",
     reason: "LEARNER_NOT_RUNNING",

@@ -177,7 +177,10 @@ export class ScriptedLeader {
       storage: { machine, identity: { record: { peers: new Map() } } },
       identity: identity as never,
       directory: { identity: post } as ClusterDirectory,
-      link: { activeSince: (id: MemberId) => Number(id !== localId && this.#peerOf(id).isConnected) },
+      link: {
+        dialError: () => undefined,
+        activeSince: (id: MemberId) => Number(id !== localId && this.#peerOf(id).isConnected),
+      },
       logger: { log: (level, text, fields) => void this.lines.push([level, text, fields]) },
       ids: new RequestIds(localId, 0),
       schedule: () => void (this.turns += 1),

@@ -9,6 +9,8 @@ import { errorText, type Clock, hexId, type Logger, type MemberId } from "@quora
  * ```
  */
 export class PeerActivity {
+  /** Why the last stream could not be dialled. Undefined if the peer has answered, or if its port is closed. */
+  dialError: string | undefined;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #peerId: MemberId;

@@ -1,5 +1,5 @@
 import type { ClientRequest, IncomingMessage } from "node:http";
-import { budgets, errorText, hexId, type Timer, TurnBudget } from "@quorate/base";
+import { budgets, errorText, hexId, type Timer, TurnBudget, withoutOpensslPrefix } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import { ResponseSplitter } from "./response-splitter.ts";
 import { inBackground, rethrowBug } from "../bugs.ts";
@@ -106,6 +106,7 @@ export class StreamReader {
         if (isFirst) this.#onDialError(cause);
       });
       request.on("response", (response) => {
+        activity.dialError = undefined;
         if (this.#accepted(response, splitter, refuse)) {
           phase = "streaming";
           this.#read(response, splitter, (end) => over(end, "failed to read"));
@@ -129,7 +130,9 @@ export class StreamReader {
   /** A refused connection means that the process does not run. Other errors, such as a timeout, do not prove this. */
   #onDialError(cause: NodeJS.ErrnoException): void {
     this.#refused = cause.code === "ECONNREFUSED" ? this.#refused + 1 : 0;
-    const { host, peerId, urls } = this.#peer;
+    const { host, peerId, urls, activity } = this.#peer;
+    const isClosed = cause.code === "ECONNREFUSED" || cause.code === "ENOENT";
+    activity.dialError = isClosed ? undefined : withoutOpensslPrefix(errorText(cause));
     if (!this.#stopped && this.#refused > 0 && this.#refused >= urls.count) host.reportGone(peerId);
   }
 

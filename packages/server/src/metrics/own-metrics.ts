@@ -34,6 +34,10 @@ const table = {
     type: "gauge",
     help: "Whether this member applies no entries, because its disk hangs. 1 if so, 0 otherwise.",
   },
+  quorate_auto_compaction_enabled: {
+    type: "gauge",
+    help: "Whether a flag, a variable or the configuration file sets a retention. 1 if so, 0 otherwise.",
+  },
   quorate_memory_limit_bytes: { type: "gauge", help: "The value of --memory-limit, or its default." },
   quorate_memory_account_limit_bytes: {
     type: "gauge",

@@ -60,6 +60,7 @@ export class ServerMetrics {
     serverMetrics(w, member, config);
     membershipMetrics(w, member, status.latest);
     this.store.write(w, member);
+    w.own("quorate_auto_compaction_enabled", [[{}, Number(config.autoCompaction.mode !== "off")]]);
     disk.write(w);
     watchMetrics(w, member.watches);
     leaseMetrics(w, member);

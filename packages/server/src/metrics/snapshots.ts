@@ -44,6 +44,7 @@ export class SnapshotMetrics {
       removePeer: (id) => link.removePeer(id),
       send: (messages) => link.send(messages),
       activeSince: (id) => link.activeSince(id),
+      dialError: (id) => link.dialError?.(id),
       sendSnapshot: (message, database) => this.#send(link, message, database),
     };
   }

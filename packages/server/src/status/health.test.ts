@@ -19,3 +19,13 @@ test.each<[string, string, Partial<Evidence>]>([
 ])("a member that %s is %s", (_what, state, evidence) => {
   expect(judge({ ...well, ...evidence }).state).toBe(state);
 });
+
+test.each([
+  [true, undefined, ""],
+  [true, "i/o timeout", "connections to it fail: i/o timeout"],
+  [false, "i/o timeout", "silent"],
+  [false, "getaddrinfo ENOTFOUND m2", "connections to it fail: getaddrinfo ENOTFOUND m2"],
+  [false, "certificate has expired", "connections to it fail: certificate has expired"],
+])("a silent member (new: %s) with the dial error %s has the reason '%s'", (isNew, dialError, reason) => {
+  expect(judge({ ...well, silence: "silent", isNew, dialError }).reason).toBe(reason);
+});

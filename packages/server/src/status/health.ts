@@ -1,5 +1,5 @@
 /** The state of one member, judged from evidence. */
-import type { MemberState } from "@quorate/api";
+import { connectionFaultOf, connectionReason, type MemberState } from "@quorate/api";
 
 /** A member is in a crash loop after this many restarts within `loopWindowMs`. */
 const loopRestarts = 3;
@@ -14,6 +14,8 @@ export interface Evidence {
   readonly silence: string | undefined;
   /** Why it applies no entries, as it has told. */
   readonly stall?: string | undefined;
+  /** Why it cannot be dialled, unless its port is just closed. */
+  readonly dialError?: string | undefined;
   /** It has never told the cluster that it runs. */
   readonly isNew: boolean;
   /** It lacks entries that were committed a second ago or earlier. */
@@ -32,15 +34,20 @@ function crashLoop(restartsAgoMs: readonly number[]): string | undefined {
 }
 
 /** Returns the first state that fits, with its reason. */
-export function judge({ fence, silence, stall, isNew, isBehind, restartsAgoMs }: Evidence): {
+export function judge({ fence, silence, dialError, stall, isNew, isBehind, restartsAgoMs }: Evidence): {
   state: MemberState;
   reason: string;
 } {
   if (fence !== undefined) return { state: "fenced", reason: fence };
   const loop = crashLoop(restartsAgoMs);
   if (loop !== undefined) return { state: "crash-looping", reason: loop };
-  if (silence !== undefined)
-    return isNew ? { state: "unstarted", reason: "" } : { state: "unreachable", reason: silence };
+  if (silence !== undefined) {
+    const state = isNew ? "unstarted" : "unreachable";
+    // For a member that has run, a timeout tells no more than its silence.
+    const isTelling =
+      dialError !== undefined && (isNew || ["name", "certificate"].includes(connectionFaultOf(dialError)));
+    return { state, reason: isTelling ? connectionReason(dialError) : isNew ? "" : silence };
+  }
   if (stall !== undefined) return { state: "stalled", reason: stall };
   return { state: isNew || isBehind ? "catching-up" : "healthy", reason: "" };
 }

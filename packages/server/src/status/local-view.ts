@@ -58,13 +58,20 @@ export class LocalView {
   readonly records: PeerRecords = new PeerRecords();
   readonly #member: Member;
   readonly #activeSince: (id: MemberId) => number;
+  readonly #dialError: (id: MemberId) => string | undefined;
   readonly #diskState: () => DiskState;
   /** The commit index at the last two rounds. A member that lacks the older one is behind. */
   #commits: readonly [older: LogIndex, newer: LogIndex] = [0, 0];
   #leaderSeenMs: number = Number.NEGATIVE_INFINITY;
 
   /** @param activeSince the start of the connection to a member, or 0. */
-  constructor(member: Member, activeSince: (id: MemberId) => number, diskState: () => DiskState) {
+  constructor(
+    member: Member,
+    activeSince: (id: MemberId) => number,
+    diskState: () => DiskState,
+    dialError: (id: MemberId) => string | undefined,
+  ) {
+    this.#dialError = dialError;
     this.#diskState = diskState;
     this.#member = member;
     this.#activeSince = activeSince;
@@ -140,6 +147,7 @@ export class LocalView {
       commitIndex,
       missingGuarantees: missingGuarantees(rows),
       operation: member.operations.running?.id ?? "",
+      connections: [],
     };
   }
 
@@ -222,6 +230,7 @@ export class LocalView {
       zone: found.zone || zoneOf(member.machine, id) || (one.zone ?? ""),
       ...judge({
         ...found,
+        dialError: this.#dialError(id),
         // The first members have their names from the flags.
         isNew: one.name === "" || (one.clientUrls.length === 0 && !isMet),
         isBehind: isLed && (found.index ?? (member.isLeader ? 0 : commitIndex)) < this.#commits[0],

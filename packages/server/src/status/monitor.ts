@@ -7,6 +7,7 @@
  */
 import {
   type ClusterStatusResponse,
+  type ConnectionCheck,
   countVoters,
   decodeClusterStatusResponse,
   decodeMemberHealth,
@@ -35,6 +36,9 @@ export interface MonitorParts {
   /** Posts to a peer URL over a connection that stays open. */
   readonly post: ClusterDirectory["lease"];
   activeSince(id: MemberId): number;
+  readonly dialError: (id: MemberId) => string | undefined;
+  /** Opens a new connection, and returns its error or an empty text. */
+  readonly checkConnection: (peerUrl: string) => Promise<string>;
   readonly diskState: () => DiskState;
 }
 
@@ -44,6 +48,7 @@ export class StatusMonitor {
   readonly #view: LocalView;
   #latest: ClusterStatusResponse | undefined;
   #running: Promise<ClusterStatusResponse> | undefined;
+  #checking: Promise<ConnectionCheck[]> | undefined;
   #rounds: Repeated | undefined;
   #calmRounds = 0;
   /** What this member knew by itself in the last round. */
@@ -52,7 +57,7 @@ export class StatusMonitor {
   constructor(member: Member, parts: MonitorParts) {
     this.#member = member;
     this.#parts = parts;
-    this.#view = new LocalView(member, (id) => parts.activeSince(id), parts.diskState);
+    this.#view = new LocalView(member, (id) => parts.activeSince(id), parts.diskState, parts.dialError);
   }
 
   start(): void {
@@ -127,6 +132,20 @@ export class StatusMonitor {
       this.#running = undefined;
     });
     return this.#running;
+  }
+
+  /** Like `read`, and tries a new connection to each other member. */
+  async readWithConnections(): Promise<ClusterStatusResponse> {
+    const urls = this.#view.members.flatMap(({ id, peerUrls }) => (id === this.#member.id ? [] : peerUrls));
+    const check = async (peerUrl: string): Promise<ConnectionCheck> => ({
+      peerUrl,
+      error: await this.#parts.checkConnection(peerUrl),
+    });
+    this.#checking ??= Promise.all(urls.map(check)).finally(() => {
+      this.#checking = undefined;
+    });
+    const [status, connections] = await Promise.all([this.read(), this.#checking]);
+    return { ...status, connections };
   }
 
   /** Like `read`, in the background. */

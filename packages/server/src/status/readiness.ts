@@ -1,5 +1,5 @@
 /** Why a member does not serve clients. */
-import type { ClusterStatusResponse } from "@quorate/api";
+import { type ClusterStatusResponse, connectionErrorOf } from "@quorate/api";
 import { hexId } from "@quorate/base";
 
 /**
@@ -13,7 +13,9 @@ export function whyNotReady({ header, hasQuorum, members }: ClusterStatusRespons
   if (reason !== undefined) return `this member is fenced: ${reason}`;
   if (!hasQuorum) {
     const missing = members.filter(({ role, state }) => role === "voter" && state !== "healthy");
-    const names = missing.map(({ name, id, state }) => `${name || hexId(id)} (${state})`).join(", ");
+    const names = missing
+      .map((row) => `${row.name || hexId(row.id)} (${connectionErrorOf(row) ?? row.state})`)
+      .join(", ");
     return `the cluster has no quorum${names === "" ? "" : `; missing: ${names}`}`;
   }
   if (self?.state === "unreachable") return "the leader has no contact with this member";

@@ -158,7 +158,7 @@ const noLink: PeerLink = {
   activeSince: () => 0,
 };
 
-type Peers = Omit<MonitorParts, "logger">;
+type Peers = Pick<MonitorParts, "post" | "activeSince">;
 
 const noPeers: Peers = { post: () => Promise.reject(new Error("this member has no peer port")), activeSince: () => 0 };
 
@@ -191,7 +191,13 @@ export class ServedMember {
       unary: (path, handler) => void this.#handlers.set(path, handler),
       stream: (path, handler) => void this.#streamHandlers.set(path, handler),
     };
-    const status = new StatusMonitor(member, { logger, ...peers, diskState: () => ({ kind: "working" }) });
+    const status = new StatusMonitor(member, {
+      logger,
+      dialError: () => undefined,
+      checkConnection: async () => "",
+      ...peers,
+      diskState: () => ({ kind: "working" }),
+    });
     this.status = status;
     this.refusals = new Refusals(member, status, logger);
     this.answers = new GrpcServer({ clock, answerBytesMax }).answers;
