@@ -156,7 +156,7 @@ describe.each(kinds)("%s", (program) => {
   });
 });
 
-test("doctor names a fenced member of Quorate, and its steps replace it", long, async () => {
+test("doctor names a fenced member of Quorate, and its steps replace it, and then its lost machine", long, async () => {
   const { cluster, trio } = await startCluster({ program: "quorate" });
   await trio[2].kill();
   rmSync(trio[2].dataDir, { recursive: true });
@@ -170,4 +170,18 @@ test("doctor names a fenced member of Quorate, and its steps replace it", long, 
   expect(report.names).toEqual(["no-tolerance", "member-fenced m3"]);
   await follow(report.find("member-fenced"), cluster);
   await expectHealthy(cluster.endpoints);
+
+  await trio[2].kill();
+  const { steps } = (await doctor(cluster.endpoints)).find("member-dead");
+  const { command } = steps.find(({ onlyIf }) => onlyIf === "the machine is gone for good");
+  expect(command).toMatch(/^quorate join /);
+  const m4 = await cluster.join();
+  m4.flags = [
+    ...command.replace("NAME", "m4").split(" ").slice(1),
+    ...m4.flags.filter((flag) => /^--(data-dir|listen)/.test(flag)),
+  ];
+  m4.start();
+  const names = async () => (await clientOf(trio[0]).memberList(true)).members.map(({ name }) => name).sort();
+  await expect.poll(names, { timeout: 60_000, interval: 500 }).toEqual(["m1", "m2", "m4"]);
+  await expectHealthy(cluster.endpoints.slice(0, 2));
 });

@@ -7,7 +7,15 @@ import { join } from "node:path";
 import { Certificates } from "@quorate/platform/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { clientOfTest, programs, scopeOfTest } from "../library/support.ts";
-import { freePort, realBinary, runProgram, ServerCluster, type ServerMember, waitFor } from "../support/index.ts";
+import {
+  freePort,
+  ownBinary,
+  realBinary,
+  runProgram,
+  ServerCluster,
+  type ServerMember,
+  waitFor,
+} from "../support/index.ts";
 import {
   doctor,
   doctorOfDirectories,
@@ -72,6 +80,7 @@ describe.each(kinds)("%s", (program) => {
       program,
       members: 1,
       flags: ["--quota-backend-bytes=20000000"],
+      env: { ETCD_AUTO_COMPACTION_MODE: "revision", ETCD_AUTO_COMPACTION_RETENTION: "0" },
     });
     const keys = etcd.keyspace("");
     const write = async (bytes: number): Promise<void> => {
@@ -95,7 +104,17 @@ describe.each(kinds)("%s", (program) => {
       }
       const report = await doctor(cluster.endpoints);
       expect(report.names).toEqual([code]);
-      await follow(report.find(code), cluster);
+      if (code === "no-compaction") {
+        const settings = report
+          .find(code)
+          .steps.at(-1)
+          .text.matchAll(/(auto-compaction-\w+)=(\w+)/g);
+        for (const [, name, value] of settings) trio[0].env[`ETCD_${name.toUpperCase().replaceAll("-", "_")}`] = value;
+        await restart(trio[0]);
+        // etcd does not show its variables.
+        if (program === "quorate") await expectHealthy(cluster.endpoints);
+      }
+      await follow(report.find(code), cluster, "no retention is set");
       await expectHealthy(cluster.endpoints);
     }
     expect((await keys.get("a"))?.value).toBe(large);
@@ -146,6 +165,15 @@ describe.each(kinds)("%s", (program) => {
 describe.each(kinds)("one member of %s", (program) => {
   // Each test leaves it healthy, apart from the last one.
   const started = shared((scope) => startCluster({ program, members: 1 }, scope));
+
+  test("doctor names a clock that is two days off", long, async () => {
+    const shift = "const { now } = Date; Date.now = () => now() - 2 * 86_400_000;";
+    const env = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(shift)}` };
+    const args = ["doctor", `--endpoints=${started().cluster.endpoints.join()}`];
+    expect((await runProgram(ownBinary("quoratectl"), args, { env })).stdout).toContain(
+      "(clock-differs)\n  - it is 2 days ahead of this machine",
+    );
+  });
 
   test("doctor names a CORRUPT alarm, and its step clears it", long, async () => {
     const { cluster, etcd } = started();

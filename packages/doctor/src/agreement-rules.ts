@@ -1,7 +1,8 @@
 /** Finds addresses that lead nowhere or to another cluster, and members that disagree. */
-import { historiesToKeep } from "@quorate/api";
+import { connectionFaultOf, historiesToKeep } from "@quorate/api";
 import { hexId, noMember } from "@quorate/base";
 import type { Case } from "./case.ts";
+import { repairNames } from "./connection-rules.ts";
 import { critical, type Finding, groupsOf, type Step, warning } from "./finding.ts";
 import { addressOf, endpointsIn, type Patient, processesIn, startOf } from "./look.ts";
 import type { View } from "./prober.ts";
@@ -174,6 +175,11 @@ function addressFindings({ look }: Case): Finding[] {
   const failed = given.filter((view) => view.id === undefined && !view.isDenied && !advertised.has(view));
   const evidenceOf = ({ endpoint, error }: View): string => `${endpoint.text}: ${error}`;
   if (failed.length === given.length) {
+    if (failed.every(({ error }) => connectionFaultOf(error) === "name")) {
+      const title = "the host names of the endpoints do not resolve on this machine";
+      const steps = [{ text: "Check their spelling." }, repairNames];
+      return [critical("no-answer", "", { title, evidence: failed.map(evidenceOf), steps })];
+    }
     const steps = [
       { text: "Check the endpoints. For TLS, they need https:// and --cacert, and perhaps --cert and --key." },
       { text: "Examine their data directories.", command: "quorateutl doctor DIR…", onlyIf: "no member starts" },

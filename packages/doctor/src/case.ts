@@ -62,6 +62,39 @@ export class Case {
     return { text: "Remove it.", command: this.ctl(["member", "remove", hexId(member.id)], member), onlyIf };
   }
 
+  /** Gives the place of a lost machine to a new one. A removal alone would leave the cluster smaller. */
+  succession(member: Patient): Step[] {
+    const onlyIf = "the machine is gone for good";
+    if (member.role !== "voter") return [this.removal(member, onlyIf)];
+    const working = this.look.members.filter(({ role, state }) => role === "voter" && state === "healthy");
+    if (working.every(({ isForeign }) => isForeign) && member.isForeign) {
+      const text = "Add a new machine, with its name and peer URL. Start it with the settings that this prints.";
+      return [
+        this.removal(member, onlyIf),
+        { text, command: this.ctl(["member", "add", "NAME", "--peer-urls=URL"], member), onlyIf },
+      ];
+    }
+    const urls = working.flatMap(({ clientUrls }) => clientUrls).join();
+    const words = [
+      "quorate",
+      "join",
+      urls,
+      "--name",
+      "NAME",
+      "--replace",
+      hexId(member.id),
+      ...(member.zone === "" ? [] : [`--zone=${member.zone}`]),
+    ];
+    return [
+      {
+        text: "Replace it. Run this on a new machine, with its name and --data-dir. Add the flags for TLS and --user if the cluster needs them.",
+        command: words.map(shellWord).join(" "),
+        onlyIf,
+      },
+      this.removal(member, "the cluster should stay smaller"),
+    ];
+  }
+
   /** Lets a member return as a new one with the data of the others. Its directory is kept. */
   replacement(member: Patient): Step[] {
     const machine = this.machine(member);

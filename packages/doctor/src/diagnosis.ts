@@ -3,6 +3,8 @@ import { X509Certificate } from "node:crypto";
 import { hexId } from "@quorate/base";
 import { agreementFindings } from "./agreement-rules.ts";
 import { Case, type CommandStart } from "./case.ts";
+import { clockFindings } from "./clock-rules.ts";
+import { connectionFindings } from "./connection-rules.ts";
 import { bySeverity, counted, type Finding, type Report, warning } from "./finding.ts";
 import { type Look, lookAt } from "./look.ts";
 import { memberFindings } from "./member-rules.ts";
@@ -23,9 +25,11 @@ const passing: ReadonlySet<string> = new Set([
   "member-stalled",
   "member-unstarted",
   "members-disagree",
+  "name-unresolved",
   "no-answer",
   "no-quorum",
   "no-tolerance",
+  "peer-certificate-refused",
   "peer-url-unreachable",
   "split-cluster",
 ]);
@@ -123,6 +127,8 @@ export class Diagnosis {
     const c = new Case(look, [...this.#looks], this.#start);
     const { findings: agreement, isOneCluster } = agreementFindings(c);
     const all = [
+      // Causes come before their effects.
+      ...(isOneCluster ? [...clockFindings(c), ...connectionFindings(c)] : []),
       ...agreement,
       ...(isOneCluster ? [...memberFindings(c), ...spaceFindings(c), ...setupFindings(c)] : []),
       ...accessFindings(look, this.#prober, look.wallMs),

@@ -3,9 +3,9 @@ import type { X509Certificate } from "node:crypto";
 import { get, type RequestOptions } from "node:http";
 import { connect, isIP, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { errorText } from "@quorate/base";
+import { errorText, withoutOpensslPrefix } from "@quorate/base";
 import { type Endpoint, type TlsOptions, toNodeTls } from "@quorate/client";
-import { readSystemAuthorities } from "@quorate/platform";
+import { hostLookups, readSystemAuthorities } from "@quorate/platform";
 
 export interface HttpAnswer {
   /** Undefined unless the status is 200. */
@@ -16,9 +16,17 @@ export interface HttpAnswer {
   readonly isRefused: boolean;
   readonly certificate: X509Certificate | undefined;
   readonly error: string;
+  /** By the `Date` header, the clock of the server is at least so far ahead of this machine, or behind if negative. */
+  readonly clockAheadMs?: number | undefined;
 }
 
 const bodyBytesMax = 16 * 1024 * 1024;
+
+/** The header has whole seconds, and was written at some time during the request. */
+export function clockAhead(date: string | undefined, sentMs: number, receivedMs: number): number | undefined {
+  const toldMs = Date.parse(date ?? "");
+  return Number.isNaN(toldMs) ? undefined : Math.max(0, toldMs - receivedMs) + Math.min(0, toldMs + 1000 - sentMs);
+}
 
 /** Never rejects. */
 export function getText(
@@ -28,7 +36,10 @@ export function getText(
   timeoutMs: number,
 ): Promise<HttpAnswer> {
   const { host, port } = endpoint;
-  const where = endpoint.unix ? { path: host } : { host, port };
+  const dns = hostLookups.forSocket();
+  const where = endpoint.unix ? { path: host } : { host, port, lookup: dns.lookup };
+  const sentMs = Date.now();
+  let clockAheadMs: number | undefined;
   let certificate: X509Certificate | undefined;
   let isAlive = false;
   const createConnection = (): Socket => {
@@ -44,7 +55,10 @@ export function getText(
   return new Promise((resolve) => {
     const finish = (body: string | undefined, error: unknown): void => {
       const { code = "" } = (error ?? {}) as NodeJS.ErrnoException;
-      const text = code === "ABORT_ERR" ? `no answer within ${timeoutMs} ms` : errorText(error ?? "");
+      const text =
+        code === "ABORT_ERR"
+          ? (dns.whyLate() ?? `no answer within ${timeoutMs} ms`)
+          : withoutOpensslPrefix(errorText(error ?? ""));
       resolve({
         body,
         // An alert during the handshake fails the waiting write. Then only the text names it.
@@ -52,6 +66,7 @@ export function getText(
         isRefused: code === "ECONNREFUSED",
         certificate,
         error: text,
+        clockAheadMs,
       });
     };
     const options: RequestOptions = {
@@ -64,6 +79,7 @@ export function getText(
     try {
       const request = get(options, (response) => {
         isAlive = true;
+        clockAheadMs = clockAhead(response.headers.date, sentMs, Date.now());
         let body = "";
         response.setEncoding("utf8").on("data", (text: string) => {
           body += text;

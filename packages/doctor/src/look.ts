@@ -12,6 +12,7 @@ import { type Endpoint, parseEndpoint } from "@quorate/client";
 import { groupsOf } from "./finding.ts";
 import type { HttpAnswer } from "./http-probe.ts";
 import type { Prober, View } from "./prober.ts";
+import type { PortTrust } from "./trust-probe.ts";
 
 export interface Patient extends MemberHealth {
   /** The name, or the ID if it has none. */
@@ -19,6 +20,8 @@ export interface Patient extends MemberHealth {
   /** From any address at which it answers. */
   readonly view: View | undefined;
   readonly peers: readonly (HttpAnswer & { readonly url: string })[];
+  /** Of its peer port. Undefined if all members try new connections themselves. */
+  readonly trust: PortTrust | undefined;
   /** At a revision that all members have. */
   readonly hash: HashKVResponse | undefined;
 }
@@ -51,6 +54,9 @@ export const addressOf = ({ tls, host, port }: Endpoint): string => `${tls} ${ho
 
 export const hasLeader = ({ status, metrics }: View): boolean =>
   status === undefined ? metrics?.value("etcd_server_has_leader") === 1 : status.leader !== noMember;
+
+/** etcd and earlier releases of Quorate do not try new connections for doctor. */
+export const checksConnections = (view: View | undefined): boolean => (view?.health?.connections.length ?? 0) > 0;
 
 export const startOf = (view: View | undefined): number | undefined =>
   view?.metrics?.value("process_start_time_seconds");
@@ -129,7 +135,8 @@ export async function lookAt(prober: Prober, hashTimeoutMs?: number): Promise<Lo
     (health?.members ?? listed).map(async (member): Promise<Patient> => {
       const view = own.find(({ id }) => id === member.id);
       const isHashed = hashTimeoutMs !== undefined && view !== undefined && reachesQuorum(view) && revisions.length > 1;
-      const [peers, hash] = await Promise.all([
+      const secure = own.every(checksConnections) ? undefined : endpointsIn(member.peerUrls).find(({ tls }) => tls);
+      const [peers, hash, trust] = await Promise.all([
         Promise.all(
           endpointsIn(member.peerUrls).map(async (endpoint) => ({
             url: endpoint.text,
@@ -137,13 +144,14 @@ export async function lookAt(prober: Prober, hashTimeoutMs?: number): Promise<Lo
           })),
         ),
         isHashed ? prober.hash(view, Math.min(...revisions), hashTimeoutMs) : undefined,
+        secure && prober.trust(secure),
       ]);
       const lag = {
         lagEntries: commitIndex - (view?.status?.raftAppliedIndex ?? 0),
         isLagUnknown: view?.status === undefined,
       };
       const state = health === undefined ? { ...stateOf(member, view, peers, hasQuorum), ...lag } : {};
-      return { ...member, ...state, label: member.name || hexId(member.id), view, peers, hash };
+      return { ...member, ...state, label: member.name || hexId(member.id), view, peers, hash, trust };
     }),
   );
   members.sort((a, b) => a.label.localeCompare(b.label, "en", { numeric: true }));

@@ -1,6 +1,7 @@
 /** The remedy for a running cluster without a quorum, as steps. */
 import { ranked, type Remedy, remedyFor, type StatusHolder, statusHolders, withoutMissing } from "@quorate/api";
 import type { Case } from "./case.ts";
+import { connectionFindings, isRunning, obstaclesIn } from "./connection-rules.ts";
 import { counted, critical, type Finding, type Step } from "./finding.ts";
 import type { Patient } from "./look.ts";
 import { continueFrom, directoryOf, service, trustStep } from "./recovery.ts";
@@ -71,6 +72,30 @@ function asSeen(member: Patient): Patient {
   return { ...member, state: "healthy", ...member.view.health?.members.find(({ id }) => id === member.id) };
 }
 
+const labelsOf = (some: readonly Patient[]): string => some.map(({ label }) => label).join(", ");
+
+/** If names or certificates keep a quorum apart, a forced cluster would be the wrong remedy. */
+function blockedQuorum(c: Case, voters: readonly Patient[], evidence: readonly string[]): Finding | undefined {
+  const { status } = c.look;
+  const causes = connectionFindings(c);
+  const blocked = obstaclesIn(c.look).map(({ to }) => to);
+  const usable = voters.filter(({ state }) => state !== "fenced");
+  const possible = usable.filter((one) => isRunning(one) || blocked.includes(one));
+  if (causes.length === 0 || possible.length < status.quorum) return undefined;
+  // Some platforms remove the name of a member that has stopped.
+  const unseen = usable.filter(isRunning).length >= status.quorum ? [] : usable.filter((one) => !isRunning(one));
+  const otherwise = [
+    { text: `Start ${labelsOf(unseen)} with the data.`, onlyIf: "they do not run" },
+    { ...compareDirectories, onlyIf: "they are lost for good" },
+  ];
+  const first = `Follow the steps of the finding ${causes.map(({ code }) => code).join(" and ")}. Delete no data directory.`;
+  return critical("no-quorum", "", {
+    title: `${causes.map((cause) => cause.title).join(", ")}, and the cluster has no quorum`,
+    evidence,
+    steps: [{ text: first }, ...(unseen.length === 0 ? [] : otherwise)],
+  });
+}
+
 export function lostQuorum(c: Case): Finding {
   const { members, status } = c.look;
   const voters = members.filter(({ role }) => role === "voter");
@@ -80,13 +105,14 @@ export function lostQuorum(c: Case): Finding {
     ({ view, lastIndex }) => lastIndex || (view?.status?.raftIndex ?? 0),
   ).filter(({ row, condition }) => condition === "empty" || row.view?.status !== undefined || row.lastTerm > 0);
   const survivors = ranked(holders);
-  const labelsOf = (some: readonly Patient[]): string => some.map(({ label }) => label).join(", ");
   const evidence = [
     `${voters.length - missing.length} of ${counted(voters.length, "voter")} work, and ${status.quorum} are needed`,
     ...(missing.length === 0 ? [] : [`missing: ${labelsOf(missing)}`]),
     ...survivors.map(survivorText),
   ];
   const title = "the cluster has no quorum, so it cannot write";
+  const blocked = blockedQuorum(c, voters, evidence);
+  if (blocked !== undefined) return blocked;
   const remedy = remedyFor(holders);
   const lacking = status.quorum - voters.length + missing.length;
   if (lacking <= 0 || remedy.kind === "start") {

@@ -11,7 +11,7 @@ const noQuorum = "critical no-quorum";
 const when = (condition, steps) => steps.map((step) => `if ${condition}: ${step}`);
 const told = (state, reason = "", more = {}) => ({ health: { state, reason, ...more } });
 const restart = "on m3: $ systemctl restart etcd";
-const goneForGood = "if the machine is gone for good: …";
+const goneForGood = ["if the machine is gone for good: …", "if the …"];
 const rejoin = ["on m3: $ systemctl stop quorate", `on m3: ${moveAway()}`, "on m3: Start it with --rejoin…"];
 const addAgain = (service, dir?) => [
   `on m3: $ systemctl stop ${service}`,
@@ -24,7 +24,7 @@ const dead = (service, replacement) => [
   noTolerance,
   {
     name: "warning member-dead m3",
-    steps: [`on m3: $ systemctl restart ${service}`, ...when("its data is lost", replacement), goneForGood],
+    steps: [`on m3: $ systemctl restart ${service}`, ...when("its data is lost", replacement), ...goneForGood],
   },
 ];
 const withDataDir = (...args) => [{ m1: { args: ["--data-dir=/m1"] }, m3: { args } }, { m3: down }, { m3: down }];
@@ -483,3 +483,22 @@ test.each([
     ],
   ],
 ])("a fenced member with keys: %s", check);
+
+test.each([
+  [
+    "a voter of Quorate is replaced in its zone",
+    { all: quorate, m3: { ...down, health: { zone: "rack 3" } } },
+    ["quorate join http://m1:2379,http://m2:2379 --name NAME --replace a3 '--zone=rack 3'"],
+  ],
+  [
+    "a voter of etcd is removed, and another is added",
+    { m3: down },
+    ["ctl(m1,m2) member remove a3", "ctl(m1,m2) member add NAME --peer-urls=URL"],
+  ],
+  ["a learner is removed", { all: quorate, m3: { ...down, isLearner: true } }, ["ctl(m1,m2) member remove a3"]],
+])("after the loss of its machine, %s", async (_, facts, commands) => {
+  const steps = (await examined(facts)).report.findings.flatMap((finding) => finding.steps);
+  expect(steps.filter(({ onlyIf }) => onlyIf === "the machine is gone for good").map(({ command }) => command)).toEqual(
+    commands,
+  );
+});

@@ -1,7 +1,16 @@
 /** Finds members that do not work, and what the cluster cannot survive. */
-import { hungDiskAdvice, isCopyReason, layoutWarnings, shellWord, writesAtStake } from "@quorate/api";
+import {
+  connectionAdvice,
+  connectionFaultOf,
+  hungDiskAdvice,
+  isCopyReason,
+  layoutWarnings,
+  shellWord,
+  writesAtStake,
+} from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { Case } from "./case.ts";
+import { obstaclesIn } from "./connection-rules.ts";
 import { critical, type Finding, type Step, warning } from "./finding.ts";
 import { hasLeader, type Patient, processesIn, startOf, reachesQuorum } from "./look.ts";
 import { compareDirectories, lostQuorum } from "./lost-quorum.ts";
@@ -43,8 +52,9 @@ function flappingEvidence(c: Case, member: Patient): string | undefined {
   const views = seen.map((one) => one?.view);
   const restarts = processesIn(views).length - 1;
   if (restarts >= 2) return `it has restarted ${restarts} times while doctor watched`;
-  const nowSeconds = c.look.wallMs / 1000;
-  if (member.view !== undefined && nowSeconds - (startOf(member.view) ?? 0) > youngSeconds) return undefined;
+  const ageOf = (view: Patient["view"]): number =>
+    (c.look.wallMs + (view?.clockAheadMs ?? 0)) / 1000 - (startOf(view) ?? 0);
+  if (member.view !== undefined && ageOf(member.view) > youngSeconds) return undefined;
   const witnesses = c.look.members
     .filter(({ id, view }) => id !== member.id && view !== undefined)
     .map(({ label, view }) => ({
@@ -53,7 +63,7 @@ function flappingEvidence(c: Case, member: Patient): string | undefined {
         view?.metrics?.value("etcd_network_disconnected_peers_total", { Remote: hexId(member.id) }) ??
         view?.health?.members.find(({ id }) => id === member.id)?.reconnections ??
         0,
-      seconds: Math.round(nowSeconds - (startOf(view) ?? 0)),
+      seconds: Math.round(ageOf(view)),
     }));
   // A busy member of etcd may count one restart of a peer several times, so the others must agree.
   if (member.view === undefined || witnesses.some(({ losses }) => losses <= disconnectsMax)) return undefined;
@@ -96,18 +106,38 @@ function stalled(c: Case, member: Patient, evidence: string): Finding {
   });
 }
 
+/** Only a closed port shows that a member has not started. Returns the error that leaves it open. */
+function doubtOf({ look }: Case, member: Patient): string | undefined {
+  const tried = look.own
+    .flatMap(({ health }) => health?.connections ?? [])
+    .filter(({ peerUrl }) => member.peerUrls.includes(peerUrl));
+  const errors = (tried.length > 0 ? tried : member.peers).map(({ error }) => error);
+  return errors.some((error) => connectionFaultOf(error) === "closed") ? undefined : errors[0];
+}
+
 function unstarted(c: Case, member: Patient): Finding {
   const isVoter = member.role === "voter";
   const start = `Start it with the peer URL ${member.peerUrls.join()}, and with --initial-cluster-state=existing if it was added to a running cluster.`;
+  const doubt = doubtOf(c, member);
+  const steps =
+    doubt === undefined
+      ? [{ text: start, on: member.label }]
+      : [{ text: connectionAdvice(doubt) }, { text: start, on: member.label, onlyIf: "it does not run" }];
+  const what =
+    doubt === undefined
+      ? "has never started"
+      : doubt === ""
+        ? "answers at its peer URL, but has not joined"
+        : `cannot be reached: ${doubt}`;
   return warning(isVoter ? "member-unstarted" : "learner-unstarted", member.label, {
-    title: `${isVoter ? "voter" : "learner"} ${member.label} has never started`,
+    title: `${isVoter ? "voter" : "learner"} ${member.label} ${what}`,
     evidence: [
       isVoter
         ? "it counts for the quorum, but has never told its client URL"
         : "it has no vote, but it can block the next addition",
       ...addressEvidence(c, member),
     ],
-    steps: [{ text: start, on: member.label }, ...withQuorum(c, [c.removal(member, "it was added by mistake")])],
+    steps: [...steps, ...withQuorum(c, [c.removal(member, "it was added by mistake")])],
   });
 }
 
@@ -116,7 +146,10 @@ function isolated(c: Case, member: Patient): Finding {
   const update = c.ctl(["member", "update", hexId(member.id), "--peer-urls=URL"], member);
   return warning("member-isolated", label, {
     title: `${label} runs, but has no contact with the others`,
-    evidence: addressEvidence(c, member),
+    evidence: [
+      ...addressEvidence(c, member),
+      ...(member.state === "unstarted" ? ["the others have never heard from it"] : []),
+    ],
     steps: [
       readLog(member, "it names refused connections and certificates"),
       { text: `Let it listen at ${peerUrls.join()}, and open the network between all peer URLs.`, on: label },
@@ -153,7 +186,11 @@ function fencedSteps(c: Case, member: Patient): readonly Step[] {
 function findingOf(c: Case, member: Patient): Finding | undefined {
   const { label, state, view } = member;
   const flapping = flappingEvidence(c, member);
-  if (state === "unstarted") return unstarted(c, member);
+  const isCutOff = state === "unstarted" || state === "unreachable";
+  const isBlocked = obstaclesIn(c.look).some(({ to }) => to === member);
+  // The finding about the cause has the steps.
+  if (isCutOff && isBlocked && !c.look.status.hasQuorum) return undefined;
+  if (state === "unstarted") return view === undefined ? unstarted(c, member) : isolated(c, member);
   if (state === "fenced") {
     return warning("member-fenced", label, {
       title: `${label} is fenced, so its vote does not count`,
@@ -184,7 +221,7 @@ function findingOf(c: Case, member: Patient): Finding | undefined {
     return warning("member-dead", label, {
       title: `${label} does not answer`,
       evidence: addressEvidence(c, member),
-      steps: [start, ...withQuorum(c, [...lost, c.removal(member, "the machine is gone for good")])],
+      steps: [start, ...withQuorum(c, [...lost, ...c.succession(member)])],
     });
   }
   const lag = lagOf(c, member);

@@ -309,9 +309,13 @@ describe("the HTTP probe", () => {
       (_, response) => response.write(Buffer.alloc(limit + 1)),
       { error: "the response is too long" },
     ],
-    ["a closed connection", (_, response) => response.destroy(), { isAlive: false, error: "socket hang up" }],
+    [
+      "a closed connection",
+      (_, response) => response.destroy(),
+      { isAlive: false, clockAheadMs: undefined, error: "socket hang up" },
+    ],
   ])("the probe reports %s", async (_, handler, answer) => {
-    expect(await probeOf(handler)).toEqual({ ...silent, isAlive: true, ...answer });
+    expect(await probeOf(handler)).toEqual({ ...silent, isAlive: true, clockAheadMs: expect.any(Number), ...answer });
   });
 
   test("the probe reads a page of 16 MiB", async () => {

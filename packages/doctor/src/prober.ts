@@ -3,11 +3,13 @@ import type { X509Certificate } from "node:crypto";
 import {
   ClusterMethods,
   type ClusterStatusResponse,
+  connectionFaultOf,
   decodeClusterStatusResponse,
   decodeHashKVResponse,
   decodeMemberListResponse,
   decodeStatusResponse,
   decodeTxnResponse,
+  encodeClusterStatusRequest,
   encodeHashKVRequest,
   encodeRangeRequest,
   type HashKVResponse,
@@ -31,6 +33,7 @@ import {
 } from "@quorate/client";
 import { getText, type HttpAnswer } from "./http-probe.ts";
 import { Metrics } from "./metrics.ts";
+import { type PortTrust, readTrust } from "./trust-probe.ts";
 
 /** What one client address has told. */
 export interface View {
@@ -53,6 +56,7 @@ export interface View {
   /** The command line, without variables and configuration files. */
   readonly args: readonly string[];
   readonly certificate: X509Certificate | undefined;
+  readonly clockAheadMs: HttpAnswer["clockAheadMs"];
 }
 
 const unverified: TlsOptions = { insecureSkipVerify: true };
@@ -180,7 +184,13 @@ export class Prober {
         ? []
         : await Promise.all([
             this.#ask(endpoint, isTrusted, ClusterMethods.memberList),
-            this.#ask(endpoint, isTrusted, MembershipMethods.status, emptyBytes, this.#timeoutMs + 1000),
+            this.#ask(
+              endpoint,
+              isTrusted,
+              MembershipMethods.status,
+              encodeClusterStatusRequest({ checkConnections: true }),
+              this.#timeoutMs + 1000,
+            ),
             this.#ask(endpoint, isTrusted, KVMethods.range, read),
           ]);
     const first = await http;
@@ -191,7 +201,7 @@ export class Prober {
     header = status?.header ?? header;
     return {
       endpoint,
-      error: answer.ok ? (status === undefined ? "it does not speak etcd's API" : "") : this.#errorOf(answer),
+      error: answer.ok ? (status === undefined ? "it does not speak etcd's API" : "") : this.#errorOf(answer, scrape),
       isDenied,
       id: header?.memberId ?? (named === undefined ? undefined : toMemberId(named)),
       clusterId: header?.clusterId,
@@ -203,16 +213,23 @@ export class Prober {
       metrics,
       args: argsIn(vars.body),
       certificate: handshake?.certificate,
+      clockAheadMs: scrape.clockAheadMs,
     };
   }
 
-  #errorOf({ status, message }: Extract<Outcome, { ok: false }>): string {
+  #errorOf({ status, message }: Extract<Outcome, { ok: false }>, http: HttpAnswer): string {
+    if (status === Status.deadlineExceeded && connectionFaultOf(http.error) === "name") return http.error;
     return status === Status.deadlineExceeded ? `no answer within ${this.#timeoutMs} ms` : causeOf(message);
   }
 
   /** Tells whether something answers at a URL, and with which certificate. Sends no credentials. */
   knock(endpoint: Endpoint): Promise<HttpAnswer> {
     return getText(endpoint, "/version", unverified, this.#timeoutMs);
+  }
+
+  /** Tells which authorities a peer port with TLS trusts. */
+  trust(endpoint: Endpoint): Promise<PortTrust | undefined> {
+    return readTrust(endpoint, this.#timeoutMs);
   }
 
   /** The member reads its whole database for this. */

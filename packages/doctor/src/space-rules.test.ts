@@ -124,12 +124,17 @@ const history = (revision, keys, more = {}, compacted = 0) => ({
 });
 const retention = (value) => ({ args: [`--auto-compaction-retention=${value}`] });
 const noCompaction = "warning no-compaction";
-const autoCompaction = "Start all members with --auto-compaction-retention=24h…";
+const autoCompaction = "Give all members auto-compaction-mode=periodic and auto-compaction-retention=24h…";
+const enabled = (value) => ({ metrics: { ...history(0, 1).all.metrics, quorate_auto_compaction_enabled: value } });
+const unknown = {
+  name: noCompaction,
+  steps: ["on m1: Look for ETCD_AUTO_COMPACTION_RETENTION…", ...Array(6).fill("if no retention is set: …")],
+};
 
 test.each([
   [
     "100,000 revisions need a compaction",
-    history(100_000, 1),
+    history(100_000, 1, enabled(0)),
     [
       {
         name: noCompaction,
@@ -145,6 +150,19 @@ test.each([
   ["one past compaction is enough", history(100_000, 1, {}, 1), []],
   ["a planned compaction is enough", history(100_000, 1, retention("1h")), []],
   ["a retention of 0 plans none", history(100_000, 1, retention("0")), [noCompaction]],
+  ["a retention of 0s plans none", history(100_000, 1, retention("0s")), [noCompaction]],
+  ["a retention in a variable of Quorate is enough", history(100_000, 1, enabled(1)), []],
+  [
+    "the retention of a follower is not enough",
+    { ...history(100_000, 1, { leader: 0xa2n }), m1: enabled(1) },
+    [noCompaction],
+  ],
+  ["etcd may have a retention in a variable", history(100_000, 1), [unknown]],
+  [
+    "etcd ignores the flag next to a configuration file",
+    history(100_000, 1, { args: ["--config-file=f", "--auto-compaction-retention=1"] }),
+    [unknown],
+  ],
   ["an empty retention plans none", history(100_000, 1, retention("")), [noCompaction]],
   [
     "nothing is claimed without the count of keys",
@@ -163,7 +181,7 @@ test.each([
   ],
   [
     "the steps for the quota are not repeated",
-    history(100_000, 1, full),
+    history(100_000, 1, { ...full, ...retention("0") }),
     [nearlyFull, { name: noCompaction, steps: [autoCompaction] }],
   ],
 ])("history: %s", check);

@@ -3,6 +3,7 @@ import { type Case, flagOf } from "./case.ts";
 import { diskFindings } from "./disk-rules.ts";
 import { counted, critical, type Finding, sizeText, type Step, warning } from "./finding.ts";
 import type { Patient } from "./look.ts";
+import type { View } from "./prober.ts";
 
 const fullPart = 0.8;
 const freeBytesMin = 8 * 1024 * 1024;
@@ -65,7 +66,7 @@ function compaction(c: Case): Step[] {
 }
 
 const autoCompaction: Step = {
-  text: "Start all members with --auto-compaction-retention=24h, unless a client such as Kubernetes compacts.",
+  text: "Give all members auto-compaction-mode=periodic and auto-compaction-retention=24h, unless a client such as Kubernetes compacts. Change each where it is set already: in its flag, its ETCD_AUTO_COMPACTION_ variable, or the configuration file. A member does not start with both the flag and the variable.",
 };
 
 function quotaFindings(c: Case): Finding[] {
@@ -126,21 +127,38 @@ function corruptFindings(c: Case): Finding[] {
   return [critical("alarm-corrupt", "", { title: "the CORRUPT alarm is active, so writes fail", evidence, steps })];
 }
 
-function historyFindings(c: Case): Finding[] {
-  const member = c.look.members.find(({ view }) => view?.metrics !== undefined && view.status !== undefined);
+/** Undefined if it is unknown, because etcd shows neither its variables nor its configuration file. */
+function plansCompaction(view: View): boolean | undefined {
+  const told = view.metrics?.value("quorate_auto_compaction_enabled");
+  if (told !== undefined) return told === 1;
+  const retention = flagOf(view, "config-file") === undefined ? flagOf(view, "auto-compaction-retention") : undefined;
+  return retention === undefined ? undefined : /[1-9]/.test(retention);
+}
+
+/** @param isShrunk the steps of another finding already compact the history. */
+function historyFindings(c: Case, isShrunk: boolean): Finding[] {
+  const telling = c.look.members.filter(({ view }) => view?.metrics !== undefined && view.status !== undefined);
+  // Only the leader compacts.
+  const member = telling.find(({ id }) => id === c.look.status.leader) ?? telling[0];
   const { status, metrics } = member?.view ?? {};
   const [compacted, keys] = ["compact_revision", "keys_total"].map((name) =>
     metrics?.value(`etcd_debugging_mvcc_${name}`),
   );
   if (member?.view === undefined || status === undefined || compacted === undefined || keys === undefined) return [];
   const revision = status.header?.revision ?? 0;
-  const isPlanned = !["0", "", undefined].includes(flagOf(member.view, "auto-compaction-retention"));
+  const isPlanned = plansCompaction(member.view);
   const isLarge =
     revision >= historyRevisionsMin ||
     status.dbSizeInUse >= historyPart * (quotaOf(member) ?? Number.POSITIVE_INFINITY);
-  if (compacted > 0 || isPlanned || !isLarge || revision < 3 * keys) return [];
+  if (compacted > 0 || isPlanned === true || !isLarge || revision < 3 * keys) return [];
   const evidence = [`${counted(revision, "revision")} of ${counted(keys, "key")} take ${sizeText(status.dbSizeInUse)}`];
-  const steps = [...compaction(c), ...defragmentations(c, c.look.members), autoCompaction];
+  const remedy = [...(isShrunk ? [] : [...compaction(c), ...defragmentations(c, c.look.members)]), autoCompaction];
+  const lookUp = {
+    text: "Look for ETCD_AUTO_COMPACTION_RETENTION and into its configuration file, which doctor cannot see. With a retention there, the first compaction is still to come.",
+    on: member.label,
+  };
+  const steps =
+    isPlanned === false ? remedy : [lookUp, ...remedy.map((step) => ({ ...step, onlyIf: "no retention is set" }))];
   return [
     warning("no-compaction", "", {
       title: "the history was never compacted, so the database grows until it is full",
@@ -164,9 +182,7 @@ export function spaceFindings(c: Case): Finding[] {
     steps: defragmentations(c, wasteful),
   });
   // The steps for the quota include those of the other two.
-  const history = historyFindings(c).map((finding) =>
-    quota.length > 0 ? { ...finding, steps: [autoCompaction] } : finding,
-  );
+  const history = historyFindings(c, quota.length > 0);
   return [
     ...corruptFindings(c),
     ...quota,

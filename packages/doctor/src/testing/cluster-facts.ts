@@ -14,6 +14,7 @@ import { Diagnosis, type Examination } from "../diagnosis.ts";
 import type { HttpAnswer } from "../http-probe.ts";
 import { Metrics } from "../metrics.ts";
 import type { Prober, View } from "../prober.ts";
+import type { PortTrust } from "../trust-probe.ts";
 
 /** 1,893,456,000 seconds. */
 export const nowMs: number = Date.UTC(2030, 0, 1);
@@ -31,7 +32,12 @@ const healthyMember = (key: Name) => ({
   peerUrls: [`http://${key}:2380`],
   /** The client addresses at which it really answers. */
   at: [`http://${key}:2379`],
-  peerPort: "open" as "open" | "closed" | "silent",
+  peerPort: "open" as "open" | "closed" | "silent" | "unresolved",
+  /** The errors of its new connections, by the names or URLs of the others. Undefined if it tries none. */
+  dials: undefined as Record<string, string> | undefined,
+  /** The authority of its peer certificate, and those that it trusts. */
+  issuer: "old",
+  trusts: ["old"],
   /** The members that it lists. Undefined means all. */
   lists: undefined as Name[] | undefined,
   clusterId: 0xc1n,
@@ -182,7 +188,7 @@ export class FakeProber {
     } as View;
   }
 
-  #healthOf({ leader }: Member, listed: readonly Member[]): ClusterStatusResponse {
+  #healthOf({ leader, dials }: Member, listed: readonly Member[]): ClusterStatusResponse {
     const members = listed.map(({ id, name, peerUrls, clientUrls, isLearner, isQuorate, peerPort, health }) => ({
       ...newMemberHealth(),
       id,
@@ -201,6 +207,9 @@ export class FakeProber {
       hasQuorum: leader !== 0n,
       members,
       operation,
+      connections: listed.flatMap(({ name, peerUrls }) =>
+        dials === undefined ? [] : peerUrls.map((peerUrl) => ({ peerUrl, error: dials[peerUrl] ?? dials[name] ?? "" })),
+      ),
     } as ClusterStatusResponse;
   }
 
@@ -211,8 +220,13 @@ export class FakeProber {
       isAlive: peerPort === "open",
       isRefused: peerPort === "closed",
       certificate: certificateUntil(peerCertificateEndMs),
-      error: { open: "", closed: refused, silent: "no answer" }[peerPort],
+      error: { open: "", closed: refused, silent: "no answer", unresolved: "getaddrinfo ENOTFOUND" }[peerPort],
     };
+  }
+
+  async trust({ text }: Endpoint): Promise<PortTrust | undefined> {
+    const member = this.#find(({ peerUrls, peerPort }) => peerUrls.includes(text) && peerPort === "open");
+    return member && { chain: Buffer.from(member.issuer), authorities: member.trusts.map((name) => Buffer.from(name)) };
   }
 
   async hash({ endpoint }: View, revision: number, timeoutMs: number): Promise<HashKVResponse | undefined> {

@@ -1,0 +1,95 @@
+/** Finds names and certificates that keep members from connecting, now or after their next restart. */
+import { connectionFaultOf } from "@quorate/api";
+import type { Case } from "./case.ts";
+import { type Finding, groupsOf, type Step, warning } from "./finding.ts";
+import { checksConnections, type Look, type Patient } from "./look.ts";
+
+export interface Obstacle {
+  readonly kind: "name" | "certificate";
+  readonly from: string;
+  readonly to: Patient;
+  readonly error: string;
+}
+
+/** Something answers at one of its addresses. */
+export const isRunning = ({ view, peers }: Patient): boolean =>
+  view !== undefined || peers.some(({ isAlive }) => isAlive);
+
+function triedByMember({ label: from, view }: Patient, to: Patient): Obstacle[] {
+  const checks = view?.health?.connections.filter(({ peerUrl }) => to.peerUrls.includes(peerUrl)) ?? [];
+  // One URL is enough, as during a move to TLS.
+  if (checks.some(({ error }) => error === "")) return [];
+  return checks.flatMap(({ peerUrl, error }): Obstacle[] => {
+    const kind = connectionFaultOf(error);
+    if (kind === "name" || kind === "certificate") return [{ kind, from, to, error }];
+    // An alert can get lost, and a certificate without the address of its sender gets none.
+    if (kind !== "reset" || !peerUrl.startsWith("https:") || to.view === undefined) return [];
+    return [{ kind: "certificate", from, to, error: `${error}; the log of ${to.label} says why` }];
+  });
+}
+
+function distrusted({ label: from, trust }: Patient, to: Patient): Obstacle[] {
+  const { authorities = [] } = to.trust ?? {};
+  if (trust === undefined || authorities.length === 0 || authorities.some((name) => trust.chain.includes(name)))
+    return [];
+  return [{ kind: "certificate", from, to, error: `${to.label} does not trust the authority of their certificate` }];
+}
+
+function unresolvedHere({ members, status, own }: Look): Obstacle[] {
+  const unresolved = members.filter(
+    ({ peers }) => peers.length > 0 && peers.every(({ error }) => connectionFaultOf(error) === "name"),
+  );
+  const isWorking = ({ state }: Patient): boolean => state === "healthy";
+  // Members know better. And the names of a working cluster are often unknown outside of it.
+  if (own.some(checksConnections) || (status.hasQuorum && unresolved.some(isWorking))) return [];
+  return unresolved.map((to) => ({ kind: "name", from: "this machine", to, error: to.peers[0]?.error ?? "" }));
+}
+
+export function obstaclesIn(look: Look): Obstacle[] {
+  const between = look.members.flatMap((to) =>
+    look.members
+      .filter((from) => from !== to)
+      .flatMap((from) => (checksConnections(from.view) ? triedByMember(from, to) : distrusted(from, to))),
+  );
+  return [...between, ...unresolvedHere(look)];
+}
+
+export const repairNames: Step = {
+  text: "Make these host names resolve: repair DNS, or add them to /etc/hosts. No member needs a restart.",
+};
+
+const kinds = {
+  name: { code: "name-unresolved", title: "host names of members do not resolve", steps: [repairNames] },
+  certificate: {
+    code: "peer-certificate-refused",
+    title: "members refuse each other's certificates",
+    steps: [
+      {
+        text: "Put the previous peer certificates and their keys back. No member needs a restart.",
+        onlyIf: "they were replaced, and are still valid",
+      },
+      {
+        text: "Put the old and the new authority into --peer-trusted-ca-file of all members. etcd reads it only at its start, so restart its members one by one. Replace the certificates only after that.",
+        onlyIf: "the authority changes",
+      },
+      {
+        text: "Give each member a valid certificate with its host name and address, for use by servers and clients.",
+        onlyIf: "a certificate itself is wrong",
+      },
+    ],
+  },
+} as const;
+
+export function connectionFindings({ look }: Case): Finding[] {
+  return groupsOf(obstaclesIn(look), ({ kind }) => kind).map((obstacles) => {
+    const { code, title, steps } = kinds[obstacles[0].kind];
+    const evidence = groupsOf(obstacles, ({ to, error }) => `${to.id} ${error}`).map(
+      (same) => `from ${same.map(({ from }) => from).join(", ")} to ${same[0].to.label}: ${same[0].error}`,
+    );
+    const isHidden = look.status.hasQuorum && obstacles.some(({ to }) => to.state === "healthy");
+    const hold = {
+      text: "Restart no member while new connections fail. Only the open ones keep the cluster together.",
+    };
+    return warning(code, "", { title, evidence, steps: [...(isHidden ? [hold] : []), ...steps] });
+  });
+}
