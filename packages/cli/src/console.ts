@@ -23,7 +23,8 @@ const help = `Shows a cluster of Quorate or etcd in the browser: its quorum, mem
   --allow-changes   Let the page change the cluster. Otherwise it only shows the commands.
   --port N          The port at 127.0.0.1. Default: a free one. From another machine, use ssh -L.
 
-It connects like quoratectl, with --cacert, --cert, --key, --user, and the variables such as ETCDCTL_ENDPOINTS.
+It connects like quoratectl, with --credentials, --cluster-key, --cacert, --cert, --key, --user, and the variables
+such as ETCDCTL_ENDPOINTS.
 `;
 
 /** Options of quoratectl that would have no effect. */

@@ -13,7 +13,7 @@ export type ThreadMessage =
   | { readonly kind: "event"; readonly event: unknown };
 
 export interface ThreadData {
-  readonly host: "cluster" | "member";
+  readonly host: "cluster" | "member" | "init";
   /** The source of this thread, for those that it starts. */
   readonly source: string;
   /** The installed file that contains the source. Empty in a user's bundle. */

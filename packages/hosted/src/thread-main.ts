@@ -3,6 +3,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import { errorText } from "@quorate/base";
 import { InputError } from "@quorate/client";
 import { servePasswords } from "@quorate/server";
+import { InitHost } from "./embed/init-host.ts";
 import { MemberHost } from "./embed/member-host.ts";
 import type { ThreadData, ThreadMessage, ThreadRequest } from "./messages.ts";
 import { ClusterHost } from "./test-cluster/cluster-host.ts";
@@ -17,7 +18,7 @@ function serve({ host: kind, source, unread }: ThreadData): void {
     Atomics.add(unread, 0, 1);
     post({ kind: "event", event });
   };
-  const host = kind === "cluster" ? new ClusterHost() : new MemberHost(source, emit);
+  const host = kind === "cluster" ? new ClusterHost() : kind === "init" ? new InitHost() : new MemberHost(source, emit);
   const methods = host as unknown as Record<string, (...args: readonly unknown[]) => unknown>;
   parentPort?.on("message", ({ id, method, args }: ThreadRequest) => {
     new Promise((resolve) => resolve(methods[method]?.(...args))).then(

@@ -1,5 +1,16 @@
-/** Functions for small files: to read them at the start, and to append log lines. */
-import { closeSync, openSync, readFileSync, realpathSync, statSync, writeSync } from "node:fs";
+/** Functions for small files: to read them at the start, to replace them, and to append log lines. */
+import {
+  chmodSync,
+  chownSync,
+  closeSync,
+  openSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+  writeSync,
+} from "node:fs";
 
 /** Reads a file. @throws the system's error. */
 export function readBytes(path: string): Buffer {
@@ -14,6 +25,24 @@ export function modifiedAtMs(path: string): number {
 /** Returns the absolute path without symbolic links. @throws the system's error. */
 export function realPath(path: string): string {
   return realpathSync(path);
+}
+
+/**
+ * Writes a file in one step. An existing one keeps its owner, its mode and the links to it, so its readers keep their
+ * access.
+ *
+ * @throws the system's error.
+ */
+export function replaceFile(path: string, text: string, mode: number): void {
+  const old = statSync(path, { throwIfNoEntry: false });
+  const target = old === undefined ? path : realpathSync(path);
+  const draft = `${target}.${process.pid}.new`;
+  writeFileSync(draft, text, { mode, flush: true });
+  if (old !== undefined) {
+    chmodSync(draft, old.mode);
+    if (process.getuid?.() === 0) chownSync(draft, old.uid, old.gid);
+  }
+  renameSync(draft, target);
 }
 
 /** Appends text to a file or to an open file descriptor. */

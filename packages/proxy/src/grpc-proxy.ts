@@ -54,6 +54,8 @@ export interface GrpcProxySettings {
   readonly connect: Connect;
   /** TLS to the clients. */
   readonly clientTls: TlsPolicy | undefined;
+  /** The certificate in `tls` may name a user. Like `user`, it counts only for the calls of the proxy itself. */
+  readonly hasUserCertificate?: boolean;
   /** Interval at which the proxy looks for new members. */
   readonly syncIntervalMs: number;
   readonly requestBytesMax: number;
@@ -125,9 +127,12 @@ class GrpcProxy {
       keepaliveTimeMs: clusterKeepalive.timeMs,
       keepaliveTimeoutMs: clusterKeepalive.timeoutMs,
     };
-    const own = user && new Caller({ ...options, user });
+    const { hasUserCertificate = false } = settings;
+    const own = user !== undefined || hasUserCertificate ? new Caller({ ...options, user }) : undefined;
     const caller = new Caller({
       ...options,
+      // Quorate and etcd ignore the user of the certificate in a call with this field.
+      ...(hasUserCertificate && { metadata: [["grpcgateway-accept", "*/*"]] }),
       memberListMetadata: own && (() => own.metadataWith([])),
       onMembers: (learnt) => {
         ports.logger.log("info", "using the members of the cluster", { endpoints: learnt });

@@ -182,6 +182,7 @@ export class ClientListeners {
       protocols: this.#isGrpcAlone ? ["h2"] : ["h2", "http/1.1"],
       // As in etcd: with TLS, clients must keep the minimum time between pings only if gRPC has its own port.
       onSecure: (socket) => this.grpc.attach(socket, { enforcePingInterval: this.#isGrpcAlone }),
+      onDistrusted: (socket, graceMs) => this.grpc.dismissClients(graceMs, socket),
     });
   }
 

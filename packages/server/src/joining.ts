@@ -30,6 +30,8 @@ export interface ServerJoiner extends Joiner {
 export interface Joining {
   /** Reads the settings with the defaults of the command. It may call `read` several times. */
   readCommand(read: (completeFlags: CompleteFlags) => ServerCommand): Promise<ServerCommand>;
+  /** Replaces the files of the TLS flags, unless it returns undefined. */
+  tls?(config: ServerConfig, logger: Logger): Promise<TlsPolicies> | undefined;
   joiner?(parts: JoinParts): ServerJoiner;
   peers?(parts: StartParts): PeersPort;
 }

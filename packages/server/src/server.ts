@@ -197,7 +197,7 @@ export class QuorateServer {
     });
     const namesUsers = (): boolean => config.clientTls.clientCertAuth && this.#users.auth.isEnabled;
     this.#gateway = config.enableGrpcGateway ? new Gateway(this.#listeners.grpc, namesUsers) : undefined;
-    this.#certificates = new CertificateWatch(clock, logger, { client: tls.client, peer: tls.peer });
+    this.#certificates = new CertificateWatch(clock, logger, { client: tls.client, peer: tls.peer }, tls.ring);
     this.#certificates.start();
     // A removed member keeps running until the other members know of the removal. Its clients are disconnected at once.
     this.member.onRetired = () => {
@@ -264,7 +264,7 @@ export class QuorateServer {
   ): Promise<QuorateServer> {
     const { joining, portFor, clock = new NodeClock() } = around;
     await checkAddresses(config);
-    const tls = around.tls ?? (await openTlsPolicies(config, logger));
+    const tls = around.tls ?? (await (joining?.tls?.(config, logger) ?? openTlsPolicies(config, logger)));
     const dial: DialSettings = { tls: tls.peer, localAddress: localAddress(config), portFor };
     logLocalAddress(config, logger);
     const slowMs = config.warningApplyDurationMs;

@@ -2,7 +2,7 @@
 import { shellWord } from "@quorate/api";
 import type { Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
-import { userName } from "./credentials.ts";
+import { tlsFileFlags, userName } from "./credentials.ts";
 
 const variableOf = (flag: string): string => `ETCDCTL_${flag.toUpperCase().replaceAll("-", "_")}`;
 
@@ -18,7 +18,7 @@ export function adaptAdvice(explanation: string, options: Options, variables: Io
   const isTyped = (flag: string): boolean => options.given(flag) && !isSet(flag);
   const tls = [
     ...(isTyped("user") ? [`--user ${shellWord(userName(options))}`] : []),
-    ...["cacert", "cert", "key"].filter(isTyped).map((flag) => `--${flag} ${shellWord(options.string(flag))}`),
+    ...tlsFileFlags.filter(isTyped).map((flag) => `--${flag} ${shellWord(options.string(flag))}`),
     ...["insecure-skip-tls-verify", "insecure-transport"]
       .filter(isTyped)
       .map((flag) => `--${flag}=${options.bool(flag)}`),

@@ -1,13 +1,12 @@
 import { KvError, Status } from "@quorate/api";
 import { AbortError } from "@quorate/base";
-import { type CallerOptions, Client, ClientError, EndpointError, type User } from "@quorate/client";
+import { type CallerOptions, Client, ClientError, EndpointError, type TlsOptions, type User } from "@quorate/client";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
 import { makePrinter } from "../print/forms.ts";
 import type { Printer } from "../print/printer.ts";
-import { renewedTls } from "../renewed-tls.ts";
 import { adaptAdvice } from "./advice.ts";
-import { readTls, readUser, type Side } from "./credentials.ts";
+import { openTls, readUser, type Side } from "./credentials.ts";
 
 const statusNames: readonly string[] = Object.keys(Status).map((name) => name[0]?.toUpperCase() + name.slice(1));
 
@@ -39,6 +38,7 @@ export class Context {
   readonly #open: { close(): Promise<void> }[] = [];
   /** A password is asked for only once. */
   readonly #users: Partial<Record<Side, Promise<User | undefined>>> = {};
+  readonly #tls: Partial<Record<Side, Promise<TlsOptions | undefined>>> = {};
   readonly #explained: Set<string> = new Set();
 
   constructor(
@@ -85,11 +85,7 @@ export class Context {
       endpoints,
       followMembers,
       connect: io.connect,
-      tls: renewedTls(
-        () => readTls(io, this.options, side),
-        (problem) =>
-          io.err(`Warning: cannot use the renewed TLS files, so the previous ones stay in use: ${problem}\n`),
-      ),
+      tls: await (this.#tls[side] ??= openTls(io, this.options, side)),
       timeoutMs,
       dialTimeoutMs,
       keepaliveTimeMs: this.options.number("keepalive-time"),

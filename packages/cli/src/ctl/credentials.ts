@@ -2,13 +2,18 @@
 import { errorText } from "@quorate/base";
 import type { TlsOptions, User } from "@quorate/client";
 import { keyPairProblem, parseCertificates, pemText } from "@quorate/platform";
+import { pemPath } from "../credentials-folder.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
+import { renewedTls } from "../renewed-tls.ts";
 
 export type Side = "" | "dest-";
 
-function readPem(io: Io, options: Options, option: string): string | undefined {
-  const path = options.string(option);
+/** The flags that name files for TLS. */
+export const tlsFileFlags: readonly string[] = ["cacert", "cert", "key", "credentials", "cluster-key"];
+
+function readPem(io: Io, options: Options, side: Side, name: string): string | undefined {
+  const [option, path] = [side + name, pemPath(options, name, side)];
   if (path === "") {
     if (!options.given(option)) return undefined;
     throw new CommandError(Exit.badArgs, `empty string is passed to --${option} option`);
@@ -20,13 +25,13 @@ function readPem(io: Io, options: Options, option: string): string | undefined {
   }
 }
 
-export function readTls(io: Io, options: Options, side: Side): TlsOptions | undefined {
-  const [cert, key, ca] = ["cert", "key", "cacert"].map((name) => readPem(io, options, side + name));
+function readTls(io: Io, options: Options, side: Side): TlsOptions | undefined {
+  const [cert, key, ca] = ["cert", "key", "cacert"].map((name) => readPem(io, options, side, name));
   try {
     // Without a certificate in the file, Node would trust its own list of authorities.
     if (ca !== undefined) parseCertificates(ca);
   } catch (error) {
-    throw new CommandError(Exit.badArgs, `--${side}cacert ${options.string(`${side}cacert`)}: ${errorText(error)}`);
+    throw new CommandError(Exit.badArgs, `--${side}cacert ${pemPath(options, "cacert", side)}: ${errorText(error)}`);
   }
   const insecureSkipVerify = side === "" && options.bool("insecure-skip-tls-verify");
   const secured = cert !== undefined || key !== undefined || ca !== undefined || insecureSkipVerify;
@@ -40,6 +45,30 @@ export function readTls(io: Io, options: Options, side: Side): TlsOptions | unde
   const problem = cert === undefined || key === undefined ? undefined : keyPairProblem(cert, key);
   if (problem !== undefined) throw new CommandError(Exit.badArgs, problem);
   return { ca, cert, key, insecureSkipVerify, ...(domain !== "" && { serverName: domain }) };
+}
+
+/** Returns undefined for connections without TLS. The result follows changes of the files. */
+export async function openTls(io: Io, options: Options, side: Side): Promise<TlsOptions | undefined> {
+  if (side !== "" || !options.given("cluster-key")) {
+    const warning = "Warning: cannot use the renewed TLS files, so the previous ones stay in use";
+    return renewedTls(
+      () => readTls(io, options, side),
+      (problem) => io.err(`${warning}: ${problem}\n`),
+    );
+  }
+  const other = tlsFileFlags.find((name) => name !== "cluster-key" && options.given(name));
+  if (other !== undefined) throw new CommandError(Exit.badArgs, `--cluster-key replaces --${other}; leave one out`);
+  const { exposureOf, rootCredentials } = await import("@quorate/platform/cluster-key");
+  const path = options.string("cluster-key");
+  let renewed: TlsOptions = {};
+  const first = await rootCredentials(path, (next) => {
+    renewed = next;
+  }).catch((error: unknown) => {
+    throw new CommandError(Exit.badArgs, `--cluster-key: ${errorText(error)}`);
+  });
+  const exposure = exposureOf(path);
+  if (exposure !== undefined) io.err(`Warning: ${exposure}\n`);
+  return { ...first, renewed: () => renewed, insecureSkipVerify: options.bool("insecure-skip-tls-verify") };
 }
 
 /** Returns the name in `--user`, without a password. */

@@ -78,6 +78,8 @@ export const globalOptions: readonly Option[] = [
   string("cert", "File with the client certificate"),
   string("key", "File with the key of the client certificate"),
   string("cacert", "File with the certificate authorities that sign the servers' certificates"),
+  string("credentials", "Folder from quorateutl cluster-key issue, in place of --cacert, --cert and --key"),
+  string("cluster-key", "The cluster key of the members, to act as the user root"),
   bool("insecure-transport", "true", "Connect without TLS, unless a certificate or an https endpoint is given"),
   bool("insecure-skip-tls-verify", "false", "Do not verify the server's certificate; only for tests"),
   exact("user", "User name, or name:password; a missing password is asked for"),

@@ -4,11 +4,11 @@ import { CommandError, Exit } from "../io.ts";
 import { statusJson, statusText } from "../print/cluster-status.ts";
 import type { CtlCommand } from "./command.ts";
 import type { Context } from "./context.ts";
-import { userName } from "./credentials.ts";
+import { tlsFileFlags, userName } from "./credentials.ts";
 
 /** Returns the options that an advised command needs to connect like this one. It leaves out passwords. */
 function tlsOptions({ options }: Context): string[] {
-  const files = ["cacert", "cert", "key"].filter((name) => options.string(name) !== "");
+  const files = tlsFileFlags.filter((name) => options.string(name) !== "");
   const skip = options.bool("insecure-skip-tls-verify") ? ["--insecure-skip-tls-verify"] : [];
   const user = userName(options) === "" ? [] : ["--user", userName(options)];
   return [...user, ...files.flatMap((name) => [`--${name}`, options.string(name)]), ...skip];

@@ -15,6 +15,7 @@ import { GatewayError, type GrpcProxySettings, findEndpoints, openClientTls, sta
 import { opensslCipher } from "@quorate/server";
 import { X509Certificate } from "node:crypto";
 import { systemConnect } from "../connect.ts";
+import { pemPath } from "../credentials-folder.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
 import { renewedTls } from "../renewed-tls.ts";
@@ -31,7 +32,7 @@ const fail = (message: string): never => {
 };
 
 function readPem({ io, options }: ProxyCommandContext, name: string): string | undefined {
-  const path = options.string(name);
+  const path = pemPath(options, name);
   if (path === "") return undefined;
   try {
     return pemText(io.readFile(path));
@@ -46,12 +47,12 @@ function readAuthorities(c: ProxyCommandContext, name: string): string | undefin
   try {
     if (text !== undefined) parseCertificates(text);
   } catch (error) {
-    fail(`--${name} ${c.options.string(name)}: ${errorText(error)}`);
+    fail(`--${name} ${pemPath(c.options, name)}: ${errorText(error)}`);
   }
   return text;
 }
 
-/** @throws CommandError for a certificate with a common name. All clients would act as this user. */
+/** @throws CommandError for a common name in `--cert`, as etcd does. */
 function clusterTls(c: ProxyCommandContext): TlsOptions | undefined {
   const [ca, cert, key] = [readAuthorities(c, "cacert"), readPem(c, "cert"), readPem(c, "key")];
   const insecureSkipVerify = c.options.bool("insecure-skip-tls-verify");
@@ -61,7 +62,7 @@ function clusterTls(c: ProxyCommandContext): TlsOptions | undefined {
     const problem = keyPairProblem(cert, key);
     if (problem !== undefined) fail(problem);
     const name = /^CN=(.+)$/m.exec(new X509Certificate(cert).subject ?? "")?.[1];
-    if (name !== undefined) fail(`cert has non empty Common Name (${name})`);
+    if (name !== undefined && !c.options.given("credentials")) fail(`cert has non empty Common Name (${name})`);
   }
   return { ca, cert, key, insecureSkipVerify };
 }
@@ -162,6 +163,7 @@ async function toSettings(c: ProxyCommandContext, logger: ZapLogger): Promise<Gr
     ),
     tls,
     user: ownUser(c.io, options),
+    hasUserCertificate: options.given("credentials"),
     connect: systemConnect,
     clientTls: await openClientTls(
       {

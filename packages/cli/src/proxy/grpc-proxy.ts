@@ -42,6 +42,12 @@ const rows: readonly (readonly [name: string, kind: OptionKind, fallback: string
   ["cert", "string", "", "Certificate for the connections to the members. It must have no common name"],
   ["key", "string", "", "Key of --cert"],
   ["cacert", "string", "", "Certificate authorities of the members"],
+  [
+    "credentials",
+    "string",
+    "",
+    "Folder from quorateutl cluster-key issue, in place of these three. Clients never act as its user",
+  ],
   ["insecure-skip-tls-verify", "bool", "false", "Do not verify the certificates of the members. Only for tests"],
   ["cert-file", "string", "", "Certificate of this proxy for its clients"],
   ["key-file", "string", "", "Key of --cert-file"],

@@ -4,6 +4,7 @@ import { completionCommand } from "../completion.ts";
 import { Exit, type Io } from "../io.ts";
 import { runTool, type Tool, warnOfSplitList } from "../tool.ts";
 import { etcdVersion, etcdVersionLine, quorateVersion } from "../version.ts";
+import { clusterKeyCommands } from "./cluster-key-commands.ts";
 import type { UtlCommand, UtlContext } from "./context.ts";
 import { offlineCommands } from "./offline-commands.ts";
 import { restoreCommands } from "./restore-command.ts";
@@ -32,6 +33,7 @@ export function runUtl(args: readonly string[], io: Io, disk: Disk): Promise<num
       ...restoreCommands,
       ...offlineCommands,
       ...walCommands,
+      ...clusterKeyCommands,
       completionCommand("quorateutl"),
       version,
     ],

@@ -296,8 +296,8 @@ export class GrpcServer implements PrefaceOutcome {
   }
 
   /** Asks the clients of the present connections to leave, and cuts off those that are still there after `graceMs`. */
-  dismissClients(graceMs: number): void {
-    const sessions = [...this.#sessions];
+  dismissClients(graceMs: number, only?: Socket): void {
+    const sessions = [...this.#sessions].filter(({ socket }) => only === undefined || socket === only);
     for (const session of sessions) session.shutdown();
     this.settings.clock.startTimer(graceMs, () => {
       for (const session of sessions) session.socket.destroy();

@@ -1,8 +1,8 @@
 /** A member inside a Node program. It has its own thread, so that a stalled program does not cost the leadership. */
-import { connect, type ConnectOptions, type Etcd } from "@quorate/client";
+import { connect, type ConnectOptions, type Etcd, type TlsOptions } from "@quorate/client";
 import { Clients } from "../clients.ts";
 import { Thread } from "../thread.ts";
-import type { MemberHost } from "./member-host.ts";
+import type { MemberEvent, MemberHost } from "./member-host.ts";
 import { type LogRecord, type MemberSettings, optionsIn, planOf, type StopReason } from "./settings.ts";
 
 export interface EmbeddedMember extends AsyncDisposable {
@@ -20,7 +20,7 @@ export interface EmbeddedMember extends AsyncDisposable {
 }
 
 /**
- * Starts a member. Resolves when it serves, or after an election timeout if it waits for other members.
+ * Starts a member. Resolves when it serves, or after an election timeout if it waits for other members or for `init`.
  *
  * @throws InputError for a wrong option, and Error if the ports, the directory or the cluster refuse the start.
  */
@@ -29,9 +29,11 @@ export async function startMember(settings: MemberSettings): Promise<EmbeddedMem
   const { name, user, log } = settings;
   // This checks the user. A client connects only at its first call.
   await connect({ endpoints: "localhost", user }).close();
-  const thread = new Thread<MemberHost, string>("member", (line) => {
+  let renewed: TlsOptions = {};
+  const thread = new Thread<MemberHost, MemberEvent>("member", (event) => {
+    if (typeof event !== "string") renewed = event;
     // A logger that throws or rejects must not end the program, and with it the member.
-    new Promise((resolve) => resolve(log?.(JSON.parse(line) as LogRecord))).catch(() => undefined);
+    else new Promise((resolve) => resolve(log?.(JSON.parse(event) as LogRecord))).catch(() => undefined);
   });
   const { endpoints, tls } = await thread.call("start", plan).catch(async (error: unknown) => {
     await thread.close();
@@ -66,7 +68,7 @@ export async function startMember(settings: MemberSettings): Promise<EmbeddedMem
     get error(): Error | undefined {
       return error;
     },
-    client: (options) => clients.open({ endpoints, tls, user, ...options }),
+    client: (options) => clients.open({ endpoints, tls: tls && { ...tls, renewed: () => renewed }, user, ...options }),
     close,
     [Symbol.asyncDispose]: close,
   };

@@ -14,6 +14,7 @@ import {
   type Surroundings,
 } from "@quorate/server";
 import { joiningOf, listenAsAdvertised, tlsOf } from "@quorate/server/join";
+import { startLine } from "@quorate/server/start";
 import { configure, configureJoin } from "../configure.ts";
 import type { MemberPlan, StopReason } from "./settings.ts";
 
@@ -22,6 +23,9 @@ export interface StartedMember {
   /** For a client of this member. */
   readonly tls: TlsOptions | undefined;
 }
+
+/** A line of the log, or the credentials for clients after the cluster key has changed. */
+export type MemberEvent = string | TlsOptions;
 
 export interface MemberEnd {
   readonly reason: StopReason;
@@ -63,9 +67,16 @@ function endOf(stop: Exclude<MemberStop, { kind: "rejoin" }>): MemberEnd {
   };
 }
 
+/** Returns how long the start waits for a member that does not serve yet. */
+function patienceMs({ member, config }: QuorateServer, plan: MemberPlan): number {
+  // A new member has not applied its list of members yet.
+  const isAlone = (member.machine.membership.list().length || plan.firstMembers) <= 1;
+  return member.isLearner || member.isPendingVoter || isAlone ? member.requestTimeoutMs : config.electionTimeoutMs;
+}
+
 export class MemberHost {
   readonly #source: string;
-  readonly #log: (line: string) => void;
+  readonly #emit: (event: MemberEvent) => void;
   readonly #stop: Promise<MemberEnd>;
   readonly #ended: Promise<MemberEnd>;
   readonly #ready: Promise<void>;
@@ -74,9 +85,9 @@ export class MemberHost {
   #server: QuorateServer | undefined;
 
   /** @param source of this thread. */
-  constructor(source: string, log: (line: string) => void) {
+  constructor(source: string, emit: (event: MemberEvent) => void) {
     this.#source = source;
-    this.#log = log;
+    this.#emit = emit;
     this.#stop = new Promise((resolve) => {
       this.#end = resolve;
     });
@@ -89,27 +100,34 @@ export class MemberHost {
   /** Resolves when the member serves. The first members of a cluster start one after the other, so none waits long. */
   async start(plan: MemberPlan): Promise<StartedMember> {
     const clients = await Promise.all(
-      (plan.clients.length > 0 ? plan.clients : ["http://127.0.0.1:0"]).map(withFreePort),
+      (plan.clients.length > 0 ? plan.clients : [`${plan.hasKey ? "https" : "http"}://127.0.0.1:0`]).map(withFreePort),
     );
-    const joining = plan.join && toJoining(plan.join, plan.flags);
+    // A machine that has a cluster to join is a member in a moment.
+    const onWaiting = (): void => void setTimeout(this.#onReady, config.electionTimeoutMs);
+    const joining = plan.hasContacts ? startLine(onWaiting) : plan.join && toJoining(plan.join, plan.flags);
     const flags = [`--advertise-client-urls=${clients.join()}`, ...plan.flags];
     const { config, notices } =
       joining === undefined ? configure(flags, listenAsAdvertised) : await configureJoin(flags, joining);
-    const output = { write: plan.hasLog ? this.#log : (): void => undefined, close: (): void => undefined };
+    const output = { write: plan.hasLog ? this.#emit : (): void => undefined, close: (): void => undefined };
     const logger = new ZapLogger(
       output,
       { level: plan.hasLog ? config.log.level : "fatal", format: "json" },
       "embed/etcd.go:1",
     );
     for (const { level, message, fields } of notices) logger.log(level, message, fields);
-    const { member } = await this.#open(config, logger, joining);
-    // A new member has not applied its list of members yet.
-    const isAlone = (member.machine.membership.list().length || plan.firstMembers) <= 1;
-    const mayWait = member.isLearner || member.isPendingVoter || isAlone;
-    const late = sleep(mayWait ? member.requestTimeoutMs : config.electionTimeoutMs, undefined, { ref: false });
+    const late = this.#open(config, logger, joining).then(
+      (server) => sleep(patienceMs(server, plan), undefined, { ref: false }),
+      (error: unknown) => {
+        // After the wait for a cluster, this method has returned already.
+        this.#end(endOf({ kind: "fatal", error }));
+        throw error;
+      },
+    );
     const end = await Promise.race([this.#ready, late, this.#ended]);
     if (end?.reason === "fatal") throw new Error(end.message);
-    return { endpoints: clients, tls: tlsOf(config, clients) };
+    if (!plan.hasKey) return { endpoints: clients, tls: tlsOf(config, clients) };
+    const { rootCredentials } = await import("@quorate/platform/cluster-key");
+    return { endpoints: clients, tls: await rootCredentials(config.clusterKey, this.#emit) };
   }
 
   async #open(

@@ -15,9 +15,17 @@ export interface LogRecord {
 
 export type StopReason = "removed" | "fatal" | "closed";
 
-type Urls = string | readonly string[];
+export type Urls = string | readonly string[];
 
-export interface MemberSettings {
+/** How the members know each other. */
+export interface ClusterAccess {
+  /** The path of the file from `quorateutl cluster-key new`. */
+  readonly clusterKey?: string | undefined;
+  /** No TLS: everyone who reaches the ports has all rights. */
+  readonly insecure?: boolean | undefined;
+}
+
+export interface MemberSettings extends ClusterAccess {
   readonly name: string;
   /** Must survive restarts, and belong to this member alone. */
   readonly dataDir: string;
@@ -25,8 +33,13 @@ export interface MemberSettings {
   readonly cluster?: Readonly<Record<string, Urls>> | undefined;
   /** Client URLs of a running cluster to join, in place of `cluster`. With data, the start is an ordinary one. */
   readonly join?: Urls | undefined;
-  /** With `join`: the peer URL. Default: port 2380 at the address with which this machine reaches the cluster. */
+  /**
+   * Hosts, `host:port` or peer URLs of members, as for `quorate start`. The member then never founds a cluster: `init`
+   * does. With `join`, it is another name for `peerUrl`.
+   */
   readonly peers?: Urls | undefined;
+  /** Where the others reach this member. Default: its entry in `peers`, or the address from which it reaches them. */
+  readonly peerUrl?: Urls | undefined;
   /** With `join`: the member, by name or ID, whose place this one takes. */
   readonly replace?: string | undefined;
   /** The URL for clients. Default: a free port at 127.0.0.1. */
@@ -48,7 +61,10 @@ export interface MemberPlan {
   readonly join:
     | { readonly endpoints: readonly string[]; readonly replace: string | undefined; readonly user: User | undefined }
     | undefined;
-  /** The number of members in `cluster`. 0 with `join`. */
+  /** It starts as with `quorate start`. */
+  readonly hasContacts: boolean;
+  readonly hasKey: boolean;
+  /** The number of members in `cluster`, or 0. */
   readonly firstMembers: number;
   readonly hasLog: boolean;
 }
@@ -59,7 +75,10 @@ const optionOfFlag: Readonly<Record<string, string>> = {
   "data-dir": "dataDir",
   zone: "zone",
   "initial-cluster": "cluster",
-  "initial-advertise-peer-urls": "cluster or peers",
+  "initial-advertise-peer-urls": "cluster or peerUrl",
+  peers: "peers",
+  "cluster-key": "clusterKey",
+  insecure: "insecure",
   "advertise-client-urls": "clients",
   "config-file": "flags",
   "log-outputs": "log",
@@ -69,12 +88,12 @@ const optionOfFlag: Readonly<Record<string, string>> = {
 };
 
 /** The server's advice names flags. Returns a sentence with their options, or an empty text. */
-export function optionsIn(message: string): string {
+export function optionsIn(message: string, call = "startMember"): string {
   const named = Object.entries({ ...optionOfFlag, user: "user" })
     .filter(([flag]) => new RegExp(`--${flag}(?![\\w-])`).test(message))
     .map(([flag, option]) => `--${flag} is the option ${option}`);
   if (message.includes("`quorate join ")) named.push("quorate join is the option join");
-  return named.length === 0 ? "" : ` (in startMember, ${named.join(", and ")})`;
+  return named.length === 0 ? "" : ` (in ${call}, ${named.join(", and ")})`;
 }
 
 function urlsOf(what: string, given: Urls): string[] {
@@ -123,10 +142,51 @@ function clusterFlags(name: string, cluster: Readonly<Record<string, Urls>>): st
 }
 
 /** @throws InputError */
+export function accessOf(
+  peers: Urls,
+  { clusterKey, insecure = false }: ClusterAccess,
+): { readonly peers: string; readonly clusterKey: string; readonly isInsecure: boolean } {
+  demand(typeof insecure === "boolean", "insecure", "true or false", insecure);
+  // No message may quote the key.
+  if (clusterKey !== undefined && (typeof clusterKey !== "string" || /^\s*$|-----BEGIN/.test(clusterKey)))
+    throw new InputError("clusterKey must be the path of the file, not its content");
+  const path = clusterKey === undefined ? "" : resolve(cleanSetting(clusterKey));
+  return { peers: urlsOf("peers", peers).join(), clusterKey: path, isInsecure: insecure };
+}
+
+/** The three ways to start, each with the options that have no effect there. The first one that is given counts. */
+const uselessWith = {
+  cluster: ["join", "peers", "peerUrl", "replace", "clusterKey", "insecure"],
+  join: ["clusterKey", "insecure"],
+  peers: ["replace"],
+} as const;
+
+function checkWay(settings: MemberSettings): void {
+  const isGiven = (option: keyof MemberSettings): boolean => settings[option] !== undefined;
+  const way = (["cluster", "join", "peers"] as const).find(isGiven);
+  if (way === undefined) throw new InputError("startMember needs peers, or else cluster or join");
+  const useless = uselessWith[way].find(isGiven);
+  if (useless !== undefined) throw new InputError(`${useless} has no effect with ${way}`);
+  if (way === "join" && isGiven("peers") && isGiven("peerUrl"))
+    throw new InputError("with join, peers is another name for peerUrl; leave one out");
+}
+
+/** Returns the flags with which the member finds its cluster, and is found. */
+function peerFlags(name: string, settings: MemberSettings): string[] {
+  const { cluster, join, peers, peerUrl } = settings;
+  if (cluster !== undefined) return clusterFlags(name, cluster);
+  const [option, own] = join !== undefined && peers !== undefined ? ["peers", peers] : ["peerUrl", peerUrl];
+  const flags = own === undefined ? [] : [`--initial-advertise-peer-urls=${memberUrlsOf(option, own).join()}`];
+  if (join !== undefined || peers === undefined) return flags;
+  const access = accessOf(peers, settings);
+  return [...flags, `--peers=${access.peers}`, `--cluster-key=${access.clusterKey}`, `--insecure=${access.isInsecure}`];
+}
+
+/** @throws InputError */
 export function planOf(settings: MemberSettings): MemberPlan {
-  const names = ["name", "dataDir", "cluster", "join", "peers", "replace", "clients", "zone", "user", "flags", "log"];
+  const names = ["name", "dataDir", "cluster", ...uselessWith.cluster, "clients", "zone", "user", "flags", "log"];
   checkNames("startMember", settings, names);
-  const { dataDir, cluster, join, peers, replace, clients, zone, user, flags = [], log } = settings;
+  const { dataDir, cluster, join, replace, clients, zone, user, flags = [], log } = settings;
   checkName("name", settings.name);
   const name = cleanSetting(settings.name);
   checkName("dataDir", dataDir);
@@ -134,26 +194,22 @@ export function planOf(settings: MemberSettings): MemberPlan {
   checkFunction("log", log);
   checkFlags(flags);
   for (const [option, value] of Object.entries({ zone, replace })) if (value !== undefined) checkName(option, value);
-  if ((cluster === undefined) === (join === undefined)) {
-    throw new InputError("startMember needs either cluster, for a first member, or join, for a later one");
-  }
+  checkWay(settings);
   if (clients === undefined && flags.some((flag) => /^\s*--?listen-client-urls/.test(flag))) {
     throw new InputError("--listen-client-urls also needs the option clients, the URL that clients use");
-  }
-  if (join === undefined && (peers !== undefined || replace !== undefined)) {
-    throw new InputError("peers and replace have an effect only with join");
   }
   return {
     flags: [
       `--name=${name}`,
       `--data-dir=${resolve(cleanSetting(dataDir))}`,
       ...(zone === undefined ? [] : [`--zone=${zone}`]),
-      ...(cluster === undefined ? [] : clusterFlags(name, cluster)),
-      ...(peers === undefined ? [] : [`--initial-advertise-peer-urls=${memberUrlsOf("peers", peers).join()}`]),
+      ...peerFlags(name, settings),
       ...flags,
     ],
     clients: clients === undefined ? [] : memberUrlsOf("clients", clients),
     join: join === undefined ? undefined : { endpoints: urlsOf("join", join), replace, user },
+    hasContacts: cluster === undefined && join === undefined,
+    hasKey: settings.clusterKey !== undefined,
     firstMembers: Object.keys(cluster ?? {}).length,
     hasLog: log !== undefined,
   };

@@ -15,9 +15,10 @@ export function clientTlsOptions(policy: TlsPolicy): ConnectionOptions {
     rejectUnauthorized: !policy.trustAnyServer,
     checkServerIdentity: (host, { raw }) => {
       const certificate = new X509Certificate(raw);
-      const refusal = isValidFor(certificate, host)
-        ? refusedCertificate(policy, certificate)
-        : mismatchText(certificate, host);
+      const refusal =
+        policy.ignoresServerName === true || isValidFor(certificate, host)
+          ? refusedCertificate(policy, certificate)
+          : mismatchText(certificate, host);
       return refusal === undefined ? undefined : new Error(refusal);
     },
   };

@@ -34,10 +34,25 @@ export interface TlsFileEvents {
  */
 const secureOptions = constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
 
+/** The options of every context, apart from its certificates. */
+export const contextDefaults = ({ minVersion, maxVersion, ciphers }: TlsVersions): SecureContextOptions => ({
+  minVersion,
+  secureOptions,
+  honorCipherOrder: true,
+  // As in Go, a trusted authority need not be self-signed. Its own authority may be missing.
+  allowPartialTrustChain: true,
+  ...(maxVersion === undefined ? {} : { maxVersion }),
+  ...(ciphers === undefined ? {} : { ciphers }),
+});
+
 /** Returns a text that changes when the file is written or replaced, even twice within one tick of the clock. */
-function stampOf(path: string): string {
-  const info = statSync(path, { bigint: true, throwIfNoEntry: false });
-  return info === undefined ? "missing" : `${info.ino}/${info.size}/${info.ctimeNs}`;
+export function stampOf(path: string): string {
+  try {
+    const { ino, size, ctimeNs } = statSync(path, { bigint: true });
+    return `${ino}/${size}/${ctimeNs}`;
+  } catch (error) {
+    return errorText(error);
+  }
 }
 
 /** Reads a file. @throws Error that names it. */
@@ -50,7 +65,7 @@ function read(path: string): Buffer {
 }
 
 /** Reads and parses a file. @throws Error that names it. */
-function parsed<T>(file: string, parse: (bytes: Buffer) => T): T {
+export function parsed<T>(file: string, parse: (bytes: Buffer) => T): T {
   const bytes = read(file);
   try {
     return parse(bytes);
@@ -151,16 +166,9 @@ export class TlsFiles {
   }
 
   #contextOptions(certFile: string, keyFile: string): SecureContextOptions {
-    const { minVersion, maxVersion, ciphers } = this.#versions;
     return {
-      minVersion,
-      secureOptions,
-      honorCipherOrder: true,
-      // As in Go, a trusted authority need not be self-signed. Its own authority may be missing.
-      allowPartialTrustChain: true,
+      ...contextDefaults(this.#versions),
       ...(certFile === "" ? {} : readPair(certFile, keyFile)),
-      ...(maxVersion === undefined ? {} : { maxVersion }),
-      ...(ciphers === undefined ? {} : { ciphers }),
       ...(this.#authorities === "" ? {} : { ca: pemText(read(this.#authorities)) }),
     };
   }

@@ -10,6 +10,8 @@ import { refusedAddress, refusedCertificate, type TlsMaterial, type TlsPolicy } 
 
 /** Timeout of the handshake, and again of the checks of the client's certificate after it. */
 const handshakeTimeoutMs = 10_000;
+/** Time for the running calls of a connection whose certificate is no longer trusted. */
+const distrustedGraceMs = 1000;
 
 /**
  * Maximum length of a TLS alert. A client that refuses the certificate sends at most this before it closes the
@@ -34,6 +36,8 @@ export interface TlsGateOptions {
   readonly protocols: readonly ("h2" | "http/1.1")[];
   /** Receives the connections of accepted clients. @param raw the TCP socket that was passed to `accept`. */
   readonly onSecure: (socket: TLSSocket, raw: Socket) => void;
+  /** Asks a client to connect again. Its connection is cut after `graceMs`. */
+  readonly onDistrusted?: (socket: TLSSocket, graceMs: number) => void;
 }
 
 /** Returns `address:port` of the client. */
@@ -129,11 +133,17 @@ export class TlsGate {
     const settle = (refusal: string | undefined): void => {
       clearTimeout(late);
       if (socket.destroyed) return;
-      if (refusal === undefined) this.#accept(socket);
-      else this.#refuse(socket, refusal);
+      if (refusal !== undefined) return this.#refuse(socket, refusal);
+      this.#options.policy.follow?.(socket, certificate, () => this.#dismiss(socket));
+      this.#accept(socket);
     };
     socket.on("error", () => undefined);
     this.#refusalOf(socket, certificate).then(settle, (error: unknown) => settle(errorText(error)));
+  }
+
+  #dismiss(socket: TLSSocket): void {
+    this.#options.onDistrusted?.(socket, distrustedGraceMs);
+    setTimeout(() => socket.destroy(), distrustedGraceMs).unref();
   }
 
   async #refusalOf(socket: TLSSocket, certificate: X509Certificate): Promise<string | undefined> {

@@ -1,6 +1,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { replaceFile } from "../small-files.ts";
 
 /** A self-signed certificate of this member. */
 export interface OwnCertificate {
@@ -48,9 +49,4 @@ function expiryOf({ certFile, keyFile }: Pick<OwnCertificate, "certFile" | "keyF
   } catch {
     return undefined;
   }
-}
-
-function replaceFile(path: string, text: string, mode: number): void {
-  writeFileSync(`${path}.new`, text, { mode });
-  renameSync(`${path}.new`, path);
 }

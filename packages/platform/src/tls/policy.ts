@@ -1,5 +1,6 @@
 import { X509Certificate } from "node:crypto";
 import { plainAddress } from "@quorate/base";
+import type { Socket } from "node:net";
 import type { SecureContext, SecureContextOptions, SecureVersion } from "node:tls";
 import { alternativeNames, isValidFor, mismatchText, namesAddress } from "./names.ts";
 import { type SerialNumbers, serialKey } from "./revocation-list.ts";
@@ -36,6 +37,10 @@ export interface TlsPolicy {
   readonly checkClientAddress: boolean;
   /** Accept every server certificate. For members with self-signed certificates. */
   readonly trustAnyServer: boolean;
+  /** A server's certificate from a trusted authority need not be valid for its host. */
+  readonly ignoresServerName?: boolean;
+  /** Learns of an accepted connection. Calls `dismiss` when it no longer trusts the certificate. */
+  follow?(socket: Socket, certificate: X509Certificate, dismiss: () => void): void;
 }
 
 /** Node's TLS options for all connections of a policy. */

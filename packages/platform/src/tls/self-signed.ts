@@ -18,6 +18,15 @@ export interface CertificatePair {
   readonly key: string;
 }
 
+/** The first bit is 0, so that the number is positive. */
+export const randomSerial = (): string => `0${randomBytes(16).toString("hex").slice(1)}`;
+
+/** @param hosts names and addresses, without ports. */
+export function hostExtensions(hosts: readonly string[]): SubjectAlternativeNameExtension[] {
+  const names = [...new Set(hosts)].map((value) => ({ type: isIP(value) === 0 ? "dns" : "ip", value }) as const);
+  return names.length === 0 ? [] : [new SubjectAlternativeNameExtension(names)];
+}
+
 const algorithm = { name: "ECDSA", namedCurve: "P-521", hash: "SHA-512" };
 
 /**
@@ -30,15 +39,10 @@ export async function createSelfSigned(
   validity: { readonly notBefore: Date; readonly notAfter: Date },
 ): Promise<CertificatePair> {
   const keys = await webcrypto.subtle.generateKey(algorithm, true, ["sign", "verify"]);
-  const names = [...new Set(hosts)].map((host) => ({
-    type: isIP(host) === 0 ? ("dns" as const) : ("ip" as const),
-    value: host,
-  }));
   const usages = KeyUsageFlags.digitalSignature | KeyUsageFlags.keyEncipherment | KeyUsageFlags.cRLSign;
   const certificate = await X509CertificateGenerator.createSelfSigned(
     {
-      // The first bit is 0, so that the number is positive.
-      serialNumber: `0${randomBytes(16).toString("hex").slice(1)}`,
+      serialNumber: randomSerial(),
       name: "O=etcd",
       ...validity,
       keys,
@@ -47,7 +51,7 @@ export async function createSelfSigned(
         new KeyUsagesExtension(usages, true),
         new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth]),
         new BasicConstraintsExtension(true, undefined, true),
-        ...(names.length === 0 ? [] : [new SubjectAlternativeNameExtension(names)]),
+        ...hostExtensions(hosts),
       ],
     },
     webcrypto as never,

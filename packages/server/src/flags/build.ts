@@ -72,7 +72,7 @@ function tls(v: FlagValues, side: "client" | "peer"): TlsConfig {
     keyFile: v.string(`${prefix}key-file`),
     clientCertFile: v.string(`${prefix}client-cert-file`),
     clientKeyFile: v.string(`${prefix}client-key-file`),
-    clientCertAuth: v.bool(`${prefix}client-cert-auth`),
+    clientCertAuth: v.bool(`${prefix}client-cert-auth`) || v.string("cluster-key") !== "",
     trustedCaFile: v.string(`${prefix}trusted-ca-file`),
     crlFile: v.string(side === "client" ? "client-crl-file" : "peer-crl-file"),
     allowedCommonNames: v.strings(`${side}-cert-allowed-cn`),

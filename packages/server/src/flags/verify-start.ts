@@ -72,13 +72,14 @@ export function verifyTls(config: ServerConfig, readable: FileProblem): FlagProb
     const message = "selfSignedCertValidity is invalid,it should be greater than 0";
     return problem("--self-signed-cert-validity", message);
   }
+  const isBare = (tls: TlsConfig): boolean => config.clusterKey + tls.certFile + tls.keyFile === "" && !tls.autoTls;
   const peer = securedUrls(config.listenPeerUrls)[0];
-  if (peer !== undefined && peerTls.certFile === "" && peerTls.keyFile === "" && !peerTls.autoTls) {
+  if (peer !== undefined && isBare(peerTls)) {
     const message = `cannot listen on TLS for ${address(peer)}: KeyFile and CertFile are not presented`;
     return problem("--peer-cert-file", message);
   }
   const given = "(--cert-file, --key-file) must be provided for";
-  const clientBare = clientTls.certFile === "" && clientTls.keyFile === "" && !clientTls.autoTls;
+  const clientBare = isBare(clientTls);
   const client = securedUrls([...config.listenClientUrls, ...config.listenClientHttpUrls])[0];
   if (client !== undefined && clientBare) {
     return problem("--cert-file", `TLS key/cert ${given} client url ${client.text} with HTTPS scheme`);

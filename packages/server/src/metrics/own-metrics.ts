@@ -63,6 +63,20 @@ const table = {
     help: "Expiry of each certificate in use, in seconds since 1970.",
     labels: ["file", "serial", "side", "subject"],
   },
+  quorate_cluster_key_signs: {
+    type: "gauge",
+    help: "For each generation of the cluster key that this member trusts: whether it signs with it.",
+    labels: ["fingerprint", "generation"],
+  },
+  quorate_cluster_key_clients: {
+    type: "gauge",
+    help: "Open connections of clients, by the generation of the cluster key that has issued their certificate.",
+    labels: ["fingerprint", "generation"],
+  },
+  quorate_cluster_key_file_refused: {
+    type: "gauge",
+    help: "Whether the file of the cluster key has changed and cannot be used. The log says why.",
+  },
   quorate_tls_flag_not_enforced: {
     type: "gauge",
     help: "Flags that restrict connections but have no effect.",

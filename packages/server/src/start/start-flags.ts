@@ -9,7 +9,6 @@ import { isLoopback, type Place } from "./own-address.ts";
 type Problem = ReturnType<CompleteFlags>;
 
 const byInit = "it finds its cluster through --peers, and `quorate init` founds one";
-const byItself = "it does that by itself";
 
 /** The flags that `quorate start` refuses, each with the reason. */
 const replaced: Readonly<Record<string, string>> = {
@@ -20,8 +19,8 @@ const replaced: Readonly<Record<string, string>> = {
   "discovery-srv": byInit,
   "discovery-endpoints": byInit,
   "force-new-cluster": "`quorate recover` continues a cluster that has lost its quorum",
-  rejoin: byItself,
-  "addresses-changed": byItself,
+  rejoin: "it does that by itself",
+  "addresses-changed": "it does that by itself",
 };
 
 /** How the members know each other. `init` and `recover` take the same flags. */
@@ -35,11 +34,49 @@ export interface Protection {
 export function protectionProblem({ hasKey, hasPeerTls, isInsecure }: Protection): string | undefined {
   if (isInsecure && (hasKey || hasPeerTls))
     return `--insecure contradicts ${hasKey ? "--cluster-key" : "the TLS flags for peers"}; leave one out`;
+  if (hasKey && hasPeerTls) return "--cluster-key replaces the TLS flags for peers; leave one out";
   if (isInsecure || hasKey || hasPeerTls) return undefined;
   return (
     "choose how the members know each other: --cluster-key FILE, which `quorateutl cluster-key new FILE` makes, or etcd's " +
     "--peer-cert-file, --peer-key-file and --peer-trusted-ca-file. With --insecure, everyone who reaches the ports has all rights"
   );
+}
+
+const tlsFlags = [
+  ...["cert-file", "key-file", "client-cert-file", "client-key-file", "trusted-ca-file", "auto-tls"].flatMap((name) => [
+    name,
+    `peer-${name}`,
+  ]),
+  ...["crl-file", "cert-allowed-hostname"].flatMap((name) => [`client-${name}`, `peer-${name}`]),
+  "peer-cert-allowed-cn",
+];
+
+const urlFlags = [
+  "listen-peer-urls",
+  "initial-advertise-peer-urls",
+  "listen-client-urls",
+  "listen-client-http-urls",
+  "advertise-client-urls",
+];
+
+/** With a cluster key, only the port for metrics and health is open without a certificate. */
+function keyProblem(flags: GivenFlags): Problem {
+  const other = tlsFlags.find((name) => flags.isGiven(name));
+  if (other !== undefined)
+    return {
+      flag: `--${other}`,
+      message: `--${other} has no effect with --cluster-key, which issues all certificates; leave one out`,
+    };
+  for (const name of urlFlags.filter((one) => flags.isGiven(one))) {
+    const plain = flags.urls(name).find(({ scheme }) => scheme === "http" || scheme === "unix");
+    if (plain === undefined) continue;
+    const advice = `write ${plain.scheme}s://. For health checks without a certificate, set --listen-metrics-urls`;
+    return {
+      flag: `--${name}`,
+      message: `--${name} ${plain.text} has no TLS, which --cluster-key requires; ${advice}`,
+    };
+  }
+  return undefined;
 }
 
 function peersProblem(flags: GivenFlags, isTls: boolean): Problem {
@@ -67,7 +104,10 @@ export function completeStartFlags(flags: GivenFlags, place: Place | undefined):
   if (!flags.isGiven("name") || flags.string("name") === "") flags.set("name", hostName());
   const hasClientUrls = flags.isGiven("listen-client-urls") || flags.isGiven("advertise-client-urls");
   const isClientTls = hasKey || flags.string("cert-file") !== "" || flags.bool("auto-tls");
-  const problem = completeUrls(flags, place, isClientTls) ?? peersProblem(flags, hasKey || hasPeerTls);
+  const problem =
+    (hasKey ? keyProblem(flags) : undefined) ??
+    completeUrls(flags, place, isClientTls) ??
+    peersProblem(flags, hasKey || hasPeerTls);
   if (problem !== undefined) return problem;
   const [client] = flags.urls("advertise-client-urls");
   // The tools ask 127.0.0.1 by default. With a host name, the member listens at all addresses.

@@ -4,7 +4,9 @@ import { hostName, localAddresses } from "@quorate/platform";
 import type { ServerConfig } from "../flags/index.ts";
 import { localAddressTo, storedPlace } from "../join/addresses.ts";
 import type { Joining } from "../joining.ts";
+import type { TlsPolicies } from "../tls/policies.ts";
 import { addressesOf, type Contact, parseContacts, resolveContacts } from "./contacts.ts";
+import { openKeyPolicies } from "./key-policies.ts";
 import { ownAddress, type Place, type ResolvedPlace } from "./own-address.ts";
 import { completeStartFlags } from "./start-flags.ts";
 import { openWaitingPorts } from "./waiting-ports.ts";
@@ -34,7 +36,10 @@ const unknownPlace: Place = { host: "unknown.invalid", port: 2380 };
 
 /** @param onWaiting called when the machine has opened its ports, and waits for its cluster. */
 export function startLine(onWaiting?: () => void): Joining {
+  // The member may start several times in this process.
+  let policies: Promise<TlsPolicies> | undefined;
   return {
+    tls: (config, logger) => (config.clusterKey === "" ? undefined : (policies ??= openKeyPolicies(config, logger))),
     readCommand: async (read) => {
       const draft = read((flags) => completeStartFlags(flags, unknownPlace));
       if (

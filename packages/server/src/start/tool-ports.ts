@@ -1,7 +1,7 @@
 /** Connects `quorate init` and `quorate recover` to the peer ports, with the credentials of a member. */
 import { errorText, newScheduler, silentLogger } from "@quorate/base";
 import type { ToolPorts } from "@quorate/member";
-import { NodeClock, NodeRandom, type TlsPolicy, TlsFiles } from "@quorate/platform";
+import { NodeClock, NodeRandom, type TlsPolicy, TlsFiles, type TlsVersions } from "@quorate/platform";
 import { createDirectory } from "../directory.ts";
 import { ValueError } from "../flags/index.ts";
 import { parseContacts, resolveContacts } from "./contacts.ts";
@@ -19,12 +19,21 @@ export interface PeerAccess {
   readonly isAutoTls: boolean;
 }
 
-async function policyOf({ certFile, keyFile, trustedCaFile, isAutoTls }: PeerAccess): Promise<TlsPolicy> {
+const versions: TlsVersions = { minVersion: "TLSv1.2", maxVersion: undefined, ciphers: undefined };
+
+async function policyOfKey(file: string): Promise<TlsPolicy> {
+  const { keyPolicy, materialFor, readClusterKey } = await import("@quorate/platform/cluster-key");
+  const material = await materialFor(readClusterKey(file), "members", { file, name: "operator", hosts: [], versions });
+  return keyPolicy(() => material);
+}
+
+async function policyOf({ clusterKey, certFile, keyFile, trustedCaFile, isAutoTls }: PeerAccess): Promise<TlsPolicy> {
+  if (clusterKey !== "") return await policyOfKey(clusterKey);
   if ((certFile === "") !== (keyFile === "")) throw new Error("--peer-cert-file and --peer-key-file need each other");
   const files = new TlsFiles(
     { certFile, keyFile, trustedCaFile, clientCertFile: "", clientKeyFile: "", crlFile: "" },
     {
-      versions: { minVersion: "TLSv1.2", maxVersion: undefined, ciphers: undefined },
+      versions,
       verifies: !isAutoTls,
       events: { onRenewed: () => undefined, onProblem: () => undefined },
     },

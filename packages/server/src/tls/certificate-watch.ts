@@ -1,5 +1,6 @@
 import type { Clock, Logger, Timer } from "@quorate/base";
 import type { CertificateInUse, TlsPolicy } from "@quorate/platform";
+import type { KeyRing } from "@quorate/platform/cluster-key";
 import type { MetricsWriter, Sample } from "../metrics/exposition.ts";
 
 const dayMs = 24 * 3_600_000;
@@ -19,12 +20,14 @@ export class CertificateWatch {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #policies: Readonly<Record<string, TlsPolicy | undefined>>;
+  readonly #ring: KeyRing | undefined;
   /** Wall clock time of the last warning, by fingerprint. */
   readonly #warnedMs: Map<string, number> = new Map();
   #timer: Timer | undefined;
 
   /** @param policies by the side of the server that uses them. */
-  constructor(clock: Clock, logger: Logger, policies: Readonly<Record<string, TlsPolicy | undefined>>) {
+  constructor(clock: Clock, logger: Logger, policies: Readonly<Record<string, TlsPolicy | undefined>>, ring?: KeyRing) {
+    this.#ring = ring;
     this.#clock = clock;
     this.#logger = logger;
     this.#policies = policies;
@@ -71,6 +74,12 @@ export class CertificateWatch {
       return [{ side, file, subject: subjectOf(watched), serial: certificate.serialNumber }, endMs / 1000];
     });
     w.own("quorate_tls_certificate_expiry_timestamp_seconds", samples);
+    const generations = this.#ring?.generations() ?? [];
+    const each = (field: "signs" | "clients"): Sample[] =>
+      generations.map((one) => [{ fingerprint: one.fingerprint, generation: `${one.number}` }, Number(one[field])]);
+    w.own("quorate_cluster_key_signs", each("signs"));
+    w.own("quorate_cluster_key_clients", each("clients"));
+    w.own("quorate_cluster_key_file_refused", Number(this.#ring?.isFileRefused === true));
   }
 
   stop(): void {

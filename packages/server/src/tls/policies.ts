@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { getCiphers } from "node:tls";
 import { errorText, type Logger } from "@quorate/base";
 import { ownCertificate, type TlsFileNames, TlsFiles, type TlsPolicy, type TlsVersions } from "@quorate/platform";
+import type { KeyRing } from "@quorate/platform/cluster-key";
 import {
   isSelfSigned,
   listensWithTls,
@@ -18,6 +19,8 @@ export interface TlsPolicies {
   readonly client: TlsPolicy | undefined;
   /** Like the policy for clients, but a client's certificate must also contain its address, as in etcd. */
   readonly metrics: TlsPolicy | undefined;
+  /** With `--cluster-key`. */
+  readonly ring?: KeyRing;
 }
 
 type Side = "client" | "peer";
@@ -25,7 +28,7 @@ type Side = "client" | "peer";
 const nodeVersion = (version: "TLS1.2" | "TLS1.3"): TlsVersions["minVersion"] =>
   version === "TLS1.2" ? "TLSv1.2" : "TLSv1.3";
 
-function versionsOf(config: ServerConfig): TlsVersions {
+export function versionsOf(config: ServerConfig): TlsVersions {
   // Without a TLS listener, the list may contain no suite that Node has. OpenSSL would refuse such a list.
   const ciphers = config.cipherSuites
     .flatMap((name) => opensslCipher(name) ?? [])

@@ -1,0 +1,56 @@
+/** The commands under `quorateutl cluster-key`. Their work loads a library, so it has a module of its own. */
+import { errorText } from "@quorate/base";
+import { CommandError, Exit } from "../io.ts";
+import { soleArgument, type UtlCommand } from "./context.ts";
+
+const running =
+  (name: "create" | "issue" | "rotate"): UtlCommand["run"] =>
+  async (c) => {
+    const path = soleArgument(c, "this command takes one argument: the file of the cluster key");
+    const work = (await import("./cluster-key.ts"))[name];
+    const text = await work(c, path).catch((error: unknown) => {
+      throw error instanceof CommandError ? error : new CommandError(Exit.error, errorText(error));
+    });
+    c.io.out(text);
+    return Exit.success;
+  };
+
+export const clusterKeyCommands: readonly UtlCommand[] = [
+  {
+    path: ["cluster-key", "new"],
+    usage: "<file>",
+    help: "Creates the key with which the members of a cluster know each other and their clients",
+    options: [],
+    run: running("create"),
+  },
+  {
+    path: ["cluster-key", "issue"],
+    usage: "<file>",
+    help: "Writes ca.pem, cert.pem and key.pem for a client",
+    options: [
+      {
+        name: "user",
+        kind: "string",
+        fallback: "",
+        help: "The user as which the client acts. Without it, the client logs in with a password",
+      },
+      { name: "out", kind: "string", fallback: "", help: "The folder for the three files" },
+      { name: "days", kind: "uint", fallback: "3650", help: "How long the certificate is valid" },
+    ],
+    run: running("issue"),
+  },
+  {
+    path: ["cluster-key", "rotate"],
+    usage: "<file>",
+    help: "Takes one of the three steps that replace a cluster key: trust, sign, drop",
+    options: [
+      {
+        name: "step",
+        kind: "string",
+        fallback: "",
+        help: "trust, sign or drop. Without it, the command names the next one",
+      },
+    ],
+    run: running("rotate"),
+  },
+];

@@ -1,0 +1,24 @@
+/** Founds a cluster from this thread. */
+import { createHash } from "node:crypto";
+import { silentLogger } from "@quorate/base";
+import { InputError } from "@quorate/client";
+import { initCluster, type InitResult } from "@quorate/member";
+import { NodeDisk } from "@quorate/platform";
+import { ValueError } from "@quorate/server";
+import { openInitBackup, openToolPorts, type PeerAccess } from "@quorate/server/start";
+
+export class InitHost {
+  async init(access: PeerAccess, from: string | undefined, timeoutMs: number): Promise<InitResult> {
+    const ports = await openToolPorts(access).catch((error: unknown) => {
+      throw error instanceof ValueError ? new InputError(error.message) : error;
+    });
+    const reading = {
+      disk: new NodeDisk(),
+      clock: ports.clock,
+      logger: silentLogger,
+      sha256: () => createHash("sha256"),
+    };
+    const backup = from === undefined ? undefined : await openInitBackup(from, false, reading);
+    return await initCluster(ports, { timeoutMs, backup }).finally(() => backup?.close());
+  }
+}

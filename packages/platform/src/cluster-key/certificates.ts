@@ -1,0 +1,123 @@
+/** Creates the authorities of a cluster key, and their certificates. This module loads a library. */
+import "reflect-metadata";
+import { generateKeyPairSync, type KeyObject, randomBytes, webcrypto, X509Certificate } from "node:crypto";
+import * as x509 from "@peculiar/x509";
+import { type CertificatePair, hostExtensions, randomSerial } from "../tls/self-signed.ts";
+import { type Authority, authorityName, type Generation, type Side } from "./key-file.ts";
+
+const dayMs = 24 * 3_600_000;
+/** Machines with a clock that is behind accept a new authority too. */
+const backdatedMs = 365 * dayMs;
+const authorityMs = 100 * 365 * dayMs;
+
+const curves: Readonly<Record<string, string>> = { prime256v1: "P-256", secp384r1: "P-384", secp521r1: "P-521" };
+
+function algorithmOf({ asymmetricKeyType: type, asymmetricKeyDetails: details }: KeyObject): webcrypto.Algorithm {
+  const namedCurve = curves[details?.namedCurve ?? ""];
+  const name = namedCurve === undefined ? { rsa: "RSASSA-PKCS1-v1_5", ed25519: "Ed25519" }[type as string] : "ECDSA";
+  if (name === undefined)
+    throw new Error(`an authority has a key of type ${details?.namedCurve ?? type}; use P-256, P-384, RSA or Ed25519`);
+  const algorithm = { name, namedCurve, hash: "SHA-256" };
+  return algorithm;
+}
+
+interface Content {
+  readonly subject: x509.Name;
+  readonly publicKey: KeyObject;
+  readonly notAfter: Date;
+  readonly extensions: readonly x509.Extension[];
+}
+
+const spkiOf = (key: KeyObject): Uint8Array<ArrayBuffer> => new Uint8Array(key.export({ type: "spki", format: "der" }));
+const newKeys = (): Record<"publicKey" | "privateKey", KeyObject> => generateKeyPairSync("ec", { namedCurve: "P-256" });
+const opened = ({ certificate }: Authority): x509.X509Certificate => new x509.X509Certificate(certificate.toString());
+
+/** The explicit type keeps the library from reading escapes and hexadecimal values in a user's name. */
+const nameOf = (organization: string, commonName: string): x509.Name =>
+  new x509.Name([{ O: [organization] }, ...(commonName === "" ? [] : [{ CN: [{ utf8String: commonName }] }])]);
+
+async function sign(
+  content: Content & { readonly issuer: x509.Name; readonly notBefore: Date },
+  key: KeyObject,
+): Promise<string> {
+  const signingAlgorithm = algorithmOf(key);
+  const pkcs8 = key.export({ type: "pkcs8", format: "der" });
+  const certificate = await x509.X509CertificateGenerator.create(
+    {
+      ...content,
+      serialNumber: randomSerial(),
+      extensions: [...content.extensions],
+      publicKey: spkiOf(content.publicKey),
+      signingKey: await webcrypto.subtle.importKey("pkcs8", pkcs8, signingAlgorithm, false, ["sign"]),
+      signingAlgorithm,
+    },
+    webcrypto as never,
+  );
+  return `${certificate.toString("pem")}\n`;
+}
+
+/** The certificate begins with its authority, so the clock of this machine does not matter. */
+function signBy(authority: Authority, content: Content): Promise<string> {
+  const issuer = opened(authority);
+  const keyId = issuer.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
+  const extensions = [...content.extensions, ...(keyId ? [new x509.AuthorityKeyIdentifierExtension(keyId)] : [])];
+  return sign({ ...content, extensions, issuer: issuer.subjectName, notBefore: issuer.notBefore }, authority.key);
+}
+
+async function createAuthority(subject: x509.Name): Promise<Authority> {
+  const { publicKey, privateKey: key } = newKeys();
+  const extensions = [
+    new x509.BasicConstraintsExtension(true, undefined, true),
+    new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),
+    await x509.SubjectKeyIdentifierExtension.create(spkiOf(publicKey), false, webcrypto as never),
+  ];
+  const validity = { notBefore: new Date(Date.now() - backdatedMs), notAfter: new Date(Date.now() + authorityMs) };
+  return {
+    key,
+    certificate: new X509Certificate(await sign({ subject, issuer: subject, publicKey, extensions, ...validity }, key)),
+  };
+}
+
+export async function createGeneration(number: number): Promise<Generation> {
+  // With equal names, the key of another cluster would look like a damaged signature.
+  const organization = `Quorate ${randomBytes(6).toString("hex")}`;
+  const create = (side: Side): Promise<Authority> => createAuthority(nameOf(organization, authorityName(side, number)));
+  return { number, members: await create("members"), clients: await create("clients") };
+}
+
+export interface Holder {
+  /** Empty for none. */
+  readonly commonName: string;
+  readonly usages: readonly ("serverAuth" | "clientAuth")[];
+  readonly hosts?: readonly string[];
+  /** Default: as long as the authority. */
+  readonly validDays?: number | undefined;
+}
+
+/** @throws Error if the authority has expired. */
+export async function issue(authority: Authority, holder: Holder): Promise<CertificatePair> {
+  const { commonName, usages, hosts = [], validDays = Number.POSITIVE_INFINITY } = holder;
+  const endMs = Date.parse(authority.certificate.validTo);
+  if (endMs <= Date.now())
+    throw new Error(`an authority of the cluster key has expired at ${new Date(endMs).toISOString()}; rotate the key`);
+  const { publicKey, privateKey } = newKeys();
+  const cert = await signBy(authority, {
+    subject: nameOf("Quorate", commonName),
+    publicKey,
+    notAfter: new Date(Math.min(endMs, Date.now() + validDays * dayMs)),
+    extensions: [
+      new x509.BasicConstraintsExtension(false, undefined, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+      new x509.ExtendedKeyUsageExtension(usages.map((usage) => x509.ExtendedKeyUsage[usage])),
+      ...hostExtensions(hosts),
+    ],
+  });
+  return { cert, key: privateKey.export({ type: "pkcs8", format: "pem" }) as string };
+}
+
+/** Returns a certificate of `newer` that `older` has signed. With it in the chain, either one suffices for a client. */
+export function crossSign(newer: Authority, older: Authority): Promise<string> {
+  const { subjectName: subject, notAfter, extensions: all } = opened(newer);
+  const extensions = all.filter((one) => !(one instanceof x509.AuthorityKeyIdentifierExtension));
+  return signBy(older, { subject, notAfter, extensions, publicKey: newer.certificate.publicKey });
+}

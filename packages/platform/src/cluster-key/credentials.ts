@@ -1,0 +1,61 @@
+/** What members, their tools and clients get from a cluster key. */
+import { createSecureContext } from "node:tls";
+import { contextDefaults, stampOf } from "../tls/files.ts";
+import type { TlsMaterial, TlsPolicy, TlsVersions } from "../tls/policy.ts";
+import { crossSign, issue } from "./certificates.ts";
+import { followFile } from "./following.ts";
+import { type ClusterKey, type Generation, newest, readClusterKey, type Side, trustedBy } from "./key-file.ts";
+
+/** In PEM. */
+export type Credentials = Readonly<Record<"ca" | "cert" | "key", string>>;
+
+/** @param user empty for a client that logs in with a password. */
+export async function clientCredentials(
+  key: ClusterKey,
+  user: string,
+  { generation = key[0], validDays }: { readonly generation?: Generation; readonly validDays?: number } = {},
+): Promise<Credentials> {
+  const pair = await issue(generation.clients, { commonName: user, usages: ["clientAuth"], validDays });
+  return { ...pair, ca: trustedBy(key, "clients") };
+}
+
+/** @param onRenewed receives new credentials during a rotation. A file that is half copied is ignored. */
+export function rootCredentials(path: string, onRenewed: (credentials: Credentials) => void): Promise<Credentials> {
+  const read = async (): Promise<Credentials> => await clientCredentials(readClusterKey(path), "root");
+  followFile(path, stampOf(path), () => read().then(onRenewed, () => undefined));
+  return read();
+}
+
+export interface Machine {
+  /** Of the cluster key. */
+  readonly file: string;
+  readonly name: string;
+  /** The names and addresses at which it is called. */
+  readonly hosts: readonly string[];
+  readonly versions: TlsVersions;
+}
+
+/** Issues the certificate of a machine's peer port or client port. It stays in memory. */
+export async function materialFor(key: ClusterKey, side: Side, machine: Machine): Promise<TlsMaterial> {
+  const { file, name, hosts, versions } = machine;
+  const [signing, other] = key;
+  const usages = side === "members" ? (["serverAuth", "clientAuth"] as const) : (["serverAuth"] as const);
+  const pair = await issue(signing[side], { commonName: name, usages, hosts });
+  const hasOlder = other !== undefined && signing === newest(key);
+  const chain = hasOlder ? await crossSign(signing[side], other[side]) : "";
+  const server = { ...contextDefaults(versions), cert: pair.cert + chain, key: pair.key, ca: trustedBy(key, side) };
+  const context = createSecureContext(server);
+  const certificates = key.map((one) => ({ file, certificate: one[side].certificate }));
+  return { server, serverContext: context, clientContext: context, revoked: new Set(), certificates };
+}
+
+/** Whoever has the key can issue a certificate for any name, so names and addresses prove nothing between members. */
+export const keyPolicy = (material: () => TlsMaterial): TlsPolicy => ({
+  material,
+  requireClientCertificate: true,
+  allowedCommonNames: [],
+  allowedHostnames: [],
+  checkClientAddress: false,
+  trustAnyServer: false,
+  ignoresServerName: true,
+});

@@ -1,0 +1,18 @@
+import { stampOf } from "../tls/files.ts";
+
+/** Events of the file system would miss a link that is swapped, as Kubernetes does for a secret. */
+const pollMs = 250;
+
+/**
+ * Calls `onChange` whenever a file has changed, one call at a time. This does not keep the thread alive.
+ *
+ * @param known from `stampOf`, before the file was read.
+ * @param onChange must not reject.
+ */
+export function followFile(path: string, known: string, onChange: () => Promise<void>): void {
+  setTimeout(async () => {
+    const stamp = stampOf(path);
+    if (stamp !== known) await onChange();
+    followFile(path, stamp, onChange);
+  }, pollMs).unref();
+}

@@ -1,0 +1,106 @@
+/** The format of the cluster key: a PEM file with two certificate authorities for each generation, and their keys. */
+import { createPrivateKey, type KeyObject, type X509Certificate } from "node:crypto";
+import { statSync } from "node:fs";
+import { errorText } from "@quorate/base";
+import { parsed } from "../tls/files.ts";
+import { parseCertificates, pemText } from "../tls/pem.ts";
+
+export interface Authority {
+  readonly certificate: X509Certificate;
+  readonly key: KeyObject;
+}
+
+export type Side = "members" | "clients";
+
+export interface Generation extends Readonly<Record<Side, Authority>> {
+  /** Rises with each rotation. */
+  readonly number: number;
+}
+
+/** Members sign with the first generation, and trust both. */
+export type ClusterKey = readonly [signing: Generation] | readonly [signing: Generation, other: Generation];
+
+export const authorityName = (side: Side, number: number): string => `Quorate ${side} generation ${number}`;
+
+/** Tells the generations of different keys apart. It is no secret. */
+export const fingerprintOf = ({ members }: Generation): string =>
+  members.certificate.fingerprint256.replaceAll(":", "").slice(0, 12).toLowerCase();
+
+export const newest = ([first, second]: ClusterKey): Generation =>
+  second !== undefined && second.number > first.number ? second : first;
+
+/** Returns the authorities of one side in PEM, without their keys. */
+export const trustedBy = (key: ClusterKey, side: Side): string => key.map((one) => one[side].certificate).join("");
+
+const keyBlock = /-----BEGIN ([A-Z ]*PRIVATE KEY)-----[\s\S]*?-----END \1-----/g;
+
+function privateKeys(text: string): KeyObject[] {
+  if (/BEGIN ENCRYPTED|Proc-Type: *4,ENCRYPTED/.test(text))
+    throw new Error("a private key is encrypted; decrypt it with 'openssl pkey'");
+  try {
+    return (text.match(keyBlock) ?? []).map((block) => createPrivateKey(block));
+  } catch (cause) {
+    throw new Error(`a private key is damaged: ${errorText(cause)}`, { cause });
+  }
+}
+
+const subjectOf = ({ subject }: X509Certificate): string => JSON.stringify((subject ?? "").replaceAll("\n", ", "));
+
+function toAuthority(certificate: X509Certificate, keys: readonly KeyObject[]): Authority {
+  const subject = subjectOf(certificate);
+  if (!certificate.ca) throw new Error(`${subject} is no certificate authority, so this is no cluster key`);
+  const key = keys.find((one) => certificate.checkPrivateKey(one));
+  if (key !== undefined) return { certificate, key };
+  throw new Error(`the private key of ${subject} is missing; the file is cut short, or is no cluster key`);
+}
+
+function toGeneration([members, clients]: readonly Authority[], fallback: number): Generation[] {
+  if (members === undefined || clients === undefined) return [];
+  const number = /^CN=Quorate members generation (\d+)$/m.exec(members.certificate.subject)?.[1];
+  return [{ members, clients, number: Number(number ?? fallback) }];
+}
+
+/** Tells whether the certificates of `clients` would pass as those of members. */
+const opensPeerPort = ({ certificate }: Authority, { certificate: { publicKey } }: Authority): boolean =>
+  certificate.publicKey.equals(publicKey) || certificate.verify(publicKey);
+
+/** @throws Error that names the cause, and quotes no secret. */
+export function parseClusterKey(bytes: Uint8Array): ClusterKey {
+  const text = pemText(bytes);
+  if (text.match(/-----BEGIN /g)?.length !== text.match(/-----END [A-Z ]+-----/g)?.length)
+    throw new Error("the file is cut short; copy it again");
+  const keys = privateKeys(text);
+  const all = parseCertificates(text).map((certificate) => toAuthority(certificate, keys));
+  // Another tool writes no numbers.
+  const [first = 0, , second = first] = all.map(({ certificate }) => Date.parse(certificate.validFrom));
+  const isNumbered = all.some(({ certificate }) => /^CN=Quorate members /m.test(certificate.subject));
+  const [signing] = toGeneration(all, !isNumbered && first > second ? 2 : 1);
+  const [other] = toGeneration(all.slice(2), !isNumbered && first <= second ? 2 : 1);
+  if (signing === undefined || ![2, 4].includes(all.length)) {
+    const expected = "two, first that of the members and then that of the clients, or four during a rotation";
+    throw new Error(`the number of certificate authorities is ${all.length}; a cluster key has ${expected}`);
+  }
+  const key: ClusterKey = other === undefined ? [signing] : [signing, other];
+  if (key.some(({ clients }) => key.some(({ members }) => opensPeerPort(clients, members))))
+    throw new Error(
+      "every client could act as a member, because their authority is that of the members or signed by it",
+    );
+  return key;
+}
+
+/** The keys are last, so that a file is refused wherever it is cut. */
+export function clusterKeyText(key: ClusterKey): string {
+  const all = key.flatMap(({ members, clients }) => [members, clients]);
+  const keys = all.map((one) => one.key.export({ type: "pkcs8", format: "pem" }));
+  return [...all.map(({ certificate }) => certificate), ...keys].join("");
+}
+
+/** @throws Error that names the file. */
+export const readClusterKey = (path: string): ClusterKey => parsed(path, parseClusterKey);
+
+/** Returns a warning if all users can read the file. Windows reports the same mode for all files. */
+export function exposureOf(path: string): string | undefined {
+  const mode = statSync(path, { throwIfNoEntry: false })?.mode ?? 0;
+  if (process.platform === "win32" || (mode & 0o004) === 0) return undefined;
+  return `all users of this machine can read the cluster key ${path}, which is root access to the cluster; set its mode with chmod 600`;
+}

@@ -1,0 +1,22 @@
+/** Writes a cluster key and issued credentials. Running programs read these files, so each one changes in one step. */
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { replaceFile } from "../small-files.ts";
+import type { Credentials } from "./credentials.ts";
+import { type ClusterKey, clusterKeyText } from "./key-file.ts";
+
+/** @throws the system's error, with the code EEXIST if the file exists. */
+export function saveNewKey(path: string, key: ClusterKey): void {
+  writeFileSync(path, clusterKeyText(key), { flag: "wx", mode: 0o600, flush: true });
+}
+
+export function saveKey(path: string, key: ClusterKey): void {
+  replaceFile(path, clusterKeyText(key), 0o600);
+}
+
+export function saveCredentials(folder: string, { ca, cert, key }: Credentials): void {
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  replaceFile(join(folder, "ca.pem"), ca, 0o644);
+  replaceFile(join(folder, "key.pem"), key, 0o600);
+  replaceFile(join(folder, "cert.pem"), cert, 0o644);
+}

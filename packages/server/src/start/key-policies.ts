@@ -1,0 +1,32 @@
+/** The TLS settings of a machine with `--cluster-key`. */
+import { isIP } from "node:net";
+import { errorText, type Logger } from "@quorate/base";
+import { hostName, localAddresses } from "@quorate/platform";
+import type { ServerConfig } from "../flags/index.ts";
+import { type TlsPolicies, versionsOf } from "../tls/policies.ts";
+import { parseContacts } from "./contacts.ts";
+
+/** Clients check the host that they have called. A contact may be a name for all members. */
+function hostsOf(config: ServerConfig): string[] {
+  const { advertiseClientUrls, listenClientUrls, initialAdvertisePeerUrls, peers, name } = config;
+  const places = [
+    ...advertiseClientUrls,
+    ...listenClientUrls,
+    ...initialAdvertisePeerUrls,
+    ...parseContacts(peers, true),
+  ];
+  return [...places.map(({ host }) => host), name, hostName(), "localhost", ...localAddresses()]
+    .map((host) => host.replace(/\.$|%.*/, "").toLowerCase())
+    .filter((host) => isIP(host) !== 0 || /^[\w-]+(\.[\w-]+)*$/.test(host));
+}
+
+/** @throws Error of one line if the file cannot be used. */
+export async function openKeyPolicies(config: ServerConfig, logger: Logger): Promise<TlsPolicies> {
+  const { KeyRing } = await import("@quorate/platform/cluster-key");
+  const machine = { file: config.clusterKey, name: config.name, hosts: hostsOf(config), versions: versionsOf(config) };
+  const ring = await KeyRing.open(machine, logger).catch((cause: unknown) => {
+    throw new Error(`--cluster-key: ${errorText(cause)}`, { cause });
+  });
+  const client = ring.policy("clients");
+  return { peer: ring.policy("members"), client, metrics: client, ring };
+}
