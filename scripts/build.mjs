@@ -39,6 +39,8 @@ export async function buildAll({ quiet, forPacking = false }) {
     const [built, ctl] = await Promise.all([
       bundleCommands({ ...entries, quoratectl: sourceOf("cached-ctl") }, dist, [], keepOldMs),
       bundleForCache(sourceOf("quoratectl"), join(dist, "quoratectl.cjs")),
+      // quoratectl loads it only for --cluster-key.
+      bundleLibraries({ "cluster-key": "packages/platform/src/cluster-key/index.ts" }, dist, "cjs"),
       bundleThread({ source: `${hosted}/thread-main.ts`, cached: `${hosted}/cached-thread.ts` }, hostedDist),
       bundleLibraries(libraries, hostedDist, "esm"),
       bundleLibraries(libraries, hostedDist, "cjs"),

@@ -1,9 +1,19 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { createGeneration, rotated, saveKey } from "@quorate/platform/cluster-key";
 import { Certificates } from "@quorate/platform/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { freePorts, ServerCluster, waitFor } from "../support/index.ts";
-import { block, clusterOfTest, errorOf, type MemberSettings, programs, scopeOfTest, startMember } from "./support.ts";
+import {
+  block,
+  clusterOfTest,
+  errorOf,
+  init,
+  type MemberSettings,
+  programs,
+  scopeOfTest,
+  startMember,
+} from "./support.ts";
 
 async function start(settings: MemberSettings) {
   const member = await startMember(settings);
@@ -52,6 +62,42 @@ test("an empty member founds no cluster next to a listed member that runs alone"
   const member = await start({ ...first, cluster: { a: first.cluster.a } });
   await member.client().keyspace("").put("a", "1");
   await expect(startMember(second)).rejects.toThrow(/has the data of another cluster.*is the option join/);
+});
+
+test("members with peers wait for init, follow a rotation with their clients, and take a backup", async () => {
+  const folder = scopeOfTest().dir();
+  const [clusterKey, from] = [join(folder, "cluster.pem"), join(folder, "backup.db")];
+  let key = [await createGeneration(1)];
+  saveKey(clusterKey, key);
+  let loads = 0;
+  const log = ({ msg }) => (loads += Number(msg.startsWith("issued the certificates")));
+  const peers = (await freePorts(2)).map((port) => `https://127.0.0.1:${port}`);
+  const all = peers.map((peerUrl, at) => ({
+    name: `m${at}`,
+    dataDir: join(folder, `m${at}`),
+    peers,
+    peerUrl,
+    clusterKey,
+    log,
+  }));
+  await (await start(all[0])).close();
+  await expect(init({ peers, clusterKey, timeoutMs: 0 })).rejects.toThrow("connection refused");
+  const members = await Promise.all(all.map(start));
+  expect(await init({ peers, clusterKey })).toMatchObject({ isNew: true, members: [{ name: "m0" }, { name: "m1" }] });
+  for (let step = 0; step < 3; step++) {
+    [loads, key] = [0, await rotated(key)];
+    saveKey(clusterKey, key);
+    await waitFor("both members to load the key", () => loads === 2);
+  }
+  const etcd = members[1].client({ timeoutMs: 20_000 });
+  await etcd.keyspace("").put("a", "1");
+  await etcd.maintenance.saveSnapshot(from);
+  await Promise.all(members.map((member) => member.close()));
+
+  const restored = await start({ ...all[0], dataDir: join(folder, "new"), peers: peers[0] });
+  await expect(init({ peers: peers[0], clusterKey, from: undefined })).rejects.toThrow("from must be a string");
+  await init({ peers: peers[0], clusterKey, from });
+  expect((await restored.client().keyspace("").get("a"))?.value).toBe("1");
 });
 
 test("a refused join names the option for the user", async () => {
@@ -143,10 +189,12 @@ test.each([
   [{ name: "app-2" }, "one of the names in cluster (app-1)"],
   [{ dataDir: undefined }, "dataDir must be a string"],
   [{ dataDir: " " }, "dataDir is empty"],
-  [{ cluster: undefined }, "either cluster"],
-  [{ join: "http://127.0.0.1:1" }, "either cluster"],
+  [{ cluster: undefined }, "needs peers, or else cluster or join"],
+  [{ join: "http://127.0.0.1:1" }, "join has no effect with cluster"],
   [{ cluster: { "app-1": "10.0.0.1:2380" } }, "a URL with a port"],
-  [{ replace: "old" }, "only with join"],
+  [{ replace: "old" }, "replace has no effect with cluster"],
+  [{ cluster: undefined, peers: "127.0.0.1:1" }, "--cluster-key is the option clusterKey"],
+  [{ cluster: undefined, peers: "127.0.0.1:1", clusterKey: "-----BEGIN" }, "the path of the file, not its content"],
   [{ flags: ["--log-outputs=stderr"] }, "use the option log"],
   [{ flags: ["--no-such-flag"] }, "no-such-flag"],
   [{ flags: ["--listen-client-urls=http://127.0.0.1:1"] }, "also needs the option clients"],

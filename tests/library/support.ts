@@ -3,7 +3,7 @@ import { onTestFinished } from "vitest";
 import { type TestCluster, testCluster, type TestClusterOptions } from "@quorate/hosted/test-cluster";
 import { Scope, serverCommand } from "../support/index.ts";
 
-export { type MemberSettings, startMember } from "@quorate/hosted/embed";
+export { init, type MemberSettings, startMember } from "@quorate/hosted/embed";
 export { type TestCluster, testCluster };
 
 /** The installed ones of Quorate and all supported versions of etcd. */

@@ -197,7 +197,8 @@ export type {
 } from "./typed/operations.ts";
 export type { Instance, Services } from "./typed/services.ts";
 export type { LiveSession } from "./typed/session.ts";
-export type { ConnectOptions, TlsSettings } from "./typed/settings.ts";
+export type { ConnectOptions } from "./typed/settings.ts";
+export type { TlsSettings } from "./typed/tls-settings.ts";
 export type { Txn, TxnResult, Results } from "./typed/txn.ts";
 export type { Change, Changes, ChangesOptions, Watch } from "./typed/watch.ts";
 export type { Time } from "./time.ts";

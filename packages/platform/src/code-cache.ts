@@ -32,8 +32,8 @@ function writeCache(path: string, content: () => Buffer): void {
 }
 
 /**
- * Runs a bundle that requires only modules of Node. The first run writes the cache when it ends. The cache is next to the
- * bundle, because only users who can change the bundle should be able to change the cache.
+ * Runs a bundle that requires only modules of Node and files next to it. The first run writes the cache when it ends.
+ * The cache is next to the bundle, because only users who can change the bundle should be able to change it.
  *
  * @param source the code, if the file contains it in another form.
  */
@@ -48,5 +48,7 @@ export function runCached(filename: string, source: Buffer = fs.readFileSync(fil
   if (script.cachedDataRejected !== false) {
     process.once("exit", () => writeCache(path, () => Buffer.concat([source, script.createCachedData()])));
   }
-  (script.runInThisContext() as (require: (name: string) => unknown) => void)((name) => process.getBuiltinModule(name));
+  const load = (name: string): unknown =>
+    process.getBuiltinModule(name) ?? process.getBuiltinModule("node:module").createRequire(filename)(name);
+  (script.runInThisContext() as (require: typeof load) => void)(load);
 }

@@ -2,7 +2,15 @@ import { createServer, type Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
 import { type Clock, type MemorySizes, RepeatFilter, type Scheduler } from "@quorate/base";
 import { GrpcServer, type GrpcServerObserver, refuseHttp } from "@quorate/grpc";
-import { ConnectionBudget, HttpConnections, oneByOne, Port, TlsGate, type ZapLogger } from "@quorate/platform";
+import {
+  ConnectionBudget,
+  distrustedEvent,
+  HttpConnections,
+  oneByOne,
+  Port,
+  TlsGate,
+  type ZapLogger,
+} from "@quorate/platform";
 import type { MemberUrl, ServerConfig } from "./flags/index.ts";
 import { ExtraListener, metricsOnly } from "./http/extra-listener.ts";
 import type { Router } from "./http/router.ts";
@@ -180,9 +188,11 @@ export class ClientListeners {
       clock: this.#clock,
       endpoint: "client",
       protocols: this.#isGrpcAlone ? ["h2"] : ["h2", "http/1.1"],
-      // As in etcd: with TLS, clients must keep the minimum time between pings only if gRPC has its own port.
-      onSecure: (socket) => this.grpc.attach(socket, { enforcePingInterval: this.#isGrpcAlone }),
-      onDistrusted: (socket, graceMs) => this.grpc.dismissClients(graceMs, socket),
+      onSecure: (socket) => {
+        socket.once(distrustedEvent, (graceMs: number) => this.grpc.dismissClients(graceMs, socket));
+        // As in etcd: with TLS, clients must keep the minimum time between pings only if gRPC has its own port.
+        this.grpc.attach(socket, { enforcePingInterval: this.#isGrpcAlone });
+      },
     });
   }
 

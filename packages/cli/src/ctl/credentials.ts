@@ -60,7 +60,7 @@ export async function openTls(io: Io, options: Options, side: Side): Promise<Tls
   if (other !== undefined) throw new CommandError(Exit.badArgs, `--cluster-key replaces --${other}; leave one out`);
   const { exposureOf, rootCredentials } = await import("@quorate/platform/cluster-key");
   const path = options.string("cluster-key");
-  let renewed: TlsOptions = {};
+  let renewed: TlsOptions | undefined;
   const first = await rootCredentials(path, (next) => {
     renewed = next;
   }).catch((error: unknown) => {
@@ -68,7 +68,7 @@ export async function openTls(io: Io, options: Options, side: Side): Promise<Tls
   });
   const exposure = exposureOf(path);
   if (exposure !== undefined) io.err(`Warning: ${exposure}\n`);
-  return { ...first, renewed: () => renewed, insecureSkipVerify: options.bool("insecure-skip-tls-verify") };
+  return { ...first, renewed: () => renewed ?? first, insecureSkipVerify: options.bool("insecure-skip-tls-verify") };
 }
 
 /** Returns the name in `--user`, without a password. */

@@ -1,26 +1,18 @@
 /** Reads the options of `connect()`, as people really write them. */
-import { createPrivateKey } from "node:crypto";
-import { types } from "node:util";
-import { cleanSetting, errorText, parseHexId, settingItems } from "@quorate/base";
-import { parseCertificates, pemText } from "@quorate/platform/pem";
+import { cleanSetting, parseHexId, settingItems } from "@quorate/base";
 import type { CallerOptions } from "../calling/options.ts";
 import { EndpointError, parseEndpoint } from "../endpoint.ts";
 import type { User } from "../login.ts";
-import type { TlsOptions } from "../transport.ts";
 import { InputError } from "./errors.ts";
-import { checkFunction, checkInteger, checkName, checkNames, checkOptions, demand } from "./input.ts";
-
-/** Certificates and keys are the contents of PEM files. */
-export interface TlsSettings extends Omit<TlsOptions, "ca" | "cert" | "key"> {
-  readonly ca?: string | Uint8Array | undefined;
-  readonly cert?: string | Uint8Array | undefined;
-  readonly key?: string | Uint8Array | undefined;
-}
+import { checkInteger, checkName, checkNames, checkOptions, demand } from "./input.ts";
+import { credentialsIn, tlsOf, type TlsSettings } from "./tls-settings.ts";
 
 export interface ConnectOptions {
   /** URLs or `host:port`, also separated by commas. Default: `ETCDCTL_ENDPOINTS`, or else `127.0.0.1:2379`. */
   readonly endpoints?: string | readonly string[];
   readonly tls?: TlsSettings | undefined;
+  /** The folder from `quorateutl cluster-key issue`, in place of `tls`. New files take effect without a restart. */
+  readonly credentials?: string | undefined;
   /** Required if the cluster uses authentication. */
   readonly user?: User | undefined;
   /** The default timeout of calls. Default: 5,000. */
@@ -48,41 +40,14 @@ function endpointsOf(options: ConnectOptions): string[] {
   return [...new Set(endpoints)];
 }
 
-function pemOf(name: string, given: string | Uint8Array | undefined): string | undefined {
-  if (given === undefined) return undefined;
-  demand(typeof given === "string" || types.isUint8Array(given), `tls.${name}`, "the content of a PEM file", given);
-  const text = pemText(Buffer.from(given));
-  if (/^[^\n]{0,255}\.(pem|crt|key|cer)$/.test(text.trim()))
-    throw new InputError(`tls.${name} is a path; pass readFileSync(path)`);
-  try {
-    if (name !== "key") parseCertificates(text);
-  } catch (cause) {
-    throw new InputError(`tls.${name}: ${errorText(cause)}`, { cause });
-  }
-  return text;
-}
-
-function tlsOf(tls: TlsSettings): TlsOptions {
-  checkNames("tls", tls, ["ca", "cert", "key", "serverName", "insecureSkipVerify", "renewed"]);
-  checkFunction("tls.renewed", tls.renewed);
-  if ((tls.cert === undefined) !== (tls.key === undefined))
-    throw new InputError("tls needs both cert and key, or neither");
-  const options = { ...tls, ca: pemOf("ca", tls.ca), cert: pemOf("cert", tls.cert), key: pemOf("key", tls.key) };
-  try {
-    const { cert, key = "" } = options;
-    if (cert === undefined || parseCertificates(cert)[0]?.checkPrivateKey(createPrivateKey(key)) === true)
-      return options;
-  } catch (cause) {
-    throw new InputError("tls.key contains no unencrypted private key in PEM", { cause });
-  }
-  throw new InputError("tls.key does not belong to the first certificate in tls.cert");
-}
-
-function checkEndpoints(endpoints: readonly string[], hasTls: boolean): void {
+function checkEndpoints(endpoints: readonly string[], tlsOption: string | undefined): void {
   for (const text of endpoints) {
     try {
-      if (!hasTls || parseEndpoint(text, true).tls) parseEndpoint(text);
-      else throw new InputError(`the option tls has no effect on ${text}; write https://, or leave out tls`);
+      if (tlsOption === undefined || parseEndpoint(text, true).tls) parseEndpoint(text);
+      else
+        throw new InputError(
+          `the option ${tlsOption} has no effect on ${text}; write https://, or leave out ${tlsOption}`,
+        );
     } catch (error) {
       throw error instanceof EndpointError ? new InputError(error.message, { cause: error }) : error;
     }
@@ -91,11 +56,22 @@ function checkEndpoints(endpoints: readonly string[], hasTls: boolean): void {
 
 /** @throws InputError */
 export function callerOptionsOf(options: ConnectOptions): CallerOptions {
-  const names = ["endpoints", "tls", "user", "timeoutMs", "clusterId", "followMembers", "requestBytesMax"];
+  const names = [
+    "endpoints",
+    "tls",
+    "credentials",
+    "user",
+    "timeoutMs",
+    "clusterId",
+    "followMembers",
+    "requestBytesMax",
+  ];
   checkOptions("connect", options, names);
-  const { tls, user, timeoutMs, clusterId, followMembers = true, requestBytesMax } = options;
+  const { tls, credentials, user, timeoutMs, clusterId, followMembers = true, requestBytesMax } = options;
   const endpoints = endpointsOf(options);
-  checkEndpoints(endpoints, tls !== undefined);
+  const given = (["tls", "credentials"] as const).filter((name) => options[name] !== undefined);
+  if (given.length > 1) throw new InputError("credentials replaces tls; leave one out");
+  checkEndpoints(endpoints, given[0]);
   if (user !== undefined) {
     if (typeof user !== "object") throw new InputError("user must be { name, password }");
     checkNames("user", user, ["name", "password"]);
@@ -109,7 +85,7 @@ export function callerOptionsOf(options: ConnectOptions): CallerOptions {
   checkInteger("requestBytesMax", requestBytesMax, 1);
   return {
     endpoints,
-    tls: tls && tlsOf(tls),
+    tls: credentials === undefined ? tls && tlsOf(tls) : credentialsIn(credentials),
     user,
     oneCluster,
     namesLastError: true,

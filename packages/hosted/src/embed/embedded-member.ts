@@ -29,7 +29,7 @@ export async function startMember(settings: MemberSettings): Promise<EmbeddedMem
   const { name, user, log } = settings;
   // This checks the user. A client connects only at its first call.
   await connect({ endpoints: "localhost", user }).close();
-  let renewed: TlsOptions = {};
+  let renewed: TlsOptions | undefined;
   const thread = new Thread<MemberHost, MemberEvent>("member", (event) => {
     if (typeof event !== "string") renewed = event;
     // A logger that throws or rejects must not end the program, and with it the member.
@@ -54,6 +54,7 @@ export async function startMember(settings: MemberSettings): Promise<EmbeddedMem
       },
     )
     .then((reason) => thread.close().then(() => reason));
+  const ownTls = tls && { ...tls, renewed: () => renewed ?? tls };
   const clients = new Clients("member");
   const close = async (): Promise<void> => {
     await clients.close();
@@ -68,7 +69,8 @@ export async function startMember(settings: MemberSettings): Promise<EmbeddedMem
     get error(): Error | undefined {
       return error;
     },
-    client: (options) => clients.open({ endpoints, tls: tls && { ...tls, renewed: () => renewed }, user, ...options }),
+    client: (options) =>
+      clients.open({ endpoints, tls: options?.credentials === undefined ? ownTls : undefined, user, ...options }),
     close,
     [Symbol.asyncDispose]: close,
   };

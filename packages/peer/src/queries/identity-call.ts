@@ -1,6 +1,6 @@
 /** The call with which members of Quorate exchange their identities. etcd answers its path with the status 404. */
 import type { ClientRequest } from "node:http";
-import { errorText } from "@quorate/base";
+import { dialFailure } from "@quorate/platform";
 import { Dialer, type DialSettings } from "../dialing/dialer.ts";
 
 export const identityPath = "/quorate/identity";
@@ -38,7 +38,7 @@ async function callAt(dialer: Dialer, url: string, body: string, timeoutMs: numb
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
     if (code === "ECONNREFUSED" || code === "ENOENT") return { kind: "closed" };
-    return { kind: "silent", error: errorText(cause), isOpen };
+    return { kind: "silent", error: dialFailure(cause as Error, url), isOpen };
   }
 }
 

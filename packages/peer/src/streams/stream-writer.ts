@@ -1,6 +1,7 @@
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { hexId, invariant, errorText } from "@quorate/base";
+import { distrustedEvent } from "@quorate/platform";
 import { entryMemory, type Message, MessageType } from "@quorate/raft";
 import { ChunkBuilder } from "../codecs/chunk-builder.ts";
 import type { PeerContext, StreamKind } from "../context.ts";
@@ -76,6 +77,11 @@ export class StreamWriter {
     });
     socket.once("close", () => {
       if (this.#socket === socket) this.#lost(cause);
+    });
+    // A regular end loses no message. The next ones take the pipeline until the peer has called again.
+    socket.once(distrustedEvent, () => {
+      this.#flush();
+      if (this.#socket === socket) this.#detach("its generation of the cluster key was dropped", true);
     });
     socket.on("drain", this.#flushSoon);
     this.#peer.activity.activate();

@@ -10,7 +10,8 @@ import { refusedAddress, refusedCertificate, type TlsMaterial, type TlsPolicy } 
 
 /** Timeout of the handshake, and again of the checks of the client's certificate after it. */
 const handshakeTimeoutMs = 10_000;
-/** Time for the running calls of a connection whose certificate is no longer trusted. */
+/** A socket emits this when its certificate is no longer trusted, with the milliseconds until it is cut. */
+export const distrustedEvent = "distrusted";
 const distrustedGraceMs = 1000;
 
 /**
@@ -36,8 +37,6 @@ export interface TlsGateOptions {
   readonly protocols: readonly ("h2" | "http/1.1")[];
   /** Receives the connections of accepted clients. @param raw the TCP socket that was passed to `accept`. */
   readonly onSecure: (socket: TLSSocket, raw: Socket) => void;
-  /** Asks a client to connect again. Its connection is cut after `graceMs`. */
-  readonly onDistrusted?: (socket: TLSSocket, graceMs: number) => void;
 }
 
 /** Returns `address:port` of the client. */
@@ -142,7 +141,7 @@ export class TlsGate {
   }
 
   #dismiss(socket: TLSSocket): void {
-    this.#options.onDistrusted?.(socket, distrustedGraceMs);
+    socket.emit(distrustedEvent, distrustedGraceMs);
     setTimeout(() => socket.destroy(), distrustedGraceMs).unref();
   }
 

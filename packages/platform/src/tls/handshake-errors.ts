@@ -1,4 +1,5 @@
 /** Texts for failed handshakes. They are those of Go's TLS library, because operators search for them. */
+import { errorText } from "@quorate/base";
 
 const expired = "x509: certificate has expired or is not yet valid";
 const unknownAuthority = "x509: certificate signed by unknown authority";
@@ -52,4 +53,17 @@ export function handshakeFailure(error: Error, verificationCode: unknown): Hands
   const alert = /alert (.+)$/.exec(reason ?? "")?.[1];
   const text = alert === undefined ? `tls: ${reason ?? error.message}` : `remote error: tls: ${alert}`;
   return { text: handshake[code] ?? text, isSilent: false };
+}
+
+/** Returns why a call to a peer port has failed, with the likely mistake if the TLS settings of the two sides differ. */
+export function dialFailure(error: NodeJS.ErrnoException, url: string): string {
+  const [code, message] = [error.code ?? "", errorText(error)];
+  const why = verification[code];
+  if (why === unknownAuthority)
+    return `${why}; one side has the cluster key of another cluster or another authority, or this is a client port`;
+  if (/wrong version number|packet length too long/.test(message)) return "it does not use TLS";
+  const alert = /alert ([a-z ]+)/.exec(message)?.[1];
+  if (alert !== undefined) return `remote error: tls: ${alert}; it accepts only the certificate of a member`;
+  if (code !== "ECONNRESET" || !/^(http|unix):/.test(url)) return message;
+  return `${message}; it may require TLS`;
 }
