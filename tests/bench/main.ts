@@ -11,6 +11,7 @@ import { runBackup } from "./backup.ts";
 import { runCosts } from "./costs.ts";
 import { runGrowth } from "./growth.ts";
 import { runLibrary } from "./library.ts";
+import { runLifecycle } from "./lifecycle.ts";
 import { runLight } from "./light/run.ts";
 import {
   type Load,
@@ -56,6 +57,7 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   if (values["turns"] === true) return () => runTurns(readTurnOptions(values));
   if (values["backup"] === true) return () => runBackup(readBackupOptions(values));
   if (values["replace"] === true) return () => runReplace(readReplaceOptions(values));
+  if (values["lifecycle"] === true) return () => runLifecycle(Number(values["rounds"] ?? 5));
   if (values["access"] === true)
     return () =>
       runAccess({ rounds: Number(values["rounds"] ?? 5), requests: values["quick"] === true ? 3000 : 10_000 });

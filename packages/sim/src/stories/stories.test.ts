@@ -43,6 +43,16 @@ test.each([
   expect(await runStory(parseStory(text))).toEqual({ kind: "advised" });
 });
 
+const cuts = (step, count) => Array.from({ length: count }, (_, at) => `${step} cut-${at + 1}`);
+
+test.each([
+  ...cuts("wipe m1 m2 m3; init m1 m2 m3", 6),
+  ...cuts("init-from m1 m2 m3", 9),
+  ...cuts("grow; grow; recover m1 m2", 5),
+])("'%s' and a restart give no second cluster", async (steps) => {
+  expect((await runStory(parseStory(`three start; ${steps}; restart m3 m2 m1`))).kind).toMatch(/served|advised/);
+});
+
 test("the enumeration has each story once, and only one of those that differ in the names of equal machines", () => {
   const stories = [...allStories(2)];
   const texts = new Set(stories.map(storyText));

@@ -1,0 +1,126 @@
+import { expect, test } from "vitest";
+import { decideOnContact } from "./contact-verdict.ts";
+import { clusterOf } from "./founding.ts";
+import { decideInit } from "./init-verdict.ts";
+import { decideWithPeers } from "./peers-verdict.ts";
+import { decideRecovery } from "./recover-verdict.ts";
+
+const urlOf = (n) => `http://m${n}:2380`;
+const named = (n) => ({ name: `m${n}`, zone: "", peerUrls: [urlOf(n)] });
+const listed = (...numbers) => numbers.map((n) => ({ ...named(n), id: BigInt(n), isLearner: false }));
+const voters = [1n, 2n, 3n];
+
+function card(n, more = {}) {
+  const { lastIndex = 20, lastTerm = 2 } = more;
+  return {
+    ...named(n),
+    ...{ badge: `b${n}`, clusterId: 7n, id: BigInt(n), disk: { id: BigInt(n), starts: 1 }, lead: 0n, term: lastTerm },
+    ...{ commit: 10, commitTerm: 2, applied: 10, lastIndex, lastTerm, reach: { index: lastIndex, term: lastTerm } },
+    ...{ isPublished: true, isConfirmed: true, revision: 5, hasWrites: true, foundedAt: 0, spans: [] },
+    ...{ voters, laterVoters: voters, isJoint: false },
+    ...more,
+  };
+}
+
+const member = (n, ofCard = {}, more = {}) => ({
+  ...{ kind: "member", url: urlOf(n), card: card(n, ofCard), members: listed(1, 2, 3) },
+  ...{ callers: [], connected: [], isConfirmed: false, recoversFrom: 0n },
+  ...more,
+});
+const leader = (n, more = {}) => member(n, { lead: BigInt(n) }, more);
+const waiting = (n, more = {}) => ({ kind: "waiting", url: urlOf(n), ...named(n), condition: "empty", ...more });
+const silent = (n) => ({ kind: "silent", url: urlOf(n), why: "timeout" });
+const etcd = (n, members = listed(1, 2, 3)) => ({ kind: "foreign", url: urlOf(n), clusterId: 7n, members });
+const pledge = { id: 9n, founders: [1, 2, 3].map(named), isDecided: false };
+const decided = { ...pledge, isDecided: true };
+
+test.each([
+  ["nobody", [], {}, "init"],
+  ["only empty machines", [waiting(1), waiting(2)], {}, "init"],
+  ["an init that has not decided", [waiting(1, { pledge })], { pledge }, "init"],
+  ["an init that has decided", [waiting(1, { pledge: decided })], { pledge }, "keep-pledge"],
+  ["another init that has decided", [waiting(1, { pledge: { ...decided, id: 8n } })], { pledge }, "init"],
+  ["the pledged cluster", [member(1, { clusterId: clusterOf(pledge).clusterId })], { pledge }, "keep-pledge"],
+  ["members without a leader", [member(1), silent(2)], {}, "quorum"],
+  ["a member that only remembers a leader", [member(1, { lead: 2n })], {}, "quorum"],
+  ["a leader", [leader(1)], {}, "ask-leader"],
+  ["a leader, after damage", [leader(1)], { condition: "damaged" }, "ask-leader"],
+  ["nobody, after damage", [], { condition: "damaged" }, "quorum"],
+  ["a leader, with two folders aside", [leader(1)], { condition: "ended", asideObstacle: "two" }, "stop"],
+  ["a leader that has removed it", [leader(1, { finding: { state: "removed" } })], {}, "operator"],
+  ["two clusters", [leader(1), member(2, { clusterId: 8n })], {}, "one-cluster"],
+  ["both sides of a recovery", [leader(1), leader(2)], {}, "one-cluster"],
+  ["etcd that knows its name", [etcd(1)], {}, "own-member"],
+  ["etcd after member add", [etcd(1, [{ ...listed(3)[0], name: "" }])], {}, "enter"],
+])("start with %s", (_, reports, more, expected) => {
+  const action = decideWithPeers({ condition: "empty", peerUrls: [urlOf(3)], isInitActive: false, reports, ...more });
+  expect(action.need?.kind ?? action.kind).toBe(expected);
+});
+
+test.each([
+  ["empty machines", [waiting(2), waiting(3)], "found"],
+  ["a silent machine that is no contact", [waiting(2), waiting(3), silent(4)], "found"],
+  ["a silent contact", [waiting(2), silent(3)], "silent"],
+  ["a damaged machine", [waiting(2), waiting(3, { condition: "damaged" })], "not-empty"],
+  ["a member that only a contact knows", [waiting(2), waiting(3), member(1)], "exists"],
+  ["etcd", [etcd(2), silent(3)], "exists"],
+  ["two clusters", [member(2), member(3, { clusterId: 8n })], "two-clusters"],
+  ["one name twice", [waiting(2), waiting(3, { name: "m2" })], "same-name"],
+  ["one URL twice", [waiting(2), waiting(3, { peerUrls: [urlOf(2)] })], "same-url"],
+  ["an earlier init that has decided", [waiting(2, { pledge: decided }), waiting(3)], "starting"],
+  ["an earlier init whose first machine is silent", [silent(1), waiting(2, { pledge }), waiting(3)], "undecided"],
+  ["an earlier init that has not decided", [1, 2, 3].map((n) => waiting(n, { pledge })), "found"],
+])("init with %s", (_, reports, expected) => {
+  expect(decideInit([2, 3].map(urlOf), reports).kind).toBe(expected);
+});
+
+const withLearner = { members: listed(1, 2, 3, 4).map((one) => ({ ...one, isLearner: one.id === 4n })) };
+const ofFive = (n, more) => {
+  const five = [...voters, 4n, 5n];
+  return member(n, { voters: five, laterVoters: five, ...more }, { members: listed(1, 2, 3, 4, 5) });
+};
+
+test.each([
+  ["a quorum", [leader(1, { isConfirmed: true })], "has-quorum"],
+  ["enough voters", [member(1), member(2)], "electing"],
+  ["only empty machines", [waiting(1), silent(2)], "no-data"],
+  ["etcd", [member(1), etcd(2)], "foreign"],
+  ["a member that only a survivor reaches", [member(1, {}, { connected: [2n] })], "hidden"],
+  ["another recovery", [member(1, {}, { recoversFrom: 2n })], "running"],
+  ["two clusters", [member(1), member(2, { clusterId: 8n })], "choose"],
+  ["one survivor", [member(1), waiting(2), silent(3)], "force from m1 without m2,m3"],
+  ["a longer log", [ofFive(1), ofFive(2, { lastIndex: 21 })], "force from m2 without m3,m4,m5"],
+  [
+    "a shorter log of a higher term",
+    [ofFive(1), ofFive(2, { lastTerm: 3, lastIndex: 15 })],
+    "force from m2 without m3,m4,m5",
+  ],
+  [
+    "a learner that is ahead",
+    [member(1, {}, withLearner), member(4, { lastIndex: 21 }, withLearner)],
+    "force from m4 without m2,m3",
+  ],
+  [
+    "a fenced copy",
+    [member(1, { lastIndex: 21 }), member(2, { fence: "its data directory may be an older copy" })],
+    "trust-copy from m1 without m3",
+  ],
+])("recover with %s", (_, reports, expected) => {
+  const { kind, from, missing } = decideRecovery(reports);
+  expect(from ? `${kind} from ${from.card.name} without ${missing.map(({ name }) => name)}` : kind).toBe(expected);
+});
+
+const serving = { isConfirmed: true, members: listed(1, 2) };
+
+test.each([
+  ["a contact that lists it", member(1), {}, "greet"],
+  ["a quorum without it", leader(1, serving), {}, "ended"],
+  ["a quorum without it, while it has a leader", leader(1, serving), { hasLeader: true }, "none"],
+  ["a list without it that no quorum confirms", member(1, {}, { members: listed(1, 2) }), {}, "none"],
+  ["a quorum of members that it has removed", leader(1, serving), { hasRemovedIt: true }, "warn"],
+  ["another cluster", member(1, { clusterId: 8n }, serving), {}, "warn"],
+  ["itself", member(3, {}, serving), {}, "none"],
+  ["a second process of it that serves", member(3, { badge: "other" }, serving), {}, "twin"],
+])("a running member meets %s", (_, contact, more, expected) => {
+  expect(decideOnContact({ own: card(3), hasLeader: false, hasRemovedIt: false, contact, ...more })).toBe(expected);
+});

@@ -1,0 +1,68 @@
+import { expect, test } from "vitest";
+import { readCommand } from "../read-command.ts";
+import { parseContacts, withWholePeers } from "./contacts.ts";
+import { ownAddress } from "./own-address.ts";
+import { completeStartFlags } from "./start-flags.ts";
+
+test.each([
+  ["a, B  c,\r\n", "a:2380 b:2380 c:2380"],
+  ["https://a:7000/,10.0.0.1:7001", "a:7000 10.0.0.1:7001"],
+  ["::1,[fd00::2]:7000", "::1:2380 fd00::2:7000"],
+])("the contacts %j are read", (text, expected) => {
+  expect(
+    parseContacts(text, true)
+      .map(({ host, port }) => `${host}:${port}`)
+      .join(" "),
+  ).toBe(expected);
+});
+
+test("a list that the shell has split is one list", () => {
+  expect(withWholePeers(["--peers", "a", "b", "--name", "c"])).toEqual(["--peers", "a,b", "--name", "c"]);
+});
+
+const read = (line) =>
+  readCommand(line.split(" "), {
+    completeFlags: (flags) => completeStartFlags(flags, { host: "10.0.0.1", port: 2380 }),
+  });
+
+test.each([
+  ["--peers=a", "choose how the members know each other"],
+  ["--insecure", "--peers is missing"],
+  ["--insecure --peers=a:2379", "the port for clients"],
+  ["--insecure --peers=a=http://a:2380", "takes no names"],
+  ["--insecure --peers=a:99999", "no host, host:port or peer URL"],
+  ["--insecure --peers=a --initial-cluster-state=new", "takes no --initial-cluster-state"],
+  ["--insecure --peers=a --force-new-cluster", "quorate recover"],
+  ["--insecure --peers=a --cluster-key=k", "contradicts"],
+  ["--cluster-key=k --peers=http://a", "write https://"],
+  ["--cluster-key=k --peers=a --trusted-ca-file=ca", "--trusted-ca-file has no effect"],
+  ["--cluster-key=k --peers=a --listen-client-urls=http://127.0.0.1:2379", "has no TLS"],
+])("quorate start %s is refused", (line, message) => {
+  expect(read(line).problems?.[0].message).toContain(message);
+});
+
+test("the flags of quorate start are refused without it, because that line founds a cluster", () => {
+  for (const flag of ["--peers=a", "--cluster-key=k", "--insecure"])
+    expect(readCommand([flag], {}).problems?.[0].message).toContain("only with `quorate start`");
+});
+
+test("with a cluster key, only the port for metrics may be plain, and tools on the machine reach the member", () => {
+  const { config } = read("--cluster-key=k --peers=a --listen-metrics-urls=http://0.0.0.0:2381");
+  expect(config.listenClientUrls.map(({ text }) => text)).toEqual(["https://10.0.0.1:2379", "https://127.0.0.1:2379"]);
+});
+
+const at = (host, ...addresses) => ({ host, port: 2380, addresses });
+const [here, there] = ["10.0.0.1", "10.0.0.2"];
+
+test.each([
+  ["its name in the list, before DNS knows it", [at("b", there), at("a.example")], undefined, "a.example"],
+  ["another name of its address", [at("b", there), at("alias", here)], undefined, "alias"],
+  ["a name of all members", [at("all", here, there)], undefined, here],
+  ["a name of all members, of which it is the first", [at("all", here)], undefined, here],
+  ["a list without it", [at("b", there)], undefined, here],
+  ["a stored address that it still has", [at("a", here)], at(here, here), here],
+  ["a stored name, while DNS is down", [], at("alias"), "alias"],
+  ["a stored address that it has lost", [at("b", there)], at("10.0.0.9", "10.0.0.9"), here],
+])("a machine finds its address with %s", (_, contacts, stored, expected) => {
+  expect(ownAddress({ names: ["a"], localAddresses: [here], routes: [here], contacts, stored })?.host).toBe(expected);
+});
