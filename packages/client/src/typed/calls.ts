@@ -14,7 +14,7 @@ import type { Time } from "../time.ts";
 import { type Connection, ConnectionMonitor } from "./connection.ts";
 import { type OnError, report } from "./handlers.ts";
 import type { CallLimits } from "./input.ts";
-import { isInWorkOf } from "./running-work.ts";
+import { isAwaitedByWork } from "./running-work.ts";
 
 /** What subscribers of the tracing channel `quorate:call` receive. */
 export interface TracedCall {
@@ -224,7 +224,9 @@ export class Calls {
 
   async close(): Promise<void> {
     this.#closed ??= this.#close();
-    await (isInWorkOf(this) ? this.#resourcesClosed : this.#closed);
+    await this.#resourcesClosed;
+    if (this.#works.size > 0 && (await isAwaitedByWork(this.time))) return;
+    await this.#closed;
   }
 
   async #close(): Promise<void> {

@@ -132,7 +132,7 @@ export class Etcd implements AsyncDisposable {
 
   /**
    * Ends watches and campaigns, fires the signals of all locks, closes the sessions, and disconnects. A lock whose work
-   * does not stop in time is left to expire. Within the work of `lead` or `withLock`, it does not wait for any work, and
+   * does not stop in time is left to expire. If the work of `lead` or `withLock` awaits it, it does not wait for any work, and
    * the client disconnects later. Idempotent.
    */
   close(): Promise<void> {

@@ -6,6 +6,7 @@ import { holds, keysOf, leasesOf, untilAborted } from "../testing/lock-steps.ts"
 import { withMember } from "../testing/test-members.ts";
 import { listenersOf, lost, track } from "../testing/test-network.ts";
 import { LockBusyError } from "./errors.ts";
+import type { Etcd } from "./etcd.ts";
 import type { LockOptions } from "./lock-request.ts";
 import type { Term } from "./term.ts";
 
@@ -203,6 +204,32 @@ describe("close", () => {
       expect([await keysOf(other), await leasesOf(other)]).toEqual([[locks[1]?.key], [stubborn.leaseId]]);
       await net.sleep(4000);
       expect(await keysOf(other)).toEqual([]);
+    }),
+  );
+
+  test(
+    "closing the client within lead takes no time, however the work waits for it",
+    withMember(async ({ net }) => {
+      const deep = async (etcd: Etcd, depth = 30): Promise<void> =>
+        await (depth === 0 ? etcd.close() : deep(etcd, depth - 1));
+      const works: ((etcd: Etcd) => Promise<unknown>)[] = [
+        deep,
+        (etcd) => etcd.close(),
+        async (etcd) => etcd[Symbol.asyncDispose](),
+        (etcd) => Promise.all([etcd.close(), Promise.resolve()]),
+        (etcd) => Promise.allSettled([etcd.close()]),
+        (etcd) =>
+          keysOf(etcd)
+            .then(() => etcd.close())
+            .catch(never),
+      ];
+      const durationsMs = [];
+      for (const work of works) {
+        const [etcd, startMs] = [net.etcd(), net.nowMs];
+        await etcd.lead(`l${durationsMs.length}`, () => work(etcd));
+        durationsMs.push(net.nowMs - startMs);
+      }
+      expect(durationsMs).toEqual(works.map(() => 0));
     }),
   );
 

@@ -1,28 +1,26 @@
-/** Tells whether a call comes from within the work of `lead` or `withLock`. Such a call must not wait for that work. */
-import { AsyncLocalStorage } from "node:async_hooks";
+/**
+ * Tells whether the work of `lead` or `withLock` waits for a call. Such a call must not wait for that work in turn.
+ *
+ * V8's asynchronous stack trace lists the functions that await the current one, and costs nothing until it is read.
+ * `AsyncLocalStorage` would slow down each promise of a process as long as it leads, in all versions before Node 24.
+ */
+import { sleep, type Time } from "../time.ts";
 
-interface Work {
-  readonly client: object;
-  isRunning: boolean;
+const framesMax = 200;
+
+/** Its name marks the stack of the work. */
+export async function runWorkUnderLock<Result>(work: () => Result | Promise<Result>): Promise<Result> {
+  return await work();
 }
 
-const storage: AsyncLocalStorage<readonly Work[]> = new AsyncLocalStorage();
-let running = 0;
-
-const around = (): Work[] => storage.getStore()?.filter(({ isRunning }) => isRunning) ?? [];
-
-export async function runAsWork<Result>(client: object, run: () => Result | Promise<Result>): Promise<Result> {
-  const work = { client, isRunning: true };
-  running += 1;
-  try {
-    return await storage.run([...around(), work], run);
-  } finally {
-    work.isRunning = false;
-    // Before Node 24, a storage in use slows down each promise of the process.
-    if (--running === 0) storage.disable();
-  }
-}
-
-export function isInWorkOf(client: object): boolean {
-  return around().some((work) => work.client === client);
+/** It misses work that waits through a callback, so the caller still needs a timeout. */
+export async function isAwaitedByWork(time: Time): Promise<boolean> {
+  // Promises that callers return to each other are linked a little later.
+  await sleep(time, 0);
+  const { stackTraceLimit } = Error;
+  // An assignment would throw with --frozen-intrinsics.
+  Reflect.set(Error, "stackTraceLimit", framesMax);
+  const trace = new Error("trace");
+  Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
+  return String(trace.stack).includes(` ${runWorkUnderLock.name} (`);
 }

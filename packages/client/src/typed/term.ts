@@ -7,7 +7,7 @@ import { beginInSession, closeSession } from "./leases.ts";
 import { lockNames, type LockOptions, LockRequest } from "./lock-request.ts";
 import { type Lock, SessionLocks } from "./locks.ts";
 import type { Condition, LeaseOwner } from "./operations.ts";
-import { runAsWork } from "./running-work.ts";
+import { runWorkUnderLock } from "./running-work.ts";
 import type { Turns } from "./turns.ts";
 
 /** One time as the leader, or as the holder of a lock. */
@@ -68,7 +68,7 @@ async function serve<Result>(
   });
   try {
     term.signal.throwIfAborted();
-    return { kind: "returned", value: await runAsWork(calls, () => work(term)), ...facts() };
+    return { kind: "returned", value: await runWorkUnderLock(() => work(term)), ...facts() };
   } catch (error) {
     const isOfSignal = error === term.signal.reason || (error as Error | undefined)?.name === "AbortError";
     return { kind: term.signal.aborted && isOfSignal ? "stopped" : "threw", error, ...facts() };
