@@ -98,12 +98,14 @@ test.each(seeds)(
       });
     });
     const problems: unknown[] = [];
-    const followers = [0, 1, 2].map((at) =>
-      client(at)
-        .keyspace("data/")
-        .follow({ onError: (error) => problems.push(error) }),
-    );
-    await Promise.all(followers.map(({ ready }) => ready));
+    // A cluster that has just started, and has writers already, may answer the first list too late.
+    const follow = (etcd: Etcd) =>
+      waitFor("the first list of a follower", async () => {
+        const follower = etcd.keyspace("data/").follow({ onError: (error) => problems.push(error) });
+        await follower.ready;
+        return follower;
+      });
+    const followers = await Promise.all([0, 1, 2].map((at) => follow(client(at))));
 
     const held = new Set<{ readonly signal: AbortSignal }>();
     const writingLocks = new Set<unknown>();
