@@ -73,6 +73,15 @@ describe.each(programs)("%s", (program) => {
     expect((await logins()) - before).toBe(1);
   });
 
+  test("atomically keeps a lease that also has keys which its user may not write", async () => {
+    const admin = clientOfTest({ endpoints: member.clientUrl, user: root });
+    const session = await admin.session();
+    for (const key of ["app/leased", "private"]) await admin.keyspace("").put(key, "a", { session });
+    const keys = etcd.keyspace("app/");
+    await etcd.atomically(async (t) => t.put(keys, "leased", `${(await t.get(keys, "leased"))?.value}b`));
+    expect(await keys.get("leased")).toMatchObject({ value: "ab", leaseId: session.leaseId });
+  });
+
   test("a registration returns after its lease was revoked, and blocks no election in silence", async () => {
     const registration = await etcd.services.register("app/api", { address: "a:1" }, { onError: () => undefined });
     const leaseOf = async () => (await etcd.keyspace("").get(registration.key))?.leaseId;

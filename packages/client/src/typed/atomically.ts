@@ -33,7 +33,15 @@ export interface Atomic {
   delete(keyspace: Space, key: string): void;
 }
 
+const noLease = 0n as LeaseId;
 const pauseMsMax = 200;
+
+/** To name a lease, a user may need the right to write all its keys. To leave it as it is, the user does not. */
+function withKeptLease(op: RequestOp, read: KeyValue | undefined): RequestOp {
+  const put = op.requestPut;
+  const isKept = put !== undefined && put.lease !== noLease && put.lease === read?.lease;
+  return isKept ? putOp({ ...put, lease: noLease, ignoreLease: true }) : op;
+}
 
 class Attempt implements Atomic {
   readonly #calls: Calls;
@@ -116,7 +124,7 @@ class Attempt implements Atomic {
   async #leaseOf(name: string): Promise<LeaseId> {
     const written = this.#writes.get(name);
     const known = written === undefined ? await this.#reads.get(name) : (await written).requestPut;
-    return known?.lease ?? (0n as LeaseId);
+    return known?.lease ?? noLease;
   }
 
   delete(keyspace: Space, key: string): void {
@@ -134,7 +142,9 @@ class Attempt implements Atomic {
   async commit(conditions: readonly Condition[] | undefined): Promise<boolean> {
     const calls = this.#calls;
     const outer = await toCompares(conditions);
-    const success = await Promise.all(this.#writes.values());
+    const success = await Promise.all(
+      [...this.#writes].map(async ([name, write]) => withKeptLease(await write, await this.#reads.get(name))),
+    );
     if (success.length === 0 && outer.length === 0) return true;
     const compare = await Promise.all(
       [...this.#reads].map(async ([name, read]) =>
