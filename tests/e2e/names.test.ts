@@ -23,6 +23,7 @@ test.runIf(canHaveOwnDns)(
     const flags = Object.entries(tls).map(([flag, file]) => `--peer-${flag}-file=${files.path(file)}`);
     const cluster = await ServerCluster.create(scope, { program: dns.wrap(command), members: 5, flags });
     dns.nameMembers(cluster);
+    dns.names.set("m1.test", "dropped").set("m2.test", "dropped");
     const living = cluster.members.slice(2);
     for (const member of cluster.members)
       member.flags = member.flags.map((flag) =>
@@ -31,7 +32,6 @@ test.runIf(canHaveOwnDns)(
     for (const member of living) member.start();
     await Promise.all(living.map((member) => member.ready()));
 
-    dns.names.set("m1.test", "dropped").set("m2.test", "dropped");
     const [third] = living;
     await third.kill();
     const endpoints = cluster.members.map(({ name, clientUrl }) => clientUrl.replace("127.0.0.1", name));

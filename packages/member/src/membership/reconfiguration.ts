@@ -1,4 +1,4 @@
-import { quorumOf, connectionAdvice } from "@quorate/api";
+import { connectionAdvice, quorumOf } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
