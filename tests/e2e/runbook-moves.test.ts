@@ -22,10 +22,9 @@ async function expectAfterRestart(machines: Machines, peerUrlOfM1: string): Prom
 
 describe.skipIf(!canPlayMachines)("the runbooks", () => {
   test("the runbook for new addresses moves one member, and then all others at once", async () => {
-    const page = "new-addresses.md";
     const machines = await Machines.start(scope);
     await machines.run("quoratectl put a kept");
-    const [one = "", all = "", finish = ""] = blocksOf(page);
+    const [one = "", all = "", finish = ""] = blocksOf("etcd-flags.md", "New addresses");
     await machines.run(one, "m3");
     await machines.healthy();
     expect(await machines.run("quoratectl member list")).toContain(machines.translate("m3, http://10.0.1.3:2380"));
@@ -38,6 +37,22 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
     await machines.onEach(finish);
     await expectAfterRestart(machines, "http://10.0.1.1:2380");
     expect(await machines.run("quoratectl get a --rev=2")).toBe("a\nkept\n");
+  });
+
+  test("a cluster moves to the one start line, and then to a cluster key from OpenSSL", async () => {
+    const machines = await Machines.start(scope);
+    await machines.run("quoratectl put a kept");
+    const [line = "", key = ""] = blocksOf("etcd-flags.md", "Move to the one start line");
+    for (const name of names) {
+      await machines.run(line, name);
+      await machines.expectValue("a", "kept", [name]);
+    }
+    await machines.run(`${blocksOf("../cluster-key.md", "Make a key with another tool")[0]}mv own.pem cluster.pem`);
+    await machines.onEach("systemctl stop quorate");
+    await machines.onEach(key);
+    expect(await machines.run(blocksOf("../operations.md", "Found the cluster")[0] ?? "")).toContain("exists already");
+    await machines.expectValue("a", "kept");
+    await expect.poll(() => machines.run("quoratectl member list"), { timeout: 20_000 }).not.toContain("http:");
   });
 
   test("the manual turns authentication on, and the runbook replaces a lost password of root", async () => {

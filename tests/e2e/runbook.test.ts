@@ -10,6 +10,7 @@ afterEach(async () => {
 });
 
 const lines = (text: string): string[] => text.trim().split("\n");
+const flagsPage = "etcd-flags.md";
 const stop = "systemctl stop quorate";
 const start = "systemctl start quorate";
 
@@ -32,7 +33,7 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
     await machines.run("quoratectl put a 'after the backup'");
     await Promise.all(names.map((name) => machines.run(stop, name)));
 
-    const [plan = "", check = ""] = blocksOf(page, "Restore a cluster");
+    const [plan = "", check = ""] = blocksOf(flagsPage, "Restore a cluster");
     const printed = lines(await machines.run(plan)).filter((line) => line.startsWith("  quorateutl "));
     expect(printed).toHaveLength(3);
     const clusters = new Set<string | undefined>();
@@ -47,19 +48,21 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
     await machines.expectValue("a", "before the backup");
 
     for (const block of blocksOf(page, "Restore without a backup")) {
-      expect(await machines.run(block)).toContain("It can start this new cluster");
+      expect(await machines.run(block + plan.replace(/\S+today/, "salvaged"))).toContain(
+        "It can start this new cluster",
+      );
     }
   });
 
   test("the runbook for a lost disk brings a wiped member back, also a second time and under another name", async () => {
-    const page = "lost-disk.md";
+    const page = flagsPage;
     const machines = await Machines.start(scope);
     await machines.run("quoratectl put a kept");
 
     await wipe(machines, "m3");
     await machines.run(start, "m3");
     await machines.expectQuoted(page, "m3", /knows another disk for this member|its data is lost/);
-    const [replace = ""] = blocksOf(page, "Replace the member");
+    const [replace = ""] = blocksOf(page, "Replace a lost disk");
     // The second time, the directory is intact, as after a CORRUPT alarm.
     for (let round = 0; round < 2; round++) {
       const before = await machines.run("quoratectl member list");
@@ -109,7 +112,7 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
     await machines.process("m1").kill();
     await machines.run(restored, "m2");
     await machines.expectQuoted(page, "m2", /this member is fenced, and waits for other members/);
-    await machines.run(blocksOf(page, "If the awaited members are lost")[0] ?? "", "m2");
+    await machines.run(blocksOf(flagsPage, "Trust a copy")[0] ?? "", "m2");
     await machines.process("m2").waitForOutput(/ready to serve client requests/);
     await machines.expectValue("a", "acknowledged", ["m2", "m3"]);
     expect(await machines.run("cat /etc/quorate/member.env", "m2")).not.toMatch(/RESTORED|TRUST/);
@@ -123,7 +126,9 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
     await wipe(machines, "m2");
     await machines.process("m3").kill();
 
-    const [status = "", newest = "", force = "", add = ""] = blocksOf(page);
+    const [status = ""] = blocksOf(page);
+    const [newest = "", force = ""] = blocksOf(flagsPage, "Continue with one member");
+    const [add = ""] = blocksOf(flagsPage, "Add members again");
     await expect.poll(() => machines.run(status), { timeout: 20_000 }).toMatch(/no quorum.*m2/is);
     expect(await machines.run(newest)).toMatch(/rank 1: m1 .* last entry \d+ of term \d+/);
     await machines.run(force);

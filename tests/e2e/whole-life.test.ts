@@ -117,6 +117,10 @@ describe.runIf(canHaveOwnNetwork && etcdctl !== "")("one line", { timeout: 180_0
     for (const words of ["get k --consistency=s", "put k stolen", "user list", "watch k"])
       expect((await through(...words.split(" "))).stderr).toMatch(/user name is empty|permission denied/);
     await proxy.kill();
+    const gateway = machines.desk.spawn(quorate, "gateway", "start", "--endpoints=a:2379", "--credentials=root");
+    await gateway.waitForOutput(/using the members of the cluster.*c:2379/);
+    expect((await through(...filesOf("root"), "get", "k")).stdout).toBe("k\nfirst\n");
+    await gateway.kill();
   });
 
   test("only a machine with the key joins", async () => {

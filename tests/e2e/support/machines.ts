@@ -29,14 +29,14 @@ export function blocksOf(page: string, heading?: string): string[] {
   return blocks;
 }
 
-/** Returns the settings of m1 that docs/operations.md shows. */
-function documentedSettings(): string {
-  return /^# \/etc\/quorate\/member\.env\n(.*?)^```$/ms.exec(read("../operations.md"))?.[1] ?? "";
+/** Returns the settings of m1 that a page shows. */
+function documentedSettings(page: string): string {
+  return /^# \/etc\/quorate\/member\.env\n(.*?)^```$/ms.exec(read(page))?.[1] ?? "";
 }
 
 /** Rewrites text about m1 for another member. Lists of all members stay. */
 export const forMember = (text: string, name: string): string =>
-  text.replaceAll(/^(?!.*\bm2=|.*10\.0\.\d\.2:).*$/gm, (line) =>
+  text.replaceAll(/^(?!.*\bm2=|.*10\.0\.\d\.2\b).*$/gm, (line) =>
     line.replaceAll(/\bm1\b/g, name).replaceAll(/(10\.0\.\d)\.1\b/g, `$1.${name.slice(1)}`),
   );
 
@@ -60,22 +60,42 @@ export class Machines {
     mkdirSync(join(this.#folder, "backups"));
   }
 
-  /** Starts m1, m2 and m3 with the settings of docs/operations.md, and waits until they are healthy. */
+  /** Starts m1, m2 and m3 with etcd's flags, and waits until they are healthy. */
   static async start(scope: Scope): Promise<Machines> {
     const machines = new Machines(scope, await freePorts(2));
-    for (const name of names) {
-      mkdirSync(machines.translate("/etc/quorate", name), { recursive: true });
-      mkdirSync(machines.translate("/var/lib/quorate", name));
-      const settings = `${forMember(documentedSettings(), name)}ETCD_HEARTBEAT_INTERVAL=50\nETCD_ELECTION_TIMEOUT=500\n`;
-      writeFileSync(machines.translate("/etc/quorate/member.env", name), machines.translate(settings, name));
-    }
-    await machines.onEach("systemctl start quorate");
+    for (const name of names) await machines.#boot(name, documentedSettings("etcd-flags.md"));
     await machines.healthy();
     return machines;
   }
 
+  /** Does the same with `quorate start`, as docs/operations.md says. */
+  static async found(scope: Scope): Promise<Machines> {
+    const machines = new Machines(scope, await freePorts(2));
+    await machines.run(blocksOf("../cluster-key.md")[0] ?? "");
+    for (const name of names) await machines.add(name);
+    for (const name of names) await machines.process(name).waitForOutput(/waits for its cluster/, 60_000);
+    await machines.run(blocksOf("../operations.md", "Found the cluster")[0] ?? "");
+    return machines;
+  }
+
+  /** Starts a machine with `quorate start`. It needs its URLs, because it has the addresses of all machines here. */
+  add(name: string): Promise<void> {
+    const urls = "ETCD_LISTEN_PEER_URLS=https://10.0.0.1:2380\nETCD_LISTEN_CLIENT_URLS=https://10.0.0.1:2379\n";
+    return this.#boot(name, documentedSettings("../operations.md") + urls);
+  }
+
+  async #boot(name: string, settingsOfM1: string): Promise<void> {
+    mkdirSync(this.translate("/etc/quorate", name), { recursive: true });
+    mkdirSync(this.translate("/var/lib/quorate", name));
+    const settings = `${forMember(settingsOfM1, name)}ETCD_HEARTBEAT_INTERVAL=50\nETCD_ELECTION_TIMEOUT=500\n`;
+    writeFileSync(this.translate("/etc/quorate/member.env", name), this.translate(settings, name));
+    await this.#systemctl("start", name);
+  }
+
   translate(text: string, name = "m1"): string {
     return text
+      .replaceAll(/(?<=QUORATE_PEERS=)\S+/g, (hosts) => hosts.replaceAll(/[^,]+/g, "$&:2380"))
+      .replaceAll("/etc/quorate/cluster.pem", join(this.#folder, "cluster.pem"))
       .replaceAll(/\b10(\\?\.0\\?\.\d\\?\.)/g, "127$1")
       .replaceAll(/:23(79|80)\b/g, (_, end) => `:${this.#ports[end === "79" ? 0 : 1]}`)
       .replaceAll("/var/backups/quorate", join(this.#folder, "backups"))
@@ -155,7 +175,8 @@ export class Machines {
     const env = Object.fromEntries(
       [...settings.matchAll(/^(\w+)="?(.*?)"?$/gm)].map(([, key = "", value = ""]) => [key, value]),
     );
-    this.#processes.set(name, this.#scope.spawn({ name, command: ownBinary("quorate"), args: [], env }));
+    const args = "QUORATE_PEERS" in env ? ["start"] : [];
+    this.#processes.set(name, this.#scope.spawn({ name, command: ownBinary("quorate"), args, env }));
   }
 
   /** Waits until exactly these members are healthy voters. */

@@ -1,4 +1,6 @@
 import { errorText, hideSecrets } from "@quorate/base";
+import type { TlsOptions } from "@quorate/client";
+import { credentialsIn } from "@quorate/client/credentials";
 import {
   localAddresses,
   LogOutputs,
@@ -28,11 +30,13 @@ function refuseUseless(options: Options): void {
   const refuse = (name: string, why: string): never => {
     throw new CommandError(Exit.error, `--${name} has no effect ${why}`);
   };
+  if (options.given("credentials") && options.given("trusted-ca-file")) refuse("trusted-ca-file", "with --credentials");
   if (options.string("discovery-srv") !== "") return;
   if (options.string("discovery-srv-name") !== "") refuse("discovery-srv-name", "without --discovery-srv");
   if (options.bool("insecure-discovery")) refuse("insecure-discovery", "without --discovery-srv");
   const isPlain = options.strings("endpoints").every((endpoint) => endpoint.toLowerCase().startsWith("http://"));
-  if (options.string("trusted-ca-file") !== "" && isPlain) refuse("trusted-ca-file", "if all endpoints use http://");
+  for (const name of ["trusted-ca-file", "credentials"])
+    if (options.string(name) !== "" && isPlain) refuse(name, "if all endpoints use http://");
 }
 
 /** Returns the text of `--trusted-ca-file`. Undefined without this option. */
@@ -48,12 +52,21 @@ function readCa({ io, options }: GatewayContext): string | undefined {
   }
 }
 
+function readCredentials(options: Options): TlsOptions | undefined {
+  try {
+    return options.given("credentials") ? credentialsIn(options.string("credentials")) : undefined;
+  } catch (error) {
+    throw new CommandError(Exit.error, `--${errorText(error)}`);
+  }
+}
+
 function toSettings(c: GatewayContext): GatewaySettings {
   const { options } = c;
   refuseUseless(options);
   const retryDelayMs = options.number("retry-delay");
   if (retryDelayMs <= 0) throw new CommandError(Exit.error, "--retry-delay must be longer than 0s");
-  const ca = readCa(c);
+  const credentials = readCredentials(options);
+  const ca = credentials?.ca ?? readCa(c);
   const domain = options.string("discovery-srv");
   const isInsecure = options.bool("insecure-discovery");
   const serviceName = options.string("discovery-srv-name");
@@ -63,6 +76,7 @@ function toSettings(c: GatewayContext): GatewaySettings {
     endpoints: domain === "" || options.given("endpoints") ? options.strings("endpoints") : [],
     discovery: domain === "" ? undefined : { domain, serviceName, isInsecure },
     ca,
+    credentials,
     user: ownUser(c.io, options),
     connect: systemConnect,
     retryDelayMs,

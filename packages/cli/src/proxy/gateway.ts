@@ -40,6 +40,12 @@ const options: readonly Option[] = [
     fallback: "1m0s",
     help: "Interval at which the gateway dials endpoints that did not accept a connection",
   },
+  {
+    name: "credentials",
+    kind: "string",
+    fallback: "",
+    help: "Folder from quorateutl cluster-key issue, to read the member list. Clients need their own",
+  },
   userOption,
 ];
 

@@ -15,7 +15,7 @@ export interface ContactFacts {
 /**
  * - `greet`: the contact has this member in its list, so their cards decide the rest.
  * - `ended`: the cluster has gone on without this member.
- * - `twin`: the contact runs as this member, and the cluster uses that process.
+ * - `twin`: the contact runs as this member, and the cluster uses that process, or only this one is fenced.
  * - `warn`: a second cluster serves, and only an operator can choose.
  */
 export type ContactVerdict = "none" | "greet" | "ended" | "twin" | "warn";
@@ -23,7 +23,8 @@ export type ContactVerdict = "none" | "greet" | "ended" | "twin" | "warn";
 export function decideOnContact({ own, hasLeader, contact, hasRemovedIt }: ContactFacts): ContactVerdict {
   const { card, isConfirmed, members } = contact;
   if (card.clusterId !== own.clusterId) return isConfirmed ? "warn" : "none";
-  if (card.id === own.id) return card.badge !== own.badge && isConfirmed && !hasLeader ? "twin" : "none";
+  const isPreferred = (isConfirmed && !hasLeader) || (own.fence !== undefined && card.fence === undefined);
+  if (card.id === own.id) return card.badge !== own.badge && isPreferred ? "twin" : "none";
   if (members.some(({ id }) => id === own.id)) return "greet";
   if (!isConfirmed) return "none";
   const conflict = conflictOf(own, card);

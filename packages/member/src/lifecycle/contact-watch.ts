@@ -93,6 +93,8 @@ export class ContactWatch {
       case "none":
         return;
       case "greet":
+        // Another process of this member may run where the contact expects it.
+        this.onAsked(contact.members.find(({ id }) => id === own.id)?.peerUrls ?? []);
         if (identity.peer(card.id).card?.badge !== card.badge) await identity.greet([url], options.electionMs, card.id);
         return;
       case "ended":

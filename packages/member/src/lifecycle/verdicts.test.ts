@@ -119,6 +119,12 @@ test.each([
   ["a list without it that no quorum confirms", member(1, {}, { members: listed(1, 2) }), {}, "none"],
   ["a quorum of members that it has removed", leader(1, serving), { hasRemovedIt: true }, "warn"],
   ["another cluster", member(1, { clusterId: 8n }, serving), {}, "warn"],
+  [
+    "a second process of it, while it is fenced",
+    member(3, { badge: "other" }),
+    { own: card(3, { fence: "copy" }) },
+    "twin",
+  ],
   ["itself", member(3, {}, serving), {}, "none"],
   ["a second process of it that serves", member(3, { badge: "other" }, serving), {}, "twin"],
 ])("a running member meets %s", (_, contact, more, expected) => {

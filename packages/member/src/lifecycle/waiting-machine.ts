@@ -27,7 +27,7 @@ export class WaitingMachine implements WaitingHost {
   readonly #peers: PeersPort;
   readonly #token: string;
   #contacts: readonly string[];
-  /** The URLs of members that have called a former member here, or that it knew. `--peers` may not have them. */
+  /** The URLs of members that have called here, or that a former member knew. `--peers` may not have them. */
   #callers: readonly string[];
 
   /** @param contacts the first result of `peers.contacts`. `quorate init` must learn them from the first report on. */
@@ -111,7 +111,10 @@ export class WaitingMachine implements WaitingHost {
 
   /** Each request but those of `quorate init` gets the report. Its token proves the address. */
   async answer(body: string): Promise<string> {
-    const urls = Fields.parse(body, (fields) => fields.object("card", readCard).peerUrls) ?? [];
+    const urls =
+      Fields.parse(body, (fields) => fields.object("card", readCard).peerUrls) ??
+      Fields.parse(body, (fields) => fields.object("report", (question) => question.texts("from"))) ??
+      [];
     this.#callers = [...new Set([...this.#callers, ...urls])].slice(-callersMax);
     return toJson((await Fields.parse(body, (fields) => this.#obey(fields))) ?? this.#report());
   }

@@ -16,6 +16,8 @@ export interface GatewaySettings {
   readonly discovery: Discovery | undefined;
   /** Certificate authorities of the members as PEM text. With it, endpoints without a scheme use TLS. */
   readonly ca: string | undefined;
+  /** For members that require a certificate. It counts only for the member list. */
+  readonly credentials?: TlsOptions | undefined;
   /** For the member list. */
   readonly user: User | undefined;
   readonly connect: Connect;
@@ -47,14 +49,14 @@ interface Source {
   readonly tls: TlsOptions | undefined;
 }
 
-async function findSource({ discovery, endpoints, ca }: GatewaySettings, logger: Logger): Promise<Source> {
-  const tls = ca === undefined ? undefined : { ca };
+async function findSource({ discovery, endpoints, ca, credentials }: GatewaySettings, logger: Logger): Promise<Source> {
+  const tls = ca === undefined ? undefined : { ca, ...credentials };
   if (discovery !== undefined) {
     const { domain, isInsecure } = discovery;
     const verify = (server: Address): Promise<void> => verifyServer(server, domain, ca);
     const found = await discover(discovery, { resolveSrv: searchSrv, verify, logger });
     // The certificates are valid for the domain. They may not name the hosts.
-    if (found.length > 0) return { endpoints: found, tls: isInsecure ? tls : { ca, serverName: domain } };
+    if (found.length > 0) return { endpoints: found, tls: isInsecure ? tls : { ...tls, serverName: domain } };
   }
   return { endpoints: endpoints.map(parseEndpoint), tls };
 }

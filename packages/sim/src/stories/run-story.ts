@@ -106,8 +106,14 @@ class StoryRun {
     // Nobody calls a machine that was given up, so its list must have another member.
     const hasContact = (one: Machine): boolean =>
       site.members.some((other) => other !== one && (one.contacts?.includes(other.url) === true || other.calls(one)));
+    // After a rollback that nobody could notice, it may have the last copy of writes. So only an operator gives it up.
+    const hasForked = ({ member }: Machine): boolean =>
+      site.leaders.some(
+        ({ member: leader }) =>
+          leader && member?.identity.peer(leader.id).hasConflict && !leader.machine.membership.isRemoved(member.id),
+      );
     const isIdle = (one: Machine): boolean =>
-      !one.isReady && one.exitedUs < 0 && (one.past.kind !== "emptied" || hasContact(one));
+      !one.isReady && one.exitedUs < 0 && !hasForked(one) && (one.waiting === undefined || hasContact(one));
     if (site.clusterIds.size > 1 || !site.members.some(isIdle)) return;
     await site.until(() => !site.members.some(isIdle), healingMs);
     const idle = site.members.find(isIdle);

@@ -22,6 +22,8 @@ test.each([
   ["three start; put-back m1 copy-1 without m2; recover m1 m3", /recover: trust-copy from m3/],
   ["three start; replace m1; boot m1", /was removed, and stays out/],
   ["three start; move m1 without m2; boot m1", /also runs at|has moved to/],
+  ["grown start; move m1; boot m1 without m2", /m1 gives way: This member also runs at/],
+  ["grown start; put-back m1 copy-0 without m2; recover m2", /m1: set the old files of this member aside/],
   ["grown start; move m2 without m3; move m3 without m4", /m1, m4, m5 acknowledge/],
   ["grown start; recover m2; recover m3 cut-2", /m1, m2, m3 acknowledge w[6-9]/],
 ])("the story '%s' ends with one cluster that serves, and needs no advice", async (text, line) => {
