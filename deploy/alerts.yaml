@@ -49,6 +49,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not vote, because its disk is in doubt. See docs/operations/lost-disk.md"
+      - alert: QuorateMachineWaiting
+        expr: quorate_machine_waiting == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} runs no member, and waits for its cluster. Its log and its /readyz say why"
       - alert: QuorateFrequentElections
         expr: increase(etcd_server_leader_changes_seen_total[1h]) > 3
         for: 5m

@@ -10,7 +10,7 @@ const at = ({ clientUrl }: ServerMember) => ({ program: ownBinary("quoratectl"),
 const read = async (member: ServerMember, key: string) =>
   JSON.parse(await waitFor(`a read of ${key}`, () => ctlOk(["get", key, "-w", "json"], at(member))));
 
-test("status and both doctors advise --trust-copy for a copy that holds the most", long, async () => {
+test("status and both doctors advise quorate recover for a copy that holds the most", long, async () => {
   const { cluster, trio } = await startCluster({ program: "quorate" });
   const [behind, copied, lost] = trio;
   await behind.stop();
@@ -19,12 +19,12 @@ test("status and both doctors advise --trust-copy for a copy that holds the most
   renameSync(copied.dataDir, `${copied.dataDir}.original`);
   cpSync(`${copied.dataDir}.original`, copied.dataDir, { recursive: true });
   const { recovery } = await doctorOfDirectories(behind.dataDir, copied.dataDir);
-  expect(recovery?.steps.at(-1)).toMatchObject({ on: "m2", text: expect.stringContaining("--trust-copy") });
+  expect(recovery?.steps.at(-1)).toMatchObject({ command: `quorate recover --peers ${copied.peerUrl} --insecure` });
 
   for (const member of [behind, copied]) member.start();
   for (const member of [behind, copied]) {
     const status = async (): Promise<string> => (await ctl(["member", "status"], at(member))).stdout;
-    await expect.poll(status, { timeout: 60_000 }).toContain("restart m2 once with --trust-copy");
+    await expect.poll(status, { timeout: 60_000 }).toContain("run `quorate recover --peers ");
   }
   const finding = (await doctor(cluster.endpoints)).find("no-quorum");
   expect(finding.evidence[2]).toContain("survivor 1: m2 (voter, a copy)");

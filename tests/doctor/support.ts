@@ -143,6 +143,8 @@ async function take(
     if (text.startsWith("Run its printed command")) {
       const own = printed.split("\n").find((line) => line.endsWith(`--name ${on}`));
       await take({ text, command: `${own} --data-dir ${member?.dataDir}` }, cluster, cwd, printed);
+    } else if (text === "Start it as usual.") {
+      await member?.start().waitForOutput(/serving peer traffic/);
     } else if (text === "Start the members as usual.") {
       cluster.startAll();
       await cluster.ready();
@@ -157,7 +159,7 @@ async function take(
   const env = { PATH: `${dirname(ownBinary("quoratectl"))}:${process.env["PATH"]}`, DATA_DIR: member?.dataDir ?? "" };
   // A change of members is refused for five seconds after a member has connected.
   const run = async (): Promise<{ stdout: string }> => {
-    const { code, stdout, stderr } = await runProgram("sh", ["-c", command], { cwd, env });
+    const { code, stdout, stderr } = await runProgram("sh", ["-c", command], { cwd, env, input: "yes\n" });
     if (code !== 0) throw new Error(stderr + stdout);
     return { stdout };
   };

@@ -47,6 +47,9 @@ const dataOf = (name: string) => join(machines[name].home, `${name}.etcd`);
 const copyKeyTo = (name: string) =>
   copyFileSync(join(machines.desk.home, "cluster.pem"), join(machines[name].home, "cluster.pem"));
 
+const doctor = async () =>
+  (await machines.desk.run(quoratectl, "--endpoints=a:2379", "--cluster-key=cluster.pem", "doctor")).stdout;
+
 const serve = /ready to serve client requests/;
 const wait = /waits for its cluster/;
 const all = (names: string, text: RegExp) =>
@@ -83,6 +86,7 @@ describe.runIf(canHaveOwnNetwork && etcdctl !== "")("one line", { timeout: 180_0
   }
 
   test("only the key founds the cluster", async () => {
+    expect(await doctor()).toMatch(/waits for its cluster.*quorate\s+init/s);
     await expectStrangersRefused("init", "--timeout=0s");
     expect(await succeed(quorate, "init", ...line)).toMatch(/Founded.*https:\/\/a:2380 +https:\/\/a:2379/s);
     await asRoot("a", "put", "k", "first");
@@ -165,13 +169,18 @@ describe.runIf(canHaveOwnNetwork && etcdctl !== "")("one line", { timeout: 180_0
     const watcher = machines.desk.spawn(etcdctl, ...at("a"), ...filesOf("old"), "watch", "k", "--rev=1");
     await watcher.waitForOutput(/first/);
     const loads = (name: string) => running[name].output.split("issued the certificates").length;
-    for (const step of ["trust", "sign", "drop"]) {
+    for (const [step, verdict] of [
+      ["trust", "safe to sign"],
+      ["sign", "the old one is in use"],
+      ["drop", "Nothing needs action"],
+    ]) {
       await key("rotate", "--step", step);
       for (const name of "abc") {
         const before = loads(name);
         copyKeyTo(name);
         await waitFor(`${name} to load the key`, () => loads(name) > before);
       }
+      expect(await doctor()).toContain(verdict);
       if (step === "trust") await key("issue", "--user=root", "--out=root");
       if (step === "sign") await succeed(etcdctl, ...at("c"), ...filesOf("old"), "get", "k");
     }
@@ -201,10 +210,12 @@ describe.runIf(canHaveOwnNetwork && etcdctl !== "")("one line", { timeout: 180_0
   test("only the key recovers from the loss of two, which return later and keep their old data", async () => {
     await kill("bc");
     await expectStrangersRefused("recover", "--yes");
-    await succeed(quorate, "recover", ...line, "--yes");
+    const [advised = ""] = /(?<=quorate )recover --peers .*/.exec(await doctor()) ?? [];
+    expect(await machines.a.run(quorate, ...advised.split(" "), "--yes")).toMatchObject({ code: 0 });
     await asRoot("a", "put", "k", "recovered");
     await start("bc", serve);
     for (const name of "bc") expect([await valueAt(name), readdirSync(dataOf(name)).length]).toEqual(["recovered", 2]);
+    expect(await doctor()).toContain("b.etcd/member.aside-");
   });
 
   test("after the loss of all disks, the machines wait for a backup", async () => {

@@ -27,7 +27,9 @@ export * from "./planning/steps.ts";
 export type { UpperSnake } from "./reasons.ts";
 export * from "./refusal-details.ts";
 export * from "./remedy/holder.ts";
+export * from "./remedy/peer-commands.ts";
 export * from "./remedy/remedy.ts";
+
 export * from "./remedy/remedy-text.ts";
 export * from "./remedy/status-holders.ts";
 export * from "./status-details.ts";

@@ -5,6 +5,7 @@ import { halvesOf } from "./cluster-status.ts";
 import { connectionErrorOf } from "./connection-faults.ts";
 import type { Explained } from "./errors.ts";
 import type { MemberHealth } from "./gen/quorate.gen.ts";
+import { recoverCommandIn } from "./remedy/peer-commands.ts";
 import { lastResortText } from "./remedy/remedy-text.ts";
 import { remedyFor } from "./remedy/remedy.ts";
 import { statusHolders } from "./remedy/status-holders.ts";
@@ -53,7 +54,7 @@ export function explainQuorum(
       ? []
       : [`Start ${startable.length > needed ? `${needed} of ` : ""}${names}, or repair the network.`]),
     `${ctlAdvice(endpoints, "member", "status")} shows who is back.`,
-    `Only if they are lost for good: ${lastResortText(remedyFor(statusHolders(members)), ({ row }) => memberText(row))}.`,
+    `Only if they are lost for good: ${lastResortText(remedyFor(statusHolders(members)), ({ row }) => memberText(row), recoverCommandIn(members))}.`,
   ];
   const idsOf = (some: readonly MemberHealth[]): string => some.map(({ id }) => hexId(id)).join();
   return {

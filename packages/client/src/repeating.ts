@@ -77,7 +77,11 @@ export type Why = Pick<Failure, "explanation" | "reason" | "details" | "lastErro
  */
 export function explainDeadline(before: Why, { explanation, reason, details }: Explained, last: string): Why {
   if (reason === "NO_QUORUM" || reason === "DISK_STALLED") return { explanation, reason, details };
-  return before.reason === undefined ? { explanation: `last error, from ${last}` } : before;
+  const isTurnedAway = /dialing: .*(no application protocol|the connection was closed)/.test(last);
+  const hint = isTurnedAway
+    ? ". If this is the client port of a machine that waits for its cluster, `quoratectl doctor` says for what."
+    : "";
+  return before.reason === undefined ? { explanation: `last error, from ${last}${hint}` } : before;
 }
 
 /** How long a call is repeated. */

@@ -115,7 +115,7 @@ function Progress({ operation, state }: { operation: OperationRow; state: Cluste
             <p>
               Start {name} on its machine, with its --data-dir. For etcd, use --initial-cluster-state=existing instead.
             </p>
-            <Command text={["quorate", "join", state.clientUrls.join(), ...flags].map(shellWord).join(" ")} />
+            <Command text={[...state.newMachineWords, ...flags].map(shellWord).join(" ")} />
           </>
         );
       })}

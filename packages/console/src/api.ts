@@ -1,5 +1,5 @@
 /** Answers the page, with clients of one cluster. */
-import { type ClusterStatusResponse, type MemberHealth, shellWord } from "@quorate/api";
+import { type ClusterStatusResponse, type MemberHealth, newMachineWords, shellWord } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import { Caller, type CallerOptions, checkedSnapshot, Client } from "@quorate/client";
 import type { CommandStart, Diagnosis, Look } from "@quorate/doctor";
@@ -109,6 +109,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
       );
       return {
         clientUrls,
+        newMachineWords: newMachineWords(members, clientUrls),
         clusterId: hexId(header?.clusterId ?? 0n),
         allowsChanges,
         hasQuorum,

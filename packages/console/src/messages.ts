@@ -68,6 +68,8 @@ export interface ClusterState {
   readonly members: readonly MemberRow[];
   /** Those of the healthy voters. */
   readonly clientUrls: readonly string[];
+  /** The first words of the line that starts a new member. */
+  readonly newMachineWords: readonly string[];
   /** The running change of members. */
   readonly operation: OperationRow | undefined;
 }

@@ -180,8 +180,19 @@ function addressFindings({ look }: Case): Finding[] {
       const steps = [{ text: "Check their spelling." }, repairNames];
       return [critical("no-answer", "", { title, evidence: failed.map(evidenceOf), steps })];
     }
+    if (failed.some(({ metrics }) => metrics?.value("quorate_machine_waiting") === 1)) {
+      const title = "the machines that answer wait for their cluster";
+      const steps = [
+        {
+          text: "Do what they ask for. If they had a cluster and all its disks are lost, give `quorate init` a backup with --from.",
+        },
+      ];
+      return [critical("no-answer", "", { title, evidence: failed.map(evidenceOf), steps })];
+    }
     const steps = [
-      { text: "Check the endpoints. For TLS, they need https:// and --cacert, and perhaps --cert and --key." },
+      {
+        text: "Check the endpoints. For TLS, they need https:// and --cacert, and perhaps --cert and --key. With a cluster key, they need --credentials or --cluster-key.",
+      },
       { text: "Examine their data directories.", command: "quorateutl doctor DIR…", onlyIf: "no member starts" },
     ];
     return [critical("no-answer", "", { title: "no endpoint answers", evidence: failed.map(evidenceOf), steps })];

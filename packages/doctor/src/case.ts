@@ -1,10 +1,10 @@
 /** What the rules for a running cluster work with. */
-import { shellWord } from "@quorate/api";
+import { newMachineWords, shellWord, usesStartLine } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { Step } from "./finding.ts";
 import type { Look, Patient } from "./look.ts";
 import type { View } from "./prober.ts";
-import { type Machine, moveAway, rejoinStep, service } from "./recovery.ts";
+import { type Machine, moveAway, rejoinStep, service, startStep } from "./recovery.ts";
 
 /** Returns the start of a command for these endpoints, with the options of the user. */
 export type CommandStart = (endpoints: readonly string[]) => string;
@@ -74,24 +74,30 @@ export class Case {
         { text, command: this.ctl(["member", "add", "NAME", "--peer-urls=URL"], member), onlyIf },
       ];
     }
+    const shrink = this.removal(member, "the cluster should stay smaller");
+    const zone = member.zone === "" ? [] : [`--zone=${member.zone}`];
+    if (usesStartLine(this.look.members)) {
+      const command = [...newMachineWords(this.look.members, []), `--name=${member.name}`, ...zone]
+        .map(shellWord)
+        .join(" ");
+      return [
+        {
+          text: "Replace it. Start a new machine under its name, with the flags of the other members.",
+          command,
+          onlyIf,
+        },
+        shrink,
+      ];
+    }
     const urls = working.flatMap(({ clientUrls }) => clientUrls).join();
-    const words = [
-      "quorate",
-      "join",
-      urls,
-      "--name",
-      "NAME",
-      "--replace",
-      hexId(member.id),
-      ...(member.zone === "" ? [] : [`--zone=${member.zone}`]),
-    ];
+    const words = ["quorate", "join", urls, "--name", "NAME", "--replace", hexId(member.id), ...zone];
     return [
       {
         text: "Replace it. Run this on a new machine, with its name and --data-dir. Add the flags for TLS and --user if the cluster needs them.",
         command: words.map(shellWord).join(" "),
         onlyIf,
       },
-      this.removal(member, "the cluster should stay smaller"),
+      shrink,
     ];
   }
 
@@ -100,6 +106,7 @@ export class Case {
     const machine = this.machine(member);
     const on = machine.name;
     const stop = [{ text: "Stop it.", command: service(machine, "stop"), on }, ...moveAway(machine)];
+    if (!member.isForeign && usesStartLine(this.look.members)) return [...stop, startStep(on)];
     const canRejoin = this.look.members.some((other) => other !== member && !other.isForeign);
     if (!member.isForeign && canRejoin) return [...stop, rejoinStep(machine)];
     return [

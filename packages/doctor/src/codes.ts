@@ -30,11 +30,15 @@ export const findingCodes = {
     "certificate-expiring": "A certificate of a member or of this client expires within 30 days.",
     "client-url-unreachable": "A member works, but does not answer at the client URL that it advertises.",
     "clock-differs": "The clock of a member or of this machine differs from the others by more than 30 seconds.",
+    "cluster-key-refused": "A member cannot use the changed file of its cluster key.",
+    "cluster-key-rotation":
+      "A rotation of the cluster key is under way. The finding says whether its next step is safe.",
     "different-versions": "The members run different versions.",
     "directory-in-use": "A member is running in the directory, so doctor cannot read it.",
     "disk-nearly-full": "A disk has no room for a second copy of the database and 512 MiB more.",
     "endpoint-unreachable": "A given endpoint does not answer, and no member advertises it.",
     "even-voters": "The number of voters is even. The cluster survives no more failures than with one voter fewer.",
+    "files-aside": "A data directory holds the files of a former member.",
     "free-space": "At least half of a database file is free space, which a defragmentation gives back.",
     "learner-unstarted":
       "A learner was added, but has never started or cannot be reached. It can block the next addition.",

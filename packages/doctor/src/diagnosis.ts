@@ -6,6 +6,7 @@ import { Case, type CommandStart } from "./case.ts";
 import { clockFindings } from "./clock-rules.ts";
 import { connectionFindings } from "./connection-rules.ts";
 import { bySeverity, counted, type Finding, type Report, warning } from "./finding.ts";
+import { keyFindings } from "./key-rules.ts";
 import { type Look, lookAt } from "./look.ts";
 import { memberFindings } from "./member-rules.ts";
 import type { Prober } from "./prober.ts";
@@ -130,7 +131,7 @@ export class Diagnosis {
       // Causes come before their effects.
       ...(isOneCluster ? [...clockFindings(c), ...connectionFindings(c)] : []),
       ...agreement,
-      ...(isOneCluster ? [...memberFindings(c), ...spaceFindings(c), ...setupFindings(c)] : []),
+      ...(isOneCluster ? [...memberFindings(c), ...spaceFindings(c), ...setupFindings(c), ...keyFindings(c)] : []),
       ...accessFindings(look, this.#prober, look.wallMs),
     ];
     const before = new Set(this.#findings.map(keyOf));

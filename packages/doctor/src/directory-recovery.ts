@@ -1,14 +1,24 @@
 /** The remedy for stopped directories, as steps. */
-import { type History, type LastResort, ranked, type Remedy, shellWord } from "@quorate/api";
+import {
+  type History,
+  isRecoverable,
+  type LastResort,
+  ranked,
+  recoverCommand,
+  type Remedy,
+  shellWord,
+} from "@quorate/api";
 import { type FreeSpace, hexId, type MemberId } from "@quorate/base";
 import { type DirectoryHolder, type DirectoryInspection, partsOf } from "@quorate/member";
 import { counted, type Report, type Step } from "./finding.ts";
-import { addAgain, continueFrom, type Machine, moveAway, rejoinStep, trustStep } from "./recovery.ts";
+import { addAgain, continueFrom, type Machine, moveAway, rejoinStep, startStep, trustStep } from "./recovery.ts";
 
 export interface Directory extends DirectoryInspection {
   readonly path: string;
   /** Of the data directory, and of a separate directory of the log. */
   readonly freeSpace?: readonly FreeSpace[];
+  /** The folders with the files of former members. */
+  readonly aside?: readonly string[];
 }
 
 export type Held = DirectoryHolder<Directory>;
@@ -55,7 +65,16 @@ function replacementSteps(kept: readonly Held[], replace: readonly Held[]): Step
   const [guide] = kept;
   if (guide === undefined) return [];
   const unused = replace.filter(({ id, condition }) => condition !== "removed" && kept.every((one) => one.id !== id));
-  return unused.flatMap((one) => {
+  const absent = membersOf(guide).filter(
+    ({ id, isLearner }) => !isLearner && [...kept, ...replace].every((one) => one.id !== id),
+  );
+  const isAdding = unused.some((one) => recordIn(guide, one.id) === undefined && machineOf(one).peerUrls.length > 0);
+  const removals = (isAdding ? absent : []).map(({ id, name }) => ({
+    text: `Remove ${name}, because no member can be added while a voter is missing.`,
+    command: ctlOf(guide)("member", "remove", hexId(id)),
+    onlyIf: `${name} is lost for good`,
+  }));
+  const returns = unused.flatMap((one) => {
     const machine = machineOf(one, guide);
     const record = recordIn(guide, one.id);
     if (record === undefined) return machine.peerUrls.length === 0 ? [] : addAgain(machine, ctlOf(guide));
@@ -63,9 +82,22 @@ function replacementSteps(kept: readonly Held[], replace: readonly Held[]): Step
     const command = ctlOf(guide)("member", "remove", hexId(record.id));
     return [{ text: `Remove the old identity of ${machine.name}.`, command }, ...addAgain(machine, ctlOf(guide))];
   });
+  return [...removals, ...returns];
 }
 
-function forceSteps(best: Held, all: readonly Held[]): Step[] {
+/** Returns the steps that start these members, and recover them. Undefined if one is of etcd. */
+function recoverSteps(survivors: readonly Held[]): Step[] | undefined {
+  const machines = survivors.map((one) => machineOf(one));
+  const peerUrls = machines.flatMap((machine) => machine.peerUrls).filter((url) => url.startsWith("http"));
+  const isTls = peerUrls[0]?.startsWith("https") === true;
+  const command = recoverCommand({ peerUrls, accessFlags: isTls ? ["--cluster-key", "FILE"] : ["--insecure"] });
+  if (command === undefined || machines.some(({ isEtcd }) => isEtcd)) return undefined;
+  const files = isTls ? " Without a cluster key, give it the --peer-… flags for TLS of a member." : "";
+  const text = `Continue with what runs. This shows its plan, and asks.${files}`;
+  return [...machines.map(({ name }) => startStep(name)), { text, command }];
+}
+
+function forceSteps(best: Held, all: readonly Held[], recover: readonly Step[] | undefined): Step[] {
   const machine = machineOf(best);
   const doubtful = best.last.index - best.commit;
   const dropped = {
@@ -77,7 +109,9 @@ function forceSteps(best: Held, all: readonly Held[]): Step[] {
       text: `Keep the other machines off. Writes that only they had are lost. Continue from ${machine.name}, which holds the most.`,
     },
     ...(machine.isEtcd && doubtful > 0 ? [dropped] : []),
-    ...continueFrom(machine, others, ctlOf(best)),
+    ...(recover === undefined
+      ? continueFrom(machine, others, ctlOf(best))
+      : [...recover, ...others.flatMap((other) => addAgain(other, ctlOf(best)))]),
   ];
 }
 
@@ -92,7 +126,13 @@ function salvageCommand(databasePath: string | undefined, walDir: string | undef
 
 function restoreSteps(backup: string, machines: readonly Machine[]): Step[] {
   const cluster = machines.flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`)).join();
+  const init = {
+    text: "Move all data directories away, and start the machines. Then run this with their --peers and key, in place of all further steps.",
+    command: `quorate init --from ${backup}`,
+    onlyIf: "the members run `quorate start`",
+  };
   return [
+    ...(machines.some(({ isEtcd }) => isEtcd) ? [] : [init]),
     {
       text: "Print the commands that restore all members from it, and copy the file to their machines.",
       command: `quorateutl snapshot restore ${backup} --cluster ${shellWord(cluster || "NAME=PEER_URL")}`,
@@ -129,8 +169,10 @@ function lastResortSteps(remedy: LastResort<Held>, all: readonly Held[]): Step[]
   if (remedy.kind === "trust-copy") {
     return [
       { text: "Keep the other machines off. Writes that only they had are lost." },
-      ...remedy.start.map((one) => ({ text: "Start it as usual.", on: nameOf(one) })),
-      ...remedy.trust.map((one) => trustStep(machineOf(one))),
+      ...(recoverSteps([...remedy.trust, ...remedy.start]) ?? [
+        ...remedy.start.map((one) => startStep(nameOf(one))),
+        ...remedy.trust.map((one) => trustStep(machineOf(one))),
+      ]),
       ...replacementSteps([...remedy.trust, ...remedy.start], remedy.replace),
     ];
   }
@@ -139,7 +181,8 @@ function lastResortSteps(remedy: LastResort<Held>, all: readonly Held[]): Step[]
     all.filter(({ history }) => history === from.history),
     from.last.index,
   );
-  if (remedy.kind === "force") return [...stranded, ...forceSteps(from, all)];
+  if (remedy.kind === "force")
+    return [...stranded, ...forceSteps(from, all, isRecoverable(remedy) ? recoverSteps([from]) : undefined)];
   return [
     ...stranded,
     {

@@ -12,7 +12,7 @@ import {
   type Unreadable,
 } from "@quorate/member";
 import { choiceSteps, type Directory, type Held, nameOf, recoveryOf } from "./directory-recovery.ts";
-import { freeSpaceFindings } from "./disk-rules.ts";
+import { asideFindings, freeSpaceFindings } from "./disk-rules.ts";
 import { bySeverity, critical, type Finding, groupsOf, type Report, sizeText, type Step, warning } from "./finding.ts";
 import { keepCopy } from "./recovery.ts";
 import { isWasteful } from "./space-rules.ts";
@@ -31,7 +31,7 @@ export const isWhole = (one: Directory): one is Whole => one.remains === undefin
 const pathsOf = (group: readonly Directory[]): string => group.map(({ path }) => path).join(", ");
 
 const rejoin: Step = {
-  text: "Move it away and keep it, and let the member return as a new one: with --rejoin, or with `member remove` and `member add`.",
+  text: "Move it away and keep it, and let the member return as a new one: with `quorate start`, with --rejoin, or with `member remove` and `member add`.",
   onlyIf: "the others have a quorum",
 };
 
@@ -64,7 +64,7 @@ function damageOf(one: Directory, wayBack: readonly Step[]): Finding {
         mount,
         {
           ...rejoin,
-          text: "Do not start a member here as if nothing had happened. Let it return as a new one, with --rejoin.",
+          text: "Do not start a member here as if nothing had happened. Let it return as a new one, with `quorate start` or with --rejoin.",
         },
       ],
     });
@@ -87,7 +87,11 @@ function damageOf(one: Directory, wayBack: readonly Step[]): Finding {
 function stateFindings(one: Held, { path, log, database }: Whole, wayBack: readonly Step[]): Finding[] {
   const findings: Finding[] = [];
   if (one.condition === "removed") {
-    const steps = [{ text: "Do not start it. To use the machine again, run `quorate join` with an empty directory." }];
+    const steps = [
+      {
+        text: "Do not start it. To use the machine again, run `quorate join` with an empty directory. With `quorate start`, add it again with `member apply`.",
+      },
+    ];
     findings.push(
       warning("member-removed", path, {
         title: `${nameOf(one)} was removed from its cluster`,
@@ -230,6 +234,7 @@ export function directoryReport(directories: readonly Directory[], hashes: Hashe
     ...directories.filter((one) => !isWhole(one)).map((one) => damageOf(one, wayBack)),
     ...(comparisons.length > 0 ? comparisons : twinFindings(holders)),
     ...holders.flatMap((one) => (isWhole(one.directory) ? stateFindings(one, one.directory, wayBack) : [])),
+    ...directories.flatMap(({ path, aside = [] }) => asideFindings(path, aside)),
   ];
   const isDecided = data.length === 0 && (remedy.kind === "start" || !directories.some(isUnseen));
   const recovery = isDecided ? recoveryOf(remedy, holders) : undefined;

@@ -1,4 +1,4 @@
-/** Finds disks that are full or slow. */
+/** Finds disks that are full or slow, and files that lie aside. */
 import { fullDiskAdvice, shellWord } from "@quorate/api";
 import type { FreeSpace } from "@quorate/base";
 import type { Case } from "./case.ts";
@@ -37,6 +37,17 @@ export function freeSpaceFindings(
     return [critical("disk-full", subject, { title, evidence, steps })];
   }
   return [warning("disk-nearly-full", subject, { title: `the disk of ${subject} is nearly full`, evidence, steps })];
+}
+
+/** @param on the member, if doctor runs on another machine. */
+export function asideFindings(subject: string, paths: readonly string[], on?: string): Finding[] {
+  if (paths.length === 0) return [];
+  const text =
+    "They may hold writes that the cluster lacks, which `quorateutl salvage` reads. When the cluster is healthy, move them out of the data directory. With two of them, the member cannot replace itself again.";
+  const title = `${subject} has set aside the files of ${counted(paths.length, "former member")}`;
+  return [
+    warning("files-aside", subject, { title, evidence: paths, steps: [{ text, ...(on !== undefined && { on }) }] }),
+  ];
 }
 
 /** Each is the part of all syncs that may take longer than the seconds, once there are enough of them. */
@@ -79,5 +90,10 @@ export function diskFindings(c: Case, member: Patient): Finding[] {
     path: labels["path"] ?? "",
     bytes: value,
   }));
-  return [...freeSpaceFindings(label, disks, view?.status?.dbSize ?? 0, label), ...slowDiskFindings(c, member)];
+  const aside = (view?.metrics?.samples("quorate_disk_set_aside") ?? []).map(({ labels }) => labels["path"] ?? "");
+  return [
+    ...freeSpaceFindings(label, disks, view?.status?.dbSize ?? 0, label),
+    ...asideFindings(label, aside, label),
+    ...slowDiskFindings(c, member),
+  ];
 }

@@ -1,10 +1,20 @@
 /** The remedy for a running cluster without a quorum, as steps. */
-import { ranked, type Remedy, remedyFor, type StatusHolder, statusHolders, withoutMissing } from "@quorate/api";
+import {
+  isRecoverable,
+  ranked,
+  recoverCommand,
+  type Remedy,
+  remedyFor,
+  type StatusHolder,
+  statusHolders,
+  usesStartLine,
+  withoutMissing,
+} from "@quorate/api";
 import type { Case } from "./case.ts";
 import { connectionFindings, isRunning, obstaclesIn } from "./connection-rules.ts";
 import { counted, critical, type Finding, type Step } from "./finding.ts";
 import type { Patient } from "./look.ts";
-import { continueFrom, directoryOf, service, trustStep } from "./recovery.ts";
+import { addAgain, continueFrom, directoryOf, service, trustStep } from "./recovery.ts";
 
 type Survivor = StatusHolder<Patient>;
 
@@ -43,8 +53,39 @@ function forceSteps(c: Case, best: Patient, survivors: readonly Patient[]): Step
   ];
 }
 
+const askAgain: Step = {
+  text: "When the cluster has a leader, run doctor again. It tells how to replace the lost members.",
+};
+
+/** Returns how the members come back that `quorate recover` has removed. */
+function returnSteps(c: Case, from: Patient, survivors: readonly Patient[]): Step[] {
+  const { members } = c.look;
+  if (usesStartLine(members))
+    return [{ text: "Then start those machines, or new ones, with the usual line. They join by themselves." }];
+  const lost = members.filter(
+    ({ id, name, role }) => name !== "" && role === "voter" && survivors.every((one) => one.id !== id),
+  );
+  const ctl = (...words: string[]): string => c.ctlAt(from.view?.endpoint.text ?? from.clientUrls.join(), ...words);
+  return lost.flatMap((one) => (one.isForeign ? addAgain(c.machine(one), ctl) : c.replacement(one)));
+}
+
+/** Undefined if a survivor runs etcd or an earlier release. */
+function recoverSteps(c: Case, remedy: Remedy<Survivor>, holders: readonly Survivor[]): Step[] | undefined {
+  const survivors = holders.filter(({ history }) => history === 0).map(({ row }) => row);
+  const [[from], commands] = [survivors, survivors.map(recoverCommand)];
+  if (!isRecoverable(remedy) || from === undefined || commands[0] === undefined || commands.includes(undefined))
+    return undefined;
+  return [
+    { text: `${giveUp} ${unlessFiles}` },
+    { text: "Continue with the running members. This shows its plan, and asks.", command: commands[0], on: from.label },
+    ...(remedy.kind === "force" ? returnSteps(c, from, survivors) : [askAgain]),
+  ];
+}
+
 function lastResortSteps(c: Case, remedy: Remedy<Survivor>, survivors: readonly Survivor[]): Step[] {
   const last = withoutMissing(remedy);
+  const steps = recoverSteps(c, last, survivors);
+  if (steps !== undefined) return steps;
   if (last.kind === "force")
     return forceSteps(
       c,
@@ -55,7 +96,7 @@ function lastResortSteps(c: Case, remedy: Remedy<Survivor>, survivors: readonly 
   return [
     { text: `${giveUp} The running members keep all that they hold. ${unlessFiles}` },
     ...last.trust.flatMap(({ row }) => [stop(c, row), trustStep(c.machine(row))]),
-    { text: "When the cluster has a leader, run doctor again. It tells how to replace the lost members." },
+    askAgain,
   ];
 }
 

@@ -5,7 +5,9 @@ import {
   hungDiskAdvice,
   isCopyReason,
   layoutWarnings,
+  newMachineWords,
   shellWord,
+  usesStartLine,
   writesAtStake,
 } from "@quorate/api";
 import { hexId } from "@quorate/base";
@@ -117,7 +119,10 @@ function doubtOf({ look }: Case, member: Patient): string | undefined {
 
 function unstarted(c: Case, member: Patient): Finding {
   const isVoter = member.role === "voter";
-  const start = `Start it with the peer URL ${member.peerUrls.join()}, and with --initial-cluster-state=existing if it was added to a running cluster.`;
+  const flag = usesStartLine(c.look.members)
+    ? ""
+    : ", and with --initial-cluster-state=existing if it was added to a running cluster";
+  const start = `Start it with the peer URL ${member.peerUrls.join()}${flag}.`;
   const doubt = doubtOf(c, member);
   const steps =
     doubt === undefined
@@ -242,15 +247,22 @@ function toleranceFindings(c: Case): Finding[] {
   const ill = members.filter(({ role, state }) => role === "voter" && state !== "healthy").map(({ label }) => label);
   const grow = {
     text: "Add a voter. Run this on a new machine, with its name.",
-    command: `quorate join ${shellWord(c.look.own[0]?.endpoint.text ?? "URL")} --name NAME`,
+    command: `${newMachineWords(members, [c.look.own[0]?.endpoint.text ?? "URL"])
+      .map(shellWord)
+      .join(" ")} --name NAME`,
   };
   const layout = status.operation === "" ? layoutWarnings(members) : [];
   const findings = layout.map(({ problem, advice }) => {
     const isEven = problem.includes("even");
-    const move = {
-      text: "Replace a voter of that zone by one in another zone. Run this on the new machine.",
-      command: `${grow.command} --zone ZONE --replace OLD`,
-    };
+    const move = usesStartLine(members)
+      ? {
+          text: "Replace a voter of that zone by one in another zone. Run this, and then start the new machine.",
+          command: c.ctl(["member", "apply", "--remove", "OLD", "--add", "NAME=PEER_URL@ZONE"]),
+        }
+      : {
+          text: "Replace a voter of that zone by one in another zone. Run this on the new machine.",
+          command: `${grow.command} --zone ZONE --replace OLD`,
+        };
     return warning(isEven ? "even-voters" : "lopsided-zones", "", {
       title: problem,
       evidence: [advice],

@@ -199,9 +199,15 @@ export class Prober {
     const metrics = scrape.body === undefined ? undefined : new Metrics(scrape.body);
     const named = isDenied ? parseHexId(metrics?.samples("etcd_server_id")[0]?.labels["server_id"] ?? "") : undefined;
     header = status?.header ?? header;
+    const error = answer.ok
+      ? status === undefined
+        ? "it does not speak etcd's API"
+        : ""
+      : this.#errorOf(answer, scrape);
+    const wait = metrics?.samples("quorate_machine_waiting_info")[0]?.labels["reason"];
     return {
       endpoint,
-      error: answer.ok ? (status === undefined ? "it does not speak etcd's API" : "") : this.#errorOf(answer, scrape),
+      error: wait === undefined ? error : `this machine waits for its cluster. ${wait}`,
       isDenied,
       id: header?.memberId ?? (named === undefined ? undefined : toMemberId(named)),
       clusterId: header?.clusterId,

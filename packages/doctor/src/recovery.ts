@@ -45,7 +45,7 @@ export const keepCopy = (machine: Machine): Step[] =>
   );
 
 export const rejoinStep = ({ name }: Machine): Step => ({
-  text: "Start it with --rejoin. It replaces itself, and gets the data of the others. Its --initial-cluster must list them.",
+  text: "Start it with --rejoin. It replaces itself, and gets the data of the others. Its --initial-cluster must list them. With `quorate start`, its usual line does the same.",
   on: name,
 });
 
@@ -53,6 +53,8 @@ export const trustStep = ({ name }: Machine): Step => ({
   text: "Start it once with --trust-copy, which lets this copy vote. Then take the flag out of its settings.",
   on: name,
 });
+
+export const startStep = (on: string): Step => ({ text: "Start it as usual.", on });
 
 /** Returns a command for the cluster that goes on. */
 type Ctl = (...words: string[]) => string;
@@ -64,7 +66,10 @@ export const addAgain = (machine: Machine, ctl: Ctl): Step[] => [
     text: `When all members are healthy, add ${machine.name}.`,
     command: ctl("member", "add", `--peer-urls=${machine.peerUrls.join()}`, "--", machine.name),
   },
-  { text: "Start it with the settings that this has printed.", on: machine.name },
+  {
+    text: `Start it with the settings that this has printed${machine.isEtcd ? "" : ", or with its line of `quorate start`"}.`,
+    on: machine.name,
+  },
 ];
 
 /** Returns the steps that make a new cluster of one stopped member, and add the others again. */

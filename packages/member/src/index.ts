@@ -21,6 +21,7 @@ export {
   type RestoreOptions,
   type RestorePorts,
   verifyBackup,
+  asideIn,
   setAside,
   Storage,
   storedPeerUrls,

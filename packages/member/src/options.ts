@@ -69,6 +69,10 @@ export interface MemberOptions {
   readonly zone?: string;
   /** Replaces this member by a new one if the cluster knows another disk for it. */
   readonly rejoin?: boolean;
+  /** For advice: the flags with which `quorate recover` reaches the peer ports from this machine. */
+  readonly accessFlags?: readonly string[];
+  /** For advice: `--peers` of `quorate start`. */
+  readonly contacts?: string | undefined;
   /** The data directory is an older copy. */
   readonly restored?: boolean;
   /** The data directory is a copy that lacks no acknowledged write, so the member does not wait for the others. */

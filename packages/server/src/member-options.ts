@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import { type Disk, memoryLimits, txnResponseBytesMax, utf8Decode } from "@quorate/base";
 import { BootError, type MemberOptions, toBootError } from "@quorate/member";
 import { heapBytesMax } from "@quorate/platform";
@@ -86,7 +87,10 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     jumpRevision: config.jumpRevision,
     ignoreOpenPorts: config.ignoreOpenPorts,
     zone: config.zone,
-    rejoin: config.rejoin,
+    // `quorate start` includes it.
+    rejoin: config.rejoin && config.peers === "",
+    accessFlags: accessFlagsOf(config),
+    contacts: config.peers || undefined,
     restored: config.restored,
     trustCopy: config.trustCopy,
     addressesChanged: config.addressesChanged,
@@ -97,4 +101,16 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     hashPassword: (password) => hashPassword(utf8Decode(password), Math.min(config.bcryptCost, 10)),
     unsafeNoFsync: config.unsafeNoFsync,
   };
+}
+
+/** Empty for a socket file, which `--peers` cannot name. */
+function accessFlagsOf({ initialAdvertisePeerUrls: [url], clusterKey, peerTls }: ServerConfig): string[] {
+  if (url?.scheme !== "https") return url?.scheme === "http" ? ["--insecure"] : [];
+  const files = Object.entries({
+    "--cluster-key": clusterKey,
+    "--peer-cert-file": peerTls.clientCertFile || peerTls.certFile,
+    "--peer-key-file": peerTls.clientKeyFile || peerTls.keyFile,
+    "--peer-trusted-ca-file": peerTls.trustedCaFile,
+  }).flatMap(([flag, path]) => (path === "" ? [] : [flag, resolve(path)]));
+  return files.length === 0 ? ["--peer-auto-tls"] : files;
 }

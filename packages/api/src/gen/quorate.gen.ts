@@ -197,6 +197,8 @@ export interface MemberHealth {
   lastIndex: number;
   revision: number;
   isDiskSlow: boolean;
+  accessFlags: string[];
+  contacts: string;
 }
 
 /** Returns a `MemberHealth` with every field at its default. */
@@ -220,11 +222,20 @@ export function newMemberHealth(): MemberHealth {
     lastIndex: 0,
     revision: 0,
     isDiskSlow: false,
+    accessFlags: [],
+    contacts: "",
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberHealth(w: Writer, m: Partial<MemberHealth>): void {
+  w.stringField(162, m.contacts);
+  if (m.accessFlags !== undefined) {
+    for (let i = m.accessFlags.length - 1; i >= 0; i--) {
+      w.string(m.accessFlags[i] as string);
+      w.uvarint(154);
+    }
+  }
   w.boolField(144, m.isDiskSlow);
   w.numberField(136, m.revision);
   w.numberField(128, m.lastIndex);
@@ -323,11 +334,17 @@ export function readMemberHealth(r: Reader, end: number): MemberHealth {
       case 144:
         m.isDiskSlow = r.bool();
         break;
+      case 154:
+        m.accessFlags.push(r.string());
+        continue;
+      case 162:
+        m.contacts = r.string();
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20]);
     }
     fields += 1;
-    if (fields > 16) r.countExtraField();
+    if (fields > 17) r.countExtraField();
   }
   r.expectEnd(end);
   return m;

@@ -10,9 +10,24 @@ export const withoutMissing = <One extends Holder>(
   remedy: Remedy<One>,
 ): Exclude<Remedy<One>, { kind: "bring-back" }> => (remedy.kind === "bring-back" ? remedy.otherwise : remedy);
 
-/** The same in words, without a full stop. A member that does not run may still have files, so doctor must see them. */
-export function lastResortText<One extends Holder>(remedy: Remedy<One>, nameOf: (holder: One) => string): string {
+/** Tells whether `quorate recover` carries out a remedy. It does not continue from a disk that has replaced a lost one. */
+export const isRecoverable = (remedy: Remedy): boolean =>
+  remedy.kind === "trust-copy" || (remedy.kind === "force" && remedy.from.condition !== "replaced");
+
+/**
+ * Says what to do if no missing voter comes back, without a full stop. A member that does not run may still have files,
+ * so doctor must see them.
+ *
+ * @param recover the line of `quorate recover`, if the running members support it.
+ */
+export function lastResortText<One extends Holder>(
+  remedy: Remedy<One>,
+  nameOf: (holder: One) => string,
+  recover?: string,
+): string {
   const last = withoutMissing(remedy);
+  if (recover !== undefined && isRecoverable(last))
+    return `run \`${recover}\`; if files of theirs are left, first give all directories to \`quorateutl doctor\``;
   if (last.kind === "trust-copy") return `restart ${last.trust.map(nameOf).join(" and ")} once with --trust-copy`;
   const compare = "stop all members, and compare their data directories with `quorateutl doctor`";
   if (last.kind !== "force") return `${compare}, which prints the steps`;

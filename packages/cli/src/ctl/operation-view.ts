@@ -5,9 +5,11 @@ import {
   isAddition,
   type MemberEdit,
   type MemberHealth,
+  newMachineWords,
   type Operation,
   shellWord,
   stateOfOperation,
+  usesStartLine,
 } from "@quorate/api";
 import { escapeControls, noMember } from "@quorate/base";
 import type { Io } from "../io.ts";
@@ -30,11 +32,12 @@ export function joinLine(
   const staying = running.filter((member) => !isLeaving(member));
   const urls = (staying.length > 0 ? staying : running).flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
   return [
-    ...["quorate", "join", (urls.length > 0 ? urls : endpoints).join(), "--name", edit.member],
+    ...newMachineWords(members, urls.length > 0 ? urls : endpoints),
+    ...["--name", edit.member],
     ...["--initial-advertise-peer-urls", edit.peerUrls.join()],
     ...(edit.zone === "" ? [] : ["--zone", edit.zone]),
     // If the tool takes the steps, it also promotes the learner.
-    ...(actionOf(edit) === "add-learner" || id === "" ? ["--learner"] : []),
+    ...((actionOf(edit) === "add-learner" || id === "") && !usesStartLine(members) ? ["--learner"] : []),
   ]
     .map(shellWord)
     .join(" ");

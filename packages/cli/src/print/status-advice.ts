@@ -8,9 +8,11 @@ import {
   lastResortText,
   layoutWarnings,
   type MemberHealth,
+  recoverCommandIn,
   remedyFor,
   shellCommand,
   statusHolders,
+  usesStartLine,
   writesAtStake,
 } from "@quorate/api";
 import { escapeControls, hexId } from "@quorate/base";
@@ -45,10 +47,19 @@ function stepsForFenced(member: MemberHealth, members: readonly MemberHealth[], 
   }
   return [
     "Its vote does not count. If its old data directory still exists, start it with that one.",
-    `Otherwise${hasQuorum ? "" : ", when the quorum is back,"} move its data directory away, keep it, and start the member with --rejoin.`,
+    `Otherwise${hasQuorum ? "" : ", when the quorum is back,"} move its data directory away, keep it, and start the member ${usesStartLine(members) ? "again" : "with --rejoin"}.`,
     ...(atStake === "some"
       ? [`This sets aside the writes that only it has, up to its revision ${member.revision}.`]
       : []),
+  ];
+}
+
+function stepsForLost({ id }: MemberHealth, members: readonly MemberHealth[]): string[] {
+  if (usesStartLine(members))
+    return ["If its disk or its machine is lost, start an empty one with the same name and line."];
+  return [
+    "If its disk is lost, start it with --rejoin.",
+    `If its machine is lost, start a new one with quorate join and --replace ${hexId(id)}.`,
   ];
 }
 
@@ -57,13 +68,7 @@ function stepsFor(member: MemberHealth, members: readonly MemberHealth[], start:
   const change = (verb: string, words: string): string[] =>
     start === undefined ? [] : [`${words}: \`${start} member ${verb} ${hexId(member.id)}\``];
   const urls = escapeControls(member.peerUrls.join(","));
-  const rejoin =
-    start === undefined || member.isForeign
-      ? []
-      : [
-          "If its disk is lost, start it with --rejoin.",
-          `If its machine is lost, start a new one with quorate join and --replace ${hexId(member.id)}.`,
-        ];
+  const rejoin = start === undefined || member.isForeign ? [] : stepsForLost(member, members);
   switch (member.state) {
     case "unstarted":
       return [`Start it with the peer URL ${urls}.`, ...change("remove", "If it was added by mistake")];
@@ -104,7 +109,7 @@ function withoutQuorum({ members, quorum }: ClusterStatusResponse): string[] {
     return ["Enough voters run. The fenced ones vote again when they have heard from the others."];
   return [
     `Next: bring back ${lacking} of the missing voters with ${lacking === 1 ? "its" : "their"} data. Do not delete any data directory.`,
-    `Only if they are lost for good: ${lastResortText(remedy, ({ row }) => nameOf(row))}.`,
+    `Only if they are lost for good: ${escapeControls(lastResortText(remedy, ({ row }) => nameOf(row), recoverCommandIn(members)))}.`,
     "This drops the writes that only the lost members have.",
   ];
 }

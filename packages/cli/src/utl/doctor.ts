@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { freeSpaceOf, silentLogger, strayCharacters } from "@quorate/base";
 import { type Directory, directoryReport, type Hashes, isWhole } from "@quorate/doctor";
-import { hashOfFile, inspectDirectory, type OfflinePorts } from "@quorate/member";
+import { asideIn, hashOfFile, inspectDirectory, type OfflinePorts } from "@quorate/member";
 import { NodeClock } from "@quorate/platform";
 import { CommandError, Exit } from "../io.ts";
 import { reportPrinter } from "../print/report.ts";
@@ -53,7 +53,12 @@ export async function runDoctor(c: UtlContext): Promise<number> {
   const directories: Directory[] = [];
   for (const path of new Set(c.args.map((given) => dataDirOf(c, given)))) {
     const freeSpace = freeSpaceOf(c.disk, [path, walDir || path]);
-    directories.push({ path, freeSpace, ...(await inspectDirectory(path, walDir || `${path}/member/wal`, ports)) });
+    directories.push({
+      path,
+      freeSpace,
+      aside: asideIn(c.disk, path),
+      ...(await inspectDirectory(path, walDir || `${path}/member/wal`, ports)),
+    });
   }
   return print(directoryReport(directories, await hashesOf(directories, ports)));
 }

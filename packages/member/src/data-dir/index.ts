@@ -9,7 +9,7 @@ export {
   type RestorePorts,
   verifyBackup,
 } from "./restore.ts";
-export { setAside } from "./setting-aside.ts";
+export { asideIn, setAside } from "./setting-aside.ts";
 export { storedPeerUrls } from "./stored-urls.ts";
 export { diskErrorText } from "./disk-error-text.ts";
 export { toBootError } from "./opening.ts";

@@ -1,18 +1,24 @@
 /** Makes room for a new member in a data directory, and keeps the files of the old one. */
-import type { Disk } from "@quorate/base";
+import { type Disk, DiskError } from "@quorate/base";
 import type { MemberOptions } from "../options.ts";
 
 const mark = ".aside-";
 /** Each one can be as large as the database. */
 const asideMax = 2;
 
-/** Returns the names of the folders that were set aside in a data directory. */
-export const asideIn = (disk: Disk, dataDir: string): string[] =>
-  disk.list(dataDir).filter((name) => name.startsWith(`member${mark}`));
+/** Returns the paths of the folders that were set aside in a data directory. Empty if it cannot be read. */
+export function asideIn(disk: Disk, dataDir: string): string[] {
+  try {
+    return disk.list(dataDir).flatMap((name) => (name.startsWith(`member${mark}`) ? `${dataDir}/${name}` : []));
+  } catch (error) {
+    if (error instanceof DiskError) return [];
+    throw error;
+  }
+}
 
 /** Returns why no further folder can be set aside, or undefined. */
 export function whyNotAside(disk: Disk, dataDir: string): string | undefined {
-  const earlier = asideIn(disk, dataDir);
+  const earlier = asideIn(disk, dataDir).map((path) => path.slice(dataDir.length + 1));
   return earlier.length < asideMax
     ? undefined
     : `${dataDir} holds ${earlier.join(" and ")} already; move one of them away`;

@@ -1,5 +1,5 @@
 /** What a member tells its operator about other disks and histories. No advice destroys the last copy of a write. */
-import { forceFlags, isCopyReason, lastResortText, remedyFor, withoutMissing } from "@quorate/api";
+import { forceFlags, isCopyReason, lastResortText, recoverCommand, remedyFor, withoutMissing } from "@quorate/api";
 import { hexId, type LogIndex, type MemberId, utf8Decode } from "@quorate/base";
 import { decodeKeyValue, revisionBound } from "@quorate/mvcc";
 import type { CoreContext } from "../core-context.ts";
@@ -59,9 +59,13 @@ export function ownWrites(context: CoreContext, own: Card, other: Card, forkedAt
   );
 }
 
+const ownRecover = ({ options: { advertisePeerUrls, accessFlags = [] } }: CoreContext): string | undefined =>
+  recoverCommand({ peerUrls: advertisePeerUrls, accessFlags });
+
 /** How a member gets back into the cluster of the others. */
 function wayBack({ options }: CoreContext, own: Card): string {
   const walDir = options.walDir === undefined ? "" : " and --wal-dir";
+  if (options.contacts !== undefined) return `move --data-dir${walDir} away, and start this member again`;
   const first = isEmpty(own) ? "" : `move --data-dir${walDir} away, and `;
   const flags = options.initialCluster.size > 1 ? "--rejoin" : "--rejoin and an --initial-cluster with all members";
   return `${first}start this member with ${flags}`;
@@ -81,12 +85,14 @@ function causeOf(own: Card, { card, conflict }: Opponent): string {
 }
 
 /** Says why the side that goes on does not count a member. */
-export function goingOnText({ membership }: CoreContext, own: Card, opponents: readonly Opponent[]): string {
+export function goingOnText({ membership, options }: CoreContext, own: Card, opponents: readonly Opponent[]): string {
   const [{ card, conflict }] = opponents as [Opponent];
   const names = namesOf(opponents);
   const keep = `It may hold the last copy of writes up to its revision ${card.revision}, so keep its data directory.`;
+  const [next, again] =
+    options.contacts === undefined ? ["Keep it stopped.", "with --rejoin"] : ["It gives way by itself.", "again"];
   if (membership.isRemoved(card.id))
-    return `${names} was removed, and has called from the old cluster. Keep it stopped. ${keep}`;
+    return `${names} was removed, and has called from the old cluster. ${next} ${keep}`;
   if (isEmpty(card)) {
     const what = conflict.isOtherDiskLost
       ? "has lost its data, and runs with an empty directory"
@@ -95,7 +101,7 @@ export function goingOnText({ membership }: CoreContext, own: Card, opponents: r
   }
   const back = prevails(card, own)
     ? "This cluster holds no write, so stop its members, and go on with that data; 'quorateutl doctor' prints the steps."
-    : "To bring it into this cluster, move its directory away, and start it with --rejoin.";
+    : `To bring it into this cluster, move its directory away, and start it ${again}.`;
   if (!conflict.isOwnDiskLost)
     return `${names} belongs to ${causeOf(own, { card, conflict })}. It is fenced. ${keep} ${back}`;
   return (
@@ -112,7 +118,7 @@ export function conflictText(context: CoreContext, own: Card, opponents: readonl
   const writes = (): string => ownWrites(context, own, card, conflict.forkedAt);
   if (conflict.isForcedOut) {
     return (
-      `${names} has removed this member and goes on as a new cluster, as after --force-new-cluster. ${writes()} ` +
+      `${names} has removed this member and goes on as a new cluster, as after 'quorate recover' or --force-new-cluster. ${writes()} ` +
       "To join that cluster, move --data-dir away, run 'quoratectl member add' there, and start with the flags that it prints."
     );
   }
@@ -138,42 +144,42 @@ export function conflictText(context: CoreContext, own: Card, opponents: readonl
   const other = prevails(own, card)
     ? "The other side holds no write."
     : `To go on with the data of the other side, ${back}.`;
-  return (
-    `${names} belongs to ${cause}. ${writes()} ${other} ` +
-    `To go on with this data, stop the other side, start this member once with ${forceFlags}, and add new members.`
-  );
+  const recover = context.options.contacts === undefined ? undefined : ownRecover(context);
+  const how = recover === undefined ? ` once with ${forceFlags}, and add new members` : `, and run \`${recover}\``;
+  return `${names} belongs to ${cause}. ${writes()} ${other} To go on with this data, stop the other side, start this member${how}.`;
 }
 
 /** What this member knows about itself and the others. */
 export interface Sight {
   readonly own: Card;
-  readonly peers: readonly Pick<PeerState, "card" | "conflict" | "isReachable">[];
+  readonly peers: readonly Pick<PeerState, "card" | "conflict" | "isReachable" | "isForeign">[];
 }
 
 /** Says what to do if the members that do not answer are lost. */
-function lastResortIn({ own, peers }: Sight): string {
+function lastResortIn(context: CoreContext, { own, peers }: Sight): string {
   const others = peers.flatMap(({ card, conflict, isReachable }) =>
     card === undefined || !isReachable ? [] : cardHolder(card, Number(conflict?.forkedAt !== undefined)),
   );
   const remedy = remedyFor([cardHolder(own, 0), ...others]);
   // The cards do not show for which learners a single voter waits.
   if (remedy.kind === "start" && isCopyReason(own.fence ?? "")) return "restart this member once with --trust-copy";
-  return lastResortText(remedy, ({ card }) => labelOf(card.id, card.name));
+  const recover = peers.some(({ isForeign }) => isForeign) ? undefined : ownRecover(context);
+  return lastResortText(remedy, ({ card }) => labelOf(card.id, card.name), recover);
 }
 
 /** Says who a cluster without a quorum waits for. */
 export function waitingText(context: CoreContext, missing: readonly MemberId[], sight: Sight): string {
-  const last = lastResortIn(sight);
+  const last = lastResortIn(context, sight);
   if (missing.length === 0) return `There is no quorum of intact members. If their data is lost for good, ${last}.`;
   return `There is no quorum; waiting for ${labelsOf(context, missing)}. If they are lost for good, ${last}.`;
 }
 
 /** Says what ends the wait of a copy. */
-export const copyWaitText = (sight: Sight): string =>
+export const copyWaitText = (context: CoreContext, sight: Sight): string =>
   "start these members, because they may hold writes that this copy lacks; if you know that the copy is complete, " +
-  `start this member once with --trust-copy; if they are lost for good, ${lastResortIn(sight)}`;
+  `start this member once with --trust-copy; if they are lost for good, ${lastResortIn(context, sight)}`;
 
 /** Says what to do about a member that votes for nobody, because no voter has the log that it needs. */
-export const belowFloorText = (sight: Sight): string =>
-  `start the missing voters; if they are lost for good, ${lastResortIn(sight)}; ` +
+export const belowFloorText = (context: CoreContext, sight: Sight): string =>
+  `start the missing voters; if they are lost for good, ${lastResortIn(context, sight)}; ` +
   "if you accept the loss of these entries, start this member once with --trust-copy";

@@ -6,7 +6,9 @@ import type { Card } from "./card.ts";
 import type { Action, Rival } from "./giving-way.ts";
 
 const joinText = ({ options }: CoreContext): string =>
-  `move --data-dir away and keep it, and run \`quorate join CLIENT_URL --name ${shellWord(options.name)}\` with a client URL of that cluster`;
+  options.contacts !== undefined
+    ? "move --data-dir away and keep it, and start this member again"
+    : `move --data-dir away and keep it, and run \`quorate join CLIENT_URL --name ${shellWord(options.name)}\` with a client URL of that cluster`;
 
 export function stopText(context: CoreContext, own: Card, { rule, rivals }: Extract<Action, { kind: "stop" }>): string {
   const [{ card, conflict }] = rivals;

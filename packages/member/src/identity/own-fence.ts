@@ -206,7 +206,7 @@ export class OwnFence {
     logger.log("warn", "this member is fenced, and waits for other members", {
       reason: this.reason,
       awaited: labelsOf(this.#context, awaited),
-      advice: copyWaitText({ own: this.#own.for(), peers: this.#handshakes.all() }),
+      advice: copyWaitText(this.#context, { own: this.#own.for(), peers: this.#handshakes.all() }),
     });
   }
 
@@ -230,7 +230,7 @@ export class OwnFence {
       "this member lacks entries that another member has reported, and votes for no log without them",
       {
         "last-index": node.lastIndex,
-        advice: belowFloorText({ own: this.#own.for(), peers: this.#handshakes.all() }),
+        advice: belowFloorText(this.#context, { own: this.#own.for(), peers: this.#handshakes.all() }),
       },
     );
   }

@@ -41,10 +41,10 @@ export class ChangeApplier {
     const effect = machine.applyMembership(entry.index, entry.term, parsed, node.applyConfChange(change));
     this.#waiters.take(change.id)?.settle({ refused: undefined });
     if (effect === undefined) return [];
-    // Only `--force-new-cluster` removes members without the ID of a request, in etcd too.
+    // Only `quorate recover` and `--force-new-cluster` remove members without the ID of a request, in etcd too.
     const isForced = effect.kind === "removed" && change.id === 0n;
     if (isForced) machine.own.put(forcedKey(effect.id), String(entry.index), entry.index);
-    const marks = isForced ? { by: "--force-new-cluster" } : marksIn(change.context);
+    const marks = isForced ? { by: "recover or --force-new-cluster" } : marksIn(change.context);
     // The entries of term 1 found the cluster.
     if (entry.term > 1 && marks.isStep !== true) recordChange(machine, entry.index, { effect, marks, before });
     return [effect];

@@ -1,14 +1,16 @@
 import { resolve } from "node:path";
 import { type Disk, type FreeSpace, freeSpaceOf } from "@quorate/base";
+import { asideIn } from "@quorate/member";
 import type { StallDetector } from "../disk/stall-detector.ts";
 import type { ServerConfig } from "../flags/index.ts";
 import { flag, type MetricsWriter, type Sample } from "./exposition.ts";
 
-/** The free space of the member's disks, and whether they hang. */
+/** The free space of the member's disks, what lies aside there, and whether they hang. */
 export class DiskMetrics {
   readonly #disk: Disk;
   readonly #detector: StallDetector;
-  readonly #paths: readonly string[];
+  readonly #paths: readonly [data: string, wal: string];
+  #aside: readonly string[] = [];
   #free: readonly FreeSpace[] = [];
 
   constructor(disk: Disk, detector: StallDetector, { dataDir, walDir }: ServerConfig) {
@@ -20,7 +22,14 @@ export class DiskMetrics {
   write(w: MetricsWriter): void {
     const { state } = this.#detector;
     // The question blocks the event loop, and a file system that hangs may not answer it.
-    if (state.kind === "working") this.#free = freeSpaceOf(this.#disk, this.#paths);
+    if (state.kind === "working") {
+      this.#free = freeSpaceOf(this.#disk, this.#paths);
+      this.#aside = asideIn(this.#disk, this.#paths[0]);
+    }
+    w.own(
+      "quorate_disk_set_aside",
+      this.#aside.map((path): Sample => [{ path }, 1]),
+    );
     w.own(
       "quorate_disk_free_bytes",
       this.#free.map(({ path, bytes }): Sample => [{ path }, bytes]),

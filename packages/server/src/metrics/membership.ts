@@ -12,6 +12,7 @@ export function membershipMetrics(
   w.own("quorate_cluster_can_lose_zones", canLose?.zones ?? 0);
   w.own("quorate_cluster_has_quorum", flag(hasQuorum));
   w.own("quorate_machine_waiting", 0);
+  w.own("quorate_machine_waiting_info", []);
   w.own("quorate_member_fenced", flag(identity.fence !== undefined));
   w.own("quorate_member_fenced_total", identity.fencedCount);
 }

@@ -23,7 +23,13 @@ const table = {
   quorate_member_fenced_total: { type: "counter", help: "The number of times that this process was fenced." },
   quorate_machine_waiting: {
     type: "gauge",
-    help: "Whether this machine runs no member, and waits for its cluster. If it is 1, there are no other metrics.",
+    help: "Whether this machine runs no member, and waits for its cluster. If it is 1, the metrics of a member are missing.",
+  },
+  quorate_machine_waiting_info: { type: "gauge", help: "What a waiting machine waits for.", labels: ["reason"] },
+  quorate_disk_set_aside: {
+    type: "gauge",
+    help: "1 for each folder in the data directory with the files of a former member.",
+    labels: ["path"],
   },
   quorate_disk_free_bytes: {
     type: "gauge",

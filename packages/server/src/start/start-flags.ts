@@ -19,7 +19,6 @@ const replaced: Readonly<Record<string, string>> = {
   "discovery-srv": byInit,
   "discovery-endpoints": byInit,
   "force-new-cluster": "`quorate recover` continues a cluster that has lost its quorum",
-  rejoin: "it does that by itself",
   "addresses-changed": "it does that by itself",
 };
 

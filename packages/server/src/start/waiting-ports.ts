@@ -16,6 +16,7 @@ function answerTo(path: string, reason: string): [status: number, text: string] 
   if (path !== "/metrics") return [503, `not ready: ${reason}\n`];
   const metrics = new MetricsWriter();
   metrics.own("quorate_machine_waiting", 1);
+  metrics.own("quorate_machine_waiting_info", [[{ reason }, 1]]);
   return [200, metrics.text()];
 }
 

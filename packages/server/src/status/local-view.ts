@@ -10,7 +10,7 @@ import {
   type MemberRole,
 } from "@quorate/api";
 import { type LogIndex, type MemberId, noMember } from "@quorate/base";
-import { isPendingVoter, type Member, type RemoteMember, zoneOf } from "@quorate/member";
+import { isPendingVoter, type Member, type MemberOptions, type RemoteMember, zoneOf } from "@quorate/member";
 import type { ProgressStatus } from "@quorate/raft";
 import type { DiskState } from "../disk/stall-detector.ts";
 import { type Evidence, judge } from "./health.ts";
@@ -29,6 +29,7 @@ interface Findings extends Pick<Evidence, "fence" | "silence" | "stall"> {
   readonly zone: string | undefined;
   readonly isForeign: boolean;
   readonly holds: Pick<MemberHealth, "lastTerm" | "lastIndex" | "revision">;
+  readonly line: Pick<MemberOptions, "accessFlags" | "contacts">;
 }
 
 /** Voters that answer count as a quorum for this many election timeouts without a leader. */
@@ -173,7 +174,16 @@ export class LocalView {
     const holds = { lastTerm, lastIndex: index, revision: machine.store.revision };
     const disk = this.#diskState();
     const ofDisk = { stall: disk.kind === "stalled" ? disk.reason : undefined, isDiskSlow: disk.kind !== "working" };
-    return { fence, silence: undefined, ...ofDisk, index, zone: options.zone ?? "", isForeign: false, holds };
+    return {
+      fence,
+      silence: undefined,
+      ...ofDisk,
+      index,
+      zone: options.zone ?? "",
+      isForeign: false,
+      holds,
+      line: options,
+    };
   }
 
   /** @param progress defined while this member leads. */
@@ -205,7 +215,7 @@ export class LocalView {
     const { lastTerm = 0, lastIndex = 0 } = own ?? (fence === undefined ? undefined : card) ?? {};
     const holds = { lastTerm, lastIndex, revision: own?.revision || (card?.revision ?? 0) };
     const ofDisk = { stall: record.stallAt(this.#member.clock.nowMs()), isDiskSlow: own?.isDiskSlow ?? false };
-    return { fence, silence, ...ofDisk, index, zone: own?.zone ?? card?.zone, isForeign, holds };
+    return { fence, silence, ...ofDisk, index, zone: own?.zone ?? card?.zone, isForeign, holds, line: own ?? {} };
   }
 
   #row(one: KnownMember, found: Findings, commitIndex: LogIndex): MemberHealth {
@@ -245,6 +255,8 @@ export class LocalView {
       isForeign: found.isForeign,
       isDiskSlow: found.isDiskSlow,
       ...found.holds,
+      accessFlags: [...(found.line.accessFlags ?? [])],
+      contacts: found.line.contacts ?? "",
     };
   }
 }

@@ -1,5 +1,5 @@
 /** Does what `quorateutl doctor` advises for the directories of all members, and checks that no write is given up. */
-import { type Remedy, remedyFor, withoutMissing } from "@quorate/api";
+import { isRecoverable, type Remedy, remedyFor, withoutMissing } from "@quorate/api";
 import {
   type DirectoryHolder,
   type DirectoryInspection,
@@ -12,7 +12,7 @@ import { check } from "../invariants/violation.ts";
 import { init, recover } from "./commands.ts";
 import type { Judge } from "./judge.ts";
 import { holds, type Machine, newPast } from "./machine.ts";
-import { addMember, idAt, listOf } from "./operator.ts";
+import { addMember, idAt, listOf, removeMember } from "./operator.ts";
 import type { Site } from "./site.ts";
 import { empty } from "./start-steps.ts";
 import { recordMove } from "./steps.ts";
@@ -47,6 +47,13 @@ function start(holders: readonly Held[], flags: Machine["nextStart"] = {}): void
   }
 }
 
+async function startAndRecover(site: Site, holders: readonly Held[]): Promise<void> {
+  const contacts = machinesOf(holders);
+  start(holders);
+  await site.until(() => contacts.every(({ isUp, isAlive }) => isUp || !isAlive));
+  await recover(site, { contacts });
+}
+
 async function force(site: Site, from: Held): Promise<void> {
   const { machine } = from.directory;
   const attempt = async (flags: Machine["nextStart"]): Promise<void> => {
@@ -71,8 +78,10 @@ async function replace(site: Site, holders: readonly Held[]): Promise<void> {
     machine.wipe();
     machine.past = newPast("emptied");
     machine.nextStart = {};
-    if (idAt(leader, machine) === undefined) await addMember(site, machine);
-    else {
+    if (idAt(leader, machine) === undefined) {
+      for (const lost of site.machines.filter((one) => !site.members.includes(one))) await removeMember(site, lost);
+      await addMember(site, machine);
+    } else {
       machine.initialCluster = { ...machine.initialCluster, cluster: listOf(site.members) };
       machine.nextStart = { rejoin: true };
       machine.turnOn();
@@ -109,11 +118,10 @@ async function execute(site: Site, remedy: Remedy<Held>): Promise<void> {
     case "rebuild":
       return await restore(site, await salvage(site, remedy.from));
     case "force":
-      await force(site, remedy.from);
+      await (isRecoverable(remedy) ? startAndRecover(site, [remedy.from]) : force(site, remedy.from));
       break;
     case "trust-copy":
-      start(remedy.trust, { trustCopy: true });
-      start(remedy.start);
+      await startAndRecover(site, [...remedy.trust, ...remedy.start]);
       break;
     case "start":
       start(remedy.start);

@@ -103,9 +103,12 @@ class StoryRun {
   /** Next to a cluster that serves, `quorate start` needs no help, unless its directory is of another cluster or history. */
   async #checkHealing(): Promise<void> {
     const { site } = this;
-    // Nobody calls a machine that was given up, so its list must have another member.
+    // Nobody calls a machine that was given up, so it must have a member in its list, or be in the list of one.
     const hasContact = (one: Machine): boolean =>
-      site.members.some((other) => other !== one && (one.contacts?.includes(other.url) === true || other.calls(one)));
+      site.members.some(
+        (other) =>
+          other !== one && (one.contacts?.includes(other.url) || other.contacts?.includes(one.url) || other.calls(one)),
+      );
     // After a rollback that nobody could notice, it may have the last copy of writes. So only an operator gives it up.
     const hasForked = ({ member }: Machine): boolean =>
       site.leaders.some(
