@@ -40,11 +40,11 @@ const entryPoints = `^packages/(${[
   "[^/]+/src/index\\.ts",
   "[^/]+/(src/)?(testing|conformance)/.*",
   "(api|client)/src/protocol\\.ts",
-  "client/src/typed/input\\.ts",
+  "client/src/typed/(input|tls-settings)\\.ts",
   "doctor/src/finding\\.ts",
   "hosted/src/(embed|test-cluster)/index\\.ts",
-  "platform/src/(code-cache|names/index|tls/pem)\\.ts",
-  "server/src/(flags/version|join/index)\\.ts",
+  "platform/src/(cluster-key/index|code-cache|names/index|tls/pem)\\.ts",
+  "server/src/(flags/version|join/index|start/index)\\.ts",
 ].join("|")})$`;
 
 /** @type {import("dependency-cruiser").IConfiguration} */

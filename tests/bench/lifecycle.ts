@@ -21,7 +21,7 @@ async function measure(scope: Scope): Promise<Record<"init" | "recover", number>
   await run("quorateutl", "cluster-key", "new", key);
   await run("quorateutl", "cluster-key", "issue", key, "--out", credentials);
   const { members, endpoints } = await ServerCluster.create(scope, { program: "quorate", dir });
-  const line = [`--peers=${members.map(({ peerUrl }) => secured(peerUrl))}`, `--cluster-key=${key}`];
+  const line = [`--peers=${members.map(({ peerUrl }) => secured(peerUrl)).join()}`, `--cluster-key=${key}`];
   for (const member of members) {
     const urls = [`--listen-peer-urls=${member.peerUrl}`, `--listen-client-urls=${member.clientUrl}`].map(secured);
     member.flags = ["start", ...line, `--name=${member.name}`, `--data-dir=${member.dataDir}`, ...urls];

@@ -53,8 +53,8 @@ const doctor = async () =>
 const serve = /ready to serve client requests/;
 const wait = /waits for its cluster/;
 const all = (names: string, text: RegExp) =>
-  Promise.all([...names].map((name) => running[name].waitForOutput(text, 90_000)));
-const kill = (names: string) => Promise.all([...names].map((name) => running[name].kill()));
+  Promise.all(names.split("").map((name) => running[name].waitForOutput(text, 90_000)));
+const kill = (names: string) => Promise.all(names.split("").map((name) => running[name].kill()));
 
 async function start(names: string, until: RegExp): Promise<void> {
   for (const name of names) running[name] = machines[name].spawn(quorate, "start", ...line);
@@ -63,7 +63,7 @@ async function start(names: string, until: RegExp): Promise<void> {
 
 describe.runIf(canHaveOwnNetwork && etcdctl !== "")("one line", { timeout: 180_000 }, () => {
   beforeAll(async () => {
-    for (const name of ["desk", ..."abcd"]) machines[name] = await network.add(name);
+    for (const name of ["desk", "a", "b", "c", "d"]) machines[name] = await network.add(name);
     await key("new");
     await key("issue", "--user=root", "--out=root");
     await succeed(quorateutl, "cluster-key", "new", "foreign.pem");
@@ -134,7 +134,7 @@ describe.runIf(canHaveOwnNetwork && etcdctl !== "")("one line", { timeout: 180_0
       await stranger.kill();
     }
     await start("d", serve);
-    expect(Object.keys(await membersAt("d")).sort()).toEqual([..."abcd"]);
+    expect(Object.keys(await membersAt("d")).sort()).toEqual(["a", "b", "c", "d"]);
   });
 
   test("members keep their IDs at new addresses, and one with a lost disk gets a new one", async () => {

@@ -79,7 +79,9 @@ test("a learner with a longer log ranks above a voter, and the evidence gives th
   ]);
 });
 
-const forced = [
+const recoverAt = (n) => `$ quorate recover --peers http://m${n}:2380 --insecure`;
+const forced = ["Keep the other machines off…", "on m1: Start it as usual.", recoverAt(1)];
+const forcedByFlag = [
   "Keep the other machines off…",
   `on m1: ${keepCopy("/d1")}`,
   "on m1: Start it once with --force-new-cluster…",
@@ -87,9 +89,10 @@ const forced = [
 const adding = (n, path?, endpoints = "http://m1:2379") => [
   `on m${n}: ${moveAway(path)}`,
   `$ quoratectl --endpoints ${endpoints} member add --peer-urls=http://m${n}:2380 -- m${n}`,
-  `on m${n}: Start it with the settings that this has printed.`,
+  `on m${n}: Start it with the settings that this has printed…`,
 ];
 const ofOne = [...forced, ...adding(2), ...adding(3)];
+const ofEtcd = [...forcedByFlag, ...adding(2), ...adding(3)];
 const quorum = (text) => [`These are ${text}, which is a quorum. Start them as usual; nothing is lost.`];
 const etcd = { hasIdentity: false };
 
@@ -100,7 +103,7 @@ test.each([
   [
     "a copy of the only voter that has met a later member needs to be trusted",
     [dir(1, { db: { members: records(1) }, identity: { disk: { name: "d" }, peers: { a2: {} }, copy: "copied" } })],
-    ["Keep the other machines off…", "on m1: Start it once with --trust-copy…"],
+    forced,
   ],
   ["one of three voters is forced, and the others are added again", [dir(1)], ofOne],
   ["two copies of one member are no quorum", [dir(1), dir(1, { path: "/old", index: 95 })], ofOne],
@@ -127,14 +130,14 @@ test.each([
   [
     "a member without a name is named by its ID",
     [dir(1, { db: { members: [record(1, { name: "", clientUrls: [] }), record(2)] } })],
-    ["Keep…", `on a1: ${keepCopy("/d1")}`, "on a1: Start it once…", ...adding(2, undefined, "CLIENT_URL")],
+    ["Keep…", "on a1: Start it as usual.", recoverAt(1), ...adding(2, undefined, "CLIENT_URL")],
   ],
   [
     "etcd's log with an uncommitted end is forced with Quorate",
     [dir(1, { ...etcd, commit: 99 })],
-    ofOne.toSpliced(1, 0, "Use Quorate for the forced start. etcd would drop the last 1 entries…"),
+    ofEtcd.toSpliced(1, 0, "Use Quorate for the forced start. etcd would drop the last 1 entries…"),
   ],
-  ["etcd's log that is committed to its end needs no other program", [dir(1, { ...etcd, commit: 100 })], ofOne],
+  ["etcd's log that is committed to its end needs no other program", [dir(1, { ...etcd, commit: 100 })], ofEtcd],
   [
     "a directory that the cluster has replaced completes no quorum",
     [dir(1), dir(2, { isFenced: true })],
@@ -145,8 +148,9 @@ test.each([
     [dir(1), dir(2, { copy: "copied", index: 148 }), dir(3, { isFenced: true })],
     [
       "Keep the other machines off…",
+      "on m2: Start it as usual.",
       "on m1: Start it as usual.",
-      "on m2: Start it once with --trust-copy…",
+      recoverAt(2),
       `on m3: ${moveAway("/d3")}`,
       "on m3: Start it with --rejoin…",
     ],
@@ -178,7 +182,7 @@ test.each([
   ["/it's here//", "'/it'\\''s here'"],
   ["/", "/"],
 ])("the directory %s is one word of a command, without a slash at its end", (path, word) => {
-  expect(`$ ${reportOf([dir(1, { path })]).recovery.steps[1].command}`).toBe(keepCopy(word));
+  expect(`$ ${reportOf([dir(1, { ...etcd, commit: 100, path })]).recovery.steps[1].command}`).toBe(keepCopy(word));
 });
 
 const unreadable = (part, problem) => ({ [part]: { problem, text: `${part}: ${problem}` } });
@@ -252,6 +256,7 @@ test.each([
   expectDetails(recovery, {
     steps: [
       `$ quorateutl salvage salvaged.db ${options}`,
+      "if the members run `quorate start`: $ quorate init --from salvaged.db",
       restore,
       `on m1: ${moveAway("/d1")}`,
       "on m1: Run its printed…",

@@ -136,7 +136,7 @@ class GrpcProxy {
       memberListMetadata: own && (() => own.metadataWith([])),
       onMembers: (learnt) => {
         ports.logger.log("info", "using the members of the cluster", { endpoints: learnt });
-        void own?.findMembers();
+        own?.findMembers().catch(() => undefined);
       },
     });
     const scheduler = newScheduler(ports.clock);

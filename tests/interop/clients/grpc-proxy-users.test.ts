@@ -136,7 +136,7 @@ describe.each(["quorate", "etcd-3.7"].filter(serverCommand))("a proxy in front o
         callers.map((caller) =>
           caller.call(path, message, "write").then(
             () => "ok",
-            ({ message }) => message,
+            (error: unknown) => (error as Error).message,
           ),
         ),
       );

@@ -7,7 +7,7 @@ import type { MemberReport } from "../lifecycle/reports.ts";
 import { checkedPeerUrls } from "../membership/member-data.ts";
 import { prepareToLeave } from "../operations/leaving.ts";
 import { operationCalls } from "../operations/operations.ts";
-import { whyUnreachable } from "../operations/peer-check.ts";
+import { whyUnreachable } from "../operations/reach.ts";
 import type { MemberParts } from "../parts.ts";
 import { confirmNewDisk } from "./adoption.ts";
 import { Fields, readCard, toJson } from "./card.ts";

@@ -1,7 +1,7 @@
 /** The side of an empty machine in `quorate init`. `founding.ts` has the protocol. */
 import { DiskError, toHex } from "@quorate/base";
 import { diskErrorText } from "../data-dir/disk-error-text.ts";
-import { whyUnreachable } from "../operations/peer-check.ts";
+import { whyUnreachable } from "../operations/reach.ts";
 import type { MemberOptions, MemberPorts, PeersPort, Sha256 } from "../options.ts";
 import { receivedBackup, storedPledge, storePledge } from "./founding-files.ts";
 import { type Founding, pieceHeadBytes, type Pledge } from "./founding.ts";

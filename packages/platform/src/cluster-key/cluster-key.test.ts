@@ -87,7 +87,7 @@ test.each(["rsa:2048", "ed25519"])(
       execFileSync("openssl", ["req", "-x509", "-newkey", type, "-nodes", "-subj", `/CN=${name}`, "-keyout", "-"], {
         stdio: "pipe",
       });
-    const own = await stagesOf(parse(`${create("peers")}${create("users")}`));
+    const own = await stagesOf(parse(Buffer.concat([create("peers"), create("users")])));
     const client = await clientCredentials(own[0], "root");
     const served = await Promise.all(own.map(async (key) => connects(client, await portOf(key, "clients"))));
     expect(served).toEqual([true, true, true, false]);

@@ -22,7 +22,7 @@ export async function clientCredentials(
 /** @param onRenewed receives new credentials during a rotation. A file that is half copied is ignored. */
 export function rootCredentials(path: string, onRenewed: (credentials: Credentials) => void): Promise<Credentials> {
   const read = async (): Promise<Credentials> => await clientCredentials(readClusterKey(path), "root");
-  followFile(path, stampOf(path), () => read().then(onRenewed, () => undefined));
+  followFile(path, stampOf(path), () => read().then(onRenewed));
   return read();
 }
 

@@ -7,12 +7,13 @@ const pollMs = 250;
  * Calls `onChange` whenever a file has changed, one call at a time. This does not keep the thread alive.
  *
  * @param known from `stampOf`, before the file was read.
- * @param onChange must not reject.
+ * @param onChange reports its own errors.
  */
 export function followFile(path: string, known: string, onChange: () => Promise<void>): void {
-  setTimeout(async () => {
+  setTimeout(() => {
     const stamp = stampOf(path);
-    if (stamp !== known) await onChange();
-    followFile(path, stamp, onChange);
+    const again = (): void => followFile(path, stamp, onChange);
+    if (stamp === known) again();
+    else onChange().then(again, again);
   }, pollMs).unref();
 }
