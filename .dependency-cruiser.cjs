@@ -40,6 +40,7 @@ const entryPoints = `^packages/(${[
   "[^/]+/src/index\\.ts",
   "[^/]+/(src/)?(testing|conformance)/.*",
   "(api|client)/src/protocol\\.ts",
+  "client/src/concurrency/queue-rules\\.ts",
   "client/src/typed/(input|tls-settings)\\.ts",
   "doctor/src/finding\\.ts",
   "hosted/src/(embed|test-cluster)/index\\.ts",

@@ -73,7 +73,8 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
   test("a lock is revoked, and space is won back", long, async () => {
     const { cluster, etcd } = started();
     const [holder, waiter] = [await etcd.session({ ttlSeconds: 60 }), await etcd.session({ ttlSeconds: 60 })];
-    await holder.lock("jobs/report");
+    await holder.lock("jobs/report", { label: "host-1" });
+    for (const label of ["first", "second"]) await holder.lock("jobs/uploads", { permits: 2, label });
     const waiting = waiter.lock("jobs/report");
     // These leases fill the first page of leases, and their locks reach the second page of locks.
     await Promise.all(
@@ -88,6 +89,8 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     await goTo(page, "Locks and leases");
     const locks = card(page, "Locks and elections");
     await see(locks, waiter.leaseId.toString(16));
+    await see(locks, "host-1");
+    await see(locks, /first.*, .*second/);
     await see(locks.getByRole("row", { name: "jobs/report" }), /^\d+ s$/);
     await press(locks, "Next →");
     await see(locks, "shard-154");

@@ -16,18 +16,20 @@ function Locks({ locks, searched, total, lockTotal }: LeasePage): JSX.Element | 
     value === "" ? lease : `${shown(value)} (${lease})`;
   return (
     <Table columns={["Name", "Holder", "Time left", "Queue"]}>
-      {locks.map(({ name, queue: [holder, ...waiting], count, secondsLeft }) => (
+      {locks.map(({ name, queue, holders, count, secondsLeft }) => (
         <tr key={name}>
           <th scope="row">
             <code>{shown(name)}</code>
           </th>
           <td>
-            <code>{holder && owner(holder)}</code>
+            <code>{queue.slice(0, holders).map(owner).join(", ")}</code>
           </td>
           <td class="tight">{secondsLeft === undefined ? "–" : `${secondsLeft} s`}</td>
           <td>
-            {waiting.length === 0 ? "nobody" : <code>{waiting.map(owner).join(", ")}</code>}
-            {more(count - 1 - waiting.length)}
+            {count === holders && "nobody"}
+            {queue.length > holders && <code>{queue.slice(holders).map(owner).join(", ")}</code>}
+            {more(count - queue.length)}
+            {count > holders && queue.length === holders && ", who may hold it too"}
           </td>
         </tr>
       ))}

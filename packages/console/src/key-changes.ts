@@ -100,8 +100,10 @@ export const keyActions: Pick<Actions, "save" | "delete" | "revoke"> = {
         const { keys, keyCount } = lease.row;
         const locks = (
           await Promise.all(lease.lockNames.slice(0, rowsPerPage).map((name) => readLock(client, name)))
-        ).map(({ name, queue: [holder, next] }) => {
+        ).map(({ name, queue: [holder, next], holders }) => {
           const lock = named(bytesOf(name));
+          if (holders > 1)
+            return `Its owner loses its share of ${lock} or its place in the queue, and may not notice at once.`;
           if (holder?.lease !== hexId(id)) return `Its owner loses its place in the queue for ${lock}.`;
           return `Its owner loses ${lock}, and may not notice at once. ${next === undefined ? "Nobody waits for it." : `Lease ${next.lease} gets it.`}`;
         });

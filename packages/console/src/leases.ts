@@ -2,6 +2,7 @@
 import { KvError } from "@quorate/api";
 import { compareIds, hexId, type LeaseId } from "@quorate/base";
 import { type Client, decodeKeyValue, SortOrder, SortTarget } from "@quorate/client";
+import { claimOf, holderCount } from "@quorate/client/queue-rules";
 import { rangeOf } from "./keys.ts";
 import type { LockSearch } from "./lock-search.ts";
 import { type LeasePage, type LeaseRow, type LockRow, rowsPerPage } from "./messages.ts";
@@ -18,11 +19,11 @@ export async function readLease(
 ): Promise<{ row: LeaseRow; lockNames: string[] } | undefined> {
   const { ttl, grantedTtl, keys } = await client.leaseTimeToLive(id, true);
   if (ttl < 0) return undefined;
-  // A lock or an election has the key NAME/LEASE for each of its candidates.
+  // A lock or an election has the key NAME/LEASE for each of its candidates. Shared locks add to this.
   const suffix = Buffer.from(`/${id.toString(16)}`);
   const names = keys
-    .filter((key) => suffix.equals(key.subarray(-suffix.length)))
-    .map((key) => toBase64(key.subarray(0, -suffix.length)));
+    .filter((key) => suffix.equals(key.subarray(-suffix.length)) || claimOf({ key, lease: id }).mode !== "write")
+    .map((key) => toBase64(key.subarray(0, Buffer.from(key).lastIndexOf("/"))));
   const row = {
     id: hexId(id),
     secondsLeft: ttl,
@@ -30,7 +31,7 @@ export async function readLease(
     keyCount: keys.length,
     keys: keys.slice(0, keysMax).map(toBase64),
   };
-  return { row, lockNames: names };
+  return { row, lockNames: [...new Set(names)] };
 }
 
 export async function readLock(client: Client, name: string): Promise<LockRow> {
@@ -48,7 +49,7 @@ export async function readLock(client: Client, name: string): Promise<LockRow> {
     lease: hexId(lease),
     value: toBase64(value.subarray(0, valueBytesMax)),
   }));
-  return { name, queue, count, secondsLeft: ttl < 0 ? undefined : ttl };
+  return { name, queue, holders: holderCount(candidates), count, secondsLeft: ttl < 0 ? undefined : ttl };
 }
 
 /** The keys of other users must not hide the locks that this user may see. */

@@ -135,10 +135,12 @@ export interface LeaseRow {
 
 export interface LockRow {
   readonly name: string;
-  /** The first is the holder. */
+  /** Its start, with the holders first. The value is the label. */
   readonly queue: readonly { readonly lease: string; readonly value: string }[];
+  /** How many in `queue` hold the lock. */
+  readonly holders: number;
   readonly count: number;
-  /** Of the holder's lease. */
+  /** Of the first holder's lease. */
   readonly secondsLeft: number | undefined;
 }
 
