@@ -19,6 +19,7 @@ export {
   type Compare,
   CompareResult,
   CompareTarget,
+  type ConnectionCheck,
   decodeKeyValue,
   type DefragmentResponse,
   type DeleteRangeRequest,
