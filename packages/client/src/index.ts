@@ -48,6 +48,7 @@ export {
   type Member,
   type MemberAddResponse,
   type MemberEdit,
+  type ConnectionCheck,
   type MemberHealth,
   type MemberListResponse,
   type MemberPromoteResponse,

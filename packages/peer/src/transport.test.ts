@@ -60,7 +60,7 @@ describe("messages between members", () => {
     const sent = appendsWith(a, b, [30_000, 2, 30_000, 30_000, 1, 0, 5]);
     a.transport.send(sent);
     const count = 90_008;
-    await b.host.until(() => b.host.received.flatMap(({ entries }) => entries).length === count);
+    await b.host.until(() => b.host.received.reduce((sum, { entries }) => sum + entries.length, 0) === count);
     const { received } = b.host;
     // A deep comparison of so many numbers could block the loop until the streams time out.
     expect(received.flatMap(({ entries }) => entries).findIndex(({ index }, i) => index !== i + 1)).toBe(-1);

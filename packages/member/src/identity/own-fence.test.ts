@@ -52,7 +52,7 @@ async function started(record: Partial<DiskRecord> = {}, options: object = {}, v
   const membership = { list: () => members, get: (wanted: MemberId) => members.find(({ id }) => id === wanted) };
   const context = partialContext({
     ...{ clock, node, membership },
-    options: { electionMs: 1000, heartbeatMs: 100, ...options },
+    options: { electionMs: 1000, heartbeatMs: 100, advertisePeerUrls: ["http://m1:2380"], ...options },
     storage: { identity, machine: { membership, own: { get: () => undefined } } },
     logger: { log: (_level, text, fields) => void lines.push([text, fields]) },
     schedule: () => void (seen.turns += 1),

@@ -5,6 +5,9 @@ import { hasNoEffect } from "./unsupported.ts";
 /** Printed to stderr after the error when the command line is invalid. */
 export const usageText = `Usage:
 
+  quorate [flags]
+    Start a member with etcd's flags.
+
   quorate start --peers HOST[,HOST...] --cluster-key FILE [flags]
     Run a member. The line is the same on each machine. It joins its cluster, and never founds one.
 
@@ -13,9 +16,6 @@ export const usageText = `Usage:
 
   quorate recover --peers HOST[,HOST...] --cluster-key FILE [--yes]
     Continue a cluster that has lost its quorum for good.
-
-  quorate [flags]
-    Start a member with etcd's flags.
 
   quorate join CLIENT_URL[,CLIENT_URL...] --name NAME [--replace OLD] [--learner] [flags]
     Start a new member of a running cluster. With data in its directory, this is an ordinary start.
