@@ -87,8 +87,8 @@ const areAkin = (own: Card, { card, conflict }: Rival): boolean =>
 
 /** Tells whether a rival that this member's history never contained counts this member as one of its own that has run. */
 function isClaimedBy(own: Card, { card, conflict, known, hasWon }: Rival): boolean {
-  // The rival may be an older copy by now, which has forgotten its claim.
-  const hasClaimed = hasWon && card.hasWrites && !own.hasWrites;
+  // The rival may be an older copy by now, which has forgotten its claim. A blank log is of a member that is joining.
+  const hasClaimed = hasWon && card.hasWrites && !own.hasWrites && !isBlank(own);
   // A member that is joining has its ID from a quorum. An older cluster that had its name and URL does not matter.
   const isMeant = card.about?.claim === "started" && (card.about.standing === "member" || own.voters.includes(own.id));
   return (
