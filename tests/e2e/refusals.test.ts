@@ -226,7 +226,7 @@ describe.skipIf(process.platform === "win32")("refusals of three members", () =>
     expect(await passes(at(first.clientUrl, "put k v"))).toBe("OK\n");
   });
 
-  test("a member that starts without a quorum advises a flag for lost members, and accepts writes with it", async () => {
+  test("a member that starts without a quorum advises a command for lost members, and accepts writes after it", async () => {
     await Promise.all(others.map((member) => member.kill()));
     // After a restart without a quorum, the member accepts no ordinary connections.
     await first.kill();
@@ -235,10 +235,8 @@ describe.skipIf(process.platform === "win32")("refusals of three members", () =>
       const { stderr } = await at(first.clientUrl, "--command-timeout=2s put k v");
       return stderr.includes("There is no quorum") ? stderr : undefined;
     });
-    await first.stop();
-    first.flags.push(...(/lost for good: .* `(--[\w -]+)`/.exec(text)?.[1] ?? "").split(" "));
-    first.start();
-    await first.ready();
+    const words = /lost for good: run `quorate (.*?)`/.exec(text)?.[1] ?? "";
+    await passes(runProgram(ownBinary("quorate"), [...words.split(" "), "--yes"]));
     expect(await passes(at(first.clientUrl, "put k v"))).toBe("OK\n");
   });
 });

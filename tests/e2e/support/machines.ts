@@ -117,7 +117,7 @@ export class Machines {
       if (i % 2 === 1) await this.#systemctl(part, name);
       else if (part.trim() !== "") {
         const { code, stdout, stderr } = await this.attempt(part, name);
-        expect(code, `${part}\n${stderr}${stdout}`).toBe(0);
+        expect(code, `${part}\n${stderr}${stdout}${this.#logs()}`).toBe(0);
         output += stdout;
       }
     }
@@ -179,6 +179,10 @@ export class Machines {
     this.#processes.set(name, this.#scope.spawn({ name, command: ownBinary("quorate"), args, env }));
   }
 
+  #logs(): string {
+    return [...this.#processes.values()].map((one) => `${one.name}:\n${one.tail(8)}`).join("\n");
+  }
+
   /** Waits until exactly these members are healthy voters. */
   async healthy(members: readonly string[] = names): Promise<void> {
     const expected = members.map((name) => `${name} voter healthy`).join(", ");
@@ -197,8 +201,7 @@ export class Machines {
       },
       { timeoutMs: 30_000 },
     ).catch((error: unknown) => {
-      const logs = [...this.#processes.values()].map((one) => `${one.name}:\n${one.tail(8)}`);
-      throw new Error([String(error), ...logs].join("\n"), { cause: error });
+      throw new Error(`${String(error)}\n${this.#logs()}`, { cause: error });
     });
   }
 }

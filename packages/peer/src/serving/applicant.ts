@@ -8,6 +8,12 @@ import { listen, type Listening, type ListenOptions } from "./listener.ts";
 /** The answers by path. */
 export type ApplicantRoutes = ReadonlyMap<string, (body: Buffer) => Promise<PeerBinaryAnswer>>;
 
+/**
+ * Members ask for a refused stream ten times a second, each time over a new connection. With TLS, a small machine would
+ * have no time left to apply for its place. Closing the port ends this delay.
+ */
+const streamDelayMs = 3000;
+
 async function bodyOf(request: IncomingMessage): Promise<Buffer> {
   const parts: Buffer[] = [];
   let bytes = 0;
@@ -29,7 +35,9 @@ export function listenAsApplicant(
     const route = routes.get(request.url ?? "");
     if (route === undefined) {
       request.resume();
-      response.writeHead(503, { Connection: "close" }).end();
+      const delayMs = request.url?.startsWith("/raft/stream/") === true ? streamDelayMs : 0;
+      const timer = options.clock.startTimer(delayMs, () => response.writeHead(503).end());
+      response.once("close", () => timer.cancel());
       return;
     }
     bodyOf(request)
