@@ -44,7 +44,7 @@ const entryPoints = `^packages/(${[
   "client/src/typed/(input|tls-settings)\\.ts",
   "doctor/src/finding\\.ts",
   "hosted/src/(embed|test-cluster)/index\\.ts",
-  "platform/src/(cluster-key/index|code-cache|names/index|tls/pem)\\.ts",
+  "platform/src/(cluster-key/index|code-cache|names/index|small-files|tls/pem)\\.ts",
   "server/src/(flags/version|join/index|start/index)\\.ts",
 ].join("|")})$`;
 

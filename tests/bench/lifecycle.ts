@@ -45,7 +45,11 @@ export async function runLifecycle(rounds: number): Promise<readonly object[]> {
   const results: Record<"init" | "recover", number>[] = [];
   while (results.length < rounds) {
     const scope = new Scope();
-    results.push(await measure(scope).finally(() => scope.close()));
+    try {
+      results.push(await measure(scope));
+    } finally {
+      await scope.close();
+    }
   }
   for (const command of ["init", "recover"] as const) {
     const times = results.map((one) => one[command]).sort((a, b) => a - b);

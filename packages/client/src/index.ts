@@ -48,7 +48,6 @@ export {
   type Member,
   type MemberAddResponse,
   type MemberEdit,
-  type ConnectionCheck,
   type MemberHealth,
   type MemberListResponse,
   type MemberPromoteResponse,

@@ -1,10 +1,10 @@
 /** Reads the options `tls` and `credentials` of `connect()`. */
 import { createPrivateKey } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { types } from "node:util";
 import { cleanSetting, errorText } from "@quorate/base";
 import { parseCertificates, pemText } from "@quorate/platform/pem";
+import { readBytes } from "@quorate/platform/small-files";
 import type { TlsOptions } from "../transport.ts";
 import { InputError } from "./errors.ts";
 import { checkFunction, checkName, checkNames, demand } from "./input.ts";
@@ -48,7 +48,7 @@ export function tlsOf(tls: TlsSettings): TlsOptions {
 
 function readCredentials(folder: string): TlsOptions {
   try {
-    const [ca, cert, key] = ["ca", "cert", "key"].map((name) => readFileSync(resolve(folder, `${name}.pem`)));
+    const [ca, cert, key] = ["ca", "cert", "key"].map((name) => readBytes(resolve(folder, `${name}.pem`)));
     return tlsOf({ ca, cert, key });
   } catch (cause) {
     throw new InputError(`credentials must be a folder with ca.pem, cert.pem and key.pem: ${errorText(cause)}`, {

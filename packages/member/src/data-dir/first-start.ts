@@ -3,9 +3,8 @@ import { hexId, invariant, type MemberId, toClusterId } from "@quorate/base";
 import { Fields, toJson } from "../identity/card.ts";
 import { type Applicant, askFinding, type Decision, readDecision } from "../identity/rejoin-messages.ts";
 import { clusterOf } from "../lifecycle/founding.ts";
-import { sleep } from "../lifecycle/orders.ts";
+import { type Reply, sleep } from "../lifecycle/orders.ts";
 import type { PeersFacts } from "../lifecycle/peers-verdict.ts";
-import type { WaitingMachine } from "../lifecycle/waiting-machine.ts";
 import { waitingText } from "../lifecycle/waiting-text.ts";
 import type { MemberOptions, MemberPorts, RemoteCluster } from "../options.ts";
 import { memberIdFor } from "../requests/ids.ts";
@@ -29,6 +28,15 @@ import {
   type StartFacts,
   type Urls,
 } from "./start-verdict.ts";
+
+/** What the start needs of a machine with `quorate start` that waits. */
+interface Waiting {
+  readonly pledges: { isApplying: boolean; decide(id: bigint): Promise<Reply> };
+  readonly applicant: Applicant;
+  readonly directory: { readonly text: string };
+  facts(): Promise<PeersFacts>;
+  pause(reason: string): Promise<void>;
+}
 
 /** Time for an answer that needs no quorum. */
 const answerMs = 1000;
@@ -104,7 +112,7 @@ async function act(
   options: MemberOptions,
   ports: MemberPorts,
   facts: StartFacts | PeersFacts,
-  machine?: WaitingMachine,
+  machine?: Waiting,
 ): Promise<BootstrapPlan | Waiting> {
   const { action, memory } = decideStart(facts);
   const line = machine === undefined ? "--rejoin" : "quorate start";
@@ -178,11 +186,7 @@ async function untilPlanned({ clock }: MemberPorts, attempts: Attempts): Promise
 }
 
 /** Like `planFirstStart`, for `quorate start`. */
-export function planWithPeers(
-  options: MemberOptions,
-  ports: MemberPorts,
-  machine: WaitingMachine,
-): Promise<BootstrapPlan> {
+export function planWithPeers(options: MemberOptions, ports: MemberPorts, machine: Waiting): Promise<BootstrapPlan> {
   const directory = machine.directory.text;
   return untilPlanned(ports, {
     attempt: async () => await act(options, ports, await machine.facts(), machine),
