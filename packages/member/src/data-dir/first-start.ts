@@ -30,7 +30,7 @@ import {
 } from "./start-verdict.ts";
 
 /** What the start needs of a machine with `quorate start` that waits. */
-interface Waiting {
+interface IdleMachine {
   readonly pledges: { isApplying: boolean; decide(id: bigint): Promise<Reply> };
   readonly applicant: Applicant;
   readonly directory: { readonly text: string };
@@ -112,7 +112,7 @@ async function act(
   options: MemberOptions,
   ports: MemberPorts,
   facts: StartFacts | PeersFacts,
-  machine?: Waiting,
+  machine?: IdleMachine,
 ): Promise<BootstrapPlan | Waiting> {
   const { action, memory } = decideStart(facts);
   const line = machine === undefined ? "--rejoin" : "quorate start";
@@ -186,7 +186,11 @@ async function untilPlanned({ clock }: MemberPorts, attempts: Attempts): Promise
 }
 
 /** Like `planFirstStart`, for `quorate start`. */
-export function planWithPeers(options: MemberOptions, ports: MemberPorts, machine: Waiting): Promise<BootstrapPlan> {
+export function planWithPeers(
+  options: MemberOptions,
+  ports: MemberPorts,
+  machine: IdleMachine,
+): Promise<BootstrapPlan> {
   const directory = machine.directory.text;
   return untilPlanned(ports, {
     attempt: async () => await act(options, ports, await machine.facts(), machine),
