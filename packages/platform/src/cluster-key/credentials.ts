@@ -49,7 +49,7 @@ export async function materialFor(key: ClusterKey, side: Side, machine: Machine)
   return { server, serverContext: context, clientContext: context, revoked: new Set(), certificates };
 }
 
-/** Whoever has the key can issue a certificate for any name, so names and addresses prove nothing between members. */
+/** Members do not check each other's names or addresses, because each member can issue a certificate for any name. */
 export const keyPolicy = (material: () => TlsMaterial): TlsPolicy => ({
   material,
   requireClientCertificate: true,
