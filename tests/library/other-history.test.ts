@@ -106,9 +106,10 @@ describe.each(programs.filter((program) => ["quorate", "etcd-3.6"].includes(prog
     const scope = scopeOfTest();
     const cluster = await ServerCluster.start(scope, { program });
     const [first] = cluster.members as [ServerMember];
-    const keys = clientOfTest({ endpoints: first.clientUrl }).keyspace("");
+    const etcd = clientOfTest({ endpoints: first.clientUrl });
+    const keys = etcd.keyspace("");
     await keys.put("a", "own");
-    await keys.get("a");
+    await waitFor("the client to know all members", async () => (await etcd.client.findMembers()).length === 3);
     await first.kill();
     const foreign = await ServerCluster.create(scope, {
       program,

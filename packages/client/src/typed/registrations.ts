@@ -63,6 +63,8 @@ export class Registrations {
   readonly #strays: Strays;
   /** Each ends the newest registration of a key. Closing an older one must not delete the key. */
   readonly #newest: Map<string, () => void> = new Map();
+  /** The first writes of registrations that have no response yet. */
+  readonly #adding: Set<{ readonly name: string; readonly written: Promise<unknown> }> = new Set();
 
   constructor(calls: Calls, session: Session, strays: Strays) {
     this.#calls = calls;
@@ -83,18 +85,23 @@ export class Registrations {
       releasedKeysOf(session).add(name);
       endUse();
     };
+    const written = calls.persist(signal, () =>
+      this.#write(name, signal, (request) =>
+        calls.client.put({ key: utf8Encode(name), value, lease: leaseOf(session) }, request),
+      ),
+    );
+    const adding = { name, written };
+    this.#adding.add(adding);
     try {
-      const { header } = await calls.persist(signal, () =>
-        this.#write(name, signal, (request) =>
-          calls.client.put({ key: utf8Encode(name), value, lease: leaseOf(session) }, request),
-        ),
-      );
+      const { header } = await written;
       this.#newest.get(name)?.();
       this.#newest.set(name, giveUp);
       this.#keepUp(record, header?.revision ?? 0, end.signal, upkeep);
     } catch (error) {
       giveUp();
       throw error;
+    } finally {
+      this.#adding.delete(adding);
     }
     let closed: Promise<void> | undefined;
     const close = (): Promise<void> => (closed ??= over.signal.aborted ? Promise.resolve() : this.#remove(name));
@@ -122,7 +129,10 @@ export class Registrations {
         seen = undefined;
       }
       const { kv, revision } = await calls.readKey(key, signal);
-      if (kv !== undefined && (kv.lease !== lease || equalBytes(kv.value, value))) {
+      // The event of a newer registration can arrive before its response, which ends this one.
+      const newer = [...this.#adding].find((adding) => adding.name === name);
+      if (newer !== undefined) await Promise.allSettled([newer.written]);
+      else if (kv !== undefined && (kv.lease !== lease || equalBytes(kv.value, value))) {
         seen = { revision, isOwn: kv.lease === lease };
       } else {
         const txn = { compare: [isUnchanged(key, kv?.modRevision ?? 0)], success: [putOp({ key, value, lease })] };

@@ -165,6 +165,18 @@ describe("locks", () => {
 
 describe("registrations", () => {
   test(
+    "a registration does not overwrite a newer one whose event arrives before its response",
+    withMember(async ({ etcd, net }) => {
+      const session = await etcd.session();
+      await session.register("api", { address: "a", metadata: "old" });
+      net.on("KV/Put", (call) => call.forward().finally(() => net.sleep(100)), 1);
+      await session.register("api", { address: "a", metadata: "new" });
+      await net.sleep(100);
+      expect(await etcd.keyspace("").get("api/a")).toMatchObject({ version: 2 });
+    }),
+  );
+
+  test(
     "late requests neither change nor delete a newer registration, nor bring back a closed one",
     withMember(async ({ etcd, net }) => {
       const session = await etcd.session();
