@@ -25,7 +25,7 @@ below.calls = ["base", "api"]; // Knows no transport and no member.
 below.grpc = ["base"]; // Knows nothing about etcd.
 below.client = ["base", "api", "grpc", "platform"]; // Users install it without the server.
 below.proxy = ["base", "api", "platform", "calls", "grpc", "client"]; // Knows no member, only etcd's API.
-below.doctor = ["base", "api", "member", "platform", "client"]; // Sees a cluster from outside.
+below.doctor = ["base", "api", "mvcc", "backend", "member", "platform", "client"]; // Sees a cluster from outside.
 below.console = ["base", "api", "client", "doctor"]; // Knows no member, only etcd's API.
 below.history = ["base"]; // Checks recordings of any etcd.
 below.sim.push("history");

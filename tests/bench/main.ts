@@ -11,6 +11,7 @@ import { runBackup } from "./backup.ts";
 import { runCosts } from "./costs.ts";
 import { runGrowth } from "./growth.ts";
 import { runLibrary } from "./library.ts";
+import { runDatabaseUsage } from "./database-usage.ts";
 import { runLifecycle } from "./lifecycle.ts";
 import { runLight } from "./light/run.ts";
 import {
@@ -57,6 +58,7 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   if (values["turns"] === true) return () => runTurns(readTurnOptions(values));
   if (values["backup"] === true) return () => runBackup(readBackupOptions(values));
   if (values["replace"] === true) return () => runReplace(readReplaceOptions(values));
+  if (values["usage"] === true) return runDatabaseUsage;
   if (values["lifecycle"] === true) return () => runLifecycle(Number(values["rounds"] ?? 5));
   if (values["access"] === true)
     return () =>

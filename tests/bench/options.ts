@@ -48,6 +48,7 @@ export function readValues(): Values {
       turns: { type: "boolean", default: false },
       backup: { type: "boolean", default: false },
       replace: { type: "boolean", default: false },
+      usage: { type: "boolean", default: false },
       lifecycle: { type: "boolean", default: false },
       access: { type: "boolean", default: false },
       library: { type: "boolean", default: false },

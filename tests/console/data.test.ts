@@ -110,19 +110,26 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     }`);
     await goTo(page, "Space");
     await see(page, "No alarm is active");
-    const put = () => etcd.keyspace("").put("large", "x".repeat(200_000));
+    const put = () => etcd.keyspace("").put("<b>/large", "x".repeat(200_000));
     await expect(async () => {
       for (let round = 0; round < 1000; round++) await put();
     }).rejects.toThrow("space exceeded");
     await see(page, "An alarm stops all writes");
     await see(card(page, "Requests"), "per second");
     await expect.poll(() => page.evaluate("drawn"), { timeout: 30_000 }).toContain("0 ms");
+    const usage = card(page, "What fills the database");
+    await press(usage, "Measure");
+    await see(usage.getByRole("row", { name: "<b>/large" }), /MiB/);
+    const history = usage.getByRole("row", { name: "<b>/ 1 " }).locator(".shares .history");
+    expect((await history.boundingBox())?.width).toBeGreaterThan(100);
     await inspect(page, `${program}-space`);
     for (const action of ["Compact…", "Defragment…", "Disarm…"]) {
       await press(page, action);
       await apply(page);
     }
     await see(page, "No alarm is active");
+    await press(usage, "Measure");
+    await see(usage.getByRole("row", { name: "<b>/ 1 " }), /^0.0 KiB$/);
     await put();
 
     const [download] = await Promise.all([page.waitForEvent("download"), page.getByText("Download a backup").click()]);

@@ -7,6 +7,7 @@ import type { Health, Point } from "../src/messages.ts";
 import { Propose } from "./confirm.tsx";
 import { Card, Loaded, Table } from "./parts.tsx";
 import { type Polled, withToken } from "./server.ts";
+import { UsageCard } from "./usage.tsx";
 
 const height = 180;
 
@@ -135,6 +136,7 @@ export function SpaceScreen({ health }: { health: Polled<Health> }): JSX.Element
           )}
         </Loaded>
       </Card>
+      <UsageCard />
       <div class="columns even">
         <Curve title="Requests" unit="per second" tickUnit="/s" points={points} field="requestsPerSecond" />
         <Curve title="Sync time of the slowest disk" unit="ms per sync" tickUnit=" ms" points={points} field="syncMs" />

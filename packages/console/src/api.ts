@@ -2,7 +2,7 @@
 import { type ClusterStatusResponse, type MemberHealth, newMachineWords, shellWord } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import { Caller, type CallerOptions, checkedSnapshot, Client } from "@quorate/client";
-import type { CommandStart, Diagnosis, Look } from "@quorate/doctor";
+import { type CommandStart, type DatabaseUsage, type Diagnosis, type Look, usageOfCluster } from "@quorate/doctor";
 import type { Action, Actions, Tools } from "./actions.ts";
 import { clusterActions } from "./cluster-changes.ts";
 import { downtimeOf } from "./downtime.ts";
@@ -89,6 +89,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
     last.hasQuorum
       ? await client.range(request)
       : await readFromSurvivor(caller, monitor.look ?? (await tools.look()))(request);
+  let usage: Promise<DatabaseUsage> | undefined;
   const api: Api = {
     state: async () => {
       const {
@@ -126,6 +127,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
     changes: async ({ prefix }) => feeds.changesOf(bytesOf(prefix)),
     leases: ({ offset, lockOffset = 0 }) =>
       leasePage(client, lockSearch, { leases: counterOf(offset), locks: counterOf(lockOffset) }),
+    usage: () => (usage ??= usageOfCluster(client, { signal: caller.closing }).finally(() => (usage = undefined))),
     preview: async ({ change }) => ({ basis: "", ...(await actionOf(change).preview()) }),
     change: async ({ change, basis }) => {
       await actionOf(change).run(String(basis));
@@ -138,6 +140,8 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
     close: async () => {
       await operations.close();
       await client.close();
+      // It removes its temporary file.
+      await usage?.catch(() => undefined);
     },
   };
 }

@@ -1,5 +1,5 @@
 /** What the server of the console and its page tell each other, as JSON. IDs are hexadecimal, and bytes are base64. */
-import type { Finding } from "@quorate/doctor/finding";
+import type { Finding, Usage } from "@quorate/doctor/finding";
 
 export interface CanLose {
   readonly members: number;
@@ -201,6 +201,8 @@ export interface Api {
   modRevision(request: { readonly key: string }): Promise<number>;
   changes(request: { readonly prefix: string }): Promise<LiveChanges>;
   leases(request: { readonly offset: number; readonly lockOffset?: number }): Promise<LeasePage>;
+  /** Reads a whole snapshot. Requests at the same time share it. */
+  usage(request: object): Promise<Usage>;
   preview(request: { readonly change: Change }): Promise<Preview>;
   change(request: { readonly change: Change; readonly basis: string }): Promise<null>;
 }

@@ -34,6 +34,27 @@ export interface Report {
   readonly recovery?: Pick<Finding, "evidence" | "steps">;
 }
 
+/** Bytes are those of the stored rows: key, value and revision numbers. */
+export interface Amounts {
+  /** Without deleted keys. */
+  keys: number;
+  /** Stored puts and deletions. */
+  revisions: number;
+  /** Of the newest revision of each key that exists. */
+  liveBytes: number;
+  /** Of all other revisions. A compaction frees them. */
+  historyBytes: number;
+}
+
+/** Keys and prefixes are in base64, as in etcd's JSON. */
+export interface Usage {
+  readonly total: Amounts;
+  /** A tree in preorder, with the largest sibling first. A prefix includes its children. The top has depth 0. */
+  readonly prefixes: readonly (Amounts & { readonly prefix: string; readonly depth: number })[];
+  /** The keys with the most revisions, if they have more than one. */
+  readonly mostRevisions: readonly { readonly key: string; readonly revisions: number; readonly bytes: number }[];
+}
+
 type Details = Pick<Finding, "title" | "evidence" | "steps">;
 
 export const critical = (code: CodeOf<"critical">, subject: string, details: Details): Finding => ({

@@ -1,9 +1,12 @@
 import { shellWord } from "@quorate/api";
-import { type CommandStart, Diagnosis, Prober } from "@quorate/doctor";
+import { type CommandStart, Diagnosis, Prober, type Report, withLargestPrefix } from "@quorate/doctor";
 import { type Context, toCommandError } from "./context.ts";
+import { readUsage } from "./usage-read.ts";
 
 /** A member that needs longer for its status counts as silent, unless --dial-timeout is higher. */
 const answerMs = 2000;
+/** The time to find the largest prefix, unless --command-timeout is given. */
+const usageMs = 120_000;
 
 /** The commands connect like this invocation. */
 export const commandStartOf =
@@ -20,4 +23,11 @@ export async function diagnosisOf(c: Context): Promise<Diagnosis> {
   } catch (error) {
     throw toCommandError(error);
   }
+}
+
+export async function examine(c: Context): Promise<Report> {
+  const diagnosis = await diagnosisOf(c);
+  const report = await diagnosis.examine(Math.max(c.timeoutMs, 1), (ms) => c.io.sleep(ms));
+  const timeoutMs = c.options.given("command-timeout") ? c.timeoutMs : usageMs;
+  return await withLargestPrefix(report, () => readUsage(c, { timeoutMs }));
 }

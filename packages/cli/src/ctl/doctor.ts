@@ -15,12 +15,11 @@ export const doctor: CtlCommand = {
         "Name members with --endpoints. `quorateutl doctor DIR` examines a data directory.",
       );
     }
-    const [{ reportPrinter }, { diagnosisOf }] = await Promise.all([
+    const [{ reportPrinter }, { examine }] = await Promise.all([
       import("../print/report.ts"),
       import("./diagnosis.ts"),
     ]);
     const print = reportPrinter(c.io, c.options.string("write-out"));
-    const diagnosis = await diagnosisOf(c);
-    return print(await diagnosis.examine(Math.max(c.timeoutMs, 1), (ms) => c.io.sleep(ms)));
+    return print(await examine(c));
   },
 };

@@ -23,6 +23,7 @@ import { leaseCommands } from "./lease.ts";
 import { lockCommands } from "./lock.ts";
 import { snapshotCommands } from "./snapshot.ts";
 import { upkeepCommands } from "./upkeep.ts";
+import { usage } from "./usage.ts";
 import { userCommands } from "./user.ts";
 import { watchCommands } from "./watch.ts";
 
@@ -53,6 +54,7 @@ export const ctlCommands: readonly CtlCommand[] = [
   ...userCommands,
   ...roleCommands,
   doctor,
+  usage,
   makeMirror,
   checkPerf,
   completionCommand("quoratectl"),

@@ -70,13 +70,15 @@ async function saveTo(c: Context, disk: Disk, path: string, signal: AbortSignal)
   }
 }
 
-/** Returns a signal that fires at an interrupt, and after the timeout if the user gave one. */
-function endOf(c: Context): { readonly signal: AbortSignal; readonly release: () => void } {
+/** Returns a signal that fires at an interrupt, and after the timeout if there is one. */
+export function endOf(
+  c: Context,
+  timeoutMs: number | undefined,
+): { readonly signal: AbortSignal; readonly release: () => void } {
   const interrupt = new AbortController();
   const release = c.io.onInterrupt(() => interrupt.abort(new Error("interrupted")));
   const signals = [interrupt.signal];
-  // A large database takes longer than the default timeout.
-  if (c.options.given("command-timeout")) signals.push(AbortSignal.timeout(Math.max(0, Math.ceil(c.timeoutMs))));
+  if (timeoutMs !== undefined) signals.push(AbortSignal.timeout(Math.max(0, Math.ceil(timeoutMs))));
   return { signal: AbortSignal.any(signals), release };
 }
 
@@ -114,7 +116,8 @@ const save: CtlCommand = {
         `snapshot must be requested to one selected node, not multiple [${list}]`,
       );
     }
-    const { signal, release } = endOf(c);
+    // A large database takes longer than the default timeout.
+    const { signal, release } = endOf(c, c.options.given("command-timeout") ? c.timeoutMs : undefined);
     try {
       const disk = await c.io.openDisk();
       // The complete file replaces an existing one. For root, this could be /dev/null.

@@ -1,0 +1,33 @@
+/** The command usage. It loads the database engine only when it runs. */
+import { textToBytes } from "../byte-text.ts";
+import { CommandError, Exit } from "../io.ts";
+import type { CtlCommand } from "./command.ts";
+import { exact } from "./options.ts";
+
+export const usage: CtlCommand = {
+  path: ["usage"],
+  usage: "[snapshot-file]",
+  help: "Shows what fills the database: keys, live bytes and history by prefix, and the keys with the most revisions",
+  options: [
+    exact("prefix", "Count only the keys with this prefix"),
+    exact("separator", "The character that ends a prefix", "/"),
+  ],
+  async run(c) {
+    const [file, ...rest] = c.args;
+    if (rest.length > 0) throw new CommandError(Exit.badArgs, "usage accepts at most one argument: a snapshot file");
+    const [separator, ...more] = textToBytes(c.options.string("separator"));
+    if (separator === undefined || more.length > 0)
+      throw new CommandError(Exit.badArgs, "--separator must be one byte, such as / or :");
+    const [{ usagePrinter }, { readUsage }] = await Promise.all([
+      import("../print/usage.ts"),
+      import("./usage-read.ts"),
+    ]);
+    const print = usagePrinter(c.options.string("write-out"), c.options.bool("hex"));
+    // A large database takes longer than the default timeout.
+    const timeoutMs = c.options.given("command-timeout") ? c.timeoutMs : undefined;
+    c.io.out(
+      print(await readUsage(c, { file, timeoutMs, prefix: textToBytes(c.options.string("prefix")), separator })),
+    );
+    return Exit.success;
+  },
+};

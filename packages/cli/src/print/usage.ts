@@ -1,0 +1,49 @@
+/** Prints what fills a database. */
+import { goQuoteBytes } from "@quorate/base";
+import { type Amounts, bytesIn, type DatabaseUsage, sizeText } from "@quorate/doctor";
+import { CommandError, Exit } from "../io.ts";
+import { columns } from "./table.ts";
+
+const shownBytesMax = 200;
+const numberText = (count: number): string => count.toLocaleString("en-US");
+
+function keyText(base64: string, isHex: boolean): string {
+  const key = Buffer.from(base64, "base64");
+  const start = key.subarray(0, shownBytesMax);
+  const text = isHex ? start.toString("hex").replaceAll(/../g, "\\x$&") : goQuoteBytes(start).slice(1, -1);
+  return key.length > shownBytesMax ? `${text}…` : text;
+}
+
+function usageText({ databaseBytes, total, prefixes, mostRevisions }: DatabaseUsage, isHex: boolean): string {
+  const head = `The database takes ${sizeText(databaseBytes)}, including its free space.\n`;
+  if (total.revisions === 0) return `${head}No keys were found.\n`;
+  const rowOf = (amounts: Amounts, name: string): string[] => [
+    `${Math.round((100 * bytesIn(amounts)) / bytesIn(total))} %`,
+    numberText(amounts.keys),
+    sizeText(amounts.liveBytes),
+    sizeText(amounts.historyBytes),
+    name,
+  ];
+  const tree = prefixes.map((row) => rowOf(row, "  ".repeat(row.depth) + keyText(row.prefix, isHex)));
+  const keys = mostRevisions.map(({ key, revisions, bytes }) => [
+    numberText(revisions),
+    sizeText(bytes),
+    keyText(key, isHex),
+  ]);
+  return [
+    head,
+    columns([["SHARE", "KEYS", "LIVE", "HISTORY", "PREFIX"], rowOf(total, "(total)"), ...tree]),
+    ...(tree.length > 0
+      ? []
+      : ["No longer prefix has 1 % of the bytes. --separator sets the character that ends a prefix.\n"]),
+    ...(keys.length > 0 ? [columns([["REVISIONS", "SIZE", "KEY"], ...keys])] : []),
+  ].join("\n");
+}
+
+/** @throws CommandError for an unknown form. */
+export function usagePrinter(form: string, isHex: boolean): (usage: DatabaseUsage) => string {
+  if (form === "simple" || form === "table") return (usage) => usageText(usage, isHex);
+  if (form !== "json") throw new CommandError(Exit.badFeature, "unsupported output format", "Use -w simple or json.");
+  if (isHex) throw new CommandError(Exit.badArgs, "--hex has no effect with -w json, which has keys in base64");
+  return (usage) => `${JSON.stringify(usage)}\n`;
+}
