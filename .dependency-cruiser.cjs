@@ -11,7 +11,7 @@ const layers = [
   ["state", "wal", "backend", "watch"],
   ["member", "platform"],
   ["calls", "locks", "grpc", "peer", "client"],
-  ["server", "proxy", "doctor"],
+  ["server", "proxy", "doctor", "backup"],
   ["console", "hosted"],
   ["cli", "sim", "crash", "history"],
 ];
@@ -26,7 +26,8 @@ below.grpc = ["base"]; // Knows nothing about etcd.
 below.client = ["base", "api", "grpc", "platform"]; // Users install it without the server.
 below.proxy = ["base", "api", "platform", "calls", "grpc", "client"]; // Knows no member, only etcd's API.
 below.doctor = ["base", "api", "mvcc", "backend", "member", "platform", "client"]; // Sees a cluster from outside.
-below.console = ["base", "api", "client", "doctor"]; // Knows no member, only etcd's API.
+below.backup = ["base", "api", "mvcc", "backend", "platform", "client"]; // Knows etcd's API and database file.
+below.console = ["base", "api", "backup", "client", "doctor"]; // Knows no member, only etcd's API.
 below.history = ["base"]; // Checks recordings of any etcd.
 below.sim.push("history");
 below.crash.push("sim"); // For the model of the store.
@@ -113,7 +114,11 @@ module.exports = {
       comment: "add a new library to docs/adr/0001 and to this rule",
       severity: "error",
       from: { path: "^packages/[^/]+/src/", pathNot: testCode },
-      to: { path: "node_modules/", pathNot: "node_modules/(@peculiar/x509|bcryptjs|jose|reflect-metadata|ws|yaml)/" },
+      to: {
+        path: "node_modules/",
+        pathNot:
+          "node_modules/(@peculiar/x509|@rgrove/parse-xml|age-encryption|aws4fetch|bcryptjs|jose|reflect-metadata|ws|yaml)/",
+      },
     },
     {
       name: "no-circle",

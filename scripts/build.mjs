@@ -41,6 +41,8 @@ export async function buildAll({ quiet, forPacking = false }) {
       bundleForCache(sourceOf("quoratectl"), join(dist, "quoratectl.cjs")),
       // quoratectl loads it only for --cluster-key.
       bundleLibraries({ "cluster-key": "packages/platform/src/cluster-key/index.ts" }, dist, "cjs"),
+      // And this one only for backups in S3 or with encryption.
+      bundleLibraries({ "backup-libraries": "packages/backup/src/backup-libraries.ts" }, dist, "cjs"),
       bundleThread({ source: `${hosted}/thread-main.ts`, cached: `${hosted}/cached-thread.ts` }, hostedDist),
       bundleLibraries(libraries, hostedDist, "esm"),
       bundleLibraries(libraries, hostedDist, "cjs"),

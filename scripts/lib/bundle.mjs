@@ -143,6 +143,7 @@ const nextToBundle = (filter, path) => ({
 });
 
 const threadSource = nextToBundle(/\/thread-source\.cjs$/, "./thread-source.cjs");
+const backupLibraries = nextToBundle(/\/backup-libraries\.ts$/, "./backup-libraries.cjs");
 const clusterKey = nextToBundle(/^@quorate\/platform\/cluster-key$/, "./cluster-key.cjs");
 
 /**
@@ -177,7 +178,7 @@ const cacheable = {
 export async function bundleForCache(entry, outfile) {
   const options = { ...common, ...cacheable, entryPoints: [entry], outfile };
   // esbuild would keep this library, although it removes the code that imports it.
-  const plugins = [nextToBundle(/\/self-signed\.ts$/, "only-for-servers"), clusterKey];
+  const plugins = [nextToBundle(/\/self-signed\.ts$/, "only-for-servers"), clusterKey, backupLibraries];
   const { outputFiles } = await esbuild({ ...options, plugins });
   if (outputFiles[0].text.includes("only-for-servers")) throw new Error(`${entry} creates certificates`);
   return { bytes: outputFiles[0].contents.length, changed: replace(outputFiles[0]) };

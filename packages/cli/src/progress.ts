@@ -8,23 +8,25 @@ const intervalMs = 200;
 export class Progress {
   readonly #io: Io;
   readonly #what: string;
+  readonly #format: (amount: number) => string;
   #shownAtMs = Number.NEGATIVE_INFINITY;
   #isShown = false;
 
   /** @param what is being done, for example "Receiving". */
-  constructor(io: Io, what: string) {
+  constructor(io: Io, what: string, format: (amount: number) => string = humanBytes) {
+    this.#format = format;
     this.#io = io;
     this.#what = what;
   }
 
   /** Updates the line. */
-  show(doneBytes: number, allBytes: number): void {
+  show(done: number, all: number): void {
     const nowMs = this.#io.nowMs();
     if (!this.#io.isTerminal || nowMs - this.#shownAtMs < intervalMs) return;
     this.#shownAtMs = nowMs;
     this.#isShown = true;
-    const percent = allBytes === 0 ? 100 : Math.floor((100 * doneBytes) / allBytes);
-    this.#io.err(`\r\x1b[K${this.#what} ${humanBytes(doneBytes)} of ${humanBytes(allBytes)} (${percent} %)`);
+    const percent = all === 0 ? 100 : Math.floor((100 * done) / all);
+    this.#io.err(`\r\x1b[K${this.#what} ${this.#format(done)} of ${this.#format(all)} (${percent} %)`);
   }
 
   /** Removes the line. */

@@ -29,8 +29,12 @@ export function wordsAt(args: readonly string[], options: readonly Option[]): nu
   return words;
 }
 
-/** These do not make a prefix ambiguous that worked before them, such as `comp` for `compaction`. */
-const laterCommands: ReadonlySet<string> = new Set(["auth", "check", "completion", "make-mirror", "role", "user"]);
+/** In the order of their arrival. They do not make a prefix ambiguous that worked before them, such as `comp` for `compaction`. */
+const laterCommands: readonly (readonly string[])[] = [
+  ["auth", "check", "completion", "make-mirror", "role", "user"],
+  ["undo"],
+];
+const arrivalOf = ({ path }: CommandShape): number => laterCommands.findIndex((names) => names.includes(path[0] ?? ""));
 
 /** Finds commands by one word of their path: an exact match, or a prefix that only one name has. */
 function candidates<T extends CommandShape>(commands: readonly T[], depth: number, word: string): readonly T[] {
@@ -42,8 +46,8 @@ function candidates<T extends CommandShape>(commands: readonly T[], depth: numbe
   const exact = commands.filter((command) => names(command).includes(word));
   if (exact.length > 0) return exact;
   const all = commands.filter((command) => names(command).some((name) => name.startsWith(word)));
-  const older = all.filter(({ path }) => !laterCommands.has(path[0] as string));
-  const begun = depth === 0 && older.length > 0 ? older : all;
+  const earliest = Math.min(...all.map(arrivalOf));
+  const begun = all.filter((command) => arrivalOf(command) === earliest);
   return new Set(begun.map((command) => command.path[depth])).size === 1 ? begun : [];
 }
 

@@ -1,5 +1,6 @@
 /** quoratectl has the commands of etcdctl v3. */
 import { hideSecret } from "@quorate/base";
+import { backupCommands } from "../backup/commands.ts";
 import { completionCommand } from "../completion.ts";
 import { Exit, type Io } from "../io.ts";
 import { type Option, Options, takeVariables } from "../pflag.ts";
@@ -49,6 +50,7 @@ export const ctlCommands: readonly CtlCommand[] = [
   ...endpointCommands,
   ...upkeepCommands,
   ...snapshotCommands,
+  ...backupCommands,
   ...downgradeCommands,
   ...authCommands,
   ...userCommands,

@@ -4,6 +4,7 @@ import { layoutWarnings } from "@quorate/api";
 import { escapeControls, silentLogger } from "@quorate/base";
 import { initCluster, type InitResult } from "@quorate/member";
 import { type OpenedBackup, openInitBackup } from "@quorate/server/start";
+import { pointOptions } from "../backup/flags.ts";
 import { CommandError, Exit } from "../io.ts";
 import { columns } from "../print/table.ts";
 import { Progress } from "../progress.ts";
@@ -16,8 +17,7 @@ const wrongClock =
   "Warning: the clock of this machine is wrong, or the backup is ahead of it. If clients have seen a higher revision " +
   "after an earlier restore, restart those that watch.\n";
 
-async function openBackup({ io, options, ports }: LifecycleContext): Promise<OpenedBackup | undefined> {
-  const path = options.string("from");
+async function openBackup({ io, options, ports }: LifecycleContext, path: string): Promise<OpenedBackup | undefined> {
   if (path === "") {
     // An unset variable in a script must not found an empty cluster.
     if (options.given("from")) throw new CommandError(Exit.error, "--from is empty; name the backup");
@@ -67,6 +67,29 @@ function resultText(result: InitResult, backup: OpenedBackup | undefined): strin
   return `${title}\n\n${table}${notes.length === 0 ? "" : "\n"}${notes.join("")}`;
 }
 
+/** @param path of a snapshot file, or empty. */
+async function found(c: LifecycleContext, path: string): Promise<InitResult> {
+  const opened = await openBackup(c, path);
+  const progress = new Progress(c.io, "Sending the backup:");
+  const backup = opened && { ...opened, onSent: (done: number, all: number) => progress.show(done, all) };
+  const result = await initCluster(c.ports, { timeoutMs: c.options.number("timeout"), backup }).finally(() => {
+    progress.end();
+    opened?.close();
+  });
+  c.io.out(resultText(result, opened));
+  if (result.isNew && opened?.isByClock === false) c.io.err(wrongClock);
+  return result;
+}
+
+async function foundFromTarget(c: LifecycleContext): Promise<void> {
+  if (c.options.given("skip-hash-check"))
+    throw new CommandError(Exit.error, "--skip-hash-check needs a file in --from");
+  const { withExport } = await import("../backup/for-init.ts");
+  const { isNew, clusterId } = await withExport(c, (path) => found(c, path));
+  if (isNew)
+    c.io.out(`To continue the backup in this target, add --accept-cluster ${clusterId} to quoratectl backup run.\n`);
+}
+
 export const init: Command<LifecycleContext> = {
   path: ["init"],
   usage: "",
@@ -76,8 +99,9 @@ export const init: Command<LifecycleContext> = {
       name: "from",
       kind: "string",
       fallback: "",
-      help: "A snapshot of Quorate or etcd from which the cluster continues",
+      help: "A snapshot of Quorate or etcd, or a target of quoratectl backup run, from which the cluster continues",
     },
+    ...pointOptions,
     { name: "skip-hash-check", kind: "bool", fallback: "false", help: "--from is a copy of a member's database file" },
     {
       name: "timeout",
@@ -87,15 +111,13 @@ export const init: Command<LifecycleContext> = {
     },
   ],
   async run(c) {
-    const opened = await openBackup(c);
-    const progress = new Progress(c.io, "Sending the backup:");
-    const backup = opened && { ...opened, onSent: (done: number, all: number) => progress.show(done, all) };
-    const result = await initCluster(c.ports, { timeoutMs: c.options.number("timeout"), backup }).finally(() => {
-      progress.end();
-      opened?.close();
-    });
-    c.io.out(resultText(result, opened));
-    if (result.isNew && opened?.isByClock === false) c.io.err(wrongClock);
+    const from = c.options.string("from");
+    const kind = from === "" ? undefined : (await c.io.openDisk()).info(from)?.kind;
+    const pointFlag = pointOptions.find(({ name }) => c.options.given(name))?.name;
+    if (kind === "directory" || (kind === undefined && /^\w{2,}:/.test(from))) await foundFromTarget(c);
+    else if (pointFlag === undefined) await found(c, from);
+    else
+      throw new CommandError(Exit.error, `--${pointFlag} needs --from with an existing folder or bucket of backup run`);
     return Exit.success;
   },
 };

@@ -1,0 +1,47 @@
+import { errorText, InvariantError, type Logger } from "@quorate/base";
+import type { Client } from "@quorate/client";
+import { BackupError } from "../errors.ts";
+import type { Target } from "../target.ts";
+import type { Work } from "../work.ts";
+import type { AgentMetrics } from "./metrics.ts";
+
+/** What the parts of an agent share. `signal` stops them. */
+export interface AgentContext extends Work {
+  readonly client: Client;
+  readonly target: Target;
+  readonly logger: Logger;
+  readonly metrics: AgentMetrics;
+  readonly keepMs: number;
+  readonly snapshotIntervalMs: number;
+  readonly acceptedClusterId: string | undefined;
+}
+
+const repeatedLogMs = 60_000;
+
+/** Counts the failures of one job that the agent repeats. It logs the first one, one each minute, and the recovery. */
+export class Failures {
+  readonly #context: Pick<AgentContext, "logger" | "metrics">;
+  readonly #job: string;
+  #loggedAtMs: number | undefined;
+
+  /** @param job completes "cannot …". */
+  constructor(context: Pick<AgentContext, "logger" | "metrics">, job: string) {
+    this.#context = context;
+    this.#job = job;
+  }
+
+  /** @throws an `InvariantError`, which must stop the agent. */
+  add(error: unknown): void {
+    if (error instanceof InvariantError) throw error;
+    this.#context.metrics.failures_total += 1;
+    if (this.#loggedAtMs !== undefined && performance.now() - this.#loggedAtMs < repeatedLogMs) return;
+    this.#loggedAtMs = performance.now();
+    const advice = error instanceof BackupError ? error.advice : undefined;
+    this.#context.logger.log("warn", `cannot ${this.#job}`, { error: errorText(error), ...(advice && { advice }) });
+  }
+
+  clear(): void {
+    if (this.#loggedAtMs !== undefined) this.#context.logger.log("info", `can ${this.#job} again`);
+    this.#loggedAtMs = undefined;
+  }
+}

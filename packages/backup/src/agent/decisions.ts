@@ -1,0 +1,76 @@
+/** What the agent does, as pure functions. */
+import type { ClusterHead } from "../cluster.ts";
+import { type History, historyName, type Piece, type SnapshotFacts, snapshotsOf, type Tail } from "../format/names.ts";
+
+/** What the cluster has at the last revision of the target. */
+export type Overlap = "same" | "different" | "compacted";
+
+export interface StartFacts {
+  /** The newest history of the target. */
+  readonly newest: History | undefined;
+  /** Read after the target, so that another agent cannot be ahead of it. */
+  readonly head: ClusterHead;
+  /** The cluster that may follow another one in this target. */
+  readonly acceptedClusterId: string | undefined;
+  readonly encrypts: boolean;
+  readonly overlap: Overlap | undefined;
+}
+
+export type Start =
+  | { readonly kind: "otherCluster"; readonly owner: string }
+  | { readonly kind: "needsEncryption" }
+  /** Find the overlap, and decide again. */
+  | { readonly kind: "compare"; readonly tail: Tail }
+  | { readonly kind: "continue"; readonly history: string; readonly tail: Tail }
+  | { readonly kind: "newHistory" | "hole"; readonly history: string; readonly lostFrom: number };
+
+/** Decides how to go on, at the start and after each lost connection. Two agents choose the same name. */
+export function decideStart({ newest, head, acceptedClusterId, encrypts, overlap }: StartFacts): Start {
+  const history = historyName((newest?.number ?? 0) + 1, head.clusterId);
+  const newHistory: Start = { kind: "newHistory", history, lostFrom: 1 };
+  const tail = newest?.pieces.at(-1);
+  if (newest === undefined || tail === undefined) return newHistory;
+  const isOther = newest.clusterId !== head.clusterId;
+  if (isOther && acceptedClusterId !== head.clusterId) return { kind: "otherCluster", owner: newest.clusterId };
+  if (tail.isEncrypted && !encrypts) return { kind: "needsEncryption" };
+  if (isOther || head.revision < tail.last || overlap === "different") return newHistory;
+  if (overlap === "compacted") return { kind: "hole", history: newest.name, lostFrom: tail.last + 1 };
+  return overlap === "same" ? { kind: "continue", history: newest.name, tail } : { kind: "compare", tail };
+}
+
+/** A small database is not saved again for fewer events. */
+const eventBytesMin = 64 * 1024 * 1024;
+
+export interface SnapshotNeeds {
+  /** The newest snapshot. Undefined if the newest revision cannot be restored completely from it. */
+  readonly base: SnapshotFacts | undefined;
+  readonly setup: string;
+  /** Shipped since `base`. */
+  readonly eventBytes: number;
+  readonly nowMs: number;
+  readonly intervalMs: number;
+}
+
+/** Returns why a snapshot is due, for the log. */
+export function snapshotReason({ base, setup, eventBytes, nowMs, intervalMs }: SnapshotNeeds): string | undefined {
+  if (base === undefined) return "the target lacks a piece or the time of a lease";
+  if (setup !== base.setup) return "users, roles or public keys have changed";
+  // An export contains all these events, and must fit the quota.
+  if (eventBytes >= Math.max(eventBytesMin, base.bytes / 2)) return "many events were shipped";
+  return nowMs - base.lastMs >= intervalMs ? "the interval has passed" : undefined;
+}
+
+const unfinishedMsMax = 24 * 3_600_000;
+
+/** Returns the pieces that no time since `nowMs - keepMs` needs. Snapshots come first, so that no hole appears. */
+export function expiredPieces(histories: readonly History[], nowMs: number, keepMs: number): Piece[] {
+  const isOld = ({ lastMs }: Piece): boolean => lastMs <= nowMs - keepMs;
+  const current = histories.findLastIndex(({ pieces }) => snapshotsOf(pieces).some(isOld));
+  const expired = histories.flatMap(({ pieces }, at) => {
+    if (at < current && pieces.every(isOld)) return pieces;
+    const base = snapshotsOf(pieces).findLast(isOld);
+    return pieces.filter((piece) => base !== undefined && piece !== base && piece.last <= base.last && isOld(piece));
+  });
+  const abandoned = histories.flatMap((one) => one.unfinished.filter(({ lastMs }) => lastMs < nowMs - unfinishedMsMax));
+  return [...snapshotsOf(expired), ...expired.filter(({ kind }) => kind === "events"), ...abandoned];
+}

@@ -1,0 +1,62 @@
+import type { Events, Recorded } from "../format/events.ts";
+import type { Target } from "../target.ts";
+
+/** The size of a piece. Only a single revision can be larger. */
+export const pieceBytesMax: number = 8 * 1024 * 1024;
+export const mergedPiecesMax = 300;
+
+/** Includes an estimate for the objects. */
+export const memoryOf = ({ changes }: Pick<Recorded, "changes">): number => changes.length + 200;
+
+/**
+ * Writes the pieces of some minutes again as one piece, from memory. Two weeks would otherwise have a million files.
+ * The small pieces stay until the next merge, so that a listing that runs meanwhile sees no hole.
+ */
+export class Merger {
+  readonly #target: Target;
+  readonly #history: string;
+  readonly #onError: (error: unknown) => void;
+  #small: (Events & { readonly path: string })[] = [];
+  #bytes = 0;
+  #replaced: readonly string[] = [];
+  #running: Promise<void> | undefined;
+
+  /** @param onError after an error, the small pieces only stay until they expire. */
+  constructor(target: Target, history: string, onError: (error: unknown) => void) {
+    this.#target = target;
+    this.#history = history;
+    this.#onError = onError;
+  }
+
+  /** Takes the piece that was written next. A merge runs in the background, and is left out while another one runs. */
+  add(events: Events, path: string): void {
+    const bytes = events.revisions.reduce((sum, one) => sum + memoryOf(one), 0);
+    if (this.#small.length >= mergedPiecesMax || this.#bytes + bytes > pieceBytesMax) {
+      this.#running ??= this.#merge(this.#small)
+        .catch(this.#onError)
+        .finally(() => {
+          this.#running = undefined;
+        });
+      this.#small = [];
+      this.#bytes = 0;
+    }
+    this.#small.push({ ...events, path });
+    this.#bytes += bytes;
+  }
+
+  async #merge(small: readonly (Events & { readonly path: string })[]): Promise<void> {
+    if (small[0] === undefined || small.length === 1) return;
+    // A known time replaces an unknown one.
+    const leases = new Map(small.flatMap((one) => [...one.leases]).sort(([, a], [, b]) => a - b));
+    const snapshotMs = Math.max(...small.map((one) => one.snapshotMs));
+    const revisions = small.flatMap((one) => one.revisions);
+    await this.#target.writeEvents(this.#history, { previous: small[0].previous, snapshotMs, leases, revisions });
+    const replaced = this.#replaced;
+    this.#replaced = small.map(({ path }) => path);
+    for (const path of replaced) await this.#target.store.remove(path);
+  }
+
+  async whenIdle(): Promise<void> {
+    await this.#running;
+  }
+}

@@ -1,0 +1,90 @@
+/** The revisions of a cluster, complete and without gaps, from one watch of all keys. */
+import { encodeKeyValue } from "@quorate/api";
+import { hexId } from "@quorate/base";
+import { type Client, ClientError, CompactedError, isTemporary, Status, type WatchEvent } from "@quorate/client";
+import { allKeys, isCompacted, isCompactedError } from "../cluster.ts";
+import { type Change, encodeChanges, type Recorded } from "../format/events.ts";
+import { digestOf, noMark, type Tail } from "../format/names.ts";
+import type { Overlap } from "./decisions.ts";
+
+export type Revision = Pick<Recorded, "revision" | "changes">;
+
+function toRevisions(events: readonly WatchEvent[]): Revision[] {
+  const revisions: Revision[] = [];
+  let changes: Change[] = [];
+  for (const [at, { type, kv }] of events.entries()) {
+    const isDeletion = type === "delete";
+    changes.push({ isDeletion, row: encodeKeyValue(isDeletion ? { key: kv.key } : kv) });
+    if (events[at + 1]?.kv.modRevision === kv.modRevision) continue;
+    revisions.push({ revision: kv.modRevision, changes: encodeChanges(changes) });
+    changes = [];
+  }
+  return revisions;
+}
+
+/**
+ * Yields the revisions from `first` on. It fails when its stream is lost, because the next member could belong to a
+ * restored cluster.
+ *
+ * @throws CompactedError, also where a member would skip compacted events in silence.
+ */
+export async function* watchRevisions(
+  client: Client,
+  clusterId: string,
+  first: number,
+  signal: AbortSignal,
+): AsyncGenerator<Revision[], void> {
+  const lost = new AbortController();
+  let hasStarted = false;
+  const onInterrupted = (error: unknown): void => {
+    // Before the start, the client may only have to renew its token.
+    if (hasStarted || isTemporary(error)) lost.abort(error);
+  };
+  const options = { signal: AbortSignal.any([signal, lost.signal]), announcesStarts: true, onInterrupted };
+  // The status comes only from the given endpoints, which may be down.
+  const status = await client.status({ signal, timeoutMs: 1000 }).catch(() => undefined);
+  const dropsDeletions = status === undefined || /^3\.[0-5]\./.test(status.version);
+  let next = first;
+  try {
+    for await (const { header, events, isStart } of client.watch({ ...allKeys, startRevision: first }, options)) {
+      if (isStart === true && (hasStarted || ![clusterId, "0"].includes(hexId(header.clusterId))))
+        throw new ClientError(Status.unavailable, "the watch has moved to another member", "");
+      hasStarted = true;
+      if (events.length === 0) continue;
+      // Older versions of etcd drop the deletions of the revision at which they compact, and still serve its puts.
+      const mayLackDeletions = dropsDeletions && (next === first || next < header.revision);
+      if (mayLackDeletions && (await isCompacted(client, next - 1, signal))) throw new CompactedError(next);
+      const revisions = toRevisions(events);
+      for (const { revision } of revisions) if (revision !== next++) throw new CompactedError(revision);
+      yield revisions;
+    }
+  } catch (error) {
+    throw lost.signal.aborted ? lost.signal.reason : error;
+  }
+}
+
+const overlapTimeoutMs = 60_000;
+
+/** Reads the last revision of the target from the cluster again. */
+export async function findOverlap(
+  client: Client,
+  clusterId: string,
+  tail: Tail,
+  signal: AbortSignal,
+): Promise<Overlap> {
+  if (await isCompacted(client, Math.max(1, tail.last - 1), signal)) return "compacted";
+  // Every history begins without keys.
+  if (tail.last === 1) return "same";
+  if (tail.mark === noMark) return "different";
+  const late = new AbortController();
+  const timer = setTimeout(() => late.abort(), overlapTimeoutMs);
+  try {
+    for await (const [found] of watchRevisions(client, clusterId, tail.last, AbortSignal.any([signal, late.signal])))
+      return found !== undefined && digestOf(found.changes) === tail.mark ? "same" : "different";
+  } catch (error) {
+    if (!isCompactedError(error)) throw error;
+  } finally {
+    clearTimeout(timer);
+  }
+  return "compacted";
+}

@@ -1,0 +1,88 @@
+import { invariant } from "@quorate/base";
+import type { Recorded } from "../format/events.ts";
+import type { Tail } from "../format/names.ts";
+import { pause } from "../work.ts";
+import { type AgentContext, Failures } from "./context.ts";
+import type { LeaseTimes } from "./lease-times.ts";
+import { memoryOf, Merger, pieceBytesMax } from "./merger.ts";
+
+const intervalMs = 1000;
+/** Above this, the agent stops reading. The cluster's history keeps the further revisions. */
+const waitingBytesMax = 2 * pieceBytesMax;
+
+/** The queue between the watch and the target. */
+export class Shipper {
+  /** The end of what the target has. */
+  tail: Tail;
+  /** As in `Events`. */
+  snapshotMs = 0;
+  /** Grows with each piece. */
+  shippedBytes = 0;
+  readonly #context: AgentContext;
+  readonly #history: string;
+  readonly #leases: LeaseTimes;
+  readonly #merger: Merger;
+  readonly #waiting: Recorded[] = [];
+
+  constructor(context: AgentContext, history: string, tail: Tail, leases: LeaseTimes) {
+    this.tail = tail;
+    this.#context = context;
+    this.#history = history;
+    this.#leases = leases;
+    const failures = new Failures(context, "merge small pieces");
+    this.#merger = new Merger(context.target, history, (error) => failures.add(error));
+    context.metrics.revision = tail.last;
+  }
+
+  get isFull(): boolean {
+    return this.#context.metrics.waiting_bytes >= waitingBytesMax;
+  }
+
+  add(recorded: Recorded): void {
+    invariant(recorded.revision === this.tail.last + this.#waiting.length + 1, "revisions are shipped without gaps");
+    this.#waiting.push(recorded);
+    this.#context.metrics.waiting_bytes += memoryOf(recorded);
+  }
+
+  async #shipPiece(): Promise<void> {
+    const { target, metrics } = this.#context;
+    const revisions: Recorded[] = [];
+    let bytes = 0;
+    for (const recorded of this.#waiting) {
+      if (bytes > 0 && bytes + memoryOf(recorded) > pieceBytesMax) break;
+      revisions.push(recorded);
+      bytes += memoryOf(recorded);
+    }
+    const leases = await this.#leases.of(revisions);
+    const events = { previous: this.tail.mark, snapshotMs: this.snapshotMs, leases, revisions };
+    const piece = await target.writeEvents(this.#history, events);
+    this.#waiting.splice(0, revisions.length);
+    this.tail = piece;
+    this.shippedBytes += bytes;
+    metrics.waiting_bytes -= bytes;
+    metrics.revision = piece.last;
+    this.#merger.add(events, piece.path);
+  }
+
+  /**
+   * Ships until the watch has ended and the queue is empty. The queue may be all that is left of a cluster, so only a
+   * stop of the agent gives it up.
+   */
+  async run(watchEnded: AbortSignal): Promise<void> {
+    const { signal, metrics } = this.#context;
+    const failures = new Failures(this.#context, "write to the target");
+    while (!watchEnded.aborted || this.#waiting.length > 0) {
+      const dueMs = performance.now() + intervalMs;
+      try {
+        if (this.#waiting.length > 0) await this.#shipPiece();
+        failures.clear();
+        if (metrics.waiting_bytes < pieceBytesMax) await pause(dueMs - performance.now(), watchEnded);
+      } catch (error) {
+        failures.add(error);
+        if (signal.aborted) break;
+        await pause(intervalMs, signal);
+      }
+    }
+    await this.#merger.whenIdle();
+  }
+}

@@ -1,0 +1,65 @@
+import { checkedSnapshot, type Client, ClientError, Status } from "@quorate/client";
+import { readDatabase, tailOf, withDatabase, writeDatabase } from "../format/database.ts";
+import { digestOf, type SnapshotFacts } from "../format/names.ts";
+import { withScratchFile } from "../scratch.ts";
+import type { AgentContext } from "./context.ts";
+
+/** etcd 3.4 has no revision of its users. Its lists show every change except a password, and `auth enable`. */
+async function listUsers({ auth }: Client, signal: AbortSignal): Promise<unknown[]> {
+  const all: unknown[] = [];
+  for (const user of (await auth.userList({ signal })).users)
+    all.push(user, (await auth.userGet(user, { signal })).roles);
+  for (const role of (await auth.roleList({ signal })).roles)
+    all.push(role, (await auth.roleGet(role, { signal })).perm);
+  return all;
+}
+
+/** Returns a digest of the things that only a new snapshot brings into the target. */
+export async function readSetup({ client, target, signal }: AgentContext): Promise<string> {
+  const users = await client.auth.status({ signal }).then(
+    ({ enabled, authRevision }) => `${enabled} ${authRevision}`,
+    (error: unknown) => {
+      if (error instanceof ClientError && error.status === Status.unimplemented) return listUsers(client, signal);
+      throw error;
+    },
+  );
+  return digestOf(JSON.stringify([users, target.recipients.toSorted()]));
+}
+
+export interface SnapshotOrder {
+  readonly history: string;
+  readonly lostFrom: number;
+  /** For the log. */
+  readonly reason: string;
+  /** Runs before the snapshot enters the target. */
+  readonly beforeStoring: (revision: number) => Promise<void>;
+}
+
+/** The snapshot passes a local file. That shows its revision, and a slow target does not hold pages of the member. */
+export async function saveSnapshot(context: AgentContext, order: SnapshotOrder): Promise<SnapshotFacts> {
+  const { client, target, signal } = context;
+  const { history, lostFrom, reason } = order;
+  const setup = await readSetup(context);
+  let [lastMs, bytes] = [0, 0];
+  /** The last message is the SHA-256 of the others. */
+  let lastBlob: Uint8Array = new Uint8Array(0);
+  async function* receive(): AsyncGenerator<Uint8Array, void> {
+    for await (const { blob, remainingBytes } of checkedSnapshot(client.snapshot({ signal }))) {
+      lastMs ||= Date.now();
+      bytes += lastBlob.length;
+      yield lastBlob;
+      lastBlob = blob;
+      context.onProgress("Receiving a snapshot:", bytes, bytes + blob.length + remainingBytes, "bytes");
+    }
+  }
+  return await withScratchFile(async (path) => {
+    await writeDatabase(path, receive());
+    const tail = await withDatabase(path, "read", tailOf);
+    const facts: SnapshotFacts = { kind: "snapshot", ...tail, lastMs, lostFrom, bytes, setup };
+    await order.beforeStoring(tail.last);
+    await target.write(history, facts, readDatabase(path, "Storing the snapshot:", context), lastBlob);
+    context.metrics.snapshot_timestamp_seconds = lastMs / 1000;
+    context.logger.log("info", "saved a snapshot", { revision: tail.last, bytes, reason });
+    return facts;
+  });
+}

@@ -1,0 +1,60 @@
+/** Reads of a running cluster, with etcd's API only. */
+import { decodeKeyValue, type KeyValue, KvError } from "@quorate/api";
+import { concatBytes, hexId } from "@quorate/base";
+import type { Client } from "@quorate/client";
+
+/** As in etcd's requests. Without `rangeEnd`, it is one key. */
+export interface KeyRange {
+  readonly key: Uint8Array;
+  readonly rangeEnd?: Uint8Array;
+}
+
+const zero = Uint8Array.of(0);
+export const allKeys: KeyRange = { key: zero, rangeEnd: zero };
+
+export interface ClusterHead {
+  /** Hexadecimal. */
+  readonly clusterId: string;
+  readonly revision: number;
+}
+
+/** The read is linearizable. @param key one that the user may read. */
+export async function readHead(client: Client, signal?: AbortSignal, key: Uint8Array = zero): Promise<ClusterHead> {
+  const { header } = await client.range({ key, countOnly: true }, { signal });
+  return { clusterId: hexId(header?.clusterId ?? 0n), revision: header?.revision ?? 0 };
+}
+
+export const isCompactedError = (error: unknown): boolean => error instanceof KvError && error.code === "compacted";
+
+/** Tells whether the cluster has compacted at a higher revision. */
+export async function isCompacted(client: Client, revision: number, signal: AbortSignal): Promise<boolean> {
+  try {
+    await client.range({ key: zero, countOnly: true, revision }, { signal });
+    return false;
+  } catch (error) {
+    if (isCompactedError(error)) return true;
+    throw error;
+  }
+}
+
+const pageBytes = 4 * 1024 * 1024;
+const pageKeysMax = 4096;
+
+/** Yields the keys of a range at one revision, in order. The pages adapt to the size of the values. */
+export async function* readKeys(
+  client: Client,
+  range: KeyRange,
+  revision: number,
+  signal?: AbortSignal,
+): AsyncGenerator<KeyValue, void> {
+  for (let { key } = range, limit = 32; ; ) {
+    const { kvs, more } = await client.range({ ...range, key, revision, limit }, { signal });
+    const page = kvs.map((row) => decodeKeyValue(row));
+    yield* page;
+    const last = page.at(-1);
+    if (!more || last === undefined) return;
+    key = concatBytes([last.key, zero]);
+    const bytes = kvs.reduce((sum, row) => sum + row.length, 0);
+    limit = Math.min(4 * limit, pageKeysMax, Math.ceil((limit * pageBytes) / bytes));
+  }
+}

@@ -1,0 +1,44 @@
+/** A command cannot do its job. The message says why, and the advice says what to do next. */
+export class BackupError extends Error {
+  override readonly name = "BackupError";
+  readonly advice: string | undefined;
+
+  constructor(message: string, advice?: string) {
+    super(message);
+    this.advice = advice;
+  }
+}
+
+/** `away` may pass by itself. `refused` needs an operator. */
+export type StoreFailure = "missing" | "away" | "refused";
+
+/** An operation on a folder or a bucket has failed. This says nothing about the content of a piece. */
+export class StoreError extends BackupError {
+  readonly failure: StoreFailure;
+
+  constructor(failure: StoreFailure, message: string, advice?: string) {
+    super(message, advice);
+    this.failure = failure;
+  }
+}
+
+export const isMissing = (error: unknown): boolean => error instanceof StoreError && error.failure === "missing";
+
+/** One piece cannot be used. Other pieces may have the same revisions. */
+export class PieceError extends BackupError {
+  readonly path: string;
+  /** The piece was listed, and an agent has merged or pruned it since. */
+  readonly isGone: boolean;
+
+  constructor(path: string, problem: string, isGone = false) {
+    super(`the piece ${path} ${problem}`);
+    this.path = path;
+    this.isGone = isGone;
+  }
+}
+
+/** The intact pieces do not lead to a revision. */
+export class UnrestorableError extends BackupError {}
+
+/** The agent must not write to this target. It stops, because another attempt cannot help. */
+export class WrongTargetError extends BackupError {}

@@ -1,0 +1,150 @@
+/** A snapshot in a local file. */
+import { createHash } from "node:crypto";
+import { createReadStream } from "node:fs";
+import { leasepb } from "@quorate/api";
+import { Backend } from "@quorate/backend";
+import {
+  compareBytes,
+  emptyBytes,
+  equalBytes,
+  type LeaseId,
+  silentLogger,
+  textOfBytes,
+  utf8Encode,
+} from "@quorate/base";
+import {
+  decodeKeyValue,
+  isTombstoneKey,
+  mainOf,
+  revisionBound,
+  revisionKey,
+  storedCompactRevision,
+} from "@quorate/mvcc";
+import { NodeClock, NodeDisk } from "@quorate/platform";
+import type { KeyRange } from "../cluster.ts";
+import type { Chunks } from "../stores/store.ts";
+import type { Work } from "../work.ts";
+import { type Change, decodeChanges, encodeChanges, type Recorded } from "./events.ts";
+import { digestOf, noMark, type Tail } from "./names.ts";
+
+/** The time to live of a lease that had ended before the agent could ask for it. */
+export const unknownLeaseSeconds = 60;
+
+const keyBucket = utf8Encode("key");
+const leaseBucket = utf8Encode("lease");
+const metaBucket = utf8Encode("meta");
+
+/** Replaces the content of a file, without a sync. */
+export async function writeDatabase(path: string, chunks: Chunks): Promise<void> {
+  const file = new NodeDisk().open(path, "create", 0o600);
+  try {
+    let size = 0;
+    for await (const chunk of chunks) {
+      file.writeAt(chunk, size);
+      size += chunk.length;
+    }
+    file.truncate(size);
+  } finally {
+    file.close();
+  }
+}
+
+/** Reads a file, and reports this as the progress of `step`. */
+export async function* readDatabase(path: string, step: string, work: Work): AsyncGenerator<Uint8Array, void> {
+  const size = new NodeDisk().info(path)?.size ?? 0;
+  const stream = createReadStream(path, { highWaterMark: 512 * 1024, signal: work.signal });
+  for await (const chunk of stream) {
+    work.onProgress(step, stream.bytesRead, size, "bytes");
+    yield chunk as Buffer;
+  }
+}
+
+/** Appends the SHA-256 with which a snapshot file ends, and makes the file durable. */
+export async function sealDatabase(path: string, work: Work): Promise<void> {
+  const hash = createHash("sha256");
+  const read = async (): Promise<void> => {
+    for await (const chunk of readDatabase(path, "Computing the checksum:", work)) hash.update(chunk);
+  };
+  const file = new NodeDisk().open(path, "write");
+  try {
+    await Promise.all([read(), file.sync()]);
+    file.writeAt(hash.digest(), file.size());
+    await file.sync();
+  } finally {
+    file.close();
+  }
+}
+
+export async function withDatabase<Result>(
+  path: string,
+  mode: "read" | "write",
+  use: (database: Backend) => Result | Promise<Result>,
+): Promise<Result> {
+  const database = await Backend.open(new NodeDisk(), path, {
+    clock: new NodeClock(),
+    logger: silentLogger,
+    pageCacheBytesMax: 8 * 1024 * 1024,
+    batchIntervalMs: 1000,
+    batchLimit: 10_000,
+    growBytes: 0,
+    noSync: true,
+    readOnly: mode === "read",
+  });
+  try {
+    return await use(database);
+  } finally {
+    await database.close();
+  }
+}
+
+/** Returns the revision of a database, which etcd does not send with a snapshot. */
+export function tailOf({ batch }: Backend): Omit<Tail, "lastMs"> {
+  const cursor = batch.cursor(keyBucket);
+  const last = cursor.last() ? mainOf(cursor.key) : 1;
+  // A compaction may have removed the newest rows, if they were deletions.
+  const compacted = Math.max(1, storedCompactRevision({ get: (name) => batch.get(metaBucket, name) }));
+  if (last <= compacted) return { last: compacted, mark: noMark };
+  const changes: Change[] = [];
+  batch.range(keyBucket, revisionBound(last), undefined, (key, row) => {
+    changes.push({ isDeletion: isTombstoneKey(key), row });
+  });
+  return { last, mark: digestOf(encodeChanges(changes)) };
+}
+
+function addLease({ batch }: Backend, id: LeaseId, seconds: number): void {
+  const key = new Uint8Array(8);
+  new DataView(key.buffer).setBigInt64(0, id);
+  if (seconds === 0 && batch.get(leaseBucket, key) !== undefined) return;
+  batch.put(leaseBucket, key, leasepb.encodeLease({ id, ttl: seconds || unknownLeaseSeconds }));
+}
+
+/** Writes the rows that a member has written for a revision. Without its lease, a key would never expire. */
+export function addRevision(database: Backend, recorded: Recorded, leases: ReadonlyMap<LeaseId, number>): void {
+  for (const [sub, { isDeletion, row }] of decodeChanges(recorded.changes).entries()) {
+    database.batch.put(keyBucket, revisionKey(recorded.revision, sub, isDeletion), row);
+    const { lease } = decodeKeyValue(row);
+    if (lease !== 0n) addLease(database, lease, leases.get(lease) ?? 0);
+  }
+}
+
+function contains({ key: start, rangeEnd }: KeyRange, key: Uint8Array): boolean {
+  if (rangeEnd === undefined) return equalBytes(start, key);
+  const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
+  return compareBytes(start, key) <= 0 && (isOpen || compareBytes(key, rangeEnd) < 0);
+}
+
+/** Returns what `keep` makes of the newest row of each existing key, by `textOfBytes` of the key. */
+export function liveKeys<Kept>(
+  { batch }: Backend,
+  range: KeyRange,
+  keep: (row: Uint8Array) => Kept,
+): Map<string, Kept> {
+  const live = new Map<string, Kept>();
+  batch.range(keyBucket, emptyBytes, undefined, (revision, row) => {
+    const { key } = decodeKeyValue(row);
+    if (!contains(range, key)) return;
+    if (isTombstoneKey(revision)) live.delete(textOfBytes(key));
+    else live.set(textOfBytes(key), keep(row));
+  });
+  return live;
+}

@@ -1,0 +1,99 @@
+/**
+ * The content of a piece with events. Numbers are big endian.
+ *
+ * ```
+ * piece     | length u32 | header: JSON | revision | revision | …
+ * revision  | time u48 | is late u8 | length u32 | change | change | …
+ * change    | is deletion u8 | length u32 | row: etcd's KeyValue, as in its database |
+ * ```
+ */
+import { hexId, type LeaseId, toLeaseId } from "@quorate/base";
+
+export interface Change {
+  readonly isDeletion: boolean;
+  readonly row: Uint8Array;
+}
+
+/** One revision, as the agent has received it. */
+export interface Recorded {
+  readonly revision: number;
+  readonly atMs: number;
+  /** The agent was catching up, so the revision may be much older than `atMs`. */
+  readonly isLate: boolean;
+  /** From `encodeChanges`. */
+  readonly changes: Buffer;
+}
+
+export interface Events {
+  /** The mark of the revision before the first one. */
+  readonly previous: string;
+  /** The time of the newest snapshot that the agent knew. A reader notices by it that a snapshot is missing. */
+  readonly snapshotMs: number;
+  /** The granted seconds of each lease in the rows. 0 if the cluster did not tell them. */
+  readonly leases: ReadonlyMap<LeaseId, number>;
+  /** Without gaps. */
+  readonly revisions: readonly Recorded[];
+}
+
+const changeHeadBytes = 5;
+const revisionHeadBytes = 11;
+
+export function encodeChanges(changes: readonly Change[]): Buffer {
+  const out = Buffer.allocUnsafe(changes.reduce((sum, { row }) => sum + changeHeadBytes + row.length, 0));
+  let at = 0;
+  for (const { isDeletion, row } of changes) {
+    at = out.writeUInt32BE(row.length, out.writeUInt8(Number(isDeletion), at));
+    out.set(row, at);
+    at += row.length;
+  }
+  return out;
+}
+
+/** The rows are views of `bytes`. */
+export function decodeChanges(bytes: Buffer): Change[] {
+  const changes: Change[] = [];
+  for (let at = 0; at < bytes.length; ) {
+    const end = at + changeHeadBytes + bytes.readUInt32BE(at + 1);
+    changes.push({ isDeletion: bytes[at] === 1, row: bytes.subarray(at + changeHeadBytes, end) });
+    at = end;
+  }
+  return changes;
+}
+
+export function encodeEvents({ previous, snapshotMs, leases, revisions }: Events): Buffer {
+  const header = JSON.stringify({
+    previous,
+    snapshotMs,
+    leases: [...leases].map(([id, seconds]) => [hexId(id), seconds]),
+  });
+  const bytes = revisions.reduce((sum, { changes }) => sum + revisionHeadBytes + changes.length, 4 + header.length);
+  const out = Buffer.allocUnsafe(bytes);
+  let at = out.writeUInt32BE(header.length);
+  at += out.write(header, at);
+  for (const { atMs, isLate, changes } of revisions) {
+    at = out.writeUIntBE(atMs, at, 6);
+    at = out.writeUInt8(Number(isLate), at);
+    at = out.writeUInt32BE(changes.length, at);
+    at += changes.copy(out, at);
+  }
+  return out;
+}
+
+/** @param bytes must have passed their checksum. @param first the first revision, from the name of the piece. */
+export function decodeEvents(bytes: Buffer, first: number): Events {
+  let at = 4 + bytes.readUInt32BE(0);
+  const header = JSON.parse(bytes.toString("utf8", 4, at)) as {
+    previous: string;
+    snapshotMs: number;
+    leases: [string, number][];
+  };
+  const revisions: Recorded[] = [];
+  for (let revision = first; at < bytes.length; revision++) {
+    const end = at + revisionHeadBytes + bytes.readUInt32BE(at + 7);
+    const changes = bytes.subarray(at + revisionHeadBytes, end);
+    revisions.push({ revision, atMs: bytes.readUIntBE(at, 6), isLate: bytes[at + 6] === 1, changes });
+    at = end;
+  }
+  const leases = new Map(header.leases.map(([id, seconds]) => [toLeaseId(BigInt(`0x${id}`)), seconds]));
+  return { ...header, leases, revisions };
+}

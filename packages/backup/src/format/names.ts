@@ -1,0 +1,114 @@
+/**
+ * The names in a target. They tell everything that an agent needs, because it cannot read encrypted pieces.
+ *
+ * ```
+ * quorate-backup.json
+ * <number>-<cluster ID>/                                                          one history
+ *   snapshot-<revision>-<lost from>-<time>-<bytes>-<setup>-<mark>-<checksum>.gz[.age]
+ *   events-<first>-<last>-<first time>-<last time>-<mark>-<checksum>.gz[.age]
+ * ```
+ *
+ * docs/backup-format.md describes the fields.
+ */
+import { createHash } from "node:crypto";
+
+/** The end of a piece. */
+export interface Tail {
+  readonly last: number;
+  /** When the agent has received `last`. */
+  readonly lastMs: number;
+  /** The digest of the changes of `last`, or `noMark`. It tells two histories with the same revision apart. */
+  readonly mark: string;
+}
+
+export interface SnapshotFacts extends Tail {
+  readonly kind: "snapshot";
+  /** The agent could not record the revisions from this one up to the snapshot. 0 if it has recorded them. */
+  readonly lostFrom: number;
+  /** The size of the database. */
+  readonly bytes: number;
+  /** The digest of the users, the roles and the public keys. */
+  readonly setup: string;
+}
+
+export interface EventsFacts extends Tail {
+  readonly kind: "events";
+  readonly first: number;
+  readonly firstMs: number;
+}
+
+interface Stored {
+  readonly history: string;
+  readonly path: string;
+  readonly isEncrypted: boolean;
+}
+
+export type SnapshotPiece = SnapshotFacts & Stored;
+export type EventsPiece = EventsFacts & Stored;
+export type Piece = SnapshotPiece | EventsPiece;
+
+export interface HistoryName {
+  readonly name: string;
+  readonly number: number;
+  readonly clusterId: string;
+}
+
+export interface History extends HistoryName {
+  readonly pieces: readonly Piece[];
+  /** Files that an agent is writing, or was writing when it was killed. */
+  readonly unfinished: readonly Piece[];
+}
+
+/** The mark of a revision whose changes are compacted. */
+export const noMark = "0000000000000000";
+
+export function digestOf(...parts: readonly (Uint8Array | string)[]): string {
+  const hash = createHash("sha256");
+  for (const part of parts) hash.update(part);
+  return hash.digest().toString("hex", 0, 8);
+}
+
+export const historyName = (number: number, clusterId: string): string =>
+  `${String(number).padStart(4, "0")}-${clusterId.padStart(16, "0")}`;
+
+export function parseHistoryName(name: string): HistoryName | undefined {
+  const [, number, id] = /^(\d{4,9})-([\da-f]{16})$/.exec(name) ?? [];
+  return id === undefined ? undefined : { name, number: Number(number), clusterId: id.replace(/^0+(?=.)/, "") };
+}
+
+const padded = (revision: number): string => String(revision).padStart(16, "0");
+
+/** The checksum covers the name too, so a piece that was renamed or moved is not used. */
+export function pathOf(piece: (SnapshotFacts | EventsFacts) & Omit<Stored, "path">, sha256: Uint8Array): string {
+  const fields =
+    piece.kind === "snapshot"
+      ? [padded(piece.last), piece.lostFrom, piece.lastMs, piece.bytes, piece.setup]
+      : [padded(piece.first), padded(piece.last), piece.firstMs, piece.lastMs];
+  const stem = `${piece.history}/${piece.kind}-${fields.join("-")}-${piece.mark}`;
+  return `${stem}-${digestOf(stem, sha256)}.gz${piece.isEncrypted ? ".age" : ""}`;
+}
+
+const pieceName =
+  /^(snapshot-\d{16}-\d{1,16}(-\d{1,14}){2}-[\da-f]{16}|events(-\d{16}){2}(-\d{1,14}){2})(-[\da-f]{16}){2}\.gz(\.age)?(\.[\da-f]{8}\.part)?$/;
+
+function parsePiece(history: string, name: string): Piece {
+  const fields = name.split("-");
+  const [kind, a, b, c, d, setup = ""] = fields;
+  const shared = { history, path: `${history}/${name}`, mark: fields.at(-2) ?? "", isEncrypted: name.includes(".age") };
+  return kind === "snapshot"
+    ? { kind, last: Number(a), lostFrom: Number(b), lastMs: Number(c), bytes: Number(d), setup, ...shared }
+    : { kind: "events", first: Number(a), last: Number(b), firstMs: Number(c), lastMs: Number(d), ...shared };
+}
+
+/** Ignores files with other names. The pieces are sorted by their last revision, and then by its time. */
+export function parseHistory(history: HistoryName, names: readonly string[]): History {
+  const all = names.filter((name) => pieceName.test(name)).map((name) => parsePiece(history.name, name));
+  all.sort((a, b) => a.last - b.last || a.lastMs - b.lastMs);
+  const isUnfinished = ({ path }: Piece): boolean => path.endsWith(".part");
+  return { ...history, pieces: all.filter((piece) => !isUnfinished(piece)), unfinished: all.filter(isUnfinished) };
+}
+
+export const snapshotsOf = (pieces: readonly Piece[]): SnapshotPiece[] =>
+  pieces.filter((piece) => piece.kind === "snapshot");
+
+export const eventsOf = (pieces: readonly Piece[]): EventsPiece[] => pieces.filter((piece) => piece.kind === "events");

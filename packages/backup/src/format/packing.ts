@@ -1,0 +1,54 @@
+/** A stored piece is gzip, and optionally age around that. So `age -d | gunzip` reads it too. */
+import { pipeline, type Transform } from "node:stream";
+import { ReadableStream } from "node:stream/web";
+import { createGunzip, createGzip } from "node:zlib";
+import { cleanSetting } from "@quorate/base";
+import type { Decrypter, Encrypter } from "age-encryption";
+import { BackupError } from "../errors.ts";
+import type { Chunks } from "../stores/store.ts";
+
+/** @throws BackupError. It does not repeat the key, which may be a secret one. */
+export async function encrypterOf(recipients: readonly string[]): Promise<Encrypter> {
+  const encrypter = new (await import("../backup-libraries.ts")).Encrypter();
+  try {
+    for (const recipient of recipients) encrypter.addRecipient(recipient);
+    return encrypter;
+  } catch {
+    throw new BackupError(
+      "--encrypt-to is not a public key of age",
+      "Such a key begins with age1. `age-keygen -y FILE` prints it for the file with the secret key.",
+    );
+  }
+}
+
+/** @param identities the text that age-keygen writes. @throws BackupError */
+export async function decrypterOf(identities: string): Promise<Decrypter> {
+  const decrypter = new (await import("../backup-libraries.ts")).Decrypter();
+  const lines = identities.split(/[\r\n]/).map(cleanSetting);
+  const [first = "", ...more] = lines.filter((line) => line.startsWith("AGE-"));
+  try {
+    for (const key of [first, ...more]) decrypter.addIdentity(key);
+    return decrypter;
+  } catch {
+    throw new BackupError(
+      "the file of --identity has no valid secret key of age",
+      "Name the file that age-keygen has written. It has a line that begins with AGE-SECRET-KEY-.",
+    );
+  }
+}
+
+/** Errors of both reach the reader of the result. */
+const through = (chunks: Chunks, transform: Transform): AsyncIterable<Uint8Array> =>
+  pipeline(chunks, transform, () => undefined);
+
+export async function* pack(content: Chunks, encrypter: Encrypter | undefined): AsyncGenerator<Uint8Array, void> {
+  const compressed = through(content, createGzip({ level: 1, chunkSize: 64 * 1024 }));
+  yield* encrypter === undefined ? compressed : await encrypter.encrypt(ReadableStream.from(compressed));
+}
+
+export async function* unpack(stored: Chunks, decrypter: Decrypter | undefined): AsyncGenerator<Uint8Array, void> {
+  const compressed = decrypter === undefined ? stored : await decrypter.decrypt(ReadableStream.from(stored));
+  // With room for several chunks, zlib's thread continues while the reader hashes and writes.
+  const sizes = { chunkSize: 1024 * 1024, highWaterMark: 4 * 1024 * 1024 };
+  yield* through(compressed, createGunzip(sizes));
+}

@@ -1,0 +1,16 @@
+export { runAgent } from "./agent/agent.ts";
+export { metricsText, newMetrics } from "./agent/metrics.ts";
+export { allKeys, isCompactedError, type KeyRange } from "./cluster.ts";
+export { BackupError } from "./errors.ts";
+export { type Span, spansOf } from "./restore/coverage.ts";
+export type { Wish } from "./restore/point.ts";
+export { exportSnapshot, type Rebuilt } from "./restore/rebuild.ts";
+export { verifyTarget } from "./restore/verify.ts";
+export { withScratchFile } from "./scratch.ts";
+export { openTarget, type Target } from "./target.ts";
+export { parseTime, periodMs, timeText } from "./times.ts";
+export { keysInBackup } from "./undo/from-backup.ts";
+export { lastDeletions } from "./undo/last-deletions.ts";
+export { planLines, planSummary, type UndoPlan } from "./undo/plan.ts";
+export { applyUndo, planUndo } from "./undo/undo.ts";
+export type { Work } from "./work.ts";

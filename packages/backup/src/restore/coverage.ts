@@ -1,0 +1,87 @@
+/** Which revisions the pieces of one history can restore, judged by their names. The pieces are sorted as in `History`. */
+import { type EventsPiece, eventsOf, type Piece, type SnapshotPiece, snapshotsOf } from "../format/names.ts";
+
+/** Revisions from `first` up to and including `last`. */
+export interface Span {
+  /**
+   * - `unrecorded`: the cluster had compacted them before an agent read them.
+   * - `missing`: an agent has written a piece for `first`, which is not there.
+   * - `baseless`: no snapshot precedes them, as during a pruning.
+   */
+  readonly state: "restorable" | "unrecorded" | "missing" | "baseless";
+  readonly first: number;
+  readonly last: number;
+  readonly firstMs: number;
+  readonly lastMs: number;
+}
+
+/** Returns a function that gives the piece which continues furthest after a revision. The revisions must not fall. */
+function successors(pieces: readonly Piece[]): (revision: number) => EventsPiece | undefined {
+  const waiting = eventsOf(pieces).sort((a, b) => b.first - a.first);
+  let best: EventsPiece | undefined;
+  return (revision) => {
+    for (let next = waiting.at(-1); next !== undefined && next.first <= revision + 1; next = waiting.at(-1)) {
+      if (next.last > (best?.last ?? 0)) best = next;
+      waiting.pop();
+    }
+    return best !== undefined && best.last > revision ? best : undefined;
+  };
+}
+
+function holeAfter({ last, lastMs }: Span, state: Span["state"], end: number, endMs: number): Span {
+  return { state, first: last + 1, firstMs: lastMs, last: end, lastMs: endMs };
+}
+
+function baselessSpans(pieces: readonly Piece[], base: SnapshotPiece | undefined): Span[] {
+  const early = eventsOf(pieces).filter(({ last }) => base === undefined || last < base.last);
+  const [start, end] = [early[0], early.at(-1)];
+  if (start === undefined || end === undefined) return [];
+  const last = base === undefined ? end.last : base.last - 1;
+  return [{ state: "baseless", first: start.first, firstMs: start.firstMs, last, lastMs: (base ?? end).lastMs }];
+}
+
+/** Returns the spans in order, without gaps between them. */
+export function spansOf(pieces: readonly Piece[]): Span[] {
+  const snapshots = snapshotsOf(pieces);
+  const spans = baselessSpans(pieces, snapshots[0]);
+  const after = successors(pieces);
+  let open: Span | undefined;
+  for (const { last, lastMs, lostFrom } of snapshots) {
+    if (open !== undefined && last > open.last + 1) {
+      const isKnown = lostFrom > 0 && lostFrom <= open.last + 1;
+      spans.push(open, holeAfter(open, isKnown ? "unrecorded" : "missing", last - 1, lastMs));
+      open = undefined;
+    }
+    open ??= { state: "restorable", first: last, firstMs: lastMs, last, lastMs };
+    if (last >= open.last) open = { ...open, last, lastMs };
+    for (let next = after(open.last); next !== undefined; next = after(next.last))
+      open = { ...open, last: next.last, lastMs: next.lastMs };
+  }
+  const end = pieces.at(-1);
+  if (open === undefined || end === undefined) return spans;
+  return [...spans, open, ...(end.last > open.last ? [holeAfter(open, "missing", end.last, end.lastMs)] : [])];
+}
+
+export interface Route {
+  readonly snapshot: SnapshotPiece;
+  /** They may overlap. */
+  readonly events: readonly EventsPiece[];
+}
+
+/** @param atMs a snapshot after this time is the last choice, because it may have later users. */
+export function routeTo(pieces: readonly Piece[], revision: number, atMs: number = Infinity): Route | undefined {
+  const bases = snapshotsOf(pieces).filter(({ last }) => last <= revision);
+  const from = (snapshot: SnapshotPiece | undefined): Route | undefined => {
+    if (snapshot === undefined) return undefined;
+    const after = successors(pieces);
+    const events: EventsPiece[] = [];
+    for (let at = snapshot.last; at < revision; ) {
+      const next = after(at);
+      if (next === undefined) return undefined;
+      events.push(next);
+      at = next.last;
+    }
+    return { snapshot, events };
+  };
+  return from(bases.findLast(({ lastMs }) => lastMs <= atMs)) ?? from(bases.at(-1));
+}

@@ -1,0 +1,32 @@
+/** Why a revision cannot be restored, and which one can. */
+import { UnrestorableError } from "../errors.ts";
+import type { History } from "../format/names.ts";
+import { timeText } from "../times.ts";
+import { type Span, spansOf } from "./coverage.ts";
+
+export function holeText(history: string, { state, first, last }: Span): string {
+  const revisions = `revisions ${first} to ${last} of history ${history}`;
+  if (state === "unrecorded") return `the cluster had compacted the ${revisions} before an agent could read them`;
+  if (state === "baseless") return `the snapshot before the ${revisions} is missing`;
+  return `the piece with revision ${first} is missing, and the ${revisions} need it`;
+}
+
+/** Names the nearest revisions that can be restored. */
+export function nearestText(spans: readonly Span[], revision: number): string {
+  const good = spans.filter(({ state }) => state === "restorable");
+  const before = good.findLast(({ last }) => last < revision);
+  const after = good.find(({ first }) => first > revision);
+  const sentences = [
+    before && `The last revision before it that can be restored is ${before.last}, of ${timeText(before.lastMs)}.`,
+    after && `The first revision after it that can be restored is ${after.first}, of ${timeText(after.firstMs)}.`,
+  ];
+  return sentences.filter(Boolean).join(" ") || "No revision of this history can be restored.";
+}
+
+/** @param damage the problems of the pieces that were taken out of `history`. */
+export function unrestorable(history: History, revision: number, damage: readonly string[] = []): UnrestorableError {
+  const spans = spansOf(history.pieces);
+  const hole = spans.find(({ first, last }) => first <= revision && revision <= last);
+  const cause = damage.slice(0, 3).join("; ") || (hole ? holeText(history.name, hole) : "the backup does not have it");
+  return new UnrestorableError(`revision ${revision} cannot be restored: ${cause}`, nearestText(spans, revision));
+}

@@ -1,0 +1,73 @@
+/** Finds the history and the revision that a user means. */
+import { invariant } from "@quorate/base";
+import { BackupError } from "../errors.ts";
+import { eventsOf, type History } from "../format/names.ts";
+import type { Target } from "../target.ts";
+import { timeText } from "../times.ts";
+import { spansOf } from "./coverage.ts";
+import { holeText, nearestText } from "./explain.ts";
+
+/** Without a revision and a time, it means the newest state. */
+export interface Wish {
+  readonly revision?: number | undefined;
+  readonly atMs?: number | undefined;
+  /** The name or the number of a history. */
+  readonly history?: string | undefined;
+}
+
+function fitting(histories: readonly History[], { revision, atMs, history }: Wish): History[] {
+  if (history !== undefined)
+    return histories.filter(({ name, number }) => name === history || number === Number(history));
+  const begun = histories.filter(({ pieces }) => {
+    const { first = 0, firstMs = 0 } = spansOf(pieces)[0] ?? {};
+    return first <= (revision ?? first) && firstMs <= (atMs ?? firstMs);
+  });
+  const having = begun.filter(({ pieces }) => revision !== undefined && revision <= (pieces.at(-1)?.last ?? 0));
+  if (having.length > 0) return having;
+  return begun.length > 0 ? begun.slice(-1) : histories.slice(0, 1);
+}
+
+/** If no history has the point, it returns the nearest one. @throws BackupError */
+export function chooseHistory(histories: readonly History[], wish: Wish): History {
+  const found = fitting(histories, wish);
+  if (found[0] !== undefined && found.length === 1) return found[0];
+  const names = (found.length === 0 ? histories : found).map(({ name }) => name).join(", ");
+  throw new BackupError(
+    found.length === 0
+      ? `the backup has no history ${JSON.stringify(wish.history)}`
+      : "several histories fit, because a restored cluster has repeated revisions",
+    `Choose one of ${names} with --history. \`quoratectl backup list\` shows their times.`,
+  );
+}
+
+export interface Point {
+  readonly revision: number;
+  readonly warnings: readonly string[];
+}
+
+/** Returns the highest revision that an agent had received at a time. @throws BackupError, PieceError */
+export async function pointAt(target: Target, { name, pieces }: History, atMs: number): Promise<Point> {
+  let revision = pieces.findLast(({ lastMs }) => lastMs <= atMs)?.last ?? 0;
+  const punctual = new Set<number>();
+  for (const piece of eventsOf(pieces)) {
+    if (piece.last <= revision || (piece.firstMs > atMs && piece.first > revision + 1)) continue;
+    for (const recorded of (await target.readEvents(piece)).revisions) {
+      if (recorded.atMs <= atMs) revision = Math.max(revision, recorded.revision);
+      else if (!recorded.isLate) punctual.add(recorded.revision);
+    }
+  }
+  const spans = spansOf(pieces);
+  const [start, end] = [spans[0], spans.at(-1)];
+  invariant(start !== undefined && end !== undefined, "a history has pieces");
+  const time = timeText(atMs);
+  if (revision < start.first) throw new BackupError(`the backup begins after ${time}`, nearestText(spans, 0));
+  const hole = spans.find(({ state, first }) => state !== "restorable" && first === revision + 1);
+  if (hole !== undefined && atMs > hole.firstMs)
+    throw new BackupError(`the state of ${time} is unknown: ${holeText(name, hole)}`, nearestText(spans, hole.first));
+  if (punctual.has(revision + 1)) return { revision, warnings: [] };
+  const warning =
+    revision === end.last
+      ? `this history has no write after ${timeText(end.lastMs)}. If no agent ran after that, later writes are missing`
+      : `no agent was following when revision ${revision + 1} was written, so that may have been before ${time}`;
+  return { revision, warnings: [warning] };
+}

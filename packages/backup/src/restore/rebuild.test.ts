@@ -1,0 +1,170 @@
+/** Real files, without a cluster. Revision N puts the value N into the key `k` at the time N. */
+import { createHash } from "node:crypto";
+import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { gunzipSync, gzipSync } from "node:zlib";
+import { decodeKeyValue, encodeKeyValue } from "@quorate/api";
+import { generateIdentity, identityToRecipient } from "age-encryption";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { mergedPiecesMax, Merger } from "../agent/merger.ts";
+import { allKeys } from "../cluster.ts";
+import { addRevision, liveKeys, tailOf, withDatabase } from "../format/database.ts";
+import { encodeChanges, type Events, type Recorded } from "../format/events.ts";
+import { digestOf, historyName, noMark } from "../format/names.ts";
+import { openTarget, type Target } from "../target.ts";
+import type { Wish } from "./point.ts";
+import { exportSnapshot, rebuild } from "./rebuild.ts";
+
+const history = historyName(1, "a");
+const work = { signal: new AbortController().signal, onProgress: () => undefined };
+let dir: string;
+let target: Target;
+
+beforeEach(async () => {
+  dir = mkdtempSync(join(tmpdir(), "quorate-rebuild-"));
+  target = await openTarget(dir, {});
+  await target.begin(history);
+});
+afterEach(() => rmSync(dir, { recursive: true }));
+
+function recorded(revision: number): Recorded {
+  const row = encodeKeyValue({ key: Buffer.from("k"), value: Buffer.from(`${revision}`), modRevision: revision });
+  return { revision, atMs: revision, isLate: false, changes: encodeChanges([{ isDeletion: false, row }]) };
+}
+
+function eventsFrom(first: number, last: number): Events {
+  const revisions = Array.from({ length: last - first + 1 }, (_, at) => recorded(first + at));
+  return { previous: digestOf(recorded(first - 1).changes), snapshotMs: 0, leases: new Map(), revisions };
+}
+
+const events = async (first: number, last: number, more: Partial<Events> = {}): Promise<string> =>
+  join(dir, (await target.writeEvents(history, { ...eventsFrom(first, last), ...more })).path);
+
+async function snapshot(revision: number, setup = noMark): Promise<string> {
+  const path = join(dir, `${revision}.db`);
+  const tail = await withDatabase(path, "write", (database) => {
+    for (const name of ["key", "meta", "lease"]) database.batch.createBucket(Buffer.from(name));
+    addRevision(database, recorded(revision), new Map());
+    return tailOf(database);
+  });
+  const bytes = readFileSync(path);
+  const facts = { kind: "snapshot", ...tail, lastMs: revision, lostFrom: 0, bytes: bytes.length, setup } as const;
+  return join(dir, await target.write(history, facts, [bytes], createHash("sha256").update(bytes).digest()));
+}
+
+/** Returns the value of `k` and the warnings, or the error. */
+async function exported(wish: Wish = {}, from = target): Promise<string> {
+  const path = join(dir, "out.db");
+  try {
+    const { warnings } = await exportSnapshot(from, wish, path, work);
+    const valueOf = (row: Uint8Array): string => Buffer.from(decodeKeyValue(row).value).toString();
+    const keys = await withDatabase(path, "read", (database) => liveKeys(database, allKeys, valueOf));
+    return [keys.get("k"), ...warnings].join("; ");
+  } catch (error) {
+    return `${error.message}. ${error.advice}`;
+  }
+}
+
+function flipped(bytes: Buffer): Buffer {
+  bytes[bytes.length - 12] ^= 1;
+  return bytes;
+}
+
+const named = /events-0+5-0+7-\S+ is cut or altered/;
+
+test.each([
+  ["missing", (path) => rmSync(path), /the piece with revision 5 is missing/],
+  ["empty", (path) => truncateSync(path), named],
+  ["cut", (path) => truncateSync(path, 40), named],
+  ["altered", (path) => writeFileSync(path, flipped(readFileSync(path))), named],
+  ["altered and packed again", (path) => writeFileSync(path, gzipSync(flipped(gunzipSync(readFileSync(path))))), named],
+  ["renamed", (path) => renameSync(path, path.replace("-5-7-", "-6-7-")), named],
+])(
+  "a piece that is %s is named with the last good revision, until another one has its events",
+  async (_how, harm, text) => {
+    await Promise.all([snapshot(2), events(3, 4), events(8, 9)]);
+    harm(await events(5, 7));
+    expect(await exported({ revision: 4 })).toBe("4");
+    const before = readFileSync(join(dir, "out.db"));
+    for (const wish of [{}, { revision: 5 }, { atMs: 6 }, { atMs: 8 }]) {
+      const said = await exported(wish);
+      expect(said).toMatch(text);
+      expect(said).toContain("can be restored is 4,");
+    }
+    expect(before.equals(readFileSync(join(dir, "out.db")))).toBe(true);
+    expect(readdirSync(dir).join()).not.toContain(".part");
+    await Promise.all([events(4, 6), events(7, 8)]);
+    expect(await exported()).toMatch(/^9\b/);
+    expect(await exported({ atMs: 6 })).toMatch(/^6\b/);
+  },
+);
+
+test("an older snapshot replaces a damaged or missing one, with a warning about the users", async () => {
+  await Promise.all([snapshot(2), events(3, 6), events(7, 9, { snapshotMs: 5 })]);
+  const newer = await snapshot(5, digestOf("other users"));
+  expect(await exported()).toBe("9");
+  truncateSync(newer, 100);
+  expect(await exported({ revision: 5 })).toMatch(/^5; .*snapshot-0+5-.*users and roles are those of revision 2/);
+  rmSync(newer);
+  expect(await exported()).toMatch(/^9; the snapshot of .* is lost/);
+});
+
+test("events of another history are not joined to a piece with the same revisions", async () => {
+  await Promise.all([snapshot(2), events(3, 4), events(5, 6, { previous: digestOf("a fork") })]);
+  expect(await exported()).toContain("continues another revision 4");
+});
+
+test("a time gives the last revision before it, and a warning if no agent was following then", async () => {
+  await Promise.all([
+    snapshot(2),
+    events(3, 5),
+    events(6, 6, { revisions: [{ ...recorded(6), atMs: 50, isLate: true }] }),
+  ]);
+  expect(await exported({ atMs: 1 })).toContain("the backup begins after");
+  expect([await exported({ atMs: 2 }), await exported({ atMs: 4 })]).toEqual(["2", "4"]);
+  expect(await exported({ atMs: 49 })).toMatch(/^5; no agent was following when revision 6/);
+  expect(await exported({ atMs: 60 })).toMatch(/^6; this history has no write after/);
+});
+
+test("merged pieces replace small ones, and a reader with an older listing finds them", async () => {
+  await snapshot(2);
+  const errors: unknown[] = [];
+  const merger = new Merger(target, history, (error) => errors.push(error));
+  const paths: string[] = [];
+  for (let at = 3; at <= 3 + 2 * mergedPiecesMax; at++)
+    paths.push((await target.writeEvents(history, eventsFrom(at, at))).path);
+  const [listed] = await target.histories();
+  for (const [at, path] of paths.entries()) {
+    merger.add(eventsFrom(at + 3, at + 3), path);
+    await merger.whenIdle();
+  }
+  expect([errors, readdirSync(join(dir, history)).length]).toEqual([[], 4 + mergedPiecesMax]);
+  expect(await rebuild(target, listed, { atMs: 77 }, join(dir, "old.db"), work)).toMatchObject({
+    revision: 77,
+    warnings: [],
+  });
+  expect(await exported()).toBe(`${3 + 2 * mergedPiecesMax}`);
+});
+
+test("an encrypted target needs its secret key, and shows damage", async () => {
+  const [identity, other] = [await generateIdentity(), await generateIdentity()];
+  target = await openTarget(dir, {}, { recipients: [await identityToRecipient(identity)] });
+  const [, path] = await Promise.all([snapshot(2), events(3, 4)]);
+  expect(await exported()).toContain("is encrypted. Name the file");
+  expect(await exported({}, await openTarget(dir, {}, { identities: other }))).toContain("fits no key in --identity");
+  const reader = await openTarget(dir, {}, { identities: `# keys\r\n${other}\r\n${identity}\r\n` });
+  expect(await exported({}, reader)).toBe("4");
+  writeFileSync(path, flipped(readFileSync(path)));
+  expect(await exported({}, reader)).toMatch(/is cut or altered.*can be restored is 2,/);
+});
+
+test("a target of an unknown format is refused, and the advice for a lost format file works", async () => {
+  await snapshot(2);
+  const path = join(dir, "quorate-backup.json");
+  writeFileSync(path, '{"format":2}');
+  expect(await exported()).toContain("unknown format 2");
+  rmSync(path);
+  writeFileSync(path, /\{.*\}/.exec(await exported())?.[0] ?? "");
+  expect(await exported()).toBe("2");
+});

@@ -1,0 +1,117 @@
+/** Writes the events as rows into a copy of a snapshot. No member runs meanwhile, so no lease can end. */
+import type { Backend } from "@quorate/backend";
+import { BackupError, PieceError } from "../errors.ts";
+import { addRevision, sealDatabase, withDatabase, writeDatabase } from "../format/database.ts";
+import {
+  digestOf,
+  eventsOf,
+  type EventsPiece,
+  type History,
+  type HistoryName,
+  noMark,
+  type SnapshotPiece,
+  snapshotsOf,
+} from "../format/names.ts";
+import { publishFile } from "../stores/folder.ts";
+import type { Target } from "../target.ts";
+import { timeText } from "../times.ts";
+import { mapAhead, type Work } from "../work.ts";
+import { type Route, routeTo, spansOf } from "./coverage.ts";
+import { nearestText, unrestorable } from "./explain.ts";
+import { chooseHistory, type Point, pointAt, type Wish } from "./point.ts";
+
+export interface Rebuilt extends Point {
+  readonly history: HistoryName;
+  /** When the agent has received the revision. */
+  readonly atMs: number;
+}
+
+/** Number of pieces that are read at once. */
+export const readsMax = 8;
+
+async function* download(target: Target, snapshot: SnapshotPiece, work: Work): AsyncGenerator<Uint8Array, void> {
+  let done = 0;
+  for await (const chunk of target.read(snapshot)) {
+    work.signal.throwIfAborted();
+    done += chunk.length;
+    work.onProgress("Reading the snapshot:", done, snapshot.bytes, "bytes");
+    yield chunk;
+  }
+}
+
+/** @returns the time of `goal`, and `snapshotMs` of its piece. */
+async function replay(
+  target: Target,
+  route: Route,
+  goal: number,
+  database: Backend,
+  work: Work,
+): Promise<{ atMs: number; snapshotMs: number }> {
+  const base = route.snapshot.last;
+  let { last, lastMs, mark } = route.snapshot;
+  let newestMs = 0;
+  const read = async (piece: EventsPiece) => ({ piece, ...(await target.readEvents(piece)) });
+  for await (const { piece, previous, snapshotMs, leases, revisions } of mapAhead(route.events, readsMax, read)) {
+    work.signal.throwIfAborted();
+    const shared = revisions[last - piece.first];
+    const expected = shared === undefined ? previous : digestOf(shared.changes);
+    if (mark !== expected && mark !== noMark && expected !== noMark)
+      throw new PieceError(piece.path, `continues another revision ${last} than the piece before it`);
+    for (const recorded of revisions.slice(last + 1 - piece.first, goal + 1 - piece.first)) {
+      addRevision(database, recorded, leases);
+      if (database.isFull) await database.commit();
+      [last, lastMs] = [recorded.revision, recorded.atMs];
+    }
+    [mark, newestMs] = [piece.mark, snapshotMs];
+    work.onProgress("Adding revisions:", last - base, goal - base, "items");
+  }
+  return { atMs: lastMs, snapshotMs: newestMs };
+}
+
+/** Damage never changes the result: other pieces give the same state, or the rebuild fails. */
+export async function rebuild(target: Target, listed: History, wish: Wish, path: string, work: Work): Promise<Rebuilt> {
+  const failed = new Map<string, PieceError>();
+  const damage = (): string[] => [...failed.values()].filter(({ isGone }) => !isGone).map(({ message }) => message);
+  const named = { revision: wish.revision ?? listed.pieces.at(-1)?.last ?? 0, warnings: [] };
+  let point: Point | undefined;
+  for (let history = listed; ; ) {
+    try {
+      point ??= wish.atMs === undefined ? named : await pointAt(target, history, wish.atMs);
+      const { revision } = point;
+      const route = routeTo(history.pieces, revision, wish.atMs);
+      if (route === undefined) throw unrestorable(history, revision, damage());
+      const warnings = [...point.warnings, ...damage().map((text) => `${text}; other pieces were used`)];
+      if (route.snapshot.setup !== routeTo(listed.pieces, revision, wish.atMs)?.snapshot.setup)
+        warnings.push(`the users and roles are those of revision ${route.snapshot.last}, and may have changed since`);
+      await writeDatabase(path, download(target, route.snapshot, work));
+      const { atMs, snapshotMs } = await withDatabase(path, "write", (database) =>
+        replay(target, route, revision, database, work),
+      );
+      if (
+        snapshotMs > route.snapshot.lastMs &&
+        !snapshotsOf(history.pieces).some(({ lastMs }) => lastMs === snapshotMs)
+      )
+        warnings.push(`the snapshot of ${timeText(snapshotMs)} is lost, so users and roles may be older than the keys`);
+      return { history, revision, atMs, warnings };
+    } catch (error) {
+      if (!(error instanceof PieceError)) throw error;
+      failed.set(error.path, error);
+      const lost = history.pieces.find((piece) => piece.path === error.path)?.last ?? 0;
+      if (error.isGone) history = await target.history(history);
+      history = { ...history, pieces: history.pieces.filter((piece) => !failed.has(piece.path)) };
+      // Without the times in this piece, an earlier revision would seem to be the wanted one.
+      if (point === undefined && !eventsOf(history.pieces).some(({ first, last }) => first <= lost && lost <= last))
+        throw new BackupError(error.message, nearestText(spansOf(history.pieces), lost));
+    }
+  }
+}
+
+/** Writes an ordinary snapshot file. An existing file is replaced only by a complete one. @throws BackupError */
+export async function exportSnapshot(target: Target, wish: Wish, path: string, work: Work): Promise<Rebuilt> {
+  const history = chooseHistory(await target.existingHistories(), wish);
+  return await publishFile(path, async (part) => {
+    const rebuilt = await rebuild(target, history, wish, part, work);
+    await sealDatabase(part, work);
+    return rebuilt;
+  });
+}

@@ -1,0 +1,77 @@
+import { expect, test } from "vitest";
+import { parseLocation } from "./stores/location.ts";
+import { parseTime, periodMs, timeText } from "./times.ts";
+
+const berlin = (atMs: number): number =>
+  atMs >= Date.parse("2026-03-29T01:00Z") && atMs < Date.parse("2026-10-25T01:00Z") ? 120 : 60;
+const nowMs = Date.parse("2026-11-02T00:30:00+01:00");
+
+test.each([
+  ["now", "2026-11-02T00:30:00+01:00"],
+  ["10m ago", "2026-11-02T00:20:00+01:00"],
+  ["1 Hour 30 minutes ago", "2026-11-01T23:00:00+01:00"],
+  ["0:05", "2026-11-02T00:05:00+01:00"],
+  ["yesterday 14:05:09", "2026-11-01T14:05:09+01:00"],
+  ["23:00 UTC", "2026-11-02T00:00:00+01:00"],
+  ["2026-07-01 12:00", "2026-07-01T12:00:00+02:00"],
+  ["2026-07-01T12:00:00.123456Z", "2026-07-01T14:00:00.123+02:00"],
+  ["2026-07-01 12:00:00 -0330", "2026-07-01T17:30:00+02:00"],
+])("the time %j is printed back as %s, which means the same", (typed, printed) => {
+  expect(timeText(parseTime(typed, nowMs, berlin), berlin)).toBe(printed);
+  expect(parseTime(printed, nowMs, berlin)).toBe(Date.parse(printed));
+});
+
+test("a time west of Greenwich is printed with a negative offset", () => {
+  expect(timeText(nowMs, () => -210)).toBe("2026-11-01T20:00:00-03:30");
+});
+
+test.each([
+  ["14:05", "2026-11-02T14:05:00+01:00 is in the future"],
+  ["2026-10-25 02:30", "has happened twice"],
+  ...["2026-03-29 02:30", "2026-02-30 10:00", "2026-07-01", "10m", "1M ago", "25:00", "0:05 CST", "9999999w ago"].map(
+    (typed) => [typed, "not a valid time"],
+  ),
+])("the time %j is refused: %s", (typed, message) => {
+  expect(() => parseTime(typed, nowMs, berlin)).toThrow(message);
+});
+
+test.each([
+  ["14d", 14 * 86_400_000],
+  ["90 days", 90 * 86_400_000],
+  ["1.5h", 5_400_000],
+  ["14", undefined],
+  ["-1d", undefined],
+  ["3 months", undefined],
+])("the period %j has %s ms", (typed, ms) => {
+  expect(periodMs(typed)).toBe(ms);
+});
+
+const keys = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" };
+
+test.each([
+  ['"/var/backups"\r', {}, { kind: "folder", name: "/var/backups" }],
+  ["C:\\backups", {}, { kind: "folder" }],
+  ["s3://b", {}, { bucketUrl: "https://b.s3.us-east-1.amazonaws.com", prefix: "" }],
+  [
+    "S3://a.b//x/y/",
+    { AWS_DEFAULT_REGION: "eu-west-1" },
+    { bucketUrl: "https://s3.eu-west-1.amazonaws.com/a.b", prefix: "x/y/" },
+  ],
+  ["s3://b", { AWS_ENDPOINT_URL: "http://all", AWS_ENDPOINT_URL_S3: "'http://h:9/'" }, { bucketUrl: "http://h:9/b" }],
+  ["s3://b", { "\ufeffAWS_SESSION_TOKEN": "t\r" }, { credentials: { sessionToken: "t" } }],
+])("the target %j with %j is understood", (typed, variables, location) => {
+  expect(parseLocation(typed, { ...keys, ...variables })).toMatchObject(location);
+});
+
+test.each([
+  ["", {}, "is empty"],
+  ["s3:/b/x", {}, "not a target"],
+  ["gs://b", {}, "not a target"],
+  ["~/backups", {}, "home directory"],
+  ["s3://host:9000/b", {}, "no name of a bucket"],
+  ["s3://b/../c", {}, "in its prefix"],
+  ["s3://b", { AWS_ENDPOINT_URL: "host:9000" }, "AWS_ENDPOINT_URL"],
+  ["s3://b", { AWS_SECRET_ACCESS_KEY: "" }, "AWS_SECRET_ACCESS_KEY is not set"],
+])("the target %j with %j is refused: %s", (typed, variables, message) => {
+  expect(() => parseLocation(typed, { ...keys, ...variables })).toThrow(message);
+});

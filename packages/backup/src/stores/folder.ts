@@ -1,0 +1,82 @@
+import { randomBytes } from "node:crypto";
+import { createReadStream } from "node:fs";
+import { mkdir, readdir, rename, rm, rmdir, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { DiskError } from "@quorate/base";
+import { NodeDisk } from "@quorate/platform";
+import { isMissing, StoreError } from "../errors.ts";
+import type { Chunks, Store } from "./store.ts";
+
+const refusals: readonly string[] = ["EACCES", "EPERM", "EROFS", "ENOTDIR", "EEXIST", "EISDIR", "ENAMETOOLONG"];
+
+/** Some file systems cannot sync a directory. The file itself is durable then. */
+async function syncParent(path: string): Promise<void> {
+  try {
+    await new NodeDisk().syncDirectory(dirname(path));
+  } catch (error) {
+    if (!(error instanceof DiskError) || !["EINVAL", "EACCES", "EROFS"].includes(error.code)) throw error;
+  }
+}
+
+/** Gives a file its name only after `write` has made it complete and durable under a temporary one. */
+export async function publishFile<Result>(path: string, write: (part: string) => Promise<Result>): Promise<Result> {
+  const part = `${path}.${randomBytes(4).toString("hex")}.part`;
+  try {
+    const result = await write(part);
+    await rename(part, path);
+    await syncParent(path);
+    return result;
+  } catch (error) {
+    await rm(part, { force: true }).catch(() => undefined);
+    throw error;
+  }
+}
+
+export class FolderStore implements Store {
+  readonly name: string;
+
+  constructor(folder: string) {
+    this.name = folder;
+  }
+
+  readonly #fail = (error: unknown): never => {
+    const { code = "", syscall, message } = error as NodeJS.ErrnoException;
+    if (syscall === undefined && !(error instanceof DiskError)) throw error;
+    const failure = code === "ENOENT" ? "missing" : refusals.includes(code) ? "refused" : "away";
+    throw new StoreError(failure, `cannot use the folder ${this.name}: ${message}`);
+  };
+
+  async list(folder: string): Promise<string[]> {
+    try {
+      return await readdir(join(this.name, folder)).catch(this.#fail);
+    } catch (error) {
+      if (isMissing(error)) return [];
+      throw error;
+    }
+  }
+
+  async *read(path: string): AsyncGenerator<Uint8Array, void> {
+    try {
+      yield* createReadStream(join(this.name, path), { highWaterMark: 1024 * 1024 });
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  async makeFolder(folder: string): Promise<void> {
+    const path = join(this.name, folder);
+    await mkdir(path, { recursive: true, mode: 0o700 }).catch(this.#fail);
+    await syncParent(path).catch(this.#fail);
+  }
+
+  /** Creates no folder, so that it does not fill the mount point of a disk that is away. */
+  write(path: string, content: Chunks): Promise<void> {
+    const options = { flag: "wx", mode: 0o600, flush: true };
+    return publishFile(join(this.name, path), (part) => writeFile(part, content, options)).catch(this.#fail);
+  }
+
+  async remove(path: string): Promise<void> {
+    await rm(join(this.name, path), { force: true }).catch(this.#fail);
+    if (path.includes("/")) await rmdir(join(this.name, dirname(path))).catch(() => undefined);
+  }
+}

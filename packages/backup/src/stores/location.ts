@@ -1,0 +1,80 @@
+/** Where a target is: the text of the user, and AWS's variables. Nothing else is asked for credentials. */
+import { cleanSetting, doubtfulPart, typedVariableName } from "@quorate/base";
+import { BackupError } from "../errors.ts";
+
+export type Variables = Readonly<Record<string, string | undefined>>;
+
+export interface S3Location {
+  readonly kind: "s3";
+  readonly name: string;
+  /** Without a slash at its end. */
+  readonly bucketUrl: string;
+  /** Empty, or with a slash at its end. */
+  readonly prefix: string;
+  readonly region: string;
+  readonly credentials: {
+    readonly accessKeyId: string;
+    readonly secretAccessKey: string;
+    readonly sessionToken?: string;
+  };
+  /** Empty for the authorities of the system. */
+  readonly authoritiesFile: string;
+}
+
+export type Location = { readonly kind: "folder"; readonly name: string } | S3Location;
+
+const forms = "A target is a folder, or s3://bucket/prefix. For a server other than AWS, also set AWS_ENDPOINT_URL.";
+
+function bucketUrlOf(bucket: string, region: string, endpoint: string): string {
+  if (endpoint === "") {
+    const host = `s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
+    // AWS's certificate does not cover names with dots.
+    return /^[a-z\d-]+$/.test(bucket) ? `https://${bucket}.${host}` : `https://${host}/${bucket}`;
+  }
+  if (/^https?:\/\/[^?#@\s]+$/i.test(endpoint) && URL.canParse(endpoint))
+    return `${endpoint.replace(/\/+$/, "")}/${bucket}`;
+  throw new BackupError("AWS_ENDPOINT_URL is not the URL of a server", "Write it like https://s3.example.com:9000.");
+}
+
+function s3Location(name: string, variables: Variables): S3Location {
+  const first = (...names: string[]): string =>
+    names.map((one) => cleanSetting(variables[typedVariableName(variables, one)] ?? "")).find(Boolean) ?? "";
+  const [bucket = "", ...path] = name.slice("s3://".length).split("/");
+  if (!/^\w[\w.-]*$/.test(bucket)) throw new BackupError(`${JSON.stringify(bucket)} is no name of a bucket`, forms);
+  if (path.some((part) => /^\.\.?$/.test(part))) throw new BackupError(`${name} has "." or ".." in its prefix`, forms);
+  const region = first("AWS_REGION", "AWS_DEFAULT_REGION") || "us-east-1";
+  if (!/^[\w-]+$/.test(region)) throw new BackupError(`AWS_REGION is no name of a region: ${JSON.stringify(region)}`);
+  const secret = (variable: string): string => {
+    const value = first(variable);
+    if (/^[ -~]+$/.test(value)) return value;
+    throw new BackupError(
+      `${variable} ${value === "" ? "is not set" : "has characters that are not printable ASCII"}`,
+      "S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Profiles and the roles of machines are not read.",
+    );
+  };
+  return {
+    kind: "s3",
+    name,
+    bucketUrl: bucketUrlOf(bucket, region, first("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")),
+    prefix: path.map((part) => part && `${part}/`).join(""),
+    region,
+    credentials: {
+      accessKeyId: secret("AWS_ACCESS_KEY_ID"),
+      secretAccessKey: secret("AWS_SECRET_ACCESS_KEY"),
+      ...(first("AWS_SESSION_TOKEN") !== "" && { sessionToken: secret("AWS_SESSION_TOKEN") }),
+    },
+    authoritiesFile: first("AWS_CA_BUNDLE"),
+  };
+}
+
+/** @throws BackupError */
+export function parseLocation(typed: string, variables: Variables): Location {
+  const name = cleanSetting(typed);
+  if (name === "") throw new BackupError("the target is empty", forms);
+  const doubt = doubtfulPart(name);
+  if (doubt !== undefined) throw new BackupError(`the target ${JSON.stringify(name)} contains ${doubt}`, forms);
+  if (/^s3:\/\//i.test(name)) return s3Location(name, variables);
+  // A mistyped URL must not become a local folder.
+  if (/^(\w{2,}:|s3\/\/)/i.test(name)) throw new BackupError(`${JSON.stringify(name)} is not a target`, forms);
+  return { kind: "folder", name };
+}

@@ -1,0 +1,112 @@
+import { isMissing, StoreError } from "../errors.ts";
+import type { S3Location } from "./location.ts";
+import { childrenOf, fieldOf, S3Requests } from "./s3-requests.ts";
+import type { Chunks, Store } from "./store.ts";
+
+/** S3 takes 10,000 parts of at least 5 MiB, so a file can have 78 GiB. Some servers need parts of equal size. */
+export const partBytes: number = 8 * 1024 * 1024;
+
+/** Yields at least one part. A part is valid until the next one is read. */
+async function* partsOf(content: Chunks): AsyncGenerator<{ body: Uint8Array; isLast: boolean }, void> {
+  let buffer = Buffer.alloc(0);
+  let used = 0;
+  for await (const chunk of content) {
+    const needed = Math.min(partBytes, used + chunk.length);
+    if (needed > buffer.length) buffer = Buffer.concat([buffer], Math.min(partBytes, 2 * needed));
+    for (let at = 0; at < chunk.length; ) {
+      if (used === partBytes) {
+        yield { body: buffer, isLast: false };
+        used = 0;
+      }
+      const fitting = chunk.subarray(at, at + partBytes - used);
+      buffer.set(fitting, used);
+      used += fitting.length;
+      at += fitting.length;
+    }
+  }
+  yield { body: buffer.subarray(0, used), isLast: true };
+}
+
+export class S3Store implements Store {
+  readonly name: string;
+  readonly #prefix: string;
+  readonly #requests: S3Requests;
+
+  constructor(location: S3Location) {
+    this.name = location.name;
+    this.#prefix = location.prefix;
+    this.#requests = new S3Requests(location);
+  }
+
+  async list(folder: string): Promise<string[]> {
+    const prefix = this.#prefix + (folder && `${folder}/`);
+    const names: string[] = [];
+    for (let token = ""; ; ) {
+      const query = { "list-type": "2", delimiter: "/", prefix, ...(token !== "" && { "continuation-token": token }) };
+      const { document } = await this.#requests.call({ method: "GET", query }, "ListBucketResult");
+      const files = childrenOf(document, "Contents").map((one) => fieldOf(one, "Key"));
+      const folders = childrenOf(document, "CommonPrefixes").map((one) => fieldOf(one, "Prefix"));
+      for (const key of [...files, ...folders]) names.push(key.slice(prefix.length).replace(/\/$/, ""));
+      // A page may be short or empty although more follow.
+      if (fieldOf(document, "IsTruncated") !== "true") return names;
+      token = fieldOf(document, "NextContinuationToken");
+      if (token === "") throw new StoreError("refused", `the server of ${this.name} does not support ListObjectsV2`);
+    }
+  }
+
+  /** A broken download continues where it has ended. */
+  async *read(path: string): AsyncGenerator<Uint8Array, void> {
+    for (let attempts = 1, at = 0; ; attempts++) {
+      try {
+        const headers = at === 0 ? {} : { range: `bytes=${at}-` };
+        const response = await this.#requests.open({ method: "GET", path, headers });
+        if (at > 0 && response.statusCode !== 206) response.destroy(new Error("the download cannot be continued"));
+        for await (const chunk of response as AsyncIterable<Buffer>) {
+          at += chunk.length;
+          attempts = 1;
+          yield chunk;
+        }
+        return;
+      } catch (error) {
+        await this.#requests.backOff(error, attempts);
+      }
+    }
+  }
+
+  async makeFolder(): Promise<void> {
+    // S3 has only prefixes.
+  }
+
+  async write(path: string, content: Chunks): Promise<void> {
+    const requests = this.#requests;
+    const parts: string[] = [];
+    let uploadId = "";
+    try {
+      for await (const { body, isLast } of partsOf(content)) {
+        if (isLast && uploadId === "") return void (await requests.call({ method: "PUT", path, body }));
+        uploadId ||= await this.#beginUpload(path);
+        const partNumber = String(parts.length + 1);
+        const { etag } = await requests.call({ method: "PUT", path, query: { partNumber, uploadId }, body });
+        parts.push(`<Part><PartNumber>${partNumber}</PartNumber><ETag>${etag}</ETag></Part>`);
+      }
+      const body = Buffer.from(`<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`);
+      await requests.call({ method: "POST", path, query: { uploadId }, body }, "CompleteMultipartUploadResult");
+    } catch (error) {
+      if (uploadId !== "") await requests.call({ method: "DELETE", path, query: { uploadId } }).catch(() => undefined);
+      throw error;
+    }
+  }
+
+  async #beginUpload(path: string): Promise<string> {
+    const request = { method: "POST", path, query: { uploads: "" } } as const;
+    return fieldOf((await this.#requests.call(request, "InitiateMultipartUploadResult")).document, "UploadId");
+  }
+
+  async remove(path: string): Promise<void> {
+    try {
+      await this.#requests.call({ method: "DELETE", path });
+    } catch (error) {
+      if (!isMissing(error)) throw error;
+    }
+  }
+}

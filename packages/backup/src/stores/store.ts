@@ -1,0 +1,22 @@
+export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+/** Files in a folder or a bucket. Paths are relative, and "" is the top. Failures are `StoreError`s. */
+export interface Store {
+  /** As the user has named it. */
+  readonly name: string;
+  /** Returns the names of the files and folders in a folder. A missing folder is empty. */
+  list(folder: string): Promise<string[]>;
+  read(path: string): AsyncIterable<Uint8Array>;
+  /** Call it before the first `write` to a folder. */
+  makeFolder(folder: string): Promise<void>;
+  /** The file appears complete and durable, or not at all. */
+  write(path: string, content: Chunks): Promise<void>;
+  /** A missing file is no error. A folder disappears with its last file. */
+  remove(path: string): Promise<void>;
+}
+
+export async function joined(chunks: Chunks): Promise<Buffer> {
+  const parts: Uint8Array[] = [];
+  for await (const chunk of chunks) parts.push(chunk);
+  return Buffer.concat(parts);
+}

@@ -1,0 +1,106 @@
+/** What the commands for continuous backups share: their flags, progress and errors. */
+import {
+  BackupError,
+  openTarget,
+  parseTime,
+  type Rebuilt,
+  type Target,
+  timeText,
+  type Wish,
+  type Work,
+} from "@quorate/backup";
+import { CorruptError, errorText, escapeControls } from "@quorate/base";
+import { decodeText } from "@quorate/platform";
+import { CommandError, Exit, type Io } from "../io.ts";
+import type { Options } from "../pflag.ts";
+import { Progress } from "../progress.ts";
+
+export interface Invocation {
+  readonly io: Io;
+  readonly options: Options;
+}
+
+export const badArgs = (message: string, advice?: string): CommandError =>
+  new CommandError(Exit.badArgs, message, advice);
+
+export function throwExplained(error: unknown): never {
+  if (error instanceof CorruptError) throw new CommandError(Exit.error, error.message);
+  if (!(error instanceof BackupError)) throw error;
+  throw new CommandError(Exit.error, escapeControls(error.message), error.advice && escapeControls(error.advice));
+}
+
+/** An empty value is refused. An unset variable in a script must not choose the default. */
+export function givenText({ options }: Invocation, name: string): string | undefined {
+  if (!options.given(name)) return undefined;
+  if (options.string(name) === "") throw badArgs(`--${name} is empty`);
+  return options.string(name);
+}
+
+export function expectArguments(args: readonly string[], ...names: readonly string[]): readonly string[] {
+  if (args.length === names.length) return args;
+  const advice =
+    args.length > names.length ? 'Put a value with spaces in quotation marks, such as "10m ago".' : undefined;
+  throw badArgs(`expected ${names.join(" and ") || "no argument"}, but got ${JSON.stringify(args)}`, advice);
+}
+
+/** Returns `--write-out`. @throws CommandError unless it is `simple` or one of `others`. */
+export function formOf({ options }: Invocation, ...others: readonly string[]): string {
+  const [form, forms] = [options.string("write-out"), ["simple", ...others]];
+  if (forms.includes(form)) return form;
+  throw new CommandError(Exit.badFeature, "unsupported output format", `This command has: ${forms.join(", ")}.`);
+}
+
+export function wishOf(c: Invocation): Wish {
+  const [revision, time, history] = ["to-revision", "to-time", "history"].map((name) => givenText(c, name));
+  if (revision === undefined) return { history, atMs: time === undefined ? undefined : parseTime(time, Date.now()) };
+  if (time !== undefined) throw badArgs("--to-revision and --to-time exclude each other");
+  // Names of pieces have leading zeros, which must not mean an octal number.
+  if (/^0*[1-9]\d*$/.test(revision) && Number.isSafeInteger(Number(revision)))
+    return { history, revision: Number(revision) };
+  throw badArgs(`--to-revision must be a whole number of 1 or more, not ${JSON.stringify(revision)}`);
+}
+
+/** Opens a target for reading. */
+export function targetOf(c: Invocation, name: string): Promise<Target> {
+  const path = givenText(c, "identity");
+  if (path?.includes("AGE-SECRET-KEY-") === true) throw badArgs("--identity takes the name of a file, and not the key");
+  try {
+    return openTarget(name, c.io.variables, { identities: path && decodeText(c.io.readFile(path)) });
+  } catch (error) {
+    throw badArgs(`--identity: ${errorText(error)}`);
+  }
+}
+
+/** Shows the progress of `use`. A first interrupt lets it clean up, and a second one ends the process. */
+export async function withWork<Result>(
+  io: Io,
+  use: (work: Work, endLine: () => void) => Promise<Result>,
+): Promise<Result> {
+  const interrupt = new AbortController();
+  const release = io.onInterrupt(() => {
+    release();
+    interrupt.abort();
+  });
+  let shown: { readonly step: string; readonly progress: Progress } | undefined;
+  const onProgress: Work["onProgress"] = (step, done, all, unit) => {
+    if (shown?.step !== step) shown = { step, progress: new Progress(io, step, unit === "items" ? String : undefined) };
+    shown.progress.show(done, all);
+  };
+  try {
+    return await use({ signal: interrupt.signal, onProgress }, () => shown?.progress.end());
+  } catch (error) {
+    if (!interrupt.signal.aborted || error instanceof BackupError) throw error;
+    throw new CommandError(Exit.interrupted, "interrupted");
+  } finally {
+    shown?.progress.end();
+    release();
+  }
+}
+
+/** Tells which state was taken from a backup. */
+export function printRebuilt(io: Io, wish: Wish, { history, revision, atMs, warnings }: Rebuilt): void {
+  const subject = wish.atMs === undefined ? "This" : `The state of ${timeText(wish.atMs)}`;
+  io.out(`${subject} is revision ${revision} of history ${history.name}.\n`);
+  io.out(`The agent has received it at ${timeText(atMs)}, by its own clock.\n`);
+  for (const warning of warnings) io.err(`Warning: ${escapeControls(warning)}.\n`);
+}

@@ -1,0 +1,64 @@
+/** backup list, verify and export */
+import { exportSnapshot, type Span, spansOf, timeText, verifyTarget } from "@quorate/backup";
+import { escapeControls } from "@quorate/base";
+import { hasOtherBytes } from "../byte-text.ts";
+import type { Context } from "../ctl/context.ts";
+import { Exit } from "../io.ts";
+import { warnOfStrayCharacters } from "../pflag.ts";
+import { asciiTable, columns } from "../print/table.ts";
+import { badArgs, expectArguments, formOf, printRebuilt, targetOf, wishOf, withWork } from "./invocation.ts";
+
+const stateTexts: Readonly<Record<Span["state"], string>> = {
+  restorable: "can be restored",
+  unrecorded: "HOLE: compacted before an agent read it",
+  missing: "HOLE: a piece is missing",
+  baseless: "HOLE: its snapshot is missing",
+};
+
+export async function list(c: Context): Promise<number> {
+  const [name = ""] = expectArguments(c.args, "a target");
+  const form = formOf(c, "json", "table");
+  const histories = await (await targetOf(c, name)).existingHistories();
+  const spans = histories.flatMap(({ name: history, pieces }) =>
+    spansOf(pieces).map(({ state, first, last, firstMs, lastMs }) => ({
+      history,
+      state,
+      firstRevision: first,
+      lastRevision: last,
+      from: timeText(firstMs),
+      to: timeText(lastMs),
+    })),
+  );
+  const header = ["HISTORY", "FROM", "TO", "REVISIONS", "STATE"];
+  const rows = spans.map((s) => [s.history, s.from, s.to, `${s.firstRevision}-${s.lastRevision}`, stateTexts[s.state]]);
+  const note = "The times are from the agent's clock. This list is made from names; backup verify reads the content.";
+  if (form === "json") c.io.out(`${JSON.stringify({ spans })}\n`);
+  else c.io.out(form === "table" ? asciiTable(header, rows) : `${columns([header, ...rows])}\n${note}\n`);
+  return Exit.success;
+}
+
+export async function verify(c: Context): Promise<number> {
+  const [name = ""] = expectArguments(c.args, "a target");
+  const form = formOf(c, "json");
+  const [target, client] = [await targetOf(c, name), await c.statusClient()];
+  const checks = await withWork(c.io, (work) => verifyTarget(target, client, work));
+  if (form === "json") c.io.out(`${JSON.stringify({ checks })}\n`);
+  else for (const { level, text } of checks) c.io.out(`${level.padEnd(8)} ${escapeControls(text)}\n`);
+  return checks.some(({ level }) => level === "error") ? Exit.error : Exit.success;
+}
+
+export async function exportFile(c: Context): Promise<number> {
+  const [name = "", path = ""] = expectArguments(c.args, "a target", "a file name");
+  formOf(c);
+  const wish = wishOf(c);
+  if (path === "" || hasOtherBytes(path)) throw badArgs("the file name must be valid UTF-8, and not empty");
+  warnOfStrayCharacters("the file name", path, (text) => c.io.err(text));
+  // The complete file replaces an existing one. For root, this could be /dev/null.
+  if (((await c.io.openDisk()).info(path)?.kind ?? "file") !== "file")
+    throw badArgs(`${path} exists and is not a regular file`);
+  const target = await targetOf(c, name);
+  const rebuilt = await withWork(c.io, (work) => exportSnapshot(target, wish, path, work));
+  c.io.out(`Snapshot saved at ${path}\n`);
+  printRebuilt(c.io, wish, rebuilt);
+  return Exit.success;
+}

@@ -1,0 +1,71 @@
+/** backup run */
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { metricsText, newMetrics, openTarget, periodMs, runAgent } from "@quorate/backup";
+import { errorText, hexId, listenHost, type Logger, parseHexId } from "@quorate/base";
+import { Client } from "@quorate/client";
+import type { Context } from "../ctl/context.ts";
+import { CommandError, Exit } from "../io.ts";
+import { consoleLogger } from "../utl/console-logger.ts";
+import { badArgs, expectArguments, formOf, givenText, withWork } from "./invocation.ts";
+
+function period(c: Context, name: string): number {
+  const text = c.options.string(name);
+  const ms = periodMs(text);
+  if (ms !== undefined && ms >= 1000) return ms;
+  throw badArgs(`--${name} must be a period of at least 1s, such as 90m, 12h or 14d, not ${JSON.stringify(text)}`);
+}
+
+function acceptedCluster(c: Context): string | undefined {
+  const text = givenText(c, "accept-cluster");
+  if (text === undefined) return undefined;
+  const id = parseHexId(text);
+  if (id === undefined) throw badArgs(`--accept-cluster must be a hexadecimal ID, not ${JSON.stringify(text)}`);
+  return hexId(id);
+}
+
+async function serveMetrics(c: Context, text: () => string): Promise<void> {
+  const address = givenText(c, "metrics-addr");
+  if (address === undefined) return;
+  const [, host = "", port] = /^(?:http:\/\/)?\[?([^/\]]*)\]?:(\d+)(?:\/|\/metrics)?$/.exec(address) ?? [];
+  if (port === undefined) throw badArgs(`--metrics-addr must be like 127.0.0.1:2382, not ${JSON.stringify(address)}`);
+  const server = createServer(({ url = "" }, response) => {
+    if (url.split("?")[0] !== "/metrics") response.writeHead(404).end("The agent serves only /metrics.\n");
+    else response.writeHead(200, { "content-type": "text/plain; version=0.0.4" }).end(text());
+  });
+  try {
+    await once(server.listen(Number(port), listenHost(host)), "listening");
+  } catch (error) {
+    throw badArgs(`--metrics-addr: ${errorText(error)}`);
+  }
+  c.own({ close: async () => server.close().closeAllConnections() });
+}
+
+export async function run(c: Context): Promise<number> {
+  const [name = ""] = expectArguments(c.args, "a target");
+  formOf(c);
+  const recipients = c.options.strings("encrypt-to");
+  if (c.options.given("encrypt-to") && recipients.length === 0) throw badArgs("--encrypt-to is empty");
+  const metrics = newMetrics();
+  const settings = {
+    keepMs: c.options.string("keep") === "forever" ? Number.POSITIVE_INFINITY : period(c, "keep"),
+    snapshotIntervalMs: period(c, "snapshot-interval"),
+    acceptedClusterId: acceptedCluster(c),
+    target: await openTarget(name, c.io.variables, { recipients }),
+    // It logs in with its first call, so the agent can start before the cluster.
+    client: c.own(new Client({ ...(await c.callerOptions()), followMembers: true, namesLastError: true })),
+  };
+  await serveMetrics(c, () => metricsText(metrics));
+  const lines = consoleLogger(c.io);
+  await withWork(c.io, (work, endLine) => {
+    const log: Logger["log"] = (...line) => {
+      endLine();
+      lines.log(...line);
+    };
+    return runAgent({ ...settings, ...work, metrics, logger: { log } });
+  });
+  if (metrics.waiting_bytes > 0)
+    throw new CommandError(Exit.error, `stopped, but the target has not taken the revisions after ${metrics.revision}`);
+  lines.log("info", "stopped", { revision: metrics.revision });
+  return Exit.success;
+}
