@@ -32,10 +32,7 @@ const asRoot = (name: string, ...args: string[]) =>
 const valueAt = async (name: string) => (await asRoot(name, "get", "k", "--print-value-only")).trim();
 const membersAt = async (name: string) =>
   Object.fromEntries(
-    [...(await asRoot(name, "member", "list")).matchAll(/^(\w+), started, (\w+), .*false$/gm)].map(([, id, one]) => [
-      one,
-      id,
-    ]),
+    [...(await asRoot(name, "member", "list")).matchAll(/^(\w+), started, (\w+), /gm)].map(([, id, one]) => [one, id]),
   );
 const key = (verb: string, ...args: string[]) => succeed(quorateutl, "cluster-key", verb, "cluster.pem", ...args);
 const filesOf = (folder: string) => [
@@ -135,6 +132,10 @@ describe.runIf(canHaveOwnNetwork && etcdctl !== "")("one line", { timeout: 180_0
     }
     await start("d", serve);
     expect(Object.keys(await membersAt("d")).sort()).toEqual(["a", "b", "c", "d"]);
+    expect(await asRoot("d", "member", "status")).toMatch(/^d +\w+ +spare /m);
+    expect(await asRoot("d", "cluster", "set", "replace-after=10m")).toContain("replace-after=10m");
+    const denied = await machines.desk.run(quoratectl, ...at("d"), "--credentials=app", "cluster", "set", "voters=1");
+    expect(denied.stderr).toContain("permission denied");
   });
 
   test("members keep their IDs at new addresses, and one with a lost disk gets a new one", async () => {
@@ -148,6 +149,7 @@ describe.runIf(canHaveOwnNetwork && etcdctl !== "")("one line", { timeout: 180_0
     rmSync(dataOf("b"), { recursive: true });
     await start("b", serve);
     expect(await membersAt("d")).toEqual({ ...before, b: expect.not.stringMatching(before.b) });
+    expect(await asRoot("a", "member", "status")).toMatch(/^b +\w+ +voter .*^d +\w+ +spare /ms);
     expect(await valueAt("b")).toBe("first");
   });
 

@@ -103,6 +103,7 @@ export const errorTable = {
   responseTooLarge: [8, "grpc: trying to send message larger than max"],
   timeoutLeaderTransfer: [2, "etcdserver: request timed out, leader transfer took too long"],
   // Only `quoratepb.Membership` returns these.
+  badSetting: [3, "quorate: the setting is invalid"],
   badEdits: [3, "quorate: the change of members is invalid"],
   changeRefused: [9, "quorate: the change of members is refused"],
   operationRunning: [9, "quorate: another change of members is running"],

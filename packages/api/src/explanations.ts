@@ -84,6 +84,7 @@ export const defaultExplanations: Readonly<Record<KvErrorCode, string>> = {
   responseTooLarge:
     "The keys and values in the response of a transaction or deletion are too large. If the request also has writes, they were applied. Use smaller ranges or a limit.",
   timeoutLeaderTransfer: "The other member did not become the leader in time. Check that it runs, and retry.",
+  badSetting: "A setting of the cluster has an unknown name or a wrong value. Correct it, and retry.",
   badEdits: "An edit is malformed, or contradicts another one. Correct it, and retry.",
   changeRefused: "The change does not fit the present cluster. Plan it again.",
   operationRunning: "One operation runs at a time. Wait for its end, or cancel it.",

@@ -24,6 +24,7 @@ export * from "./planning/outcome.ts";
 export * from "./planning/plan.ts";
 export * from "./planning/states.ts";
 export * from "./planning/steps.ts";
+export * from "./policy-text.ts";
 export type { UpperSnake } from "./reasons.ts";
 export * from "./refusal-details.ts";
 export * from "./remedy/holder.ts";

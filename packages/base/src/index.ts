@@ -3,6 +3,7 @@ export * from "./calls.ts";
 export * from "./control-characters.ts";
 export * from "./counter.ts";
 export * from "./crc32c.ts";
+export * from "./durations.ts";
 export * from "./errors.ts";
 export { withoutOpensslPrefix } from "./openssl-text.ts";
 export { findFastest } from "./find-fastest.ts";

@@ -116,6 +116,8 @@ const rules: Readonly<Record<MethodPath, MethodRule>> = {
   [MembershipMethods.cancel]: { ...write("admin", "membership/cancel"), ...operation },
   [MembershipMethods.history]: { ...read("user", "membership/history"), learner: true },
   [MembershipMethods.checkPeer]: { ...read("admin", "membership/checkpeer"), ...operation },
+  [MembershipMethods.getSettings]: { ...read("user", "membership/settings/get"), learner: true },
+  [MembershipMethods.setSettings]: { ...write("admin", "membership/settings/set"), learner: true },
 };
 
 export function methodOf<Path extends MethodPath>(path: Path): Method<Path> {

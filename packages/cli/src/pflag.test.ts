@@ -1,6 +1,7 @@
+import { durationMs, durationText } from "@quorate/base";
 import { expect, test } from "vitest";
 import { CommandError } from "./io.ts";
-import { durationMs, durationText, type Option, Options, parseOptions, takeVariables } from "./pflag.ts";
+import { type Option, Options, parseOptions, takeVariables } from "./pflag.ts";
 
 const list: readonly Option[] = [
   { name: "write-out", letter: "w", kind: "string", fallback: "simple", help: "" },

@@ -233,6 +233,7 @@ export async function statusFromEtcd(calls: StatusCalls, from: Endpoint): Promis
     commitIndex,
     missingGuarantees: [...missingGuarantees],
     connections: [],
+    policy: undefined,
     operation: "",
   };
 }

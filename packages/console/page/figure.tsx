@@ -98,7 +98,7 @@ export function Figure({ members, hasQuorum, away = new Set(), onToggle }: Figur
         {ordered.map((member) => {
           const { id, label, role, state, isLeader } = member;
           const isAway = away.has(id);
-          const note = isAway ? "away" : isLeader ? "leader" : role === "voter" ? "voter" : "learner";
+          const note = isAway ? "away" : isLeader ? "leader" : role === "pending-voter" ? "learner" : role;
           return (
             <g
               key={id}

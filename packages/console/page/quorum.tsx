@@ -1,5 +1,5 @@
 /** The first screen: does the cluster write, what can it lose, and which member is the problem? */
-import { halvesOf, hasQuorum, quorumOf, toleranceOf } from "@quorate/api";
+import { halvesOf, hasQuorum, lagText, quorumOf, toleranceOf } from "@quorate/api";
 import type { Finding } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
@@ -98,6 +98,7 @@ function downText({ sinceMs, isExact }: Downtime): string {
 function MemberLine({ member, canLead }: { member: MemberRow; canLead: boolean }): JSX.Element {
   const { id, label, role, half, zone, state, reason, isLeader, lagEntries, clientUrls, peerUrls, version, down } =
     member;
+  const entries = (state !== "unreachable" && lagEntries?.toLocaleString("en-US")) || "–";
   const propose = useContext(Propose);
   return (
     <>
@@ -113,7 +114,7 @@ function MemberLine({ member, canLead }: { member: MemberRow; canLead: boolean }
         <td class={`tight ${isWorking(member) ? "good" : "bad"}`} title={reason}>
           {signOf(state)} {state}
         </td>
-        <td>{(state !== "unreachable" && lagEntries?.toLocaleString("en-US")) || "–"}</td>
+        <td class="tight">{role === "standby" ? lagText(member.lagMs) : entries}</td>
         <td class="end">
           {canLead && role === "voter" && !isLeader && isWorking(member) && (
             <button
@@ -212,6 +213,13 @@ export function QuorumScreen({
               ))}
             </Table>
           </Card>
+          {state.policy.length > 0 && (
+            <Card title="Policy">
+              {state.policy.map((line) => (
+                <p>{line.split("`").map((part, at) => (at % 2 === 0 ? part : <code>{part}</code>))}</p>
+              ))}
+            </Card>
+          )}
           <Findings health={health} />
         </div>
       </div>

@@ -1,5 +1,5 @@
 /** Answers the page, with clients of one cluster. */
-import { type ClusterStatusResponse, type MemberHealth, newMachineWords, shellWord } from "@quorate/api";
+import { type ClusterStatusResponse, type MemberHealth, newMachineWords, policyLines, shellWord } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import { Caller, type CallerOptions, checkedSnapshot, Client } from "@quorate/client";
 import { type CommandStart, type DatabaseUsage, type Diagnosis, type Look, usageOfCluster } from "@quorate/doctor";
@@ -95,6 +95,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
       const {
         header,
         leader,
+        policy,
         hasQuorum,
         canLose = { members: 0, zones: 0 },
         members,
@@ -111,6 +112,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
       return {
         clientUrls,
         newMachineWords: newMachineWords(members, clientUrls),
+        policy: policyLines(policy),
         clusterId: hexId(header?.clusterId ?? 0n),
         allowsChanges,
         hasQuorum,

@@ -17,6 +17,7 @@ export interface MemberRow {
   readonly id: string;
   /** The name, or the ID if it has none. */
   readonly label: string;
+  /** Also `spare` or `standby`. */
   readonly role: string;
   /** `incoming` or `outgoing` in a joint configuration. */
   readonly half: string;
@@ -25,6 +26,7 @@ export interface MemberRow {
   readonly reason: string;
   readonly isLeader: boolean;
   readonly lagEntries: number | undefined;
+  readonly lagMs: number;
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
   /** The program and version that it has last told. Empty if it has told none. */
@@ -70,6 +72,8 @@ export interface ClusterState {
   readonly clientUrls: readonly string[];
   /** The first words of the line that starts a new member. */
   readonly newMachineWords: readonly string[];
+  /** Sentences about what the cluster will do by itself. Empty if no policy applies. */
+  readonly policy: readonly string[];
   /** The running change of members. */
   readonly operation: OperationRow | undefined;
 }

@@ -1,5 +1,5 @@
 /** Converts the messages of a cluster to those of the page, and back. */
-import { editText, type MemberHealth, type Operation, type PlanStep } from "@quorate/api";
+import { editText, type MemberHealth, type Operation, type PlanStep, roleText } from "@quorate/api";
 import { hexId, parseHexId } from "@quorate/base";
 import type { MemberRow, OperationRow, StepRow } from "./messages.ts";
 
@@ -28,18 +28,19 @@ export function counterOf(value: unknown): number {
 export const labelOf = ({ name, id }: Pick<MemberHealth, "name" | "id">): string => name || hexId(id);
 
 export function memberRow(member: MemberHealth, leader: bigint, more: Pick<MemberRow, "version" | "down">): MemberRow {
-  const { id, role, half, zone, state, reason, peerUrls, clientUrls } = member;
+  const { id, half, zone, state, reason, peerUrls, clientUrls } = member;
   const lagEntries = member.isLagUnknown ? undefined : member.lagEntries;
   return {
     id: hexId(id),
     label: labelOf(member),
-    role,
+    role: roleText(member),
     half,
     zone,
     state,
     reason,
     isLeader: id === leader,
     lagEntries,
+    lagMs: member.lagMs,
     peerUrls,
     clientUrls,
     ...more,

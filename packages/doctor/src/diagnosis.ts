@@ -1,5 +1,6 @@
 /** Turns looks at a running cluster into a report. */
 import { X509Certificate } from "node:crypto";
+import { lagText, policyLines } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import { agreementFindings } from "./agreement-rules.ts";
 import { Case, type CommandStart } from "./case.ts";
@@ -76,6 +77,17 @@ function summaryOf({ members, status, own }: Look): string {
   return `Cluster ${hexId(own[0]?.clusterId ?? 0n)} has ${counted(members.length, "member")}; ${state}.`;
 }
 
+function policyIn({ members, status }: Look): Pick<Report, "policy"> {
+  const spares = members
+    .filter(({ isSpare }) => isSpare)
+    .map(
+      ({ label, isStandby, lagMs }) =>
+        `${label} is a ${isStandby ? `standby, and lags by ${lagText(lagMs)}` : "spare"}.`,
+    );
+  const policy = [...spares.sort(), ...policyLines(status.policy)];
+  return policy.length === 0 ? {} : { policy };
+}
+
 function uncheckedIn({ members, status }: Look, isHashed: boolean): string[] {
   const running = members.filter(({ view }) => view?.status !== undefined);
   const line = (what: string, missing: typeof members, why: string): string[] =>
@@ -143,7 +155,12 @@ export class Diagnosis {
       );
     this.#findings = all;
     if (this.#looks.push(look) > pausesMs.length + 1) this.#looks.shift();
-    const report = { summary: summaryOf(look), findings, unchecked: uncheckedIn(look, hashTimeoutMs !== undefined) };
+    const report = {
+      summary: summaryOf(look),
+      ...policyIn(look),
+      findings,
+      unchecked: uncheckedIn(look, hashTimeoutMs !== undefined),
+    };
     return { look, report, suspected: all, isSettled: !mayLag && !all.some(({ code }) => passing.has(code)) };
   }
 

@@ -26,6 +26,8 @@ export interface Finding {
 export interface Report {
   /** One sentence about what was examined. */
   readonly summary: string;
+  /** Whole sentences about spares, standbys, and what the cluster will do by itself. They need no action. */
+  readonly policy?: readonly string[];
   /** Critical ones first. */
   readonly findings: readonly Finding[];
   /** What could not be examined, and why. */

@@ -17,9 +17,9 @@ const detailLines = ({ evidence, steps }: Pick<Finding, "evidence" | "steps">): 
   ...steps.flatMap(stepLines),
 ];
 
-export function reportText({ summary, findings, unchecked, recovery }: Report): string {
+export function reportText({ summary, policy = [], findings, unchecked, recovery }: Report): string {
   const paragraphs = [
-    [summary],
+    [summary, ...policy],
     ...findings.map((finding) => [
       `${finding.severity.toUpperCase()}: ${finding.title} (${finding.code})`,
       ...detailLines(finding),

@@ -43,6 +43,7 @@ export { ownFeatures } from "./membership/features.ts";
 export { clusterIdFor, memberIdFor } from "./requests/ids.ts";
 export { leasePaths } from "./leases/lease-paths.ts";
 export { checkedPeerUrls } from "./membership/member-data.ts";
+export { isSpare, isStandby } from "./policy/spares.ts";
 export { asRequested, isPendingVoter } from "./membership/pending-voters.ts";
 export { unreachable } from "./operations/peer-check.ts";
 export { whyUnreachable } from "./operations/reach.ts";

@@ -18,6 +18,7 @@ import { memberJson, type Outcome, reportedVersion, type Requester, type StateMa
 import { WatchHub } from "@quorate/watch";
 import type { AttributePublisher } from "./membership/attribute-publisher.ts";
 import type { MembershipChanges } from "./membership/changes.ts";
+import type { CommitTimes } from "./membership/commit-times.ts";
 import { isPendingVoter, listedForPeers } from "./membership/pending-voters.ts";
 import type { Storage } from "./data-dir/index.ts";
 import type { EarlyElection } from "./elections/early-election.ts";
@@ -32,6 +33,9 @@ import type { Operations } from "./operations/operations.ts";
 import { checkPeer } from "./operations/peer-check.ts";
 import type { MemberOptions, MemberPorts, PeerLink } from "./options.ts";
 import { MemberParts } from "./parts.ts";
+import type { ClusterSettings } from "./policy/cluster-settings.ts";
+import type { Policy } from "./policy/policy.ts";
+import { isSpareWith } from "./policy/spares.ts";
 import type { Waiter } from "./requests/pending-proposals.ts";
 import type { ReadWaiter } from "./requests/reads.ts";
 import { stayingUp, type StopReason } from "./stop-reason.ts";
@@ -43,6 +47,9 @@ export class Member {
   readonly options: MemberOptions;
   readonly changes: MembershipChanges;
   readonly operations: Operations;
+  readonly policy: Pick<Policy, "status">;
+  readonly settings: ClusterSettings;
+  readonly commitTimes: Pick<CommitTimes, "after">;
   /** Publishes this member's name and client URLs. */
   readonly publisher: AttributePublisher;
   /** Finds out whether all members support a kind of entry. */
@@ -104,6 +111,9 @@ export class Member {
     this.requestTimeoutMs = parts.context.requestTimeoutMs;
     this.changes = parts.changeRequests;
     this.operations = parts.operations;
+    this.policy = parts.policy;
+    this.settings = parts.settings;
+    this.commitTimes = parts.readiness.commits;
     this.identity = parts.context.identity;
     this.publisher = parts.publisher;
     this.features = parts.requests.features;
@@ -173,6 +183,11 @@ export class Member {
 
   get isLearner(): boolean {
     return this.machine.membership.get(this.id)?.isLearner === true;
+  }
+
+  /** A spare or a standby is a learner that serves clients like a follower. */
+  get isSpare(): boolean {
+    return isSpareWith(this.machine, this.id, this.options.reserve);
   }
 
   get isPendingVoter(): boolean {
@@ -265,9 +280,14 @@ export class Member {
       this.#parts.readiness.onTick();
       this.#parts.promoter.onTick();
       this.#parts.driver.advance();
+      this.#parts.policy.onTick();
+      if (this.isSpare) leaders.forgetSilentLeader();
       this.#parts.addressChange.onTick(this.publisher.isPublished);
       this.#parts.startLine.onTick(this.publisher.isPublished);
-      if (this.publisher.isPublished) this.#parts.ownState.onTick();
+      if (this.publisher.isPublished) {
+        this.#parts.ownState.onTick();
+        this.#parts.space.onTick();
+      }
       lessor.tick();
       snapshots.onTick();
       leadership.onTick(writer.syncingForMs);

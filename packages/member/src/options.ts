@@ -73,6 +73,12 @@ export interface MemberOptions {
   readonly accessFlags?: readonly string[];
   /** For advice: `--peers` of `quorate start`. */
   readonly contacts?: string | undefined;
+  /** For advice: the flags of `quorate start` that protect its ports. */
+  readonly startFlags?: readonly string[];
+  /** What this member is while it has no vote. Undefined with etcd's flags, where the policy leaves it alone. */
+  readonly reserve?: Reserve | undefined;
+  /** Defragments the database when that pays, and ends the alarm NOSPACE when all members have room. */
+  readonly autoDefrag?: boolean;
   /** The data directory is an older copy. */
   readonly restored?: boolean;
   /** The data directory is a copy that lacks no acknowledged write, so the member does not wait for the others. */
@@ -87,6 +93,9 @@ export interface MemberOptions {
   readonly hashPassword?: (password: Uint8Array) => string;
   readonly unsafeNoFsync: boolean;
 }
+
+/** The policy gives a `spare` a vote when the cluster needs one. Only an operator gives one to a `standby`. */
+export type Reserve = "spare" | "standby";
 
 export interface Recovery {
   /** All other members are removed. Undefined removes nobody. */

@@ -22,12 +22,15 @@ import { ContactWatch } from "./lifecycle/contact-watch.ts";
 import { RecoveryOrders } from "./lifecycle/recovery-orders.ts";
 import { LogWriter } from "./loop/log-writer.ts";
 import { Loop, type LoopParts } from "./loop/loop.ts";
+import { Decisions } from "./operations/decisions.ts";
 import { OperationDriver } from "./operations/driver.ts";
 import { LeaderLog } from "./operations/leader-log.ts";
 import { Operations } from "./operations/operations.ts";
 import type { MemberOptions, MemberPorts, PeerLink } from "./options.ts";
 import { OwnStateKeeper } from "./membership/own-state-keeper.ts";
 import { PeerUpdater } from "./membership/peer-updater.ts";
+import { ClusterSettings } from "./policy/cluster-settings.ts";
+import { Policy } from "./policy/policy.ts";
 import { ProposalErrors } from "./requests/proposal-errors.ts";
 import { raftConfig } from "./loop/raft-config.ts";
 import { Readiness } from "./membership/readiness.ts";
@@ -35,6 +38,7 @@ import { Requests } from "./requests/requests.ts";
 import { SelfRemoval, type SelfRemovalListener } from "./membership/self-removal.ts";
 import { VoterPromoter } from "./membership/voter-promoter.ts";
 import { Snapshots } from "./snapshots/snapshots.ts";
+import { SpaceKeeper } from "./space/space-keeper.ts";
 
 /** Callbacks of the parts to their member. */
 export interface PartsListener extends SelfRemovalListener {
@@ -55,6 +59,8 @@ export class MemberParts implements LoopParts {
   readonly promoter: VoterPromoter;
   readonly driver: OperationDriver;
   readonly operations: Operations;
+  readonly policy: Policy;
+  readonly settings: ClusterSettings;
   readonly addressChange: AddressChange;
   /** Compares the start line with the cluster. */
   readonly startLine: FlagComparison | ContactWatch;
@@ -62,6 +68,7 @@ export class MemberParts implements LoopParts {
   readonly replacement: Replacement;
   readonly applier: Applier;
   readonly snapshots: Snapshots;
+  readonly space: SpaceKeeper;
   readonly leaders: LeaderMonitor;
   readonly leadership: Leadership;
   readonly earlyElection: EarlyElection;
@@ -115,8 +122,11 @@ export class MemberParts implements LoopParts {
     this.snapshots = new Snapshots(context, this.applier, this.requests.proposals);
     const log = new LeaderLog(context, this.applier, this.requests);
     this.driver = new OperationDriver(context, log, this.readiness, this.leadership);
-    const { driver, readiness, snapshots } = this;
-    this.operations = new Operations(context, { driver, log, readiness, snapshots }, this.requests);
+    const { driver, readiness, replacement, snapshots } = this;
+    const decisions = new Decisions(context, { driver, log, readiness, snapshots });
+    this.operations = new Operations(context, { driver, log, decisions }, this.requests);
+    this.policy = new Policy(context, { driver, readiness, decisions, replacement });
+    this.settings = new ClusterSettings(context, this.requests, this.leadership);
     this.earlyElection = new EarlyElection(context);
     this.firstElection = new FirstElection(
       context,
@@ -127,6 +137,7 @@ export class MemberParts implements LoopParts {
       },
       this.earlyElection,
     );
+    this.space = new SpaceKeeper(context, ports, this.requests);
     this.lessor = new Lessor(context, this.requests);
     this.leases = new LeaseRequests(context, this.lessor, this.requests);
     this.peers = new PeerUpdater(context);

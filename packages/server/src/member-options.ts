@@ -1,9 +1,9 @@
-import { resolve } from "node:path";
 import { type Disk, memoryLimits, txnResponseBytesMax, utf8Decode } from "@quorate/base";
 import { BootError, type MemberOptions, toBootError } from "@quorate/member";
 import { heapBytesMax } from "@quorate/platform";
 import { hashPassword } from "./auth/bcrypt.ts";
 import { etcdVersion, type MemberUrl, parseInitialCluster, type ServerConfig, ValueError } from "./flags/index.ts";
+import { accessFlagsOf, startFlagsOf } from "./status/advised-flags.ts";
 
 /**
  * The quota permits more leases than fit into the heap. A leader needs up to 700 bytes for each, and they may use a third
@@ -91,6 +91,9 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     rejoin: config.rejoin && config.peers === "",
     accessFlags: accessFlagsOf(config),
     contacts: config.peers || undefined,
+    startFlags: startFlagsOf(config),
+    reserve: config.peers === "" ? undefined : config.isStandby ? "standby" : "spare",
+    autoDefrag: config.autoDefrag,
     restored: config.restored,
     trustCopy: config.trustCopy,
     addressesChanged: config.addressesChanged,
@@ -101,16 +104,4 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     hashPassword: (password) => hashPassword(utf8Decode(password), Math.min(config.bcryptCost, 10)),
     unsafeNoFsync: config.unsafeNoFsync,
   };
-}
-
-/** Empty for a socket file, which `--peers` cannot name. */
-function accessFlagsOf({ initialAdvertisePeerUrls: [url], clusterKey, peerTls }: ServerConfig): string[] {
-  if (url?.scheme !== "https") return url?.scheme === "http" ? ["--insecure"] : [];
-  const files = Object.entries({
-    "--cluster-key": clusterKey,
-    "--peer-cert-file": peerTls.clientCertFile || peerTls.certFile,
-    "--peer-key-file": peerTls.clientKeyFile || peerTls.keyFile,
-    "--peer-trusted-ca-file": peerTls.trustedCaFile,
-  }).flatMap(([flag, path]) => (path === "" ? [] : [flag, resolve(path)]));
-  return files.length === 0 ? ["--peer-auto-tls"] : files;
 }

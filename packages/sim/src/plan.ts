@@ -1,3 +1,4 @@
+import type { MemberOptions } from "@quorate/member";
 import { RandomStream } from "./time/random-stream.ts";
 
 /** Options of a run. The seed decides everything else. */
@@ -11,9 +12,13 @@ export interface SeedRunRequest {
   readonly faults?: ReadonlySet<number>;
   /** The only kinds of faults, which then occur often; by default the seed decides. */
   readonly kinds?: readonly FaultKind[];
+  /** The members have zones, and the policy chooses the voters among them. */
+  readonly hasPolicy?: boolean;
 }
 
 export const eventsDefault = 10_000;
+/** The policy needs about a minute of virtual time. */
+const policyEventsDefault = 20_000;
 
 const ordinaryFaults = [
   "kill",
@@ -149,6 +154,7 @@ export interface Plan {
   readonly faults: readonly FaultKind[];
   /** Whether there are faults after which an operator must repair the cluster. */
   readonly hasDisasters: boolean;
+  readonly hasPolicy: boolean;
   /** Whether all members have `--rejoin` from their first start on. */
   readonly rejoin: boolean;
   readonly faultGapUs: number;
@@ -213,6 +219,29 @@ function withDisasters(plan: Plan, { kinds }: SeedRunRequest): Plan | undefined 
   };
 }
 
+/** A run with the policy starts small, and its clients and faults leave time for swaps. */
+function withPolicy(plan: Plan, { hasPolicy, members, events }: SeedRunRequest): Plan {
+  if (hasPolicy !== true) return plan;
+  return {
+    ...plan,
+    hasPolicy,
+    members: members ?? new RandomStream(plan.seed, "plan founders").pick([1, 3, 3]),
+    events: events ?? policyEventsDefault,
+    clients: Math.min(plan.clients, 3),
+    thinkUs: Math.max(plan.thinkUs, 400_000),
+    operations: [...plan.operations, "get"],
+    operatorGapUs: 4 * plan.operatorGapUs,
+    faultGapUs: Math.max(plan.faultGapUs, 3_000_000),
+  };
+}
+
+/** Returns what the start line of a machine tells the policy. */
+export function lineOf({ seed, hasPolicy }: Plan, name: string): Pick<MemberOptions, "zone" | "reserve"> {
+  if (!hasPolicy) return {};
+  const random = new RandomStream(seed, `plan line ${name}`);
+  return { zone: random.pick(["a", "a", "b", "c"]), reserve: random.chance(120) ? "standby" : "spare" };
+}
+
 export function drawPlan(request: SeedRunRequest): Plan {
   const random = new RandomStream(request.seed, "plan");
   // Drawn in any case, so that the rest of the plan does not depend on the options.
@@ -249,6 +278,7 @@ export function drawPlan(request: SeedRunRequest): Plan {
     operatorGapUs: random.pick([1_000_000, 3_000_000, 8_000_000]),
     faults: request.kinds ?? (random.chance(50) ? [] : half(request.seed, "fault", ordinaryFaults)),
     hasDisasters: false,
+    hasPolicy: false,
     rejoin: new RandomStream(request.seed, "plan rejoin").chance(300),
     faultGapUs: random.pick([300_000, 1_000_000, 3_000_000]),
     leaderPermille: 350,
@@ -263,5 +293,5 @@ export function drawPlan(request: SeedRunRequest): Plan {
     restartUs: random.pick([50_000, 300_000, 2_000_000]),
     onlyFaults: request.faults,
   };
-  return withDisasters(plan, request) ?? withLeases(plan, request);
+  return withPolicy(withDisasters(plan, request) ?? withLeases(plan, request), request);
 }

@@ -7,14 +7,20 @@ import type { Note } from "./world.ts";
 const notesShown = 100;
 
 /** The last line for a run without a failure. */
-export const heldLine = ({ seed, events, trace }: Pick<RunResult, "seed" | "events" | "trace">): string =>
-  `seed ${seed}: held, ${events} events, trace ${trace}`;
+export function heldLine(
+  run: Pick<RunResult, "seed" | "events" | "trace"> & Partial<Pick<RunResult, "policyActions">>,
+): string {
+  const { seed, events, trace, policyActions = [] } = run;
+  const actions = policyActions.length === 0 ? "" : `, policy: ${policyActions.join(" ")}`;
+  return `seed ${seed}: held, ${events} events, trace ${trace}${actions}`;
+}
 
 /** Returns the command that repeats a run. */
 export function replayCommand({ seed, plan }: RunResult, faults: readonly number[] | undefined): string {
   const parts = [`npm run sim -- --seed ${seed}`];
   parts.push(`--members ${plan.members}`);
-  if (plan.events !== eventsDefault) parts.push(`--events ${plan.events}`);
+  if (plan.hasPolicy) parts.push("--policy");
+  if (plan.events !== eventsDefault || plan.hasPolicy) parts.push(`--events ${plan.events}`);
   if (faults !== undefined) parts.push(`--faults ${faults.length === 0 ? "0" : faults.join(",")}`);
   return parts.join(" ");
 }

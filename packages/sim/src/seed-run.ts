@@ -4,6 +4,7 @@ import { Healing } from "./healing.ts";
 import { checkClientHistory } from "./clients/history-check.ts";
 import { LeaseClients } from "./clients/leases/lease-clients.ts";
 import { Operators } from "./operators/operators.ts";
+import { PolicySite } from "./operators/policy-site.ts";
 import { drawPlan, type Plan, type SeedRunRequest } from "./plan.ts";
 import { Recovery } from "./operators/recovery.ts";
 import { Violation } from "./invariants/violation.ts";
@@ -23,6 +24,8 @@ export interface RunResult {
   /** Numbers of the faults that are needed to repeat the run. */
   readonly tried: readonly number[];
   readonly notes: readonly Note[];
+  /** The IDs of the operations that the policy has started. */
+  readonly policyActions: readonly string[];
   readonly answered: number;
   readonly unknown: number;
   /** Whether the history of the clients was checked. */
@@ -48,6 +51,7 @@ export class SeedRun implements Steppable {
   readonly faults: Faults;
   readonly watchClients: WatchClients;
   readonly leaseClients: LeaseClients;
+  readonly policy: PolicySite | undefined;
   readonly #plan: Plan;
   #healing: Healing | undefined;
   #healEvents = 0;
@@ -69,12 +73,17 @@ export class SeedRun implements Steppable {
     this.leaseClients.start(plan.leaseClients);
     this.operators.start();
     this.faults.start();
+    this.policy = plan.hasPolicy ? new PolicySite(this.world, this.operators) : undefined;
+    this.policy?.start();
   }
 
   step(): boolean {
     if (this.#healing?.done !== true) return this.world.step();
-    if (this.historyChecked === undefined) this.#checkHistories();
-    return false;
+    if (this.historyChecked === undefined) {
+      this.#checkHistories();
+      this.policy?.awaitCalm();
+    }
+    return this.policy?.isCalm === false && this.world.step();
   }
 
   settle(): void {
@@ -132,6 +141,7 @@ export class SeedRun implements Steppable {
       faults: this.faults.list,
       tried: this.faults.tried,
       notes,
+      policyActions: [...(this.policy?.actions ?? [])],
       answered: this.clients.answered,
       unknown: this.clients.unknown,
       historyChecked: this.historyChecked === true,

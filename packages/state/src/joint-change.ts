@@ -27,8 +27,8 @@ export interface VoterChanges {
 }
 
 export type JointChange =
-  /** A learner above `--max-learners`. A pending voter has the marks of the request that has added it. */
-  | { readonly kind: "learner"; readonly member: MemberRecord; readonly pending?: ChangeMarks }
+  /** A learner above `--max-learners`. Unless an operation adds it, it has the marks of its request. */
+  | { readonly kind: "learner"; readonly member: MemberRecord; readonly request?: ChangeMarks }
   | ({ readonly kind: "enter" } & VoterChanges)
   /** After a forced leave, the voters of both halves stay voters. `--force-new-cluster` then removes them one by one. */
   | { readonly kind: "leave"; readonly isForced: boolean };
@@ -42,7 +42,7 @@ const types = {
 /** @param requestId makes the entry unique, which the lineage of the log relies on. */
 export function toRaftChange(change: JointChange, requestId: bigint = 0n): ConfChangeV2 {
   const marks = {
-    ...(change.kind === "learner" && change.pending),
+    ...(change.kind === "learner" && change.request),
     requestId: hexId(requestId),
     ...(change.kind === "leave" && { isForced: change.isForced }),
   };
@@ -83,7 +83,8 @@ export function toJointChange({ transition, changes, context }: ConfChangeV2): J
     const { record, marks } = parseMemberJson(context);
     const isLearner = first.type === ConfChangeType.addLearnerNode && record.id === first.nodeId;
     if (!isLearner) return undefined;
-    return { kind: "learner", member: { ...record, isLearner }, ...(marks?.isPending === true && { pending: marks }) };
+    const isRequested = marks?.isPending === true || marks?.isRequested === true;
+    return { kind: "learner", member: { ...record, isLearner }, ...(isRequested && { request: marks }) };
   } catch {
     return undefined;
   }

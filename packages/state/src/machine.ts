@@ -27,9 +27,10 @@ import { leaseCost, putCost, txnCost } from "./kv-checks.ts";
 import { decodeCommittedTxn, txnBytesAtOnce } from "./large-txn.ts";
 import { inSteps, type LongChange } from "./long-change.ts";
 import { Leases } from "./leases.ts";
+import type { ChangeMarks } from "./member-record.ts";
 import { type MembershipChange, type MembershipEffect, Membership } from "./membership.ts";
 import type { Outcome } from "./outcome.ts";
-import { memberKey, type OwnStamp, OwnState, pendingKind, profileKind } from "./own-state.ts";
+import { memberKey, type OwnStamp, OwnState, pendingKind, profileKind, spareKind } from "./own-state.ts";
 import type { Tables } from "./ports.ts";
 import { AppliedState } from "./applied-state.ts";
 import { type RaftRequest, RequestKind } from "./request.ts";
@@ -343,10 +344,7 @@ export class StateMachine {
     confState: ConfState,
   ): MembershipEffect | undefined {
     const effect = change === undefined ? undefined : this.membership.apply(change);
-    if (effect !== undefined) this.#updateOwnRows(effect, index);
-    if (effect?.kind === "added" && change?.member?.marks?.isPending === true) {
-      this.own.put(memberKey(pendingKind, effect.member.id), "voter", index);
-    }
+    if (effect !== undefined) this.#updateOwnRows(effect, index, change?.member?.marks);
     this.appliedState.setConfState(confState);
     this.appliedState.advance(index, term);
     return effect;
@@ -355,17 +353,19 @@ export class StateMachine {
   /** Applies a change that `Membership.allowsJoint` has accepted. */
   applyJoint(index: LogIndex, term: Term, change: JointChange): MembershipEffect[] {
     const effects = this.membership.applyJoint(change);
-    for (const effect of effects) this.#updateOwnRows(effect, index);
-    if (change.kind === "learner" && change.pending !== undefined) {
-      this.own.put(memberKey(pendingKind, change.member.id), "voter", index);
-    }
+    const marks = change.kind === "learner" ? change.request : undefined;
+    for (const effect of effects) this.#updateOwnRows(effect, index, marks);
     this.appliedState.setConfState(this.membership.confState());
     this.appliedState.advance(index, term);
     return effects;
   }
 
-  #updateOwnRows(effect: MembershipEffect, index: LogIndex): void {
-    if (effect.kind === "removed") this.own.onRemoved(effect.id);
-    else if (effect.kind === "promoted") this.own.put(memberKey(pendingKind, effect.member.id), "", index);
+  #updateOwnRows(effect: MembershipEffect, index: LogIndex, marks: ChangeMarks | undefined): void {
+    if (effect.kind === "removed") return this.own.onRemoved(effect.id);
+    const put = (kind: string, value: string): void => this.own.put(memberKey(kind, effect.member.id), value, index);
+    const isAdded = effect.kind === "added";
+    if (effect.kind === "promoted") put(pendingKind, "");
+    else if (isAdded && marks?.isPending === true) put(pendingKind, "voter");
+    else if (effect.kind === "demoted" || (isAdded && marks?.isSpare === true)) put(spareKind, "yes");
   }
 }

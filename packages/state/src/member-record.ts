@@ -44,6 +44,10 @@ export interface ParsedMember {
 export interface ChangeMarks {
   /** The added learner is a pending voter. */
   readonly isPending?: boolean;
+  /** The added learner is a spare. */
+  readonly isSpare?: boolean;
+  /** The leader has converted the request for a learner into a joint entry. */
+  readonly isRequested?: boolean;
   /** A checksum of the members for which an update was judged. */
   readonly judgedFor?: number;
   /** For the history: who has asked for the change, and when, in Unix time. */

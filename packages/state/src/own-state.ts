@@ -71,6 +71,8 @@ function decodeOwnChange(bytes: Uint8Array): OwnChange {
 export const profileKind = "profile";
 /** A learner with a row of this kind is a pending voter. */
 export const pendingKind = "pending";
+/** A learner with a row of this kind has joined as a spare, or has been a voter. */
+export const spareKind = "spare";
 
 /** Returns the key of a row that ends with its member. */
 export const memberKey = (kind: string, id: MemberId): string => `${kind}/${hexId(id)}`;

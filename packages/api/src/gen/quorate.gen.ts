@@ -199,6 +199,10 @@ export interface MemberHealth {
   isDiskSlow: boolean;
   accessFlags: string[];
   contacts: string;
+  isSpare: boolean;
+  isStandby: boolean;
+  lagMs: number;
+  startFlags: string[];
 }
 
 /** Returns a `MemberHealth` with every field at its default. */
@@ -224,11 +228,24 @@ export function newMemberHealth(): MemberHealth {
     isDiskSlow: false,
     accessFlags: [],
     contacts: "",
+    isSpare: false,
+    isStandby: false,
+    lagMs: 0,
+    startFlags: [],
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberHealth(w: Writer, m: Partial<MemberHealth>): void {
+  if (m.startFlags !== undefined) {
+    for (let i = m.startFlags.length - 1; i >= 0; i--) {
+      w.string(m.startFlags[i] as string);
+      w.uvarint(194);
+    }
+  }
+  w.numberField(184, m.lagMs);
+  w.boolField(176, m.isStandby);
+  w.boolField(168, m.isSpare);
   w.stringField(162, m.contacts);
   if (m.accessFlags !== undefined) {
     for (let i = m.accessFlags.length - 1; i >= 0; i--) {
@@ -340,11 +357,23 @@ export function readMemberHealth(r: Reader, end: number): MemberHealth {
       case 162:
         m.contacts = r.string();
         break;
+      case 168:
+        m.isSpare = r.bool();
+        break;
+      case 176:
+        m.isStandby = r.bool();
+        break;
+      case 184:
+        m.lagMs = r.uint64();
+        break;
+      case 194:
+        m.startFlags.push(r.string());
+        continue;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24]);
     }
     fields += 1;
-    if (fields > 17) r.countExtraField();
+    if (fields > 20) r.countExtraField();
   }
   r.expectEnd(end);
   return m;
@@ -355,6 +384,83 @@ export function decodeMemberHealth(bytes: Uint8Array): MemberHealth {
   const r = startReader(bytes);
   try {
     return readMemberHealth(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.PolicyStatus` */
+export interface PolicyStatus {
+  next: string;
+  reason: string;
+  inMs: number;
+  notes: string[];
+}
+
+/** Returns a `PolicyStatus` with every field at its default. */
+export function newPolicyStatus(): PolicyStatus {
+  return {
+    next: "",
+    reason: "",
+    inMs: 0,
+    notes: [],
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writePolicyStatus(w: Writer, m: Partial<PolicyStatus>): void {
+  if (m.notes !== undefined) {
+    for (let i = m.notes.length - 1; i >= 0; i--) {
+      w.string(m.notes[i] as string);
+      w.uvarint(34);
+    }
+  }
+  w.numberField(24, m.inMs);
+  w.stringField(18, m.reason);
+  w.stringField(10, m.next);
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodePolicyStatus(m: Partial<PolicyStatus>): Uint8Array {
+  const w = startWriter();
+  writePolicyStatus(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readPolicyStatus(r: Reader, end: number): PolicyStatus {
+  const m = newPolicyStatus();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.next = r.string();
+        break;
+      case 18:
+        m.reason = r.string();
+        break;
+      case 24:
+        m.inMs = r.uint64();
+        break;
+      case 34:
+        m.notes.push(r.string());
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4]);
+    }
+    fields += 1;
+    if (fields > 3) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodePolicyStatus(bytes: Uint8Array): PolicyStatus {
+  const r = startReader(bytes);
+  try {
+    return readPolicyStatus(r, bytes.length);
   } finally {
     r.release();
   }
@@ -373,6 +479,7 @@ export interface ClusterStatusResponse {
   missingGuarantees: string[];
   operation: string;
   connections: ConnectionCheck[];
+  policy: PolicyStatus | undefined;
 }
 
 /** Returns a `ClusterStatusResponse` with every field at its default. */
@@ -389,11 +496,18 @@ export function newClusterStatusResponse(): ClusterStatusResponse {
     missingGuarantees: [],
     operation: "",
     connections: [],
+    policy: undefined,
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeClusterStatusResponse(w: Writer, m: Partial<ClusterStatusResponse>): void {
+  if (m.policy !== undefined) {
+    const end = w.mark();
+    writePolicyStatus(w, m.policy);
+    w.uvarint(end - w.mark());
+    w.uvarint(98);
+  }
   if (m.connections !== undefined) {
     for (let i = m.connections.length - 1; i >= 0; i--) {
       const end = w.mark();
@@ -483,11 +597,14 @@ export function readClusterStatusResponse(r: Reader, end: number): ClusterStatus
       case 90:
         m.connections.push(readConnectionCheck(r, r.lengthEnd()));
         continue;
+      case 98:
+        m.policy = readPolicyStatus(r, r.lengthEnd());
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]);
     }
     fields += 1;
-    if (fields > 8) r.countExtraField();
+    if (fields > 9) r.countExtraField();
   }
   r.expectEnd(end);
   return m;
@@ -1451,6 +1568,232 @@ export function decodeCheckPeerResponse(bytes: Uint8Array): CheckPeerResponse {
   }
 }
 
+/** `quoratepb.Setting` */
+export interface Setting {
+  name: string;
+  value: string;
+}
+
+/** Returns a `Setting` with every field at its default. */
+export function newSetting(): Setting {
+  return {
+    name: "",
+    value: "",
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeSetting(w: Writer, m: Partial<Setting>): void {
+  w.stringField(18, m.value);
+  w.stringField(10, m.name);
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeSetting(m: Partial<Setting>): Uint8Array {
+  const w = startWriter();
+  writeSetting(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readSetting(r: Reader, end: number): Setting {
+  const m = newSetting();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.name = r.string();
+        break;
+      case 18:
+        m.value = r.string();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeSetting(bytes: Uint8Array): Setting {
+  const r = startReader(bytes);
+  try {
+    return readSetting(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.GetSettingsRequest` */
+export interface GetSettingsRequest {
+}
+
+/** Returns a `GetSettingsRequest` with every field at its default. */
+export function newGetSettingsRequest(): GetSettingsRequest {
+  return {};
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeGetSettingsRequest(_w: Writer, _m: Partial<GetSettingsRequest>): void {
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeGetSettingsRequest(m: Partial<GetSettingsRequest>): Uint8Array {
+  const w = startWriter();
+  writeGetSettingsRequest(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readGetSettingsRequest(r: Reader, end: number): GetSettingsRequest {
+  const m = newGetSettingsRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    r.skip(tag);
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeGetSettingsRequest(bytes: Uint8Array): GetSettingsRequest {
+  const r = startReader(bytes);
+  try {
+    return readGetSettingsRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.SetSettingsRequest` */
+export interface SetSettingsRequest {
+  settings: Setting[];
+}
+
+/** Returns a `SetSettingsRequest` with every field at its default. */
+export function newSetSettingsRequest(): SetSettingsRequest {
+  return {
+    settings: [],
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeSetSettingsRequest(w: Writer, m: Partial<SetSettingsRequest>): void {
+  if (m.settings !== undefined) {
+    for (let i = m.settings.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeSetting(w, m.settings[i] as Setting);
+      w.uvarint(end - w.mark());
+      w.uvarint(10);
+    }
+  }
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeSetSettingsRequest(m: Partial<SetSettingsRequest>): Uint8Array {
+  const w = startWriter();
+  writeSetSettingsRequest(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readSetSettingsRequest(r: Reader, end: number): SetSettingsRequest {
+  const m = newSetSettingsRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.settings.push(readSetting(r, r.lengthEnd()));
+        continue;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeSetSettingsRequest(bytes: Uint8Array): SetSettingsRequest {
+  const r = startReader(bytes);
+  try {
+    return readSetSettingsRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.SettingsResponse` */
+export interface SettingsResponse {
+  settings: Setting[];
+}
+
+/** Returns a `SettingsResponse` with every field at its default. */
+export function newSettingsResponse(): SettingsResponse {
+  return {
+    settings: [],
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeSettingsResponse(w: Writer, m: Partial<SettingsResponse>): void {
+  if (m.settings !== undefined) {
+    for (let i = m.settings.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeSetting(w, m.settings[i] as Setting);
+      w.uvarint(end - w.mark());
+      w.uvarint(10);
+    }
+  }
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeSettingsResponse(m: Partial<SettingsResponse>): Uint8Array {
+  const w = startWriter();
+  writeSettingsResponse(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readSettingsResponse(r: Reader, end: number): SettingsResponse {
+  const m = newSettingsResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.settings.push(readSetting(r, r.lengthEnd()));
+        continue;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 0) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeSettingsResponse(bytes: Uint8Array): SettingsResponse {
+  const r = startReader(bytes);
+  try {
+    return readSettingsResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
 /** Full method names of `quoratepb.Membership`. */
 export const MembershipMethods = {
   status: "/quoratepb.Membership/Status",
@@ -1460,4 +1803,6 @@ export const MembershipMethods = {
   cancel: "/quoratepb.Membership/Cancel",
   history: "/quoratepb.Membership/History",
   checkPeer: "/quoratepb.Membership/CheckPeer",
+  getSettings: "/quoratepb.Membership/GetSettings",
+  setSettings: "/quoratepb.Membership/SetSettings",
 } as const;

@@ -72,6 +72,8 @@ export const methodSchemas: Readonly<Record<string, readonly [string, string]>> 
   "/quoratepb.Membership/Cancel": ["OperationRequest", "Operation"],
   "/quoratepb.Membership/History": ["HistoryRequest", "HistoryResponse"],
   "/quoratepb.Membership/CheckPeer": ["CheckPeerRequest", "CheckPeerResponse"],
+  "/quoratepb.Membership/GetSettings": ["GetSettingsRequest", "SettingsResponse"],
+  "/quoratepb.Membership/SetSettings": ["SetSettingsRequest", "SettingsResponse"],
 };
 
 export const messageSchemas: Readonly<Record<string, readonly FieldSchema[]>> = {
@@ -191,10 +193,11 @@ export const messageSchemas: Readonly<Record<string, readonly FieldSchema[]>> = 
   ResignRequest: [{"no":1,"name":"leader","type":"message","message":"LeaderKey"}],
   ResignResponse: [{"no":1,"name":"header","type":"message","message":"ResponseHeader"}],
   ClusterStatusRequest: [{"no":1,"name":"check_connections","type":"bool"}],
-  ClusterStatusResponse: [{"no":1,"name":"header","type":"message","message":"ResponseHeader"},{"no":2,"name":"leader","type":"uint64"},{"no":3,"name":"has_quorum","type":"bool"},{"no":4,"name":"voters","type":"uint32"},{"no":5,"name":"quorum","type":"uint32"},{"no":6,"name":"can_lose","type":"message","message":"CanLose"},{"no":7,"name":"members","type":"message","message":"MemberHealth","isRepeated":true},{"no":8,"name":"commit_index","type":"uint64"},{"no":9,"name":"missing_guarantees","type":"string","isRepeated":true},{"no":10,"name":"operation","type":"string"},{"no":11,"name":"connections","type":"message","message":"ConnectionCheck","isRepeated":true}],
+  ClusterStatusResponse: [{"no":1,"name":"header","type":"message","message":"ResponseHeader"},{"no":2,"name":"leader","type":"uint64"},{"no":3,"name":"has_quorum","type":"bool"},{"no":4,"name":"voters","type":"uint32"},{"no":5,"name":"quorum","type":"uint32"},{"no":6,"name":"can_lose","type":"message","message":"CanLose"},{"no":7,"name":"members","type":"message","message":"MemberHealth","isRepeated":true},{"no":8,"name":"commit_index","type":"uint64"},{"no":9,"name":"missing_guarantees","type":"string","isRepeated":true},{"no":10,"name":"operation","type":"string"},{"no":11,"name":"connections","type":"message","message":"ConnectionCheck","isRepeated":true},{"no":12,"name":"policy","type":"message","message":"PolicyStatus"}],
   CanLose: [{"no":1,"name":"members","type":"uint32"},{"no":2,"name":"zones","type":"uint32"}],
-  MemberHealth: [{"no":1,"name":"ID","type":"uint64"},{"no":2,"name":"name","type":"string"},{"no":3,"name":"role","type":"string"},{"no":4,"name":"zone","type":"string"},{"no":5,"name":"state","type":"string"},{"no":6,"name":"reason","type":"string"},{"no":7,"name":"lag_entries","type":"uint64"},{"no":8,"name":"is_lag_unknown","type":"bool"},{"no":9,"name":"last_contact_ms","type":"int64"},{"no":10,"name":"reconnections","type":"uint32"},{"no":11,"name":"peerURLs","type":"string","isRepeated":true},{"no":12,"name":"clientURLs","type":"string","isRepeated":true},{"no":13,"name":"is_foreign","type":"bool"},{"no":14,"name":"half","type":"string"},{"no":15,"name":"last_term","type":"uint64"},{"no":16,"name":"last_index","type":"uint64"},{"no":17,"name":"revision","type":"int64"},{"no":18,"name":"is_disk_slow","type":"bool"},{"no":19,"name":"access_flags","type":"string","isRepeated":true},{"no":20,"name":"contacts","type":"string"}],
+  MemberHealth: [{"no":1,"name":"ID","type":"uint64"},{"no":2,"name":"name","type":"string"},{"no":3,"name":"role","type":"string"},{"no":4,"name":"zone","type":"string"},{"no":5,"name":"state","type":"string"},{"no":6,"name":"reason","type":"string"},{"no":7,"name":"lag_entries","type":"uint64"},{"no":8,"name":"is_lag_unknown","type":"bool"},{"no":9,"name":"last_contact_ms","type":"int64"},{"no":10,"name":"reconnections","type":"uint32"},{"no":11,"name":"peerURLs","type":"string","isRepeated":true},{"no":12,"name":"clientURLs","type":"string","isRepeated":true},{"no":13,"name":"is_foreign","type":"bool"},{"no":14,"name":"half","type":"string"},{"no":15,"name":"last_term","type":"uint64"},{"no":16,"name":"last_index","type":"uint64"},{"no":17,"name":"revision","type":"int64"},{"no":18,"name":"is_disk_slow","type":"bool"},{"no":19,"name":"access_flags","type":"string","isRepeated":true},{"no":20,"name":"contacts","type":"string"},{"no":21,"name":"is_spare","type":"bool"},{"no":22,"name":"is_standby","type":"bool"},{"no":23,"name":"lag_ms","type":"uint64"},{"no":24,"name":"start_flags","type":"string","isRepeated":true}],
   ConnectionCheck: [{"no":1,"name":"peer_url","type":"string"},{"no":2,"name":"error","type":"string"}],
+  PolicyStatus: [{"no":1,"name":"next","type":"string"},{"no":2,"name":"reason","type":"string"},{"no":3,"name":"in_ms","type":"uint64"},{"no":4,"name":"notes","type":"string","isRepeated":true}],
   PlanRequest: [{"no":1,"name":"edits","type":"message","message":"MemberEdit","isRepeated":true}],
   MemberEdit: [{"no":1,"name":"action","type":"string"},{"no":2,"name":"member","type":"string"},{"no":3,"name":"peerURLs","type":"string","isRepeated":true},{"no":4,"name":"zone","type":"string"},{"no":5,"name":"ID","type":"uint64"}],
   Plan: [{"no":1,"name":"edits","type":"message","message":"MemberEdit","isRepeated":true},{"no":2,"name":"before","type":"message","message":"PlanStep"},{"no":3,"name":"steps","type":"message","message":"PlanStep","isRepeated":true},{"no":4,"name":"after","type":"message","message":"PlanStep"},{"no":5,"name":"configuration","type":"string"},{"no":6,"name":"is_single_steps","type":"bool"},{"no":7,"name":"missing_guarantees","type":"string","isRepeated":true}],
@@ -207,4 +210,8 @@ export const messageSchemas: Readonly<Record<string, readonly FieldSchema[]>> = 
   HistoryResponse: [{"no":1,"name":"operations","type":"message","message":"Operation","isRepeated":true}],
   CheckPeerRequest: [{"no":1,"name":"peerURLs","type":"string","isRepeated":true},{"no":2,"name":"token","type":"string"}],
   CheckPeerResponse: [],
+  GetSettingsRequest: [],
+  SettingsResponse: [{"no":1,"name":"settings","type":"message","message":"Setting","isRepeated":true}],
+  Setting: [{"no":1,"name":"name","type":"string"},{"no":2,"name":"value","type":"string"}],
+  SetSettingsRequest: [{"no":1,"name":"settings","type":"message","message":"Setting","isRepeated":true}],
 };

@@ -22,6 +22,14 @@ export type EditAction = (typeof editActions)[number];
 /** The history also has changes of peer URLs. */
 export type HistoryAction = EditAction | "update";
 
+/** The only edit of an operation with which the policy hands over the leadership. */
+export const leadAction = "move-leader";
+
+/** The server adds the address to the name of each client, so no client has this one. */
+export const policyRequester = "policy";
+
+export const isByPolicy = ({ requestedBy }: Pick<Operation, "requestedBy">): boolean => requestedBy === policyRequester;
+
 export type StepAction =
   | "add-learner"
   | "catch-up"

@@ -27,6 +27,6 @@ export function newMachineWords(rows: readonly MemberHealth[], clientUrls: reado
   const model = rows.find(({ contacts }) => contacts !== "");
   return [
     "quorate",
-    ...(model === undefined ? ["join", clientUrls.join()] : ["start", "--peers", model.contacts, ...model.accessFlags]),
+    ...(model === undefined ? ["join", clientUrls.join()] : ["start", "--peers", model.contacts, ...model.startFlags]),
   ];
 }

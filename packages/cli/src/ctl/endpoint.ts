@@ -1,9 +1,9 @@
 /** The commands endpoint health, endpoint status, endpoint hashkv and move-leader. */
-import { errorText, noMember } from "@quorate/base";
+import { durationText, errorText, noMember } from "@quorate/base";
 import { KvError } from "@quorate/api";
 import { ClientError, type Client } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";
-import { durationText, type Option } from "../pflag.ts";
+import type { Option } from "../pflag.ts";
 import type { EndpointHash, EndpointStatus, Health } from "../print/printer.ts";
 import type { CtlCommand } from "./command.ts";
 import { callText, type Context } from "./context.ts";

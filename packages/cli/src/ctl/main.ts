@@ -8,6 +8,7 @@ import { runTool, type Tool, warnOfSplitList } from "../tool.ts";
 import { etcdVersion, etcdVersionLine, quorateVersion } from "../version.ts";
 import { authCommands } from "./auth.ts";
 import { checkPerf } from "./check-perf.ts";
+import { clusterCommands } from "./cluster.ts";
 import type { CtlCommand } from "./command.ts";
 import { Context } from "./context.ts";
 import { doctor } from "./doctor.ts";
@@ -47,6 +48,7 @@ export const ctlCommands: readonly CtlCommand[] = [
   ...lockCommands,
   ...electCommands,
   ...memberCommands,
+  ...clusterCommands,
   ...endpointCommands,
   ...upkeepCommands,
   ...snapshotCommands,

@@ -1,7 +1,7 @@
 /** The commands alarm list, alarm disarm and defrag. */
+import { durationText } from "@quorate/base";
 import { AlarmAction, type AlarmResponse, newAlarmResponse } from "@quorate/api";
 import { CommandError, Exit } from "../io.ts";
-import { durationText } from "../pflag.ts";
 import type { CtlCommand } from "./command.ts";
 import type { Context } from "./context.ts";
 import { clusterOption, endpointsOf, isCallFailure, textOf } from "./endpoint.ts";

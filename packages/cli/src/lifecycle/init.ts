@@ -44,7 +44,9 @@ async function openBackup({ io, options, ports }: LifecycleContext, path: string
 
 function notesOn({ isNew, hasLeader, members }: InitResult, backup: OpenedBackup | undefined): string[] {
   if (isNew) {
-    const warnings = layoutWarnings(members.map(({ zone }) => ({ role: "voter", zone, half: "" })));
+    const warnings = layoutWarnings(
+      members.map(({ zone, isVoter }) => ({ role: isVoter ? "voter" : "learner", zone, half: "" })),
+    );
     return [
       ...(backup === undefined ? [] : contentLines(backup.content, backup.bump)),
       ...warnings.map(({ problem, advice }) => escapeControls(`Warning: ${problem}. ${advice}`)),
@@ -59,11 +61,13 @@ function notesOn({ isNew, hasLeader, members }: InitResult, backup: OpenedBackup
 function resultText(result: InitResult, backup: OpenedBackup | undefined): string {
   const { isNew, clusterId, members } = result;
   const title = isNew ? `Founded cluster ${clusterId}.` : `Cluster ${clusterId} exists already. Nothing was changed.`;
-  const rows = members.map(({ name, id, zone, peerUrls, clientUrls }) =>
-    [name, id, zone, peerUrls.join(), clientUrls.join()].map((cell) => escapeControls(cell) || "-"),
+  const rows = members.map(({ name, id, zone, isVoter, peerUrls, clientUrls }) =>
+    [name, id, zone, peerUrls.join(), clientUrls.join(), isVoter ? "yes" : "no"].map(
+      (cell) => escapeControls(cell) || "-",
+    ),
   );
   const notes = notesOn(result, backup).map((line) => `${line}\n`);
-  const table = columns([["NAME", "ID", "ZONE", "PEER URLS", "CLIENT URLS"], ...rows]);
+  const table = columns([["NAME", "ID", "ZONE", "PEER URLS", "CLIENT URLS", "VOTES"], ...rows]);
   return `${title}\n\n${table}${notes.length === 0 ? "" : "\n"}${notes.join("")}`;
 }
 

@@ -1,5 +1,13 @@
 /** The output of `member status`. */
-import { type ClusterStatusResponse, halvesOf, type MemberHealth, quorumOf } from "@quorate/api";
+import {
+  type ClusterStatusResponse,
+  halvesOf,
+  lagText,
+  type MemberHealth,
+  policyLines,
+  quorumOf,
+  roleText,
+} from "@quorate/api";
 import { escapeControls, hexId, noMember } from "@quorate/base";
 import { adviceOn, type Invocation, nameOf } from "./status-advice.ts";
 import { asciiTable, columns } from "./table.ts";
@@ -11,9 +19,12 @@ export function statusJson(status: ClusterStatusResponse): string {
     name: member.name,
     role: member.role,
     ...(member.half !== "" && { half: member.half }),
+    ...(member.isSpare && { spare: true }),
+    ...(member.isStandby && { standby: true }),
     zone: member.zone,
     state: member.state,
     lagEntries: member.lagEntries,
+    ...(member.isSpare && { lagSeconds: member.lagMs / 1000 }),
     isLagKnown: !member.isLagUnknown,
     lastContactMs: member.lastContactMs < 0 ? null : member.lastContactMs,
     reconnections: member.reconnections,
@@ -32,6 +43,7 @@ export function statusJson(status: ClusterStatusResponse): string {
     answeredBy: hexId(header?.memberId ?? 0n),
     missingGuarantees,
     ...(status.operation !== "" && { operation: status.operation }),
+    policy: status.policy,
   })}\n`;
 }
 
@@ -47,13 +59,14 @@ const header = ["NAME", "ID", "ROLE", "ZONE", "STATE", "LAG", "LAST CONTACT", "R
 
 function rowOf(member: MemberHealth, { leader }: ClusterStatusResponse): string[] {
   const notes = [member.id === leader ? "leader" : "", member.half].filter((note) => note !== "");
+  const lag = member.isLagUnknown ? "unknown" : String(member.lagEntries);
   return [
     escapeControls(member.name) || "-",
     hexId(member.id),
-    notes.length === 0 ? member.role : `${member.role} (${notes.join(", ")})`,
+    notes.length === 0 ? roleText(member) : `${roleText(member)} (${notes.join(", ")})`,
     escapeControls(member.zone) || "-",
     member.state,
-    member.isLagUnknown ? "unknown" : String(member.lagEntries),
+    roleText(member) === "standby" ? `${lag} (${lagText(member.lagMs)})` : lag,
     agoText(member.lastContactMs),
     String(member.reconnections),
   ];
@@ -95,7 +108,7 @@ export function statusText(
   const paragraphs = [
     verdict({ ...status, members: sorted }),
     ...(status.operation === ""
-      ? []
+      ? [policyLines(status.policy).map(escapeControls)]
       : [
           [
             `Operation ${escapeControls(status.operation)} is running. \`quoratectl member history\` shows it, and \`quoratectl member cancel\` ends it.`,
@@ -105,7 +118,7 @@ export function statusText(
     ...(missingGuarantees.length === 0
       ? []
       : [["Missing guarantees:", ...missingGuarantees.map((text) => `  ${escapeControls(text)}`)]]),
-  ];
+  ].filter((lines) => lines.length > 0);
   const table = invocation.isBoxed ? asciiTable(header, rows) : columns([header, ...rows]);
   return [title, table, ...paragraphs.map((lines) => `${lines.join("\n")}\n`)].join("\n");
 }

@@ -101,7 +101,7 @@ export function historyText(operations: readonly Operation[], isBoxed: boolean):
     (plan?.edits ?? []).map((edit) => editText(edit).slice(2)).join("; "),
     plan?.after?.voters.join(",") ?? "",
     `${counts(plan?.before)} -> ${counts(plan?.after)}`,
-    stateOfOperation({ state }) === "failed" ? `failed: ${reason}` : state,
+    stateOfOperation({ state }) === "cancelled" || reason === "" ? state : `${state}: ${reason}`,
   ]);
   return table(
     ["STARTED", "OPERATION", "BY", "CHANGE", "VOTERS AFTER", "CAN LOSE (MEMBERS/ZONES)", "STATE"],

@@ -91,7 +91,7 @@ function stepsFor(member: MemberHealth, members: readonly MemberHealth[], start:
         const wait = `The leader gives it the vote when it has caught up and answers at ${urls}.`;
         return [wait, ...change("remove", "If it does not listen there")];
       }
-      return member.role === "learner" ? change("promote", "To give it a vote") : [];
+      return member.role === "learner" && !member.isSpare ? change("promote", "To give it a vote") : [];
   }
 }
 

@@ -1,4 +1,4 @@
-import { errorText, hideSecrets } from "@quorate/base";
+import { durationText, errorText, hideSecrets } from "@quorate/base";
 import type { TlsOptions } from "@quorate/client";
 import { credentialsIn } from "@quorate/client/credentials";
 import {
@@ -14,7 +14,7 @@ import {
 import { AddressError, GatewayError, type GatewaySettings, startGateway } from "@quorate/proxy";
 import { systemConnect } from "../connect.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
-import { durationText, type Options } from "../pflag.ts";
+import type { Options } from "../pflag.ts";
 import { ownUser } from "./own-user.ts";
 
 /** One invocation of `quorate gateway start`. */

@@ -4,11 +4,14 @@ import {
   decodeHistoryResponse,
   decodeOperation,
   decodePlan,
+  decodeSettingsResponse,
   encodeApplyRequest,
   encodeCheckPeerRequest,
+  encodeGetSettingsRequest,
   encodeHistoryRequest,
   encodeOperationRequest,
   encodePlanRequest,
+  encodeSetSettingsRequest,
   isRunning,
   KvError,
   type MemberEdit,
@@ -17,6 +20,7 @@ import {
   newMemberEdit,
   type Operation,
   type Plan,
+  type Setting,
   Status,
 } from "@quorate/api";
 import type { Caller } from "../caller.ts";
@@ -133,6 +137,24 @@ export class Membership {
   async history(options?: RequestOptions): Promise<Operation[]> {
     const answer = await this.#caller.call(MembershipMethods.history, encodeHistoryRequest({}), "read", options);
     return decodeHistoryResponse(answer).operations;
+  }
+
+  /** Returns the settings by which the cluster chooses its voters and its leader. */
+  async getSettings(options?: RequestOptions): Promise<Setting[]> {
+    const answer = await this.#caller.call(
+      MembershipMethods.getSettings,
+      encodeGetSettingsRequest({}),
+      "read",
+      options,
+    );
+    return decodeSettingsResponse(answer).settings;
+  }
+
+  /** Stores all of these settings or none. Returns all that the cluster has afterwards. */
+  async setSettings(settings: readonly Setting[], options?: RequestOptions): Promise<Setting[]> {
+    const message = encodeSetSettingsRequest({ settings: [...settings] });
+    return decodeSettingsResponse(await this.#caller.call(MembershipMethods.setSettings, message, "write", options))
+      .settings;
   }
 
   /** Rejects unless the running members reach a process at `peerUrls` that answers with `token`. For `quorate join`. */

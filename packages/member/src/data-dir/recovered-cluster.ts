@@ -7,15 +7,29 @@
  *
  * So this member elects itself at once, and does not wait until the others have received the raised database. They keep
  * their IDs, and get their votes back when they have caught up. If a trusted copy completes the quorum, there is only the jump.
+ * If no voter has survived, the standbys become pending voters too.
  */
-import { hexId, noMember } from "@quorate/base";
-import { memberKey, type OwnRow, pendingKind, type StateMachine } from "@quorate/state";
+import { hexId, type MemberId, noMember } from "@quorate/base";
+import { type MemberRecord, memberKey, type OwnRow, pendingKind, type StateMachine } from "@quorate/state";
 import { forcedKey, replacingKey } from "../identity/row-keys.ts";
+import { zoneOf } from "../membership/profiles.ts";
 import type { MemberPorts, Recovery } from "../options.ts";
+import { settingsOf } from "../policy/settings.ts";
+import { isStandby, pinRow } from "../policy/spares.ts";
+import { largestOdd, spread } from "../policy/spreading.ts";
 import { BootError } from "./bootstrap.ts";
 import { appendCommitted, changesFor, finalMembership, jointEntry } from "./forced-cluster.ts";
 import type { OpenedLog } from "./log-opening.ts";
 import { jumpEntry } from "./revision-jump.ts";
+
+/** Returns the standbys that vote next to `self`, so that the site which is left has an odd number of voters. */
+function votingStandbys(machine: StateMachine, self: MemberRecord, others: readonly MemberRecord[]): MemberId[] {
+  if ([self, ...others].some(({ isLearner }) => !isLearner)) return [];
+  const placed = ({ id }: MemberRecord): { id: MemberId; zone: string } => ({ id, zone: zoneOf(machine, id) });
+  const standbys = others.filter(({ id }) => isStandby(machine, id)).map(placed);
+  const count = largestOdd(Math.min(settingsOf(machine.own).voters, 1 + standbys.length));
+  return spread([placed(self)], standbys, count - 1).map(({ id }) => id);
+}
 
 /** @returns the log with the new entries, which are durable. */
 export async function recoverLog(
@@ -29,12 +43,16 @@ export async function recoverLog(
   if (self === undefined) throw new BootError("quorate recover: the log of this member ends with its own removal");
   const others = kept === undefined ? [] : members.list().filter(({ id }) => id !== self.id);
   const lost = others.filter(({ id }) => kept?.includes(id) !== true);
-  const demoted = others.flatMap((one) => (one.isLearner || lost.includes(one) ? [] : one.id));
+  const surviving = others.filter((one) => !lost.includes(one));
+  const demoted = surviving.flatMap(({ id, isLearner }) => (isLearner ? [] : id));
+  const standbys = votingStandbys(machine, self, surviving);
   const index = 1 + (opened.entries.at(-1)?.index ?? opened.snapshot?.metadata.index ?? 0);
   const rows: OwnRow[] = [
     // The new history begins here, also if nobody is removed.
     { key: forcedKey(noMember), value: String(index) },
-    ...demoted.map((id) => ({ key: memberKey(pendingKind, id), value: "voter" })),
+    ...[...demoted, ...standbys].map((id) => ({ key: memberKey(pendingKind, id), value: "voter" })),
+    // Without its voters, the cluster also needs the spares that an operator has demoted.
+    ...(self.isLearner ? surviving.map(({ id }) => pinRow(id, standbys.includes(id) ? "voter" : "")) : []),
     // A machine with --rejoin finds its place again.
     ...lost.flatMap((one) => (one.isLearner ? [] : { key: replacingKey(one), value: "voter" })),
   ];

@@ -5,6 +5,7 @@ import { ContactWatch } from "../lifecycle/contact-watch.ts";
 import { readRecovery, readSeen } from "../lifecycle/recovery-orders.ts";
 import type { MemberReport } from "../lifecycle/reports.ts";
 import { checkedPeerUrls } from "../membership/member-data.ts";
+import { isPendingVoter } from "../membership/pending-voters.ts";
 import { prepareToLeave } from "../operations/leaving.ts";
 import { operationCalls } from "../operations/operations.ts";
 import { whyUnreachable } from "../operations/reach.ts";
@@ -70,6 +71,7 @@ const calls: Readonly<Record<string, Call>> = {
         callers: laterMembers(context),
         connected,
         isConfirmed,
+        isPendingVoter: isPendingVoter(context.storage.machine, context.localId),
         recoversFrom,
         finding,
       } satisfies MemberReport;
@@ -98,6 +100,10 @@ const calls: Readonly<Record<string, Call>> = {
       if (isOwn) await prepareToLeave(context, () => listener.onLeaving());
       return {};
     };
+  },
+  space: (request, { context, space }) => {
+    const isOwn = (request.id("clusterId") as bigint) === context.clusterId && request.id("id") === context.localId;
+    return async () => (isOwn ? { space: await space.report() } : {});
   },
   limits:
     (_request, { context }) =>

@@ -16,6 +16,7 @@ export interface Applicant {
   readonly peerUrls: readonly string[];
   /** Set for `quorate start`, which also joins as a further member. It answers with `token` at its URLs. */
   readonly start?: { readonly token: string; readonly former: FormerMember | undefined } | undefined;
+  readonly isStandby?: boolean;
 }
 
 /** What one member knows about an applicant, without asking a quorum. */
@@ -48,6 +49,7 @@ export const readApplicant = (f: Fields): Applicant => ({
   name: f.text("name"),
   peerUrls: f.texts("peerUrls"),
   start: f.optional("start", (one) => ({ token: one.text("token"), former: one.optional("former", readFormerMember) })),
+  isStandby: f.flag("isStandby"),
 });
 
 export function readFinding(f: Fields): Finding {

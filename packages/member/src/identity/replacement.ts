@@ -6,13 +6,16 @@ import { memberText } from "@quorate/api";
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
+import { allKnowSpares } from "../membership/additions.ts";
 import type { MembershipChanges } from "../membership/changes.ts";
 import { command } from "../membership/advice.ts";
 import { viewOf } from "../membership/reconfiguration.ts";
 import { isPendingVoter } from "../membership/pending-voters.ts";
 import { checkPeer } from "../operations/peer-check.ts";
+import { isPinned, isSpare, pinRow } from "../policy/spares.ts";
 import type { Requests } from "../requests/requests.ts";
 import { labelsOf } from "./advice.ts";
+import { decideJoiningRole, type FormerRole } from "./joining-role.ts";
 import { hasPublished } from "./own-card.ts";
 import type { Applicant, Decision, Finding } from "./rejoin-messages.ts";
 import { forcedKey, replacingKey } from "./row-keys.ts";
@@ -23,6 +26,8 @@ const quietHeartbeats = 5;
 const publishMs = 60_000;
 
 export class Replacement {
+  /** Set between the removal of a member and the addition of its successor. No spare must take the place meanwhile. */
+  isReplacing = false;
   readonly #context: MemberContext;
   readonly #changes: MembershipChanges;
   readonly #requests: Pick<Requests, "proposeOwn" | "whenLinearizable">;
@@ -94,6 +99,7 @@ export class Replacement {
       if (state === "lost" && old !== undefined) {
         const obstacle = (await this.#whyRunning(old)) ?? this.#whyNoPlace(old.id);
         if (obstacle !== undefined) return obstacle;
+        this.isReplacing = true;
         await this.#remove(applicant, old);
       }
       const { id } = state === "lost" || old === undefined ? await this.#add(applicant) : old;
@@ -102,6 +108,7 @@ export class Replacement {
       return { kind: "join", clusterId: this.#context.clusterId, id, members: this.#context.membership.list() };
     } finally {
       this.#isBusy = false;
+      this.isReplacing = false;
     }
   }
 
@@ -150,9 +157,15 @@ export class Replacement {
     return { kind: "wait", reason: `member ${names} has the place of a learner until it has caught up or is removed` };
   }
 
+  #roleOf({ id, isLearner }: MemberRecord): FormerRole {
+    const { machine } = this.#context.storage;
+    if (isSpare(machine, id)) return isPinned(machine, id) ? "demoted" : "spare";
+    return isLearner && !isPendingVoter(machine, id) ? "learner" : "voter";
+  }
+
   async #remove(applicant: Applicant, old: MemberRecord): Promise<void> {
-    const { logger, membership, storage } = this.#context;
-    await this.#promise(applicant, old.isLearner && !isPendingVoter(storage.machine, old.id) ? "learner" : "voter");
+    const { logger, membership } = this.#context;
+    await this.#promise(applicant, this.#roleOf(old));
     logger.log("warn", `${applicant.start ? "" : "--rejoin: "}replacing a member whose data is lost`, {
       "member-id": hexId(old.id),
     });
@@ -165,13 +178,25 @@ export class Replacement {
     }
   }
 
-  #promise(applicant: Applicant, role: string): Promise<void> {
+  #promise(applicant: Applicant, role: FormerRole | ""): Promise<void> {
     return this.#requests.proposeOwn([{ key: replacingKey(applicant), value: role }]);
   }
 
   /** Next to members of etcd or of an earlier release, the addition can be immediate. */
   async #add(applicant: Applicant): Promise<MemberRecord> {
-    const isLearner = this.#promisedRole(applicant) === "learner";
+    const former = this.#promisedRole(applicant);
+    const role = decideJoiningRole({
+      former,
+      isSuccessor: this.isReplacing,
+      isUnderPolicy: applicant.start !== undefined && allKnowSpares(this.#context),
+      isStandby: applicant.isStandby === true,
+    });
+    if (role === "spare") {
+      const spare = await this.#changes.addSpare(applicant.peerUrls);
+      if (former === "demoted") await this.#requests.proposeOwn([pinRow(spare.id, "learner")]);
+      return spare;
+    }
+    const isLearner = role === "learner";
     if (!isLearner && this.#changes.whyNoPending() === undefined)
       return await this.#changes.addPending(applicant.peerUrls);
     return await this.#changes.add(applicant.peerUrls, isLearner);

@@ -7,8 +7,8 @@
  *                       └──┘ the pledge of another init, which has seen this one
  * ```
  *
- * The founders pledge in the order of their names, and the first one decides first. So an init that replaces a pledge has
- * made sure before that the old one is never decided.
+ * The first founder by name decides first, and a later init replaces its pledge first. So an init that replaces a pledge
+ * has made sure that the old one is never decided. Machines that get no vote pledge too, but then join as spares.
  */
 import { hexId } from "@quorate/base";
 import { type NewCluster, newCluster } from "../data-dir/bootstrap.ts";
@@ -27,6 +27,7 @@ export interface Founding {
   readonly id: bigint;
   /** Sorted by name. */
   readonly founders: readonly Founder[];
+  readonly spares: readonly Founder[];
   /** The size of the backup, and the number by which its revision rises. */
   readonly backup: { readonly bytes: number; readonly bump: number } | undefined;
 }
@@ -38,14 +39,17 @@ export interface Pledge extends Founding {
 export const clusterOf = ({ id, founders }: Founding): NewCluster =>
   newCluster(new Map(founders.map(({ name, peerUrls }) => [name, peerUrls])), `init-${hexId(id)}`);
 
+const readFounder = (f: Fields): Founder => ({
+  name: f.text("name"),
+  zone: f.text("zone"),
+  peerUrls: f.texts("peerUrls"),
+  token: f.text("token"),
+});
+
 export const readPledge = (f: Fields): Pledge => ({
   id: f.id("id"),
-  founders: f.objects("founders", (one) => ({
-    name: one.text("name"),
-    zone: one.text("zone"),
-    peerUrls: one.texts("peerUrls"),
-    token: one.text("token"),
-  })),
+  founders: f.objects("founders", readFounder),
+  spares: f.objects("spares", readFounder),
   backup: f.optional("backup", (one) => ({ bytes: one.count("bytes"), bump: one.count("bump") })),
   isDecided: f.flag("isDecided"),
 });

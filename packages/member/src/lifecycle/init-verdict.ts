@@ -1,9 +1,17 @@
 /** Decides from the reports of all machines what `quorate init` does. */
+import { toleranceOf } from "@quorate/api";
+import { votersDefault } from "../policy/settings.ts";
+import { largestOdd, spread } from "../policy/spreading.ts";
 import { type At, clustersIn, ofKind, type SeenCluster, type WaitingReport } from "./reports.ts";
 
 export type InitVerdict =
-  /** Sorted by name. */
-  | { readonly kind: "found"; readonly machines: readonly At<WaitingReport>[] }
+  /** `machines` are in the order in which they pledge. `voters` are some of them, sorted by name. */
+  | {
+      readonly kind: "found";
+      readonly machines: readonly At<WaitingReport>[];
+      readonly voters: readonly At<WaitingReport>[];
+    }
+  | { readonly kind: "only-standbys" }
   | { readonly kind: "exists"; readonly cluster: SeenCluster }
   /** Another init has decided, and the machines are writing their directories. */
   | { readonly kind: "starting" }
@@ -13,6 +21,17 @@ export type InitVerdict =
   | { readonly kind: "not-empty" | "same-name" | "same-url"; readonly machines: readonly At<WaitingReport>[] }
   /** Only this machine knows whether an earlier init has decided. */
   | { readonly kind: "undecided"; readonly name: string };
+
+/** Returns the largest odd number of machines that survives as many zones as any smaller one. */
+function chooseVoters(machines: readonly At<WaitingReport>[]): At<WaitingReport>[] {
+  const near = machines.filter(({ isStandby }) => !isStandby);
+  const zonesOf = (voters: readonly WaitingReport[]): number =>
+    toleranceOf([voters.map(({ zone }) => ({ zone, isHealthy: true }))]).zones;
+  const most = spread([], near, largestOdd(Math.min(votersDefault, near.length)));
+  const fewer = most.slice(0, -2);
+  const voters = zonesOf(fewer) > zonesOf(most) ? fewer : most;
+  return machines.filter((one) => voters.includes(one));
+}
 
 /** @param contacts each of them must answer. Other silent URLs come from the lists of the machines, which may be old. */
 export function decideInit(contacts: readonly string[], reports: readonly At[]): InitVerdict {
@@ -33,5 +52,10 @@ export function decideInit(contacts: readonly string[], reports: readonly At[]):
   if (neighbours.length > 0) return { kind: "same-url", machines: neighbours };
   const deciders = machines.flatMap(({ pledge }) => pledge?.founders[0]?.name ?? []);
   const name = deciders.find((decider) => !machines.some((one) => one.name === decider));
-  return name === undefined ? { kind: "found", machines } : { kind: "undecided", name };
+  if (name !== undefined) return { kind: "undecided", name };
+  const voters = chooseVoters(machines);
+  if (voters.length === 0) return { kind: "only-standbys" };
+  // The others keep an old pledge until the machine that could decide it has given it up.
+  const couldDecide = (one: WaitingReport): number => Number(one.pledge?.founders[0]?.name === one.name);
+  return { kind: "found", machines: machines.toSorted((a, b) => couldDecide(b) - couldDecide(a)), voters };
 }

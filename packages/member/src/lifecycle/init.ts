@@ -1,7 +1,7 @@
 /** The side of the command in `quorate init`. `founding.ts` has the protocol. */
 import { type DiskFile, errorText, hexId, toHex } from "@quorate/base";
 import type { Sha256 } from "../options.ts";
-import { backupPath, clusterOf, type Founding, pieceBytesMax, pieceHeadBytes } from "./founding.ts";
+import { backupPath, clusterOf, type Founder, type Founding, pieceBytesMax, pieceHeadBytes } from "./founding.ts";
 import { decideInit, type InitVerdict } from "./init-verdict.ts";
 import { done, LifecycleError, order, type Reply, sleep, type ToolPorts } from "./orders.ts";
 import { type At, isLed, ofKind, survey, type WaitingReport } from "./reports.ts";
@@ -34,6 +34,8 @@ export interface InitResult {
     readonly id: string;
     readonly name: string;
     readonly zone: string;
+    /** False for spares, standbys and other learners. */
+    readonly isVoter: boolean;
     readonly peerUrls: readonly string[];
     readonly clientUrls: readonly string[];
   }[];
@@ -73,6 +75,8 @@ function refusalOf(verdict: Exclude<InitVerdict, { kind: "found" | "exists" }>):
         `machines advertise the same peer URL: ${machinesText(verdict.machines)}`,
         "Give each its own --initial-advertise-peer-urls.",
       );
+    case "only-standbys":
+      return refusal("all machines run with --standby, so none would vote", "Leave this flag out at the main site.");
     case "undecided":
       return refusal(
         `an earlier quorate init was interrupted, and only ${verdict.name} knows whether it has founded a cluster`,
@@ -128,7 +132,7 @@ async function sendBackup(
 /** @returns undefined if the founding is decided. */
 async function found(
   ports: ToolPorts,
-  machines: readonly Machine[],
+  { machines, voters }: Extract<InitVerdict, { kind: "found" }>,
   founding: Founding,
   backup: InitBackup | undefined,
 ): Promise<LifecycleError | undefined> {
@@ -138,9 +142,9 @@ async function found(
     const obstacle = obstacleIn(await order(ports, machine.url, { pledge }), machine);
     if (obstacle !== undefined) return obstacle;
   }
-  const [decider, ...others] = machines as [Machine, ...Machine[]];
+  const [decider, ...others] = voters as [Machine, ...Machine[]];
   const obstacle =
-    (backup && (await sendBackup(ports, machines, id, backup))) ??
+    (backup && (await sendBackup(ports, voters, id, backup))) ??
     obstacleIn(await order(ports, decider.url, { found: { id } }), decider);
   // They would also notice it by themselves.
   if (obstacle === undefined) await Promise.all(others.map(({ url }) => order(ports, url, { found: { id } })));
@@ -150,9 +154,9 @@ async function found(
 function resultOf(clusterId: bigint, reports: readonly At[], isNew: boolean): InitResult {
   const own = ofKind(reports, "member");
   const [newest] = [...own.toSorted((a, b) => b.card.applied - a.card.applied), ...ofKind(reports, "foreign")];
-  const members = (newest?.members ?? []).map(({ id, name, peerUrls, clientUrls }) => {
+  const members = (newest?.members ?? []).map(({ id, name, isLearner, peerUrls, clientUrls }) => {
     const zone = own.find(({ card }) => card.id === id)?.card.zone ?? "";
-    return { id: hexId(id), name, zone, peerUrls, clientUrls };
+    return { id: hexId(id), name, zone, isVoter: !isLearner, peerUrls, clientUrls };
   });
   members.sort((a, b) => (a.name < b.name ? -1 : 1));
   return { isNew, clusterId: hexId(clusterId), hasLeader: own.some(isLed), members };
@@ -183,15 +187,16 @@ export async function initCluster(ports: ToolPorts, { timeoutMs, backup }: InitO
       if (last === undefined || clusterOf(last.founding).clusterId !== verdict.cluster.clusterId)
         return resultOf(verdict.cluster.clusterId, reports, false);
     } else if (verdict.kind === "found") {
-      const { machines } = verdict;
-      const founders = machines.map(({ name, zone, peerUrls, token }) => ({ name, zone, peerUrls, token }));
+      const { machines, voters } = verdict;
+      const toFounder = ({ name, zone, peerUrls, token }: Machine): Founder => ({ name, zone, peerUrls, token });
       const founding = {
         id: random.u64(),
-        founders,
+        founders: voters.map(toFounder),
+        spares: machines.filter((one) => !voters.includes(one)).map(toFounder),
         backup: backup && { bytes: backup.file.size(), bump: backup.bump },
       };
       last = { machines, founding };
-      obstacle = await found(ports, machines, founding, backup);
+      obstacle = await found(ports, verdict, founding, backup);
     } else {
       obstacle = refusalOf(verdict);
       if (verdict.kind !== "silent" && verdict.kind !== "starting") throw obstacle;

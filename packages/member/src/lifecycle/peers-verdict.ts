@@ -8,6 +8,7 @@ import { type At, clustersIn, type Condition, isLed, ofKind, type SeenCluster } 
 export interface PeersFacts {
   readonly line: "start";
   readonly condition: Condition;
+  readonly name: string;
   readonly peerUrls: readonly string[];
   readonly pledge: Pledge | undefined;
   /** `quorate init` is talking to this machine. */
@@ -56,11 +57,12 @@ function placeAmongForeign({ reports, peerUrls, condition }: PeersFacts): PeersA
 
 export function decideWithPeers(facts: PeersFacts): PeersAction {
   const { condition, pledge, isInitActive, asideObstacle, reports } = facts;
-  if (condition === "empty" && pledge !== undefined && isDecided(pledge, reports))
-    return { kind: "keep-pledge", pledge };
+  const isFounded = condition === "empty" && pledge !== undefined && isDecided(pledge, reports);
+  if (isFounded && !pledge.spares.some(({ name }) => name === facts.name)) return { kind: "keep-pledge", pledge };
   const clusters = clustersIn(reports);
   if (clusters.length > 1) return awaiting({ kind: "one-cluster", clusters });
-  if (clusters.length === 0 || isInitActive) return awaiting({ kind: condition === "empty" ? "init" : "quorum" });
+  if (clusters.length === 0 || (isInitActive && !isFounded))
+    return awaiting({ kind: condition === "empty" ? "init" : "quorum" });
   const members = ofKind(reports, "member");
   if (members.length === 0) return placeAmongForeign(facts);
   const led = members.filter(isLed);

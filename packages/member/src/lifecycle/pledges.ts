@@ -76,9 +76,9 @@ export class Pledges {
       : `the restore needs ${needed} bytes in ${dataDir}, but only ${free} are free`;
   }
 
-  async #whyUnreachable({ founders }: Founding): Promise<string | undefined> {
+  async #whyUnreachable({ founders, spares }: Founding): Promise<string | undefined> {
     const failures = await Promise.all(
-      founders.map(async ({ name, peerUrls, token }) => {
+      [...founders, ...spares].map(async ({ name, peerUrls, token }) => {
         const why = await whyUnreachable(this.#ports.directory, peerUrls, token);
         return why && `it cannot reach ${name} at ${why}; check --initial-advertise-peer-urls there, and the firewall`;
       }),

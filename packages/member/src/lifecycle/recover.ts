@@ -116,7 +116,8 @@ export async function recoverCluster(ports: ToolPorts, plan: RecoveryPlan): Prom
     await Promise.all(copies.map((one) => order(ports, one.url, { recover: seen(one) })));
 
   const voters = from.card.voters.filter((id) => from.card.laterVoters.includes(id) && !from.card.isJoint);
-  const hasVote = ({ card }: Survivor): boolean => card.voters.includes(card.id) || !voters.includes(card.id);
+  const hasVote = ({ card, isPendingVoter }: Survivor): boolean =>
+    card.voters.includes(card.id) || (!voters.includes(card.id) && !isPendingVoter);
   const isBack = (one: At): boolean => one.kind === "member" && hasRecovered(one) && serves(one) && hasVote(one);
   const urls = survivors.map(({ url }) => url);
   const reports = await whenAll(ports, urls, isBack, servingMs);

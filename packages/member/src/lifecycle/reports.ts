@@ -15,6 +15,7 @@ export interface WaitingReport {
   readonly token: string;
   readonly name: string;
   readonly zone: string;
+  readonly isStandby: boolean;
   readonly peerUrls: readonly string[];
   /** Its `--peers`, as peer URLs. */
   readonly contacts: readonly string[];
@@ -32,6 +33,7 @@ export interface MemberReport {
   readonly connected: readonly MemberId[];
   /** A quorum has just confirmed its state. False unless the question asks for that. */
   readonly isConfirmed: boolean;
+  readonly isPendingVoter: boolean;
   /** The member from which a running `quorate recover` continues, or 0. */
   readonly recoversFrom: MemberId;
   /** What it knows about the applicant in the question. */
@@ -72,6 +74,7 @@ function readReport(f: Fields): WaitingReport | MemberReport {
       callers: f.ids("callers"),
       connected: f.ids("connected"),
       isConfirmed: f.flag("isConfirmed"),
+      isPendingVoter: f.flag("isPendingVoter"),
       recoversFrom: f.id("recoversFrom"),
       finding: f.optional("finding", readFinding),
     };
@@ -81,6 +84,7 @@ function readReport(f: Fields): WaitingReport | MemberReport {
     token: f.text("token"),
     name: f.text("name"),
     zone: f.text("zone"),
+    isStandby: f.flag("isStandby"),
     peerUrls: f.texts("peerUrls"),
     contacts: f.texts("contacts"),
     condition: f.choice("condition", conditions),

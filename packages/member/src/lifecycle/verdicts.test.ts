@@ -31,7 +31,7 @@ const leader = (n, more = {}) => member(n, { lead: BigInt(n) }, more);
 const waiting = (n, more = {}) => ({ kind: "waiting", url: urlOf(n), ...named(n), condition: "empty", ...more });
 const silent = (n) => ({ kind: "silent", url: urlOf(n), why: "timeout" });
 const etcd = (n, members = listed(1, 2, 3)) => ({ kind: "foreign", url: urlOf(n), clusterId: 7n, members });
-const pledge = { id: 9n, founders: [1, 2, 3].map(named), isDecided: false };
+const pledge = { id: 9n, founders: [1, 2, 3].map(named), spares: [named(4)], isDecided: false };
 const decided = { ...pledge, isDecided: true };
 
 test.each([
@@ -41,6 +41,13 @@ test.each([
   ["an init that has decided", [waiting(1, { pledge: decided })], { pledge }, "keep-pledge"],
   ["another init that has decided", [waiting(1, { pledge: { ...decided, id: 8n } })], { pledge }, "init"],
   ["the pledged cluster", [member(1, { clusterId: clusterOf(pledge).clusterId })], { pledge }, "keep-pledge"],
+  ["an init that has decided, as a spare", [waiting(1, { pledge: decided })], { pledge, name: "m4" }, "init"],
+  [
+    "the pledged cluster, as a spare",
+    [member(1, { lead: 1n, clusterId: clusterOf(pledge).clusterId })],
+    { pledge, name: "m4", isInitActive: true },
+    "ask-leader",
+  ],
   ["members without a leader", [member(1), silent(2)], {}, "quorum"],
   ["a member that only remembers a leader", [member(1, { lead: 2n })], {}, "quorum"],
   ["a leader", [leader(1)], {}, "ask-leader"],
@@ -65,6 +72,7 @@ test.each([
   ["a member that only a contact knows", [waiting(2), waiting(3), member(1)], "exists"],
   ["etcd", [etcd(2), silent(3)], "exists"],
   ["two clusters", [member(2), member(3, { clusterId: 8n })], "two-clusters"],
+  ["only standbys", [2, 3].map((n) => waiting(n, { isStandby: true })), "only-standbys"],
   ["one name twice", [waiting(2), waiting(3, { name: "m2" })], "same-name"],
   ["one URL twice", [waiting(2), waiting(3, { peerUrls: [urlOf(2)] })], "same-url"],
   ["an earlier init that has decided", [waiting(2, { pledge: decided }), waiting(3)], "starting"],
@@ -72,6 +80,32 @@ test.each([
   ["an earlier init that has not decided", [1, 2, 3].map((n) => waiting(n, { pledge })), "found"],
 ])("init with %s", (_, reports, expected) => {
   expect(decideInit([2, 3].map(urlOf), reports).kind).toBe(expected);
+});
+
+test.each([
+  ["aa", "1"],
+  ["aaaa", "123"],
+  ["aaaaaaa", "12345"],
+  ["aabc", "134"],
+  ["aabbcc", "12345"],
+  ["aaabc", "145"],
+  ["ssaaa", "345"],
+])("init with machines in the zones %s, where s is a standby, gives votes to %s", (zones, expected) => {
+  const reports = zones.split("").map((zone, at) => waiting(at + 1, { zone, isStandby: zone === "s" }));
+  expect(
+    decideInit([], reports)
+      .voters.map(({ name }) => name.slice(1))
+      .join(""),
+  ).toBe(expected);
+});
+
+test("init replaces an earlier pledge first at the machine that could decide it", () => {
+  const earlier = { ...pledge, founders: [named(2)], spares: [named(1)] };
+  const { machines } = decideInit(
+    [],
+    [1, 2].map((n) => waiting(n, { pledge: earlier })),
+  );
+  expect(machines.map(({ name }) => name)).toEqual(["m2", "m1"]);
 });
 
 const withLearner = { members: listed(1, 2, 3, 4).map((one) => ({ ...one, isLearner: one.id === 4n })) };

@@ -46,7 +46,12 @@ export class WaitingMachine implements WaitingHost {
     this.directory = directory;
     this.pledges = new Pledges(options, ports, ports.peers);
     const start = { token: this.#token, former: directory.former };
-    this.applicant = { name: options.name, peerUrls: options.advertisePeerUrls, start };
+    this.applicant = {
+      name: options.name,
+      peerUrls: options.advertisePeerUrls,
+      start,
+      isStandby: options.reserve === "standby",
+    };
   }
 
   /** Ends a wait early, with undefined, when `quorate init` has decided. */
@@ -71,6 +76,7 @@ export class WaitingMachine implements WaitingHost {
     return {
       line: "start",
       condition: this.directory.condition,
+      name: this.#options.name,
       peerUrls: this.#options.advertisePeerUrls,
       pledge: this.pledges.pledge,
       isInitActive: this.pledges.isActive,
@@ -86,13 +92,14 @@ export class WaitingMachine implements WaitingHost {
   }
 
   #report(): WaitingReport {
-    const { name, zone = "", advertisePeerUrls: peerUrls } = this.#options;
+    const { name, zone = "", reserve, advertisePeerUrls: peerUrls } = this.#options;
     const [{ condition }, { pledge }] = [this.directory, this.pledges];
     return {
       kind: "waiting",
       token: this.#token,
       name,
       zone,
+      isStandby: reserve === "standby",
       peerUrls,
       contacts: [...this.#contacts, ...this.#callers],
       condition,

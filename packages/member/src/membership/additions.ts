@@ -2,14 +2,15 @@
 import { quorumOf } from "@quorate/api";
 import { type MemberId, noMember } from "@quorate/base";
 import { type ConfChange, ConfChangeType, type ConfChangeV2 } from "@quorate/raft";
-import { toRaftChange } from "@quorate/state";
+import { type ChangeMarks, toRaftChange } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
+import { isSpare } from "../policy/spares.ts";
 import { memberIdFor } from "../requests/ids.ts";
 import { command, idsOf, labels, type Refusal } from "./advice.ts";
 import { noLearnerPlace } from "./change-refusals.ts";
 import { removedMembersMax, toMembershipChange } from "./membership-entries.ts";
 import { asRequested } from "./pending-voters.ts";
-import { provesLater, supports } from "./profiles.ts";
+import { lacks, supports } from "./profiles.ts";
 import { adviceForMissing, isReachable, type ReconfigurationView, viewOf, voters } from "./reconfiguration.ts";
 
 export interface PlaceFacts {
@@ -51,21 +52,36 @@ export function placeOf(context: MemberContext, leaving: MemberId = noMember): P
     learnersMax: context.options.learnersMax,
     started: requested.length - unstarted,
     unstarted,
-    allSupportExtra: members.every((one) => provesLater(context, one) || supports(context, one.id, "extra-voters")),
+    allSupportExtra: !members.some((one) => lacks(context, one, "extra-voters")),
   });
 }
 
+/** Tells whether no member runs etcd or an earlier release. */
+export const allKnowSpares = (context: MemberContext): boolean =>
+  !context.membership.list().some((member) => lacks(context, member, "spares"));
+
+/** Spares need no place of a learner, and leave these places to others. */
+function fitsAsExtra(context: MemberContext, marks: ChangeMarks): boolean {
+  const { membership, options, storage } = context;
+  if (marks.isPending === true) return placeOf(context) === "extra";
+  const learners = membership.confState().learners.filter((id) => !isSpare(storage.machine, id));
+  return allKnowSpares(context) && (marks.isSpare === true || learners.length < options.learnersMax);
+}
+
 /**
- * Returns the joint entry that a leader appends for a pending voter without a free place. If the result is undefined, the
+ * Returns the joint entry that a leader appends for a new member above `--max-learners`. If the result is undefined, the
  * change stays as it is, and all members judge it by etcd's rules.
  */
-export function asExtraVoter(context: MemberContext, change: ConfChange): ConfChangeV2 | undefined {
+export function asExtraLearner(context: MemberContext, change: ConfChange): ConfChangeV2 | undefined {
   if (context.node.role !== "leader" || change.type !== ConfChangeType.addLearnerNode) return undefined;
   const parsed = toMembershipChange(0, change);
   const { member } = parsed;
-  if (member?.marks?.isPending !== true || placeOf(context) !== "extra") return undefined;
+  if (member === undefined || !fitsAsExtra(context, member.marks ?? {})) return undefined;
   if (context.membership.validate(parsed) !== "tooManyLearners") return undefined;
-  return toRaftChange({ kind: "learner", member: member.record, pending: member.marks }, change.id);
+  return toRaftChange(
+    { kind: "learner", member: member.record, request: { ...member.marks, isRequested: true } },
+    change.id,
+  );
 }
 
 /** Returns why no pending voter can be added. @param leaving a member that will be removed before. */

@@ -5,6 +5,7 @@ import { marksIn, type MembershipEffect, type StateMachine, toJointChange } from
 import type { MemberContext } from "../context.ts";
 import { forcedKey } from "../identity/row-keys.ts";
 import { recordChange, recordedMembers } from "../operations/history.ts";
+import { isSpare, pinRow } from "../policy/spares.ts";
 import type { ChangeQueue } from "./change-queue.ts";
 import { parseConfChange, toMembershipChange } from "./membership-entries.ts";
 
@@ -38,6 +39,7 @@ export class ChangeApplier {
       return [];
     }
     const before = recordedMembers(machine);
+    const wasSpare = isSpare(machine, change.nodeId);
     const effect = machine.applyMembership(entry.index, entry.term, parsed, node.applyConfChange(change));
     this.#waiters.take(change.id)?.settle({ refused: undefined });
     if (effect === undefined) return [];
@@ -45,6 +47,10 @@ export class ChangeApplier {
     const isForced = effect.kind === "removed" && change.id === 0n;
     if (isForced) machine.own.put(forcedKey(effect.id), String(entry.index), entry.index);
     const marks = isForced ? { by: "recover or --force-new-cluster" } : marksIn(change.context);
+    if (effect.kind === "promoted" && wasSpare && marks.isStep !== true) {
+      const { key, value } = pinRow(change.nodeId, "voter");
+      machine.own.put(key, value, entry.index);
+    }
     // The entries of term 1 found the cluster.
     if (entry.term > 1 && marks.isStep !== true) recordChange(machine, entry.index, { effect, marks, before });
     return [effect];
@@ -68,8 +74,8 @@ export class ChangeApplier {
     }
     const before = recordedMembers(machine);
     const effects = machine.applyJoint(entry.index, entry.term, change);
-    if (change.kind === "learner" && change.pending !== undefined) {
-      const marks = change.pending;
+    if (change.kind === "learner" && change.request !== undefined) {
+      const marks = change.request;
       this.#waiters.take(parseHexId(String(marks.requestId)) ?? 0n)?.settle({ refused: undefined });
       for (const effect of effects) recordChange(machine, entry.index, { effect, marks, before });
     }

@@ -3,7 +3,7 @@ import { AbortError, emptyBytes, noMember, type Signal } from "@quorate/base";
 import { type ConfChange, encodeConfChange } from "@quorate/raft";
 import { type ChangeMarks, withMarks } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
-import { asExtraVoter } from "./additions.ts";
+import { asExtraLearner } from "./additions.ts";
 import { command, type Refusal } from "./advice.ts";
 import { appliedRefusal, toError, tooManyChanges } from "./change-refusals.ts";
 import { leaderRefusalOf } from "./leader-refusals.ts";
@@ -140,7 +140,7 @@ export class ChangeQueue {
       this.#failFirst(first, { code: "timeout", reason: "OUTCOME_UNKNOWN", explanation });
       return;
     }
-    const result = this.#context.node.proposeConfChange(asExtraVoter(this.#context, first.change) ?? first.change);
+    const result = this.#context.node.proposeConfChange(asExtraLearner(this.#context, first.change) ?? first.change);
     if (result.kind !== "accepted") return;
     if (result.replaced === "impossible" && first.copies === 0) {
       this.#failFirst(first, appliedRefusal(this.#context, "unhealthy", first.change.nodeId));

@@ -70,7 +70,10 @@ function urlTaken(view: ReconfigurationView, code: KvErrorCode, holder: MemberRe
 
 /** Says who holds the places for learners, and how to free one. */
 export function noLearnerPlace(view: ReconfigurationView, learnersMax: number): Refusal {
-  const holders = view.members.filter(({ isLearner }) => isLearner);
+  const learners = view.members.filter(({ isLearner }) => isLearner);
+  const ordinary = learners.filter(({ id }) => view.spares?.includes(id) !== true);
+  // Spares take places only next to members of etcd or of an earlier release.
+  const holders = ordinary.length >= learnersMax ? ordinary : learners;
   const details = { holders: idsOf(holders), learnersMax: `${learnersMax}` };
   const holder = holders.find(({ id }) => !isReachable(view, id)) ?? holders[0];
   const limit = `No place for a learner is free (--max-learners=${learnersMax})`;

@@ -40,7 +40,7 @@ import { checkUnchanged, judgeUpdate, silentVoters } from "./updates.ts";
 /** Time for which a request waits for the promotion of a running pending voter. Tools give up after 5 s. */
 const promotionWaitMs = 3000;
 
-type Role = "voter" | "pending-voter" | "learner";
+type Role = "voter" | "pending-voter" | "learner" | "spare";
 
 /**
  * Handles changes of members that clients request. All methods reject with a `KvError` that explains itself, or with an
@@ -98,6 +98,12 @@ export class MembershipChanges {
     return await this.#add(peerUrls, "pending-voter", () => undefined, signal);
   }
 
+  /** Adds a machine that runs as a spare, also while a voter is missing. */
+  async addSpare(urls: readonly string[]): Promise<MemberRecord> {
+    refuse(checkRemovedCount(this.#context.membership.removedCount));
+    return await this.#add(this.#checkUrls(urls), "spare", () => undefined, undefined);
+  }
+
   /** Returns why no pending voter can be added. @param leaving a member that the caller will remove before. */
   whyNoPending(leaving?: MemberId): Refusal | undefined {
     return checkPending(this.#context, leaving);
@@ -150,7 +156,7 @@ export class MembershipChanges {
     const member: MemberRecord = { id, peerUrls, isLearner: role !== "voter", name: "", clientUrls: [] };
     const type = member.isLearner ? ConfChangeType.addLearnerNode : ConfChangeType.addNode;
     const context = changeContext(member);
-    const marks = role === "pending-voter" ? { isPending: true } : judged;
+    const marks = role === "pending-voter" ? { isPending: true } : role === "spare" ? { isSpare: true } : judged;
     const isInForce = (): boolean => this.#context.membership.get(id) !== undefined;
     const margin = marginAfterAddition(viewOf(this.#context));
     await this.#queue.propose({ type, nodeId: id, context, marks, peerUrls, check, isInForce }, signal);
@@ -162,7 +168,7 @@ export class MembershipChanges {
         reason: why,
       });
     }
-    return { ...member, isLearner: role === "learner" };
+    return { ...member, isLearner: role === "learner" || role === "spare" };
   }
 
   /** Tells whether a pending voter runs. Tools make their next change as soon as it answers. */

@@ -9,7 +9,14 @@ import { invariant } from "@quorate/base";
 import { compareMinor, RequestKind, type StateMachine, type Version } from "@quorate/state";
 
 /** Members announce these names to each other. Never change the meaning of one. */
-export type Feature = "auth" | "downgrade" | "extra-voters" | "large-entries" | "operations" | "pending-voters";
+export type Feature =
+  | "auth"
+  | "downgrade"
+  | "extra-voters"
+  | "large-entries"
+  | "operations"
+  | "pending-voters"
+  | "spares";
 
 interface FeatureRule {
   /** For the text of a refusal. */
@@ -48,6 +55,7 @@ export const features: Readonly<Record<Feature, FeatureRule>> = {
     isImpliedBy: () => false,
     isInUse: () => false,
   },
+  spares: { description: "spares", isImpliedBy: () => false, isInUse: () => false },
   // Every server applies these entries, but only one with this feature promotes the new member by itself.
   "pending-voters": { description: "pending voters", isImpliedBy: () => false, isInUse: () => false },
 };

@@ -3,7 +3,7 @@ import { type ConfChange, ConfChangeType, type Entry, EntryType } from "@quorate
 import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";
 import type { Requests } from "../requests/requests.ts";
-import { asExtraVoter } from "./additions.ts";
+import { asExtraLearner } from "./additions.ts";
 import type { Refusal } from "./advice.ts";
 import type { ChangeQueue } from "./change-queue.ts";
 import { leaderRefusalRow } from "./leader-refusals.ts";
@@ -62,9 +62,9 @@ export class ForwardedChanges {
     return false;
   }
 
-  /** Only the leader writes joint entries. So it converts the addition of a pending voter that has no free place. */
+  /** Only the leader writes joint entries. So it converts the addition of a learner that has no free place. */
   #maybeAppendAsExtra(change: ConfChange): boolean {
-    const extra = asExtraVoter(this.#context, change);
+    const extra = asExtraLearner(this.#context, change);
     if (extra === undefined) return false;
     this.#context.node.proposeConfChange(extra);
     this.#context.schedule();

@@ -2,25 +2,31 @@
 import type { MemberId } from "@quorate/base";
 import { memberKey, type OwnRow, profileKind, type StateMachine } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
+import type { Reserve } from "../options.ts";
 import { type Feature, ownFeatures } from "./features.ts";
 
 export interface Profile {
   /** Empty if the member is a zone of its own. */
   readonly zone: string;
   readonly features: readonly string[];
+  readonly reserve?: Reserve | undefined;
 }
 
 /** Returns the row with the profile of this member. */
 export function profileRow({ localId, options }: Pick<MemberContext, "localId" | "options">): OwnRow {
-  const profile: Profile = { zone: options.zone ?? "", features: ownFeatures };
+  const profile: Profile = { zone: options.zone ?? "", features: ownFeatures, reserve: options.reserve };
   return { key: memberKey(profileKind, localId), value: JSON.stringify(profile) };
 }
 
 /** Returns undefined if the member has last run as etcd or as an earlier release, or has never published. */
 export function profileOf({ own }: Pick<StateMachine, "own">, id: MemberId): Profile | undefined {
   try {
-    const { zone, features } = JSON.parse(own.get(memberKey(profileKind, id)) ?? "{}") as Record<string, unknown>;
-    return typeof zone === "string" && Array.isArray(features) ? { zone, features: features.map(String) } : undefined;
+    const { zone, features, reserve } = JSON.parse(own.get(memberKey(profileKind, id)) ?? "{}") as Record<
+      string,
+      unknown
+    >;
+    if (typeof zone !== "string" || !Array.isArray(features)) return undefined;
+    return { zone, features: features.map(String), ...((reserve === "spare" || reserve === "standby") && { reserve }) };
   } catch {
     return undefined;
   }
@@ -40,12 +46,13 @@ export function supports(context: MemberContext, id: MemberId, feature: Feature)
   const { standing, card } = context.identity.peer(id);
   if (standing === "foreign") return false;
   // A member that has not published yet proves the features of joint entries with its card. Older cards list no features.
-  const isJoint = feature === "operations" || feature === "extra-voters";
+  const isJoint = feature === "operations" || feature === "extra-voters" || feature === "spares";
   if (isJoint && card !== undefined) return card.features?.includes(feature) === true;
   return profileOf(context.storage.machine, id)?.features.includes(feature) === true;
 }
 
-/** Tells whether a member has never run. It proves its features before it receives a joint entry. */
-export function provesLater({ identity }: MemberContext, { id, name }: { id: MemberId; name: string }): boolean {
-  return name === "" && identity.peer(id).standing === "unknown";
+/** Tells whether a member lacks a feature. One that has never run proves its features before it receives a joint entry. */
+export function lacks(context: MemberContext, { id, name }: { id: MemberId; name: string }, feature: Feature): boolean {
+  const provesLater = name === "" && context.identity.peer(id).standing === "unknown";
+  return !provesLater && !supports(context, id, feature);
 }

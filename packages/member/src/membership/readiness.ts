@@ -2,6 +2,7 @@
 import type { LogIndex, MemberId } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
 import type { MemberOptions } from "../options.ts";
+import { CommitTimes } from "./commit-times.ts";
 import { healthyAfterMs } from "./reconfiguration.ts";
 
 /** What the leader knows about a member. */
@@ -50,8 +51,7 @@ export function whyNotReady(evidence: ReadyEvidence, timing: Timing): string | u
 /** Collects the evidence while this member is the leader. */
 export class Readiness {
   readonly #context: MemberContext;
-  /** The commit index at the last ticks, oldest first. */
-  #commits: { readonly atMs: number; readonly index: LogIndex }[] = [];
+  readonly commits: CommitTimes = new CommitTimes();
   /** For each learner, the start of its last connection, and the number of earlier ones. */
   readonly #connections: Map<MemberId, { readonly sinceMs: number; readonly earlier: number }> = new Map();
 
@@ -60,7 +60,7 @@ export class Readiness {
   }
 
   onTick(): void {
-    const { clock, link, membership, node, options } = this.#context;
+    const { clock, link, membership, node } = this.#context;
     for (const id of this.#connections.keys()) if (membership.get(id)?.isLearner !== true) this.#connections.delete(id);
     for (const { id, isLearner } of membership.list()) {
       const sinceMs = isLearner ? link.activeSince(id) : 0;
@@ -68,9 +68,7 @@ export class Readiness {
       if (sinceMs === 0 || sinceMs === last?.sinceMs) continue;
       this.#connections.set(id, { sinceMs, earlier: (last?.earlier ?? -1) + 1 });
     }
-    const atMs = clock.nowMs();
-    this.#commits = this.#commits.filter((commit) => atMs - commit.atMs <= lagMsMax(options));
-    this.#commits.push({ atMs, index: node.commit });
+    this.commits.onTick(node.commit, clock.nowMs());
   }
 
   /**
@@ -104,9 +102,8 @@ export class Readiness {
   }
 
   #lagMs(reached: LogIndex): number {
-    const at = this.#commits.findIndex(({ index }) => index > reached);
-    const commit = this.#commits[at];
+    const commit = this.commits.after(reached);
     if (commit === undefined) return 0;
-    return at === 0 ? Number.POSITIVE_INFINITY : this.#context.clock.nowMs() - commit.atMs;
+    return commit.isEarlier ? Number.POSITIVE_INFINITY : this.#context.clock.nowMs() - commit.atMs;
   }
 }

@@ -2,6 +2,7 @@ import { connectionAdvice, quorumOf } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
+import { isSpare } from "../policy/spares.ts";
 import { type Contact, command, idsOf, label, labels, type Refusal, removals, urlsText } from "./advice.ts";
 import { isPendingVoter } from "./pending-voters.ts";
 
@@ -19,6 +20,8 @@ export interface ReconfigurationView extends Contact {
   readonly members: readonly MemberRecord[];
   /** The learners that are pending voters. */
   readonly pending?: readonly MemberId[];
+  /** The learners that are spares or standbys. */
+  readonly spares?: readonly MemberId[];
   /** The members that run, but do not count. */
   readonly fenced?: readonly MemberId[];
   /** The members that are connected, but do not answer at their listed URLs. */
@@ -38,6 +41,7 @@ export function viewOf(context: MemberContext, nowMs: number = context.clock.now
     local: localId,
     members,
     pending: members.map(({ id }) => id).filter((id) => isPendingVoter(storage.machine, id)),
+    spares: members.map(({ id }) => id).filter((id) => isSpare(storage.machine, id)),
     fenced: members.map(({ id }) => id).filter((id) => identity.peer(id).standing === "fenced"),
     endpoint: options.advertiseClientUrls[0],
     nowMs,

@@ -1,16 +1,15 @@
 /** What the leader knows about the members, in the form of the planner. */
 import { isAddition, type KnownEdit, knownEditsOf, type Layout, type LayoutMember, type Operation } from "@quorate/api";
 import type { MemberContext } from "../context.ts";
-import { provesLater, supports } from "../membership/profiles.ts";
+import { lacks } from "../membership/profiles.ts";
 import type { Readiness } from "../membership/readiness.ts";
 import { recordedMembers } from "./history.ts";
 
 /** Returns the members that cannot apply joint entries, and so force single steps. */
 export function lackingSupport(context: MemberContext, edits: readonly KnownEdit[]): LayoutMember[] {
   return recordedMembers(context.storage.machine).filter(({ id, name }) => {
-    if (provesLater(context, { id, name })) return false;
     const isLeaving = edits.some((edit) => edit.action === "remove" && edit.id === id);
-    return !supports(context, id, "operations") && !(isLeaving && context.link.activeSince(id) === 0);
+    return lacks(context, { id, name }, "operations") && !(isLeaving && context.link.activeSince(id) === 0);
   });
 }
 

@@ -16,6 +16,7 @@ import {
   nameOrId,
   newOperation,
   type Operation,
+  type Plan,
   resolveEdits,
   stateOfOperation,
   type Step,
@@ -116,31 +117,38 @@ export class Decisions {
 
   /** Appends a new operation to the log. Needs `mayDecide`. */
   start(request: ApplyRequest): void {
-    const { clock, logger, node } = this.#context;
     const plan = this.plan(request.edits, request.configuration);
     checkTolerance(plan, request);
     const known = plan.edits.map(({ id }) => id);
     const edits = plan.edits.map((edit) =>
       isAddition(edit) ? { ...edit, id: newMemberId(this.#context, edit.peerUrls, known) } : edit,
     );
+    this.begin({ ...plan, edits }, { ...request, reason: "" });
+  }
+
+  /** The same for a plan that the caller has checked. */
+  begin(plan: Plan, request: Omit<ApplyRequest, "edits" | "configuration"> & Pick<Operation, "reason">): void {
+    const { clock, logger, node } = this.#context;
     const operation: KnownOperation = {
       ...newOperation(),
       id: request.id,
       index: node.lastIndex + 1,
       state: "running",
       ending: "",
-      plan: { ...plan, edits },
+      plan,
+      reason: request.reason,
       requestedBy: request.requestedBy,
       startedAtMs: Math.max(0, Math.floor(clock.wallMs())),
       allowLowerTolerance: request.allowLowerTolerance,
       waitTimeoutMs: request.waitTimeoutMs || waitTimeoutMsDefault,
     };
-    const zones = edits.flatMap(({ id, zone }) => (zone === "" ? [] : { key: plannedZoneKey(id), value: zone }));
+    const zones = plan.edits.flatMap(({ id, zone }) => (zone === "" ? [] : { key: plannedZoneKey(id), value: zone }));
     this.#parts.log.store(operation, zones);
     logger.log("info", "a change of members starts", {
       "operation-id": operation.id,
       edits: editsText(operation),
       "requested-by": operation.requestedBy,
+      ...(operation.reason !== "" && { reason: operation.reason }),
     });
   }
 

@@ -5,12 +5,15 @@ import {
   type Ending,
   foreignChange,
   isAddition,
+  isByPolicy,
   isKnownEdit,
   isKnownPlan,
   type KnownEdit,
   type KnownOperation,
   type KnownPlan,
   type Layout,
+  leadAction,
+  type MemberEdit,
   nameOrId,
   type Operation,
   type Plan,
@@ -25,6 +28,7 @@ import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";
 import { profileOf, supports } from "../membership/profiles.ts";
 import type { Readiness } from "../membership/readiness.ts";
+import { pinRow, pinsAfter } from "../policy/spares.ts";
 import { lackingSupport, layoutOf, ownLearners } from "./cluster-layout.ts";
 import type { LeaderLog } from "./leader-log.ts";
 import { type Obstacle, StepChecks } from "./step-checks.ts";
@@ -147,6 +151,7 @@ export class OperationDriver {
       const [learner] = ownLearners(this.#context, operation);
       return learner === undefined ? this.#finish(operation, plan, operation.ending) : this.#log.remove(learner.id);
     }
+    if (plan.edits[0]?.action === leadAction) return this.#handOver(operation, plan, plan.edits[0]);
     if (!isKnownPlan(plan)) {
       const unknown = plan.edits.filter((edit) => !isKnownEdit(edit)).map(editText);
       return this.end(
@@ -174,6 +179,12 @@ export class OperationDriver {
     else if (this.#log.isSettled) this.#take(step, plan.edits);
   }
 
+  #handOver(operation: KnownOperation, plan: Plan, heir: MemberEdit): void {
+    if (heir.id === this.#context.localId) return this.#finish(operation, plan, "succeeded");
+    this.#wait(operation, { text: `${heir.member} has not taken over the leadership`, isProgress: false });
+    if (this.#log.isSettled) this.#leadership.beginSuccession((id) => id === heir.id && this.#readiness.isHealthy(id));
+  }
+
   /** Falls back to single steps if a member has turned out to run etcd. @returns false if it has stored a change. */
   #keepsPlan(operation: KnownOperation, plan: KnownPlan, layout: Layout): boolean {
     if (!layout.isSingleSteps) return true;
@@ -186,7 +197,7 @@ export class OperationDriver {
     const isDemoted = ({ action, id }: KnownEdit): boolean =>
       action === "demote" && this.#context.membership.get(id)?.isLearner === false;
     const drivers = left.filter(({ id, role }) => role === "voter" && !lacking.some((one) => one.id === id));
-    if (plan.edits.some(isDemoted) || drivers.length === 0) {
+    if (isByPolicy(operation) || plan.edits.some(isDemoted) || drivers.length === 0) {
       this.end(operation, "failed", `${fact}; use member add, member promote and member remove instead`);
       return false;
     }
@@ -208,7 +219,9 @@ export class OperationDriver {
     if (fatal !== undefined) return blocked(`too few voters are healthy for the step "${fatal.description}"`);
     const after = steps.at(-1);
     if (operation.allowLowerTolerance || after === undefined) return undefined;
-    if (!survivesLess(after, plan.before) || !survivesLess(after, stateOf(layout.members))) return undefined;
+    // An operator has accepted the plan. The policy gives way if a silent voter has returned since.
+    const isAsPlanned = !isByPolicy(operation) && !survivesLess(after, plan.before);
+    if (isAsPlanned || !survivesLess(after, stateOf(layout.members))) return undefined;
     const zones = plan.edits.filter(isAddition).flatMap(({ id, member, zone }) => {
       const real = profileOf(storage.machine, id)?.zone || zone;
       return real === zone ? [] : `, because ${member} runs with --zone ${real}`;
@@ -272,19 +285,19 @@ export class OperationDriver {
 
   /** This entry follows the last change, so its commit proves that the final configuration is in force. */
   #finish(operation: KnownOperation, plan: Plan, state: "succeeded" | Ending): void {
-    const { clock, logger } = this.#context;
+    const { clock, logger, storage } = this.#context;
     invariant(this.#context.membership.joint === undefined, "an operation ends in a joint configuration");
     const isTidy = state === "succeeded" || ownLearners(this.#context, operation).length === 0;
     invariant(isTidy, "an operation leaves its learners behind", () => ({ id: operation.id, state }));
     const after = stateOf(layoutOf(this.#context, this.#readiness, []).members);
     const endedAtMs = Math.max(0, Math.floor(clock.wallMs()));
-    this.#log.store({
-      ...operation,
-      state,
-      ending: "",
-      endedAtMs,
-      plan: { ...plan, steps: [], configuration: "", after },
-    });
+    const pins = isByPolicy(operation)
+      ? plan.edits.flatMap(({ action, id }) => (action === "demote" ? pinRow(id, "") : []))
+      : pinsAfter(storage.machine, plan.edits, plan.before?.voters.length ?? 0);
+    this.#log.store(
+      { ...operation, state, ending: "", endedAtMs, plan: { ...plan, steps: [], configuration: "", after } },
+      state === "succeeded" ? pins : [],
+    );
     logger.log(state === "failed" ? "warn" : "info", "a change of members has ended", {
       "operation-id": operation.id,
       edits: plan.edits.map(editText).join(" "),

@@ -11,6 +11,7 @@ import {
   encodePlan,
   encodePlanRequest,
   errorTable,
+  isByPolicy,
   isRunning,
   KvError,
   type MemberEdit,
@@ -26,7 +27,7 @@ import { changesMax } from "../membership/change-queue.ts";
 import { toError } from "../membership/change-refusals.ts";
 import { supports } from "../membership/profiles.ts";
 import type { Requests } from "../requests/requests.ts";
-import { type DecisionParts, Decisions, unsupported } from "./decisions.ts";
+import { type DecisionParts, type Decisions, unsupported } from "./decisions.ts";
 import { allOperations, findOperation, runningOperation, storedOperations } from "./store.ts";
 
 export const operationCalls = ["plan", "apply", "cancel", "get"] as const;
@@ -38,6 +39,8 @@ export interface ForwardedAnswer {
   readonly refusal?: Refusal;
 }
 
+type Parts = Pick<DecisionParts, "driver" | "log"> & { readonly decisions: Decisions };
+
 const pollMs = 10;
 const retryMs = 50;
 
@@ -47,20 +50,16 @@ const retryMs = 50;
  */
 export class Operations {
   readonly #context: MemberContext;
-  readonly #parts: DecisionParts;
+  readonly #parts: Parts;
   readonly #requests: Pick<Requests, "isServing" | "whenLinearizable">;
   readonly #decisions: Decisions;
   #waiting = 0;
 
-  constructor(
-    context: MemberContext,
-    parts: DecisionParts,
-    requests: Pick<Requests, "isServing" | "whenLinearizable">,
-  ) {
+  constructor(context: MemberContext, parts: Parts, requests: Pick<Requests, "isServing" | "whenLinearizable">) {
     this.#context = context;
     this.#parts = parts;
     this.#requests = requests;
-    this.#decisions = new Decisions(context, parts);
+    this.#decisions = parts.decisions;
   }
 
   /** The running operation, as applied here. */
@@ -202,6 +201,8 @@ export class Operations {
       if (operation === undefined) throw decisions.notFound(id);
       return encodeOperation(decisions.withProgress(operation));
     }
+    // An action of the policy ends soon, so an operator waits for it and is not refused.
+    if (call !== "cancel" && this.running !== undefined && isByPolicy(this.running)) return undefined;
     if (call === "apply") {
       const apply = decodeApplyRequest(request);
       const first = decisions.repeated(apply);

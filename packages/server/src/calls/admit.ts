@@ -18,7 +18,7 @@ export function admit(context: CallContext, call: Call, method: Method): Request
 }
 
 function admitNow({ member, metrics, users }: CallContext, call: Call, method: Method): Requester | Promise<Requester> {
-  if (member.isLearner && !isForLearner(call, method)) throw new KvError("notSupportedForLearner");
+  if (member.isLearner && !member.isSpare && !isForLearner(call, method)) throw new KvError("notSupportedForLearner");
   const version = call.metadata.get("client-api-version");
   if (version !== undefined && !isUtf8Text(version)) throw new KvError("invalidClientApiVersion");
   metrics.onRequest(method.kind === "unary" ? "unary" : "stream", version);

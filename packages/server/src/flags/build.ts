@@ -220,6 +220,8 @@ export function buildConfig(v: FlagValues): ServerConfig {
     zone: v.string("zone"),
     peers: v.string("peers"),
     clusterKey: v.string("cluster-key"),
+    isStandby: v.bool("standby"),
+    autoDefrag: v.bool("auto-defrag"),
     isInsecure: v.bool("insecure"),
     rejoin: v.bool("rejoin"),
     restored: v.bool("restored"),

@@ -162,6 +162,8 @@ export interface ServerConfig {
   readonly peers: string;
   readonly clusterKey: string;
   readonly isInsecure: boolean;
+  readonly isStandby: boolean;
+  readonly autoDefrag: boolean;
   readonly rejoin: boolean;
   readonly restored: boolean;
   readonly trustCopy: boolean;

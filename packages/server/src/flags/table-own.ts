@@ -22,6 +22,12 @@ export const ownFlags: readonly FlagDefinition[] = [
       "Let quorate start run without TLS between the members. Everyone who reaches the peer port can then join the cluster.",
     ],
     [
+      "standby",
+      "bool",
+      "false",
+      "With quorate start: this member is at a distant site. It follows and serves clients, but only member apply or quorate recover gives it a vote.",
+    ],
+    [
       "zone",
       "string",
       "",
@@ -72,6 +78,12 @@ export const ownFlags: readonly FlagDefinition[] = [
     ],
   ]),
   ...define("Member", [
+    [
+      "auto-defrag",
+      "bool",
+      "false",
+      "Defragment the database when much of it is unused, one member at a time, and end the alarm NOSPACE when all members have room. quorate start turns it on by default.",
+    ],
     [
       "memory-limit",
       "string",

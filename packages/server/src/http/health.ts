@@ -72,7 +72,7 @@ const checks: Readonly<Record<string, Check>> = {
   serializable_read: localRead,
   linearizable_read: linearizableRead,
   non_learner: (member) => {
-    if (member.isLearner) throw new Error("not supported for learner");
+    if (member.isLearner && !member.isSpare) throw new Error("not supported for learner");
   },
 };
 

@@ -6,13 +6,19 @@ import { flag, type MetricsWriter } from "./exposition.ts";
 export function membershipMetrics(
   w: MetricsWriter,
   { identity }: Member,
-  { canLose, hasQuorum }: ClusterStatusResponse,
+  { canLose, hasQuorum, members }: ClusterStatusResponse,
 ): void {
   w.own("quorate_cluster_can_lose_members", canLose?.members ?? 0);
   w.own("quorate_cluster_can_lose_zones", canLose?.zones ?? 0);
   w.own("quorate_cluster_has_quorum", flag(hasQuorum));
+  const spares = members.filter(({ isSpare }) => isSpare);
+  w.own("quorate_cluster_spares", spares.filter(({ isStandby, state }) => !isStandby && state === "healthy").length);
   w.own("quorate_machine_waiting", 0);
   w.own("quorate_machine_waiting_info", []);
   w.own("quorate_member_fenced", flag(identity.fence !== undefined));
   w.own("quorate_member_fenced_total", identity.fencedCount);
+  w.own(
+    "quorate_standby_lag_seconds",
+    spares.flatMap(({ isStandby, name, lagMs }) => (isStandby ? [[{ member: name }, lagMs / 1000]] : [])),
+  );
 }

@@ -16,6 +16,12 @@ const table = {
     type: "gauge",
     help: "The number of whole zones that may still fail in the worst case while a quorum remains.",
   },
+  quorate_cluster_spares: { type: "gauge", help: "The number of healthy spares, without standbys." },
+  quorate_standby_lag_seconds: {
+    type: "gauge",
+    help: "For each standby: the age of the oldest write that it lacks. Without a leader: the time since it lacked none.",
+    labels: ["member"],
+  },
   quorate_member_fenced: {
     type: "gauge",
     help: "Whether this member neither votes nor acknowledges, because its disk is in doubt. 1 if so, 0 otherwise.",

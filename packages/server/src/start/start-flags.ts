@@ -112,6 +112,7 @@ export function completeStartFlags(flags: GivenFlags, place: Place | undefined):
   // The tools ask 127.0.0.1 by default. With a host name, the member listens at all addresses.
   if (!hasClientUrls && client !== undefined && isIP(client.host) !== 0 && !isLoopback(client.host))
     flags.set("listen-client-urls", `${client.text},${urlText(client.scheme, "127.0.0.1", client.port)}`);
+  if (!flags.isGiven("auto-defrag")) flags.set("auto-defrag", "true");
   flags.set("initial-cluster-state", "existing");
   return undefined;
 }

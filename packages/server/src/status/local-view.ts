@@ -10,7 +10,15 @@ import {
   type MemberRole,
 } from "@quorate/api";
 import { type LogIndex, type MemberId, noMember } from "@quorate/base";
-import { isPendingVoter, type Member, type MemberOptions, type RemoteMember, zoneOf } from "@quorate/member";
+import {
+  isPendingVoter,
+  isSpare,
+  isStandby,
+  type Member,
+  type MemberOptions,
+  type RemoteMember,
+  zoneOf,
+} from "@quorate/member";
 import type { ProgressStatus } from "@quorate/raft";
 import type { DiskState } from "../disk/stall-detector.ts";
 import { type Evidence, judge } from "./health.ts";
@@ -29,7 +37,7 @@ interface Findings extends Pick<Evidence, "fence" | "silence" | "stall"> {
   readonly zone: string | undefined;
   readonly isForeign: boolean;
   readonly holds: Pick<MemberHealth, "lastTerm" | "lastIndex" | "revision">;
-  readonly line: Pick<MemberOptions, "accessFlags" | "contacts">;
+  readonly line: Pick<MemberOptions, "accessFlags" | "contacts" | "startFlags">;
 }
 
 /** Voters that answer count as a quorum for this many election timeouts without a leader. */
@@ -149,6 +157,7 @@ export class LocalView {
       missingGuarantees: missingGuarantees(rows),
       operation: member.operations.running?.id ?? "",
       connections: [],
+      policy: isQuorate ? member.policy.status() : undefined,
     };
   }
 
@@ -218,6 +227,17 @@ export class LocalView {
     return { fence, silence, ...ofDisk, index, zone: own?.zone ?? card?.zone, isForeign, holds, line: own ?? {} };
   }
 
+  /** Without contact to a leader, nobody here knows what has been committed since. */
+  #lagMs(id: MemberId, { index, silence }: Findings): number {
+    const { clock, commitTimes } = this.#member;
+    const nowMs = clock.nowMs();
+    const { currentMs = nowMs } = this.records.of(id);
+    if (this.leader === noMember || (index === undefined && silence !== undefined)) return nowMs - currentMs;
+    const missing = index === undefined ? undefined : commitTimes.after(index);
+    if (missing === undefined) return 0;
+    return nowMs - (missing.isEarlier ? Math.min(missing.atMs, currentMs) : missing.atMs);
+  }
+
   #row(one: KnownMember, found: Findings, commitIndex: LogIndex): MemberHealth {
     const member = this.#member;
     const { id } = one;
@@ -247,6 +267,9 @@ export class LocalView {
         restartsAgoMs: restartsMs.map((ms) => nowMs - ms),
       }),
       lagEntries: Math.max(0, commitIndex - (found.index ?? 0)),
+      lagMs: Math.round(this.#lagMs(id, found)),
+      isSpare: isSpare(member.machine, id),
+      isStandby: isStandby(member.machine, id),
       isLagUnknown: found.index === undefined,
       lastContactMs: isMet ? Math.max(0, Math.round(nowMs - record.contactMs)) : -1,
       reconnections: Math.max(record.reconnections, restartsMs.length),
@@ -256,6 +279,7 @@ export class LocalView {
       isDiskSlow: found.isDiskSlow,
       ...found.holds,
       accessFlags: [...(found.line.accessFlags ?? [])],
+      startFlags: [...(found.line.startFlags ?? [])],
       contacts: found.line.contacts ?? "",
     };
   }

@@ -13,6 +13,8 @@ export class PeerRecord {
   contactMs: number = Number.NEGATIVE_INFINITY;
   /** The end of its log, as last reported. */
   index: LogIndex | undefined = undefined;
+  /** Up to this time, it is known to have all committed entries. */
+  currentMs: number | undefined = undefined;
   reconnections = 0;
   readonly reconnectedMs: number[] = [];
   #activeSinceMs = 0;
@@ -51,9 +53,10 @@ export class PeerRecords {
   /** Followers hardly talk to each other. So they keep what the leader reports, for the time without it. */
   learn({ members, commitIndex }: ClusterStatusResponse, nowMs: number): void {
     for (const id of this.#records.keys()) if (!members.some((member) => member.id === id)) this.#records.delete(id);
-    for (const { id, lastContactMs, lagEntries, isLagUnknown } of members) {
+    for (const { id, lastContactMs, lagEntries, lagMs, isLagUnknown } of members) {
       const record = this.of(id);
       if (lastContactMs >= 0) record.contactMs = Math.max(record.contactMs, nowMs - lastContactMs);
+      record.currentMs = nowMs - lagMs;
       if (!isLagUnknown) record.index = commitIndex - lagEntries;
     }
   }

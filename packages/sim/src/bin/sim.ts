@@ -27,6 +27,7 @@ const print = (line: string): void => {
 function requestOf(options: Options, seed: number): SeedRunRequest {
   return {
     seed,
+    hasPolicy: options.hasPolicy,
     ...(options.members === undefined ? {} : { members: options.members }),
     ...(options.events === undefined ? {} : { events: options.events }),
     ...(options.faults === undefined ? {} : { faults: options.faults }),

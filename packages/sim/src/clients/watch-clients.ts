@@ -134,7 +134,8 @@ class WatchClient implements WatchSink {
     const { world } = this.#clients;
     const node = this.#random.pickAny(world.nodes);
     const { member, process } = node ?? {};
-    if (node === undefined || member === undefined || process === undefined || member.isLearner) return;
+    if (node === undefined || member === undefined || process === undefined || (member.isLearner && !member.isSpare))
+      return;
     this.#node = node;
     this.#process = process;
     this.#isReading = true;

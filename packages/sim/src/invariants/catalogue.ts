@@ -31,6 +31,7 @@ export type InvariantId =
   | "I21"
   | "I22"
   | "I23"
+  | "I24"
   | "G1"
   | "G2"
   | "G3"
@@ -160,6 +161,11 @@ export const invariants: Readonly<Record<InvariantId, Invariant>> = {
     statement: "One operation runs at a time. Each has one start and one outcome, and this outcome is true.",
     source: "this project",
     files: ["invariants/operation-outcomes.ts"],
+  },
+  I24: {
+    statement: "No action of the policy lowers the tolerance. After the faults have ended, its actions end too.",
+    source: "this project",
+    files: ["invariants/policy-actions.ts", "operators/policy-site.ts"],
   },
   G1: {
     statement: "What clients saw is strictly serializable.",

@@ -31,7 +31,7 @@ import { MemberLog, type LogReader } from "./member-log.ts";
 import { type Network, NodeLink } from "../network/network.ts";
 import type { CrashAtSend, DiskImage, DownReason, InitialCluster } from "./node-state.ts";
 import { peersOf } from "./peers.ts";
-import type { Plan } from "../plan.ts";
+import { lineOf, type Plan } from "../plan.ts";
 import type { GlobalLog } from "../invariants/global-log.ts";
 
 /** Receives what happens to a node. */
@@ -227,6 +227,8 @@ export class SimNode implements Host {
       strictReconfigCheck: true,
       serverVersion: "3.6.14",
       unsafeNoFsync: false,
+      reserve: this.contacts && "spare",
+      ...lineOf(plan, this.name),
       ...this.overrides,
       ...this.nextStart,
       ...this.#world.overrides,

@@ -48,9 +48,10 @@ export class Machine extends SimNode {
     return this.overrides.name ?? this.name;
   }
 
-  /** Whether its member has a vote, and serves clients. */
+  /** Whether its member is a voter or a spare, and serves clients. */
   get isReady(): boolean {
-    return this.member?.publisher.isPublished === true && !this.member.isLearner && this.member.identity.mayVote;
+    const { member } = this;
+    return member?.publisher.isPublished === true && (!member.isLearner || member.isSpare) && member.identity.mayVote;
   }
 
   /** Tells whether its process calls the other machine. One without a log knows only its start line. */

@@ -1,4 +1,4 @@
-import { encodePutRequest, newPutRequest } from "@quorate/api";
+import { encodePutRequest, isByPolicy, newPutRequest } from "@quorate/api";
 import { errorText, utf8Encode } from "@quorate/base";
 import type { MemberOptions } from "@quorate/member";
 import { anonymous, RequestKind } from "@quorate/state";
@@ -28,6 +28,16 @@ const planOf = (seed: number, rejoin: boolean): Plan => ({
   ...{ walSegmentBytes: 64_000, backendBatchMs: 100, backendBatchLimit: 10_000, syncUs: 300, syncJitterUs: 500 },
   ...{ latencyUs: 300, latencyJitterUs: 500, turnUs: 20, turnJitterUs: 30, timerJitterUs: 1000, driftPpm: 0 },
 });
+
+/** Spares serve a moment before the policy gives them votes, if they are enough for the next odd number. */
+function awaitsVotes(cluster: readonly Machine[]): boolean {
+  const spares = cluster.filter(({ member }) => member?.isSpare).length;
+  return cluster.some(({ member }) => {
+    const running = member?.operations.running;
+    const voters = member?.machine.membership.confState().voters.length ?? 0;
+    return spares > voters % 2 || (running !== undefined && isByPolicy(running));
+  });
+}
 
 const ignore = (): void => undefined;
 
@@ -167,7 +177,7 @@ export class Site implements NodeWorld {
       const [leader] = this.leaders;
       if (leader === undefined) return this.machines.every(({ isOn }) => !isOn);
       const cluster = this.clusterOf(leader);
-      return this.machines.every((one) => cluster.includes(one) || isOut(one));
+      return this.machines.every((one) => cluster.includes(one) || isOut(one)) && !awaitsVotes(cluster);
     }, ms);
   }
 

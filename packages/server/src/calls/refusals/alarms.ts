@@ -1,7 +1,7 @@
 /** Explains the refusals of a full or corrupt database. */
 import { AlarmType, ctlAdvice, type Explained } from "@quorate/api";
 import { hexId, type MemberId, noMember } from "@quorate/base";
-import type { Member } from "@quorate/member";
+import { isSpare, type Member } from "@quorate/member";
 import { adviceHere, endpointsOf, nameOf, presentVoters, type View } from "./members.ts";
 
 /** Clients can raise a thousand alarms. */
@@ -23,12 +23,15 @@ function freeingSteps(view: View): string[] {
   const { member } = view;
   const { store, membership } = member.machine;
   const compact = adviceHere(member, ...patiently, "compaction", "--physical", String(store.revision));
-  const defragment = ctlAdvice(endpointsOf(presentVoters(view)), ...patiently, "defrag");
-  const hasLearner = membership.list().some(({ isLearner }) => isLearner);
+  const learners = membership.list().filter(({ isLearner }) => isLearner);
+  const spares = learners.filter(({ id }) => isSpare(member.machine, id));
+  const defragment = ctlAdvice(endpointsOf([...presentVoters(view), ...spares]), ...patiently, "defrag");
+  const byItself = "While all voters run, --auto-defrag shrinks the files and ends the alarm. Otherwise go on by hand.";
   return [
     ...(store.compactRevision < store.revision ? [`Remove all old revisions with ${compact}.`] : []),
+    ...(member.options.autoDefrag === true ? [byItself] : []),
     `Shrink the files with ${defragment}.`,
-    ...(hasLearner ? ["A learner must be stopped for this, and needs quorateutl defrag."] : []),
+    ...(learners.length > spares.length ? ["A learner must be stopped for this, and needs quorateutl defrag."] : []),
     `Then run ${adviceHere(member, "alarm", "disarm")}.`,
     "If the database stays full, delete keys and repeat these steps, or raise --quota-backend-bytes on all members.",
   ];

@@ -60,7 +60,7 @@ export function registerMaintenance(
   routes.unary(MaintenanceMethods.status, (_request, call) => call.respond(encodeStatusResponse(status())));
   routes.async(MaintenanceMethods.moveLeader, async (request, { signal }) => {
     try {
-      await member.leadership.moveTo(request.targetId, signal);
+      await member.settings.chooseLeader(request.targetId, signal);
     } catch (error) {
       if (error instanceof AbortError) throw new KvError("timeoutLeaderTransfer");
       throw error;

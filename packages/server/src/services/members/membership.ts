@@ -51,6 +51,10 @@ export function registerMembership(routes: ServiceRoutes, context: CallContext, 
     await member.checkPeer(peerUrls, token);
     return {};
   });
+  routes.async(MembershipMethods.getSettings, async () => ({ settings: await member.settings.get() }));
+  routes.async(MembershipMethods.setSettings, async ({ settings }) => ({
+    settings: await member.settings.set(settings),
+  }));
   routes.stream(MembershipMethods.watch, (stream) =>
     streams.serve(stream, ({ id }, signal) => sendChanges(context, stream, id, signal)),
   );

@@ -1,0 +1,25 @@
+/** Decides as what a machine joins that has asked for a place by itself. */
+
+/** The role of a member whose disk is lost. `demoted` is a spare by an operator's choice. */
+export type FormerRole = "voter" | "learner" | "spare" | "demoted";
+
+export interface JoiningFacts {
+  /** A `FormerRole`, if the machine was a member. */
+  readonly former: string | undefined;
+  /** Its former member was removed just now. After a longer time, a spare may have taken its vote. */
+  readonly isSuccessor: boolean;
+  /** It runs `quorate start`, and no member runs etcd or an earlier release. */
+  readonly isUnderPolicy: boolean;
+  readonly isStandby: boolean;
+}
+
+export function decideJoiningRole({
+  former,
+  isSuccessor,
+  isUnderPolicy,
+  isStandby,
+}: JoiningFacts): "voter" | "learner" | "spare" {
+  if (former === "learner") return "learner";
+  if (former === "spare" || former === "demoted") return "spare";
+  return isSuccessor || (!isUnderPolicy && !isStandby) ? "voter" : "spare";
+}

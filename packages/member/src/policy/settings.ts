@@ -1,0 +1,92 @@
+/** The settings of `quoratectl cluster get` and `set`. Each is a row `setting:<name>` with the text that `get` shows. */
+import { KvError, type Setting } from "@quorate/api";
+import { cleanSetting, durationMs } from "@quorate/base";
+import type { OwnRow, OwnState } from "@quorate/state";
+
+export interface Settings {
+  /** Odd. */
+  readonly voters: number;
+  /** Infinity pauses swaps. */
+  readonly replaceAfterMs: number;
+  /** Empty if any voter may lead. */
+  readonly leaderZone: string;
+}
+
+export const votersDefault = 5;
+const defaults = { voters: `${votersDefault}`, "replace-after": "5m", "leader-zone": "" } as const;
+type Name = keyof typeof defaults;
+const names = Object.keys(defaults) as Name[];
+
+const voterCounts = ["1", "3", "5", "7", "9"];
+const replaceAfterMsMin = 1000;
+const replaceAfterMsMax = 720 * 3_600_000;
+
+const keyOf = (name: string): string => `setting:${name}`;
+const textOf = (own: Pick<OwnState, "get">, name: Name): string => own.get(keyOf(name)) ?? defaults[name];
+
+export const settingRow = ({ name, value }: Setting): OwnRow => ({ key: keyOf(name), value });
+
+export const listSettings = (own: Pick<OwnState, "get">): Setting[] =>
+  names.map((name) => ({ name, value: textOf(own, name) }));
+
+function toMs(text: string): number | undefined {
+  try {
+    return durationMs(text);
+  } catch {
+    return undefined;
+  }
+}
+
+export const settingsOf = (own: Pick<OwnState, "get">): Settings => ({
+  voters: Number(textOf(own, "voters")),
+  replaceAfterMs: toMs(textOf(own, "replace-after")) ?? Number.POSITIVE_INFINITY,
+  leaderZone: textOf(own, "leader-zone"),
+});
+
+const quoted = (text: string): string => JSON.stringify(text.slice(0, 100)).replaceAll("`", "\\u0060");
+
+function refuse(explanation: string): never {
+  throw new KvError("badSetting", { explanation: `${explanation} Nothing was changed.` });
+}
+
+function checkedValue(name: Name, value: string, zones: readonly string[]): string {
+  const wrong = `${name} cannot be ${quoted(value)}.`;
+  const lower = value.toLowerCase();
+  switch (name) {
+    case "voters":
+      if (voterCounts.includes(value)) return value;
+      return refuse(
+        `${wrong} Allowed: ${voterCounts.join(", ")}. An even number survives no more than the odd one below it.`,
+      );
+    case "replace-after": {
+      const ms = toMs(lower) ?? 0;
+      if (lower === "never" || (ms >= replaceAfterMsMin && ms <= replaceAfterMsMax)) return lower;
+      return refuse(`${wrong} Allowed: a duration from 1s to 720h with its unit, such as 30s, 5m or 1h30m, or never.`);
+    }
+    case "leader-zone": {
+      if (zones.includes(value)) return value;
+      if (lower === "" || lower === "none") return "";
+      const allowed = zones.length === 0 ? "no member has a --zone, so only" : `${zones.map(quoted).join(", ")}, or`;
+      return refuse(`${wrong} Allowed: ${allowed} none.`);
+    }
+  }
+}
+
+/**
+ * Returns the settings in the form in which they are stored.
+ *
+ * @param zones those of the members.
+ * @throws KvError that names the allowed values.
+ */
+export function checkSettings(given: readonly Setting[], zones: readonly string[]): Setting[] {
+  const allowed = `The settings are ${names.join(", ")}.`;
+  if (given.length === 0) refuse(`Give at least one NAME=VALUE. ${allowed}`);
+  const seen = new Set<Name>();
+  return given.map((setting) => {
+    const name = names.find((one) => one === cleanSetting(setting.name).toLowerCase().replaceAll("_", "-"));
+    if (name === undefined) refuse(`${quoted(setting.name)} is no setting. ${allowed}`);
+    if (seen.has(name)) refuse(`${name} is given twice.`);
+    seen.add(name);
+    return { name, value: checkedValue(name, cleanSetting(setting.value), zones) };
+  });
+}

@@ -1,0 +1,58 @@
+/** The decisions of `--auto-defrag`. */
+
+export interface SpaceFacts {
+  readonly sizeBytes: number;
+  readonly inUseBytes: number;
+  /** 0 or less: no quota. */
+  readonly quotaBytes: number;
+  readonly requestBytesMax: number;
+}
+
+const sizeBytesMin = 100 * 2 ** 20;
+/** The unused share of a file from which a defragmentation pays: for a large file, near the quota, and without room. */
+const wasteMin = { large: 0.45, near: 0.1, full: 0.05 } as const;
+const nearQuota = 0.8;
+
+/** Tells whether the database is so far below its quota that the next writes would not raise the alarm again. */
+export function hasRoom({ sizeBytes, quotaBytes, requestBytesMax }: SpaceFacts): boolean {
+  return (
+    quotaBytes <= 0 || quotaBytes - sizeBytes > Math.max(0.05 * quotaBytes, Math.min(requestBytesMax, quotaBytes / 2))
+  );
+}
+
+export function isWorthDefragmenting(facts: SpaceFacts): boolean {
+  const { sizeBytes, inUseBytes, quotaBytes } = facts;
+  const wastes = (share: number): boolean => sizeBytes - inUseBytes >= share * sizeBytes;
+  if (!hasRoom(facts)) return wastes(wasteMin.full);
+  if (quotaBytes > 0 && sizeBytes >= nearQuota * quotaBytes) return wastes(wasteMin.near);
+  return sizeBytes >= sizeBytesMin && wastes(wasteMin.large);
+}
+
+/** The copy can be larger than the used pages, and the log must be able to start two more files meanwhile. */
+export const freeBytesNeeded = ({ inUseBytes }: SpaceFacts): number => Math.ceil(1.15 * inUseBytes) + 128_000_000;
+
+/** What a member says after a quorum has confirmed that it is up to date. */
+export interface SpaceReport {
+  /** It defragments, or is asking the others whether it may. */
+  readonly isBusy: boolean;
+  readonly hasRoom: boolean;
+}
+
+export interface OtherMember {
+  readonly label: string;
+  readonly isVoter: boolean;
+  /** `foreign`: etcd or an earlier release answers, which tells nothing. */
+  readonly report: SpaceReport | "foreign" | "silent";
+}
+
+/** Returns why this member must not defragment now. A spare may be gone for good, so only voters must answer. */
+export function whyNotItsTurn(others: readonly OtherMember[]): string | undefined {
+  const ill = others.find(({ isVoter, report }) => isVoter && report === "silent");
+  if (ill !== undefined) return `voter ${ill.label} is not healthy`;
+  const busy = others.find(({ report }) => typeof report === "object" && report.isBusy);
+  return busy && `it is the turn of ${busy.label}`;
+}
+
+/** A learner that returns without room raises the alarm again. */
+export const allHaveRoom = (others: readonly OtherMember[]): boolean =>
+  others.every(({ isVoter, report }) => (report === "silent" ? !isVoter : report !== "foreign" && report.hasRoom));
