@@ -55,6 +55,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} runs no member, and waits for its cluster. Its log and its /readyz say why"
+      - alert: QuorateStandbyLags
+        expr: max by (job, member) (quorate_standby_lag_seconds) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A disaster would lose the writes that the standby {{ $labels.member }} lacks. Run quoratectl doctor"
       - alert: QuorateFrequentElections
         expr: increase(etcd_server_leader_changes_seen_total[1h]) > 3
         for: 5m

@@ -13,6 +13,7 @@ import { runGrowth } from "./growth.ts";
 import { runLibrary } from "./library.ts";
 import { runDatabaseUsage } from "./database-usage.ts";
 import { runLifecycle } from "./lifecycle.ts";
+import { runStandby } from "./standby.ts";
 import { runLight } from "./light/run.ts";
 import {
   type Load,
@@ -60,6 +61,7 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   if (values["replace"] === true) return () => runReplace(readReplaceOptions(values));
   if (values["usage"] === true) return runDatabaseUsage;
   if (values["lifecycle"] === true) return () => runLifecycle(Number(values["rounds"] ?? 5));
+  if (values["standby"] === true) return () => runStandby(Number(values["rounds"] ?? 5));
   if (values["access"] === true)
     return () =>
       runAccess({ rounds: Number(values["rounds"] ?? 5), requests: values["quick"] === true ? 3000 : 10_000 });

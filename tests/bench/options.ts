@@ -50,6 +50,7 @@ export function readValues(): Values {
       replace: { type: "boolean", default: false },
       usage: { type: "boolean", default: false },
       lifecycle: { type: "boolean", default: false },
+      standby: { type: "boolean", default: false },
       access: { type: "boolean", default: false },
       library: { type: "boolean", default: false },
       light: { type: "boolean", default: false },

@@ -72,7 +72,8 @@ test("a member has each metric that the alerts and dashboards of Quorate and of 
   const used = new Set(
     [read("alerts.yaml"), ...dashboardQueries(), ofEtcd].join(" ").match(/\b(?:etcd|quorate|process|grpc_server)_\w+/g),
   );
-  // This cluster has no certificates.
+  // This cluster has no certificates, and no standby.
+  expect(used.delete("quorate_standby_lag_seconds")).toBe(true);
   expect(used.delete("quorate_tls_certificate_expiry_timestamp_seconds")).toBe(true);
   const text = await waitFor("a failed message and a round trip", async () => {
     const metrics = await (await fetch(`${leader.clientUrl}/metrics`)).text();
@@ -121,6 +122,14 @@ test.skipIf(promtool === undefined)(
       ],
       promql_expr_test: [firing(0), firing(1, "QuorateAlarm"), firing(4), firing(5, "QuorateAllMembersDown")],
     };
+    const machines = {
+      interval: "1m",
+      input_series: [
+        { series: 'quorate_standby_lag_seconds{job="quorate",instance="m1",member="m4"}', values: "0+60x10" },
+        { series: 'quorate_machine_waiting{job="quorate",instance="m5"}', values: "1+0x5 0+0x4" },
+      ],
+      promql_expr_test: [firing(4), firing(5, "QuorateMachineWaiting"), firing(7, "QuorateStandbyLags")],
+    };
     const disks = {
       interval: "1m",
       input_series: [
@@ -137,7 +146,7 @@ test.skipIf(promtool === undefined)(
     };
     writeFileSync(
       join(dir, "story.yaml"),
-      JSON.stringify({ rule_files: [pathOf("alerts.yaml"), "panels.yaml"], tests: [story, outages, disks] }),
+      JSON.stringify({ rule_files: [pathOf("alerts.yaml"), "panels.yaml"], tests: [story, outages, machines, disks] }),
     );
     const { code, stdout, stderr } = await runProgram(promtool as string, ["test", "rules", join(dir, "story.yaml")]);
     expect(code, stdout + stderr).toBe(0);

@@ -13,7 +13,7 @@ interface Link {
 }
 
 /**
- * The network between the members of a cluster. A test can cut off single members.
+ * The network between the members of a cluster. A test can cut off single members, or delay them.
  *
  * Members advertise the URLs of proxies. While a member is cut off, the proxies drop its data in both directions, as in
  * a real partition: connections stay open, and no member gets an error. The requests of a connection tell which
@@ -23,6 +23,7 @@ export class PeerNetwork {
   readonly #advertised = new Map<ServerMember, string>();
   readonly #links = new Set<Link>();
   #cutOff: string | undefined;
+  readonly #delaysMs = new Map<string | undefined, number>();
 
   /** Inserts proxies between members that were prepared but not started. */
   static async between(scope: Scope, cluster: ServerCluster): Promise<PeerNetwork> {
@@ -38,7 +39,7 @@ export class PeerNetwork {
     const { hostname, port } = new URL(member.peerUrl);
     const url = `http://${hostname}:${await freePort()}`;
     this.#advertised.set(member, url);
-    const server = createServer((incoming) => {
+    const server = createServer({ noDelay: true }, (incoming) => {
       this.#connect(url, incoming, connect({ host: hostname, port: Number(port), noDelay: true }));
     });
     server.listen(Number(new URL(url).port), hostname);
@@ -58,21 +59,46 @@ export class PeerNetwork {
   #connect(to: string, incoming: Socket, outgoing: Socket): void {
     const link: Link = { to, from: "", sockets: [incoming, outgoing] };
     this.#links.add(link);
+    const [inward, outward] = [this.#lane(link), this.#lane(link)];
     for (const socket of link.sockets) {
       socket.on("error", () => undefined); // A close event follows.
-      socket.on("close", () => {
-        for (const one of link.sockets) one.destroy();
-        this.#links.delete(link);
-      });
+      socket.on("close", () =>
+        (socket === incoming ? inward : outward)(() => {
+          for (const one of link.sockets) one.destroy();
+          this.#links.delete(link);
+        }),
+      );
     }
+    const pass = (bytes: Buffer, from: Socket, to: Socket): void => {
+      // A member that does not read must slow its sender down.
+      if (to.write(bytes) || from.isPaused()) return;
+      from.pause();
+      to.once("drain", () => from.resume());
+    };
     incoming.on("data", (bytes) => {
       // Raft's requests name their sender in a header, and those about identities in the body.
       link.from ||= /(?:^x-peerurls: |"peerUrls":\[")([^,"\r]+)/im.exec(bytes.toString("latin1"))?.[1] ?? "";
-      if (!this.#isCut(link)) outgoing.write(bytes);
+      if (!this.#isCut(link)) inward(() => pass(bytes, incoming, outgoing));
     });
     outgoing.on("data", (bytes) => {
-      if (!this.#isCut(link)) incoming.write(bytes);
+      if (!this.#isCut(link)) outward(() => pass(bytes, outgoing, incoming));
     });
+  }
+
+  /** Returns a function that runs the events of one direction after the delay of the link, and in their order. */
+  #lane(link: Link): (event: () => void) => void {
+    const waiting: (() => void)[] = [];
+    return (event) => {
+      const ms = this.#delaysMs.get(link.from) ?? this.#delaysMs.get(link.to) ?? 0;
+      if (ms === 0 && waiting.length === 0) return event();
+      waiting.push(event);
+      setTimeout(() => waiting.shift()?.(), ms);
+    };
+  }
+
+  /** Delays the data from and to a member by `ms` in each direction. */
+  delay(member: ServerMember, ms: number): void {
+    this.#delaysMs.set(this.#advertised.get(member), ms);
   }
 
   #isCut({ from, to }: Link): boolean {

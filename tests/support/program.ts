@@ -192,6 +192,8 @@ export async function runProgram(
   const timer = setTimeout(() => {
     late = true;
     child.kill("SIGKILL");
+    // The child of a shell would keep them open.
+    for (const output of [child.stdout, child.stderr]) output.destroy();
   }, timeoutMs);
   try {
     const [code] = (await once(child, "close")) as [number | null];

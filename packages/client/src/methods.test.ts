@@ -112,6 +112,13 @@ const rows: Row[] = [
   ["Membership/Cancel", "write", (c, o) => c.membership.cancel("op", o), { id: "op" }],
   ["Membership/History", "read", (c, o) => c.membership.history(o), {}],
   ["Membership/CheckPeer", "read", (c, o) => c.membership.checkPeer(peerUrls, "t", o), { peerUrls, token: "t" }],
+  ["Membership/GetSettings", "read", (c, o) => c.membership.getSettings(o), {}],
+  [
+    "Membership/SetSettings",
+    "write",
+    (c, o) => c.membership.setSettings([{ name: "voters", value: "3" }], o),
+    { settings: [{ name: "voters", value: "3" }] },
+  ],
 ];
 
 const messageNames: Record<string, string> = { Compact: "Compaction", Check: "HealthCheck", Cancel: "Operation" };

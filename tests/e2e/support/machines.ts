@@ -79,17 +79,17 @@ export class Machines {
   }
 
   /** Starts a machine with `quorate start`. It needs its URLs, because it has the addresses of all machines here. */
-  add(name: string): Promise<void> {
+  add(name: string, firstStart?: string): Promise<void> {
     const urls = "ETCD_LISTEN_PEER_URLS=https://10.0.0.1:2380\nETCD_LISTEN_CLIENT_URLS=https://10.0.0.1:2379\n";
-    return this.#boot(name, documentedSettings("../operations.md") + urls);
+    return this.#boot(name, documentedSettings("../operations.md") + urls, firstStart);
   }
 
-  async #boot(name: string, settingsOfM1: string): Promise<void> {
+  async #boot(name: string, settingsOfM1: string, firstStart = "systemctl start quorate"): Promise<void> {
     mkdirSync(this.translate("/etc/quorate", name), { recursive: true });
     mkdirSync(this.translate("/var/lib/quorate", name));
     const settings = `${forMember(settingsOfM1, name)}ETCD_HEARTBEAT_INTERVAL=50\nETCD_ELECTION_TIMEOUT=500\n`;
     writeFileSync(this.translate("/etc/quorate/member.env", name), this.translate(settings, name));
-    await this.#systemctl("start", name);
+    await this.run(firstStart, name);
   }
 
   translate(text: string, name = "m1"): string {
@@ -116,7 +116,7 @@ export class Machines {
     for (const [i, part] of block.split(/^systemctl (\w+) quorate\b.*$/m).entries()) {
       if (i % 2 === 1) await this.#systemctl(part, name);
       else if (part.trim() !== "") {
-        const { code, stdout, stderr } = await this.attempt(part, name);
+        const { code, stdout, stderr } = await this.attempt(part, name).catch((error: unknown) => ({ code: null, stdout: "", stderr: String(error) }));
         expect(code, `${part}\n${stderr}${stdout}${this.#logs()}`).toBe(0);
         output += stdout;
       }
@@ -183,9 +183,14 @@ export class Machines {
     return [...this.#processes.values()].map((one) => `${one.name}:\n${one.tail(8)}`).join("\n");
   }
 
-  /** Waits until exactly these members are healthy voters. */
-  async healthy(members: readonly string[] = names): Promise<void> {
-    const expected = members.map((name) => `${name} voter healthy`).join(", ");
+  /** Waits until exactly these members are healthy voters and spares. */
+  async healthy(members: readonly string[] = names, spares: readonly string[] = []): Promise<void> {
+    const expected = [
+      ...members.map((name) => `${name} voter healthy`),
+      ...spares.map((name) => `${name} spare healthy`),
+    ]
+      .sort()
+      .join(", ");
     await waitFor(
       expected,
       async () => {
@@ -194,12 +199,15 @@ export class Machines {
         const status = JSON.parse(stdout) as { hasQuorum: boolean; members: Record<string, string>[] };
         // The tests restart members faster than an operator would.
         const found = status.members
-          .map(({ name, role, state }) => `${name} ${role} ${state === "crash-looping" ? "healthy" : state}`)
+          .map(
+            ({ name, role, spare, state }) =>
+              `${name} ${spare ? "spare" : role} ${state === "crash-looping" ? "healthy" : state}`,
+          )
           .sort();
         if (!status.hasQuorum || found.join(", ") !== expected) throw new Error(stdout);
         return true;
       },
-      { timeoutMs: 30_000 },
+      { timeoutMs: 30_000 + 20_000 * spares.length, intervalMs: 500 },
     ).catch((error: unknown) => {
       throw new Error(`${String(error)}\n${this.#logs()}`, { cause: error });
     });

@@ -105,6 +105,8 @@ const ownCalls: Record<string, boolean> = {
   Apply: true,
   Cancel: true,
   CheckPeer: true,
+  GetSettings: false,
+  SetSettings: true,
 };
 
 const nameOf = (path: string): string => path.replace(/^.*\./, "");

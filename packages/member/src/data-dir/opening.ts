@@ -103,24 +103,28 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     adoptStoredConfState(opened, machine, logger);
     checkOwner(options, opened, machine);
     checkClusterVersion(options, machine);
-    if (options.recovery !== undefined) opened = await recoverLog(options.recovery, ports, opened, machine);
-    else if (options.forceNewCluster === true) {
-      opened = await forceNewCluster(options, ports, opened, machine, lastWriteMs);
-    } else await forgetForcedCluster(options, ports);
+    const { recovery } = options;
+    if (recovery === undefined) {
+      if (options.forceNewCluster === true)
+        opened = await forceNewCluster(options, ports, opened, machine, lastWriteMs);
+      else await forgetForcedCluster(options, ports);
+    }
     await restore(state, ports);
+    openOwnState(state, opened.clusterId, initialState(opened, machine).initial);
+    // The rows of the own state tell which survivors are standbys.
+    if (recovery !== undefined) opened = await recoverLog(recovery, ports, opened, machine);
     const jump = unfinishedJump(opened);
     if (jump !== undefined && machine.appliedState.index <= jump.index) {
-      openOwnState(state, opened.clusterId, initialState(opened, machine).initial);
       opened = await finishJump(files, opened, state, jump);
       await state.backend.close();
       state = await openState(options, ports, databasePath, files.events);
       ({ machine } = state);
       adoptStoredConfState(opened, machine, logger);
       await restore(state, ports);
+      openOwnState(state, opened.clusterId, initialState(opened, machine).initial);
     }
     await snapshotter.removeNewer(opened.snapshot?.metadata.index ?? 0);
     const { initial, appliedTerm } = initialState(opened, machine);
-    openOwnState(state, opened.clusterId, initial);
     const identity = await IdentityFile.open(options, ports, {
       walDir,
       isBlank: (initial.entries.at(-1)?.term ?? initial.snapshotTerm) <= 1,

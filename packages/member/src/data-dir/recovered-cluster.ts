@@ -52,7 +52,7 @@ export async function recoverLog(
     { key: forcedKey(noMember), value: String(index) },
     ...[...demoted, ...standbys].map((id) => ({ key: memberKey(pendingKind, id), value: "voter" })),
     // Without its voters, the cluster also needs the spares that an operator has demoted.
-    ...(self.isLearner ? surviving.map(({ id }) => pinRow(id, standbys.includes(id) ? "voter" : "")) : []),
+    ...(self.isLearner ? surviving.map(({ id }) => pinRow(id, "")) : []),
     // A machine with --rejoin finds its place again.
     ...lost.flatMap((one) => (one.isLearner ? [] : { key: replacingKey(one), value: "voter" })),
   ];

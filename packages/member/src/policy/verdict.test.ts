@@ -83,6 +83,7 @@ test.each<[string, Partial<Settings>, string]>([
   ["a1 b1 c1 | c2", three, ""],
   ["a1 a2 a3 | b1", three, ""],
   ["a1:pinned a2:flags b1 | c1", three, ""],
+  ["a1:standby a2:standby a3:standby | b1 c1", three, ""],
   ["a1 a2 b1 | c1", never, ""],
   ["a1 b1 c1", { leaderZone: "a" }, ""],
   ["a1 b1:down c1", { leaderZone: "b" }, "this zone has no healthy voter"],

@@ -122,7 +122,8 @@ const grow: Rule = ({ members, voters, candidates, settings }) => {
 
 const rebalance: Rule = ({ voters, candidates, leader, settings }) => {
   if (!Number.isFinite(settings.replaceAfterMs) || voters.some(({ isHealthy }) => !isHealthy)) return undefined;
-  const movable = voters.filter(({ reserve, isPinned }) => reserve !== undefined && !isPinned);
+  // A standby has its vote from an operator.
+  const movable = voters.filter(({ reserve, isPinned }) => reserve === "spare" && !isPinned);
   const [gaining, losing]: [PolicyMember[], PolicyMember[]] = [[], []];
   // One swap may not be enough, as from 4 + 1 to 2 + 2 + 1.
   for (let after = voters; whenHealthy(after).zones <= whenHealthy(voters).zones; ) {
