@@ -1,4 +1,5 @@
 /** The policy and `--auto-defrag` with real processes. The simulator has their faults and orders. */
+import type { KvError } from "@quorate/client";
 import { expect, test } from "vitest";
 import { clientOfTest, scopeOfTest } from "../library/support.ts";
 import { ownBinary, runProgram, ServerCluster, type ServerMember, serverCommand, waitFor } from "../support/index.ts";
@@ -137,7 +138,7 @@ test(
         .put("k", value)
         .then(
           () => "stored",
-          (error) => error.explanation,
+          (error: unknown) => (error as KvError).explanation,
         );
     await expect.poll(() => put("v".repeat(1e6)), patience).toMatch(/The alarm NOSPACE .*--auto-defrag shrinks/);
     await ctl(`compaction ${(await etcd.keyspace("").get("k")).modRevision}`);

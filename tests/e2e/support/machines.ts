@@ -49,6 +49,7 @@ export class Machines {
   readonly #scope: Scope;
   readonly #folder: string;
   readonly #ports: readonly number[];
+  #electionMs = 500;
   readonly #processes: Map<string, Program> = new Map();
   /** The `export` lines so far, as in the shell of an operator. */
   #exports = "export ETCDCTL_ENDPOINTS=http://10.0.0.1:2379,http://10.0.0.2:2379,http://10.0.0.3:2379\n";
@@ -69,8 +70,9 @@ export class Machines {
   }
 
   /** Does the same with `quorate start`, as docs/operations.md says. */
-  static async found(scope: Scope): Promise<Machines> {
+  static async found(scope: Scope, electionMs = 500): Promise<Machines> {
     const machines = new Machines(scope, await freePorts(2));
+    machines.#electionMs = electionMs;
     await machines.run(blocksOf("../cluster-key.md")[0] ?? "");
     for (const name of names) await machines.add(name);
     for (const name of names) await machines.process(name).waitForOutput(/waits for its cluster/, 60_000);
@@ -87,7 +89,7 @@ export class Machines {
   async #boot(name: string, settingsOfM1: string, firstStart = "systemctl start quorate"): Promise<void> {
     mkdirSync(this.translate("/etc/quorate", name), { recursive: true });
     mkdirSync(this.translate("/var/lib/quorate", name));
-    const settings = `${forMember(settingsOfM1, name)}ETCD_HEARTBEAT_INTERVAL=50\nETCD_ELECTION_TIMEOUT=500\n`;
+    const settings = `${forMember(settingsOfM1, name)}ETCD_HEARTBEAT_INTERVAL=${this.#electionMs / 10}\nETCD_ELECTION_TIMEOUT=${this.#electionMs}\n`;
     writeFileSync(this.translate("/etc/quorate/member.env", name), this.translate(settings, name));
     await this.run(firstStart, name);
   }
@@ -116,7 +118,11 @@ export class Machines {
     for (const [i, part] of block.split(/^systemctl (\w+) quorate\b.*$/m).entries()) {
       if (i % 2 === 1) await this.#systemctl(part, name);
       else if (part.trim() !== "") {
-        const { code, stdout, stderr } = await this.attempt(part, name).catch((error: unknown) => ({ code: null, stdout: "", stderr: String(error) }));
+        const { code, stdout, stderr } = await this.attempt(part, name).catch((error: unknown) => ({
+          code: null,
+          stdout: "",
+          stderr: String(error),
+        }));
         expect(code, `${part}\n${stderr}${stdout}${this.#logs()}`).toBe(0);
         output += stdout;
       }

@@ -169,7 +169,7 @@ describe("registrations", () => {
     withMember(async ({ etcd, net }) => {
       const session = await etcd.session();
       await session.register("api", { address: "a", metadata: "old" });
-      net.on("KV/Put", (call) => call.forward().finally(() => net.sleep(100)), 1);
+      net.on("KV/Put", async (call) => (await Promise.all([call.forward(), net.sleep(100)]))[0], 1);
       await session.register("api", { address: "a", metadata: "new" });
       await net.sleep(100);
       expect(await etcd.keyspace("").get("api/a")).toMatchObject({ version: 2 });

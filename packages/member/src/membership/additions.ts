@@ -10,7 +10,7 @@ import { command, idsOf, labels, type Refusal } from "./advice.ts";
 import { noLearnerPlace } from "./change-refusals.ts";
 import { removedMembersMax, toMembershipChange } from "./membership-entries.ts";
 import { asRequested } from "./pending-voters.ts";
-import { lacks, supports } from "./profiles.ts";
+import { lacks, supports } from "./support.ts";
 import { adviceForMissing, isReachable, type ReconfigurationView, viewOf, voters } from "./reconfiguration.ts";
 
 export interface PlaceFacts {

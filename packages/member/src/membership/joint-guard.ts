@@ -3,7 +3,7 @@ import { decodeConfChangeV2, EntryType, type Entry, type Message } from "@quorat
 import { marksIn } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import type { Feature } from "./features.ts";
-import { supports } from "./profiles.ts";
+import { supports } from "./support.ts";
 
 const isJointEntry = ({ type }: Entry): boolean => type === EntryType.confChangeV2;
 

@@ -18,7 +18,7 @@ export class OwnStateKeeper {
   constructor(context: MemberContext, requests: Pick<Requests, "proposeOwn">) {
     this.#context = context;
     this.#requests = requests;
-    this.#profile = profileRow(context);
+    this.#profile = profileRow(context.localId, context.options);
   }
 
   /** Returns what this member says about itself. */

@@ -1,9 +1,8 @@
 /** What each member of Quorate publishes about itself, in addition to etcd's attributes. */
 import type { MemberId } from "@quorate/base";
 import { memberKey, type OwnRow, profileKind, type StateMachine } from "@quorate/state";
-import type { MemberContext } from "../context.ts";
-import type { Reserve } from "../options.ts";
-import { type Feature, ownFeatures } from "./features.ts";
+import type { MemberOptions, Reserve } from "../options.ts";
+import { ownFeatures } from "./features.ts";
 
 export interface Profile {
   /** Empty if the member is a zone of its own. */
@@ -13,7 +12,7 @@ export interface Profile {
 }
 
 /** Returns the row with the profile of this member. */
-export function profileRow({ localId, options }: Pick<MemberContext, "localId" | "options">): OwnRow {
+export function profileRow(localId: MemberId, options: MemberOptions): OwnRow {
   const profile: Profile = { zone: options.zone ?? "", features: ownFeatures, reserve: options.reserve };
   return { key: memberKey(profileKind, localId), value: JSON.stringify(profile) };
 }
@@ -38,21 +37,4 @@ export const plannedZoneKey = (id: MemberId): string => memberKey("planned-zone"
 /** Returns the zone that a member has published, or else the one that was planned for it. */
 export function zoneOf(machine: Pick<StateMachine, "own">, id: MemberId): string {
   return profileOf(machine, id)?.zone || (machine.own.get(plannedZoneKey(id)) ?? "");
-}
-
-/** Tells whether a member has proved a feature. The proof lasts while it is down, and ends if it returns without it. */
-export function supports(context: MemberContext, id: MemberId, feature: Feature): boolean {
-  if (id === context.localId) return true;
-  const { standing, card } = context.identity.peer(id);
-  if (standing === "foreign") return false;
-  // A member that has not published yet proves the features of joint entries with its card. Older cards list no features.
-  const isJoint = feature === "operations" || feature === "extra-voters" || feature === "spares";
-  if (isJoint && card !== undefined) return card.features?.includes(feature) === true;
-  return profileOf(context.storage.machine, id)?.features.includes(feature) === true;
-}
-
-/** Tells whether a member lacks a feature. One that has never run proves its features before it receives a joint entry. */
-export function lacks(context: MemberContext, { id, name }: { id: MemberId; name: string }, feature: Feature): boolean {
-  const provesLater = name === "" && context.identity.peer(id).standing === "unknown";
-  return !provesLater && !supports(context, id, feature);
 }

@@ -7,7 +7,7 @@ import { probe } from "./address-probe.ts";
 import { command, label } from "./advice.ts";
 import type { MembershipChanges } from "./changes.ts";
 import { isPendingVoter } from "./pending-voters.ts";
-import { supports } from "./profiles.ts";
+import { supports } from "./support.ts";
 import type { Readiness } from "./readiness.ts";
 import { healthyAfterMs, viewOf } from "./reconfiguration.ts";
 

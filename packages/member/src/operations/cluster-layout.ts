@@ -1,7 +1,7 @@
 /** What the leader knows about the members, in the form of the planner. */
 import { isAddition, type KnownEdit, knownEditsOf, type Layout, type LayoutMember, type Operation } from "@quorate/api";
 import type { MemberContext } from "../context.ts";
-import { lacks } from "../membership/profiles.ts";
+import { lacks } from "../membership/support.ts";
 import type { Readiness } from "../membership/readiness.ts";
 import { recordedMembers } from "./history.ts";
 

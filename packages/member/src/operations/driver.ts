@@ -26,7 +26,8 @@ import {
 import { invariant, type MemberId, noMember, RepeatFilter } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";
-import { profileOf, supports } from "../membership/profiles.ts";
+import { profileOf } from "../membership/profiles.ts";
+import { supports } from "../membership/support.ts";
 import type { Readiness } from "../membership/readiness.ts";
 import { pinRow, pinsAfter } from "../policy/spares.ts";
 import { lackingSupport, layoutOf, ownLearners } from "./cluster-layout.ts";

@@ -25,7 +25,7 @@ import { Fields, toJson } from "../identity/card.ts";
 import type { Refusal } from "../membership/advice.ts";
 import { changesMax } from "../membership/change-queue.ts";
 import { toError } from "../membership/change-refusals.ts";
-import { supports } from "../membership/profiles.ts";
+import { supports } from "../membership/support.ts";
 import type { Requests } from "../requests/requests.ts";
 import { type DecisionParts, type Decisions, unsupported } from "./decisions.ts";
 import { allOperations, findOperation, runningOperation, storedOperations } from "./store.ts";

@@ -15,7 +15,8 @@ import {
 import { invariant, type MemberId } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
 import type { Replacement } from "../identity/replacement.ts";
-import { lacks, profileOf } from "../membership/profiles.ts";
+import { profileOf } from "../membership/profiles.ts";
+import { lacks } from "../membership/support.ts";
 import { layoutOf } from "../operations/cluster-layout.ts";
 import type { DecisionParts, Decisions } from "../operations/decisions.ts";
 import { runningOperation, storedOperations } from "../operations/store.ts";
