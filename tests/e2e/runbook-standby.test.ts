@@ -10,7 +10,7 @@ test.runIf(canPlayMachines)(
   { timeout: 400_000 },
   async () => {
     const [limit, standby, planned, disaster, restart, back] = blocksOf("standby.md");
-    const machines = await Machines.found(scopeOfTest());
+    const machines = await Machines.found(scopeOfTest(), 1000);
     await machines.run(`${limit}quoratectl put a first`);
     for (const name of distant) await machines.add(name, standby);
     await machines.healthy(main, distant);

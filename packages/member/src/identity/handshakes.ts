@@ -15,6 +15,11 @@ const repeatHeartbeats = 2;
 const quietHeartbeats = 3;
 /** Without this limit, a held message of an ended process would cause a new request after each answer. */
 const asksPerTickMax = 4;
+/**
+ * A member that accepts the connection but is slow gets more time for the next request, up to this number of election
+ * timeouts. Otherwise busy machines spend all their time on TLS handshakes that the other side has given up.
+ */
+const patienceElectionsMax = 8;
 /** A process that is not in the list of members is forgotten after this time without a message. */
 const strangerMs = 60_000;
 
@@ -110,10 +115,13 @@ export class Handshakes {
     }
     if (++peer.wants > asksPerTickMax) return;
     peer.asking = "yes";
-    peer.askedMs = this.#context.clock.nowMs();
-    this.ask(id, this.#context.options.electionMs)
-      .then(({ kind }) => {
-        const isRepeated = peer.asking === "again" && kind === "card";
+    const { clock, options } = this.#context;
+    const askedMs = clock.nowMs();
+    peer.askedMs = askedMs;
+    this.ask(id, Math.min(patienceElectionsMax * options.electionMs, Math.max(options.electionMs, 3 * peer.tookMs)))
+      .then((greeting) => {
+        peer.tookMs = greeting.kind === "silent" && !greeting.isOpen ? 0 : clock.nowMs() - askedMs;
+        const isRepeated = peer.asking === "again" && greeting.kind === "card";
         peer.asking = "no";
         if (isRepeated) this.want(id);
       })

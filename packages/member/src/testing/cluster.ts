@@ -55,6 +55,8 @@ export class Node {
 export class TestCluster {
   readonly clock: VirtualClock = new VirtualClock();
   readonly nodes: Map<string, Node> = new Map();
+  /** The time that a new connection takes, with its TLS handshake. */
+  connectMs: number = deliveryMs;
   readonly #cuts: Set<string> = new Set();
   readonly #random: SeededRandom;
   readonly #logger: Logger;
@@ -286,8 +288,9 @@ export class TestCluster {
         if (member === undefined) return Promise.resolve(undefined);
         return Promise.resolve({ ...programOf(member), cluster: member.machine.membership.clusterVersion });
       },
-      identity: async (urls, body) => {
-        await new Promise<void>((resolve) => this.clock.startTimer(deliveryMs, resolve));
+      identity: async (urls, body, timeoutMs) => {
+        await new Promise<void>((resolve) => this.clock.startTimer(Math.min(this.connectMs, timeoutMs), resolve));
+        if (this.connectMs > timeoutMs) return { kind: "silent", error: "timeout", isOpen: true };
         const member = at(urls);
         if (member === undefined) return { kind: "closed" };
         if (programOf(member).features === undefined || from.program.features === undefined) return { kind: "foreign" };

@@ -17,6 +17,8 @@ import { parseTarget, type UrlTarget } from "./urls.ts";
  * so that they need no TLS handshakes.
  */
 const reuseWithinMs = 4_500;
+/** The dial timeout is for TCP. A busy machine needs longer for TLS, and a new attempt would only add to its work. */
+const handshakeTimeoutMs = 5000;
 /** The same as in etcd. */
 const tcpKeepAliveMs = 30_000;
 
@@ -140,6 +142,8 @@ export class Dialer {
       socket.setKeepAlive(true, tcpKeepAliveMs);
       if (request.reusedSocket || !(target.secure || socket.connecting)) connected();
       else socket.once(target.secure ? "secureConnect" : "connect", connected);
+      if (target.secure && socket.connecting)
+        socket.once("connect", () => socket.setTimeout(Math.max(handshakeTimeoutMs, this.#dialTimeoutMs)));
     });
     return request;
   }
