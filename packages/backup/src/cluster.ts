@@ -1,7 +1,7 @@
 /** Reads of a running cluster, with etcd's API only. */
 import { decodeKeyValue, type KeyValue, KvError } from "@quorate/api";
 import { concatBytes, hexId } from "@quorate/base";
-import type { Client } from "@quorate/client";
+import { type Client, ClientError, Status } from "@quorate/client";
 
 /** As in etcd's requests. Without `rangeEnd`, it is one key. */
 export interface KeyRange {
@@ -33,6 +33,8 @@ export async function isCompacted(client: Client, revision: number, signal: Abor
     return false;
   } catch (error) {
     if (isCompactedError(error)) return true;
+    if (error instanceof KvError && error.code === "futureRev")
+      throw new ClientError(Status.unavailable, "the cluster has just gone back to a lower revision", "");
     throw error;
   }
 }

@@ -32,7 +32,7 @@ export function wordsAt(args: readonly string[], options: readonly Option[]): nu
 /** In the order of their arrival. They do not make a prefix ambiguous that worked before them, such as `comp` for `compaction`. */
 const laterCommands: readonly (readonly string[])[] = [
   ["auth", "check", "completion", "make-mirror", "role", "user"],
-  ["undo"],
+  ["undo", "usage"],
 ];
 const arrivalOf = ({ path }: CommandShape): number => laterCommands.findIndex((names) => names.includes(path[0] ?? ""));
 

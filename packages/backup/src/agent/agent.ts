@@ -46,9 +46,10 @@ class Agent {
     const failures = new Failures(this.#context, "record the cluster");
     for (let pauseMs: number = retryMs.min; !signal.aborted; pauseMs = Math.min(2 * pauseMs, retryMs.max)) {
       const startedMs = performance.now();
+      const last = this.#recording;
       try {
         const recording = new Recording(this.#context, await this.#findPosition());
-        recording.needsSnapshot = this.#recording?.needsSnapshot ?? false;
+        recording.needsSnapshot = last?.needsSnapshot ?? false;
         this.#recording = recording;
         failures.clear();
         await recording.run().finally(() => {
@@ -59,6 +60,9 @@ class Agent {
         // Wrong settings end the command at its start. Later, the agent waits for a repair.
         if (error instanceof WrongTargetError || (this.#recording === undefined && !mayPass(error))) throw error;
         if (!isCompactedError(error)) failures.add(error);
+        // A full disk must not keep a member busy with snapshots.
+        if (error instanceof BackupError && this.#recording === last)
+          await pause(performance.now() - startedMs, signal);
       }
       await pause(pauseMs, signal);
     }
@@ -66,6 +70,8 @@ class Agent {
 
   async #findPosition(): Promise<Position> {
     const { client, target, signal, acceptedClusterId } = this.#context;
+    // This can wait long for the cluster, and another agent may write meanwhile. So the listing comes after it.
+    await readHead(client, signal);
     const newest = (await target.histories()).at(-1);
     if (newest === undefined && this.#recording !== undefined)
       throw new BackupError(
@@ -125,21 +131,23 @@ class Agent {
     const { signal, keepMs } = this.#context;
     const failures = new Failures(this.#context, "remove expired pieces");
     while (this.#clusterId === undefined && !signal.aborted) await pause(retryMs.min, signal);
-    while (!signal.aborted) {
+    // The first recording has just read the target itself.
+    for (let recording: Recording | undefined; !signal.aborted; recording = this.#recording) {
       try {
-        await this.#inspect();
+        await this.#inspect(recording);
         failures.clear();
       } catch (error) {
         failures.add(error);
+        // A bucket that was emptied still takes pieces, but nobody can restore them.
+        if (!(error instanceof StoreError)) recording?.end(error);
       }
       await pause(Math.min(upkeepMs, keepMs), signal);
     }
   }
 
   /** Removes expired pieces, and notices pieces that have disappeared. */
-  async #inspect(): Promise<void> {
+  async #inspect(recording: Recording | undefined): Promise<void> {
     const { target, signal, keepMs, logger } = this.#context;
-    const recording = this.#recording;
     const histories = await target.histories();
     const newest = histories.at(-1);
     if (newest?.name !== recording?.position.history)

@@ -4,7 +4,7 @@ import { pause } from "../work.ts";
 import { type AgentContext, Failures } from "./context.ts";
 import { snapshotReason } from "./decisions.ts";
 import { LeaseTimes } from "./lease-times.ts";
-import { watchRevisions } from "./revisions.ts";
+import { revisionsAfter } from "./revisions.ts";
 import { Shipper } from "./shipper.ts";
 import { readSetup, saveSnapshot } from "./snapshots.ts";
 
@@ -66,7 +66,7 @@ export class Recording {
     let lateUpTo = (await readHead(client, signal)).revision;
     let atMs = 0;
     logger.log("info", "following the cluster", { history, revision: tail.last });
-    for await (const revisions of watchRevisions(client, clusterId, tail.last + 1, signal)) {
+    for await (const revisions of revisionsAfter(client, clusterId, tail, signal)) {
       signal.throwIfAborted();
       // The name of a piece has its earliest and its latest time, also if the clock is set back.
       atMs = Math.max(atMs, Date.now());

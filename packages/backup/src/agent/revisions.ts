@@ -28,7 +28,7 @@ function toRevisions(events: readonly WatchEvent[]): Revision[] {
  *
  * @throws CompactedError, also where a member would skip compacted events in silence.
  */
-export async function* watchRevisions(
+async function* watchRevisions(
   client: Client,
   clusterId: string,
   first: number,
@@ -60,6 +60,20 @@ export async function* watchRevisions(
     }
   } catch (error) {
     throw lost.signal.aborted ? lost.signal.reason : error;
+  }
+}
+
+/** Like `watchRevisions`. The stream first repeats the tail, which proves that it continues the same history. */
+export async function* revisionsAfter(
+  client: Client,
+  clusterId: string,
+  { last, mark }: Tail,
+  signal: AbortSignal,
+): AsyncGenerator<Revision[], void> {
+  for await (const revisions of watchRevisions(client, clusterId, mark === noMark ? last + 1 : last, signal)) {
+    const repeated = revisions[0]?.revision === last ? revisions.shift() : undefined;
+    if (repeated !== undefined && digestOf(repeated.changes) !== mark) throw new Error("the cluster was replaced");
+    yield revisions;
   }
 }
 

@@ -168,3 +168,9 @@ test("a target of an unknown format is refused, and the advice for a lost format
   writeFileSync(path, /\{.*\}/.exec(await exported())?.[0] ?? "");
   expect(await exported()).toBe("2");
 });
+
+test("a stored target of format 1 stays readable", async () => {
+  const stored = await openTarget(join(import.meta.dirname, "../testdata/format-1"), {});
+  expect([await exported({ revision: 2 }, stored), await exported({}, stored)]).toEqual(["in the snapshot", "leased"]);
+  expect(await exported({ revision: 3 }, stored)).toBe("");
+});

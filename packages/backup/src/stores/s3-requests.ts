@@ -115,13 +115,13 @@ export class S3Requests {
     await pause(Math.random() * firstPauseMs * 2 ** attempts);
   }
 
-  /** Repeats a request until it succeeds. @param root the element with which a successful answer begins. */
-  async call(request: S3Request, root?: string): Promise<{ etag: string; document: XmlElement | undefined }> {
+  /** Repeats a request until it succeeds. @param field an element that only a successful answer has. */
+  async call(request: S3Request, field?: string): Promise<{ etag: string; document: XmlElement | undefined }> {
     for (let attempts = 1; ; attempts++) {
       try {
         const response = await this.open(request);
         const document = await documentOf(response);
-        if (root !== undefined && document?.name !== root) throw this.#refusal(response, document);
+        if (field !== undefined && childrenOf(document, field).length === 0) throw this.#refusal(response, document);
         return { etag: response.headers.etag ?? "", document };
       } catch (error) {
         await this.backOff(error, attempts);

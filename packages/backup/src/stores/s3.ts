@@ -43,7 +43,7 @@ export class S3Store implements Store {
     const names: string[] = [];
     for (let token = ""; ; ) {
       const query = { "list-type": "2", delimiter: "/", prefix, ...(token !== "" && { "continuation-token": token }) };
-      const { document } = await this.#requests.call({ method: "GET", query }, "ListBucketResult");
+      const { document } = await this.#requests.call({ method: "GET", query }, "Name");
       const files = childrenOf(document, "Contents").map((one) => fieldOf(one, "Key"));
       const folders = childrenOf(document, "CommonPrefixes").map((one) => fieldOf(one, "Prefix"));
       for (const key of [...files, ...folders]) names.push(key.slice(prefix.length).replace(/\/$/, ""));
@@ -60,7 +60,9 @@ export class S3Store implements Store {
       try {
         const headers = at === 0 ? {} : { range: `bytes=${at}-` };
         const response = await this.#requests.open({ method: "GET", path, headers });
-        if (at > 0 && response.statusCode !== 206) response.destroy(new Error("the download cannot be continued"));
+        // Some servers answer a range with the status 200.
+        if (at > 0 && response.headers["content-range"]?.startsWith(`bytes ${at}-`) !== true)
+          response.destroy(new Error("the download cannot be continued"));
         for await (const chunk of response as AsyncIterable<Buffer>) {
           at += chunk.length;
           attempts = 1;
@@ -90,7 +92,7 @@ export class S3Store implements Store {
         parts.push(`<Part><PartNumber>${partNumber}</PartNumber><ETag>${etag}</ETag></Part>`);
       }
       const body = Buffer.from(`<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`);
-      await requests.call({ method: "POST", path, query: { uploadId }, body }, "CompleteMultipartUploadResult");
+      await requests.call({ method: "POST", path, query: { uploadId }, body }, "ETag");
     } catch (error) {
       if (uploadId !== "") await requests.call({ method: "DELETE", path, query: { uploadId } }).catch(() => undefined);
       throw error;
@@ -99,7 +101,7 @@ export class S3Store implements Store {
 
   async #beginUpload(path: string): Promise<string> {
     const request = { method: "POST", path, query: { uploads: "" } } as const;
-    return fieldOf((await this.#requests.call(request, "InitiateMultipartUploadResult")).document, "UploadId");
+    return fieldOf((await this.#requests.call(request, "UploadId")).document, "UploadId");
   }
 
   async remove(path: string): Promise<void> {

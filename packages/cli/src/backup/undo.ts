@@ -21,6 +21,9 @@ import { badArgs, expectArguments, formOf, givenText, printRebuilt, targetOf, wi
 function rangeOf({ options, args }: Context): KeyRange {
   const [isPrefix, isAll] = [options.given("prefix"), options.bool("all-keys")];
   if (isPrefix && isAll) throw badArgs("--prefix and --all-keys exclude each other");
+  // `del app/ --prefix` has this order.
+  if (args.length > 0 && options.string("prefix").startsWith("-"))
+    throw badArgs("here, the prefix comes after its flag, as in: undo --prefix app/");
   const [text = options.string("prefix")] = expectArguments(
     args,
     ...(isPrefix || isAll ? [] : ["--prefix or one key"]),
