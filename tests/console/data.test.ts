@@ -16,7 +16,7 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
   );
   beforeEach(async () => void (await started().etcd.client.deleteRange({ key: everything, rangeEnd: everything })));
 
-  test("keys are browsed, saved with a comparison, and deleted after a count", long, async () => {
+  test("keys are browsed, saved with a comparison, deleted after a count, and brought back", long, async () => {
     const { cluster, etcd } = started();
     const keys = etcd.keyspace("");
     const page = await open((await startConsole(cluster, "--allow-changes")).url);
@@ -68,6 +68,21 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     await see(page, "Delete 150 keys");
     await apply(page);
     expect(await keys.count()).toBe(2);
+
+    await keys.put(`app/users/0${markup}`, "later");
+    await press(page, "Undo…");
+    await see(page, "150 to put, 1 to delete, 0 to skip. This needs 2 transactions");
+    await see(page.getByRole("dialog"), "<img src=x");
+    await inspect(page, `${program}-undo`);
+    await keys.put("app/users/1000", "after the preview");
+    await press(page, "Apply");
+    await see(page, "another client has changed a key since the preview");
+    await press(page, "Close");
+    await press(page, "Undo…");
+    await see(page, 'now "after the preview"');
+    await apply(page);
+    expect(await keys.count()).toBe(152);
+    expect(await page.getByRole("button", { name: "Undo…" }).count()).toBe(0);
   });
 
   test("a lock is revoked, and space is won back", long, async () => {

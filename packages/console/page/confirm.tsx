@@ -1,7 +1,7 @@
 /** Every change passes this dialog: it shows the effects and the equal command first. */
 import { createContext, type Context, type JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { Change } from "../src/messages.ts";
+import type { Change, Undoable } from "../src/messages.ts";
 import { Command, Loaded, Steps } from "./parts.tsx";
 import { ask, usePolled } from "./server.ts";
 
@@ -18,10 +18,12 @@ export const Propose: Context<(change: Change, onDone?: () => void) => void> = c
 export function Confirm({
   wish,
   allowsChanges,
+  onApplied,
   onClose,
 }: {
   wish: Wish;
   allowsChanges: boolean;
+  onApplied: (undoable: Undoable | null) => void;
   onClose: () => void;
 }): JSX.Element {
   const { change, onDone } = wish;
@@ -32,7 +34,8 @@ export function Confirm({
   const apply = (): void => {
     setRun("running");
     ask("change", { change, basis: preview.value?.basis ?? "" }).then(
-      () => {
+      (undoable) => {
+        onApplied(undoable);
         onDone?.();
         dialog.current?.close();
       },
@@ -50,9 +53,14 @@ export function Confirm({
         {preview.value?.title ?? (preview.error === undefined ? "Checking the change" : "This change is not possible")}
       </h2>
       <Loaded from={preview}>
-        {({ effects, steps, command }) => (
+        {({ effects, steps, difference, command }) => (
           <>
             {steps !== undefined && <Steps steps={steps} />}
+            {difference !== undefined && (
+              <pre class="difference" tabIndex={0}>
+                {difference.join("\n")}
+              </pre>
+            )}
             {effects.map((effect) => (
               <p>{effect}</p>
             ))}

@@ -3,6 +3,7 @@ import "uplot/dist/uPlot.min.css";
 import "./style.css";
 import { type JSX, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import type { Undoable } from "../src/messages.ts";
 import { Confirm, Propose, type Wish } from "./confirm.tsx";
 import { KeysScreen } from "./keys.tsx";
 import { LeasesScreen } from "./leases.tsx";
@@ -43,6 +44,11 @@ function LostConnection({ error, hasOld }: { error: Error; hasOld: boolean }): J
 function App(): JSX.Element {
   const [screen, setScreen] = useState(screenNow);
   const [wish, setWish] = useState<Wish>();
+  const [offer, setOffer] = useState<Wish & { readonly text: string }>();
+  const onApplied = (undoable: Undoable | null): void => {
+    if (undoable !== null) setOffer({ text: undoable.text, change: undoable.undo, onDone: wish?.onDone });
+    else if (wish === offer) setOffer(undefined);
+  };
   useEffect(() => addEventListener("hashchange", () => setScreen(screenNow())), []);
   // A joint configuration may last less than a second.
   const [isChanging, setChanging] = useState(false);
@@ -90,10 +96,23 @@ function App(): JSX.Element {
           </p>
         )}
         {error !== undefined && state === undefined && <Findings health={health} />}
+        {offer !== undefined && screen === "keys" && (
+          <p class="row" role="status">
+            <span class="lines">{offer.text}</span>
+            <button type="button" onClick={() => setWish(offer)}>
+              Undo…
+            </button>
+          </p>
+        )}
         <div class={error === undefined ? "stack" : "stack stale"}>{content}</div>
       </main>
       {wish !== undefined && (
-        <Confirm wish={wish} allowsChanges={state?.allowsChanges === true} onClose={() => setWish(undefined)} />
+        <Confirm
+          wish={wish}
+          allowsChanges={state?.allowsChanges === true}
+          onApplied={onApplied}
+          onClose={() => setWish(undefined)}
+        />
       )}
     </Propose.Provider>
   );

@@ -1,7 +1,7 @@
 /** A change has two halves: one tells what it would do, and the other does it. */
 import type { Client } from "@quorate/client";
 import type { Look } from "@quorate/doctor";
-import type { Change, Preview } from "./messages.ts";
+import type { Change, Preview, Undoable } from "./messages.ts";
 import type { Operations } from "./operations.ts";
 
 /** What changes work with. */
@@ -19,7 +19,7 @@ export interface Tools {
 export interface Action {
   preview(): Promise<Omit<Preview, "basis"> & { readonly basis?: string }>;
   /** @param basis from the preview. */
-  run(basis: string): Promise<void>;
+  run(basis: string): Promise<Undoable | void>;
 }
 
 export type Actions = {

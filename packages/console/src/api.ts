@@ -131,10 +131,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
       leasePage(client, lockSearch, { leases: counterOf(offset), locks: counterOf(lockOffset) }),
     usage: () => (usage ??= usageOfCluster(client, { signal: caller.closing }).finally(() => (usage = undefined))),
     preview: async ({ change }) => ({ basis: "", ...(await actionOf(change).preview()) }),
-    change: async ({ change, basis }) => {
-      await actionOf(change).run(String(basis));
-      return null;
-    },
+    change: async ({ change, basis }) => (await actionOf(change).run(String(basis))) ?? null,
   };
   return {
     api,

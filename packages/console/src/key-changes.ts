@@ -9,6 +9,7 @@ import {
   newRequestOp,
   shellWord,
 } from "@quorate/api";
+import { applyUndo, isCompactedError, planLines, planSummary, planUndo, type UndoPlan } from "@quorate/backup";
 import { goQuoteBytes, hexId, leaseHex, toLeaseId } from "@quorate/base";
 import { counted } from "@quorate/doctor";
 import type { Actions } from "./actions.ts";
@@ -26,6 +27,10 @@ const isPlain = (bytes: Buffer): boolean => isUtf8(bytes) && !/\p{Cc}/u.test(byt
 const txnCommand = (start: string, lines: readonly string[]): string =>
   `printf '%s\\n' ${[...lines, "", ""].map(shellWord).join(" ")} | ${start} txn`;
 
+/** Other bytes than text need the quotes of bash and zsh. */
+const keyWord = (key: Buffer): string =>
+  isPlain(key) ? shellWord(key.toString()) : `$'${key.toString("hex").replace(/../g, "\\x$&")}'`;
+
 function keyOf(base64: string): Buffer {
   const key = bytesOf(base64);
   if (key.length === 0)
@@ -33,7 +38,7 @@ function keyOf(base64: string): Buffer {
   return key;
 }
 
-export const keyActions: Pick<Actions, "save" | "delete" | "revoke"> = {
+export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = {
   save: ({ client, ctl }, change) => {
     const [key, value, modRevision] = [keyOf(change.key), bytesOf(change.value), counterOf(change.modRevision)];
     const lease = toLeaseId(change.lease === undefined ? 0n : idOf(change.lease));
@@ -82,12 +87,51 @@ export const keyActions: Pick<Actions, "save" | "delete" | "revoke"> = {
           createRevision: counterOf(Number(basis)) + 1,
         };
         const success = [{ ...newRequestOp(), requestDeleteRange: { ...newDeleteRangeRequest(), ...range } }];
-        const { succeeded } = await client.txn({ compare: [{ ...newCompare(), ...range, ...isOld }], success });
+        const { succeeded, header, responses } = await client.txn({
+          compare: [{ ...newCompare(), ...range, ...isOld }],
+          success,
+        });
         if (!succeeded)
           throw new Refusal(
             "Keys were created there after the count. Nothing was deleted. Try again to see the new count.",
           );
+        const deleted = responses[0]?.responseDeleteRange?.deleted ?? 0;
+        if (deleted === 0 || header === undefined) return undefined;
+        return {
+          text: `Deleted ${change.isPrefix ? `${counted(deleted, "key")} with the prefix ` : ""}${named(key)}.`,
+          undo: { ...change, kind: "undo", revision: header.revision - 1 },
+        };
       },
+    };
+  },
+
+  undo: ({ client, ctl }, change) => {
+    const [key, past] = [keyOf(change.key), counterOf(change.revision)];
+    const range = change.isPrefix ? rangeOf(key) : { key };
+    const command = (...flags: string[]): string =>
+      // A shell would cut the key at a zero byte, and the command would change other keys.
+      key.includes(0)
+        ? "# No command line can contain the zero byte of this key."
+        : `${ctl("undo", `--to-revision=${past}`, ...flags, change.isPrefix ? "--prefix" : "--")} ${keyWord(key)}`;
+    const planAt = (basis?: number): Promise<UndoPlan> =>
+      planUndo(client, { range, past, basis }).catch((error: unknown) => {
+        if (!isCompactedError(error)) throw error;
+        throw new Refusal(`Revision ${past} is compacted. With a continuous backup, run:\n${command("--from=TARGET")}`);
+      });
+    return {
+      preview: async () => {
+        const plan = await planAt();
+        const lines = [...planLines(plan)];
+        const more = lines.length > rowsPerPage ? [`and ${counted(lines.length - rowsPerPage, "more key")}`] : [];
+        return {
+          title: `Bring ${named(key)} back to revision ${past}`,
+          effects: [planSummary(plan), "A key that changes after this preview is not overwritten."],
+          difference: [...lines.slice(0, rowsPerPage), ...more],
+          command: command(),
+          basis: String(plan.basis),
+        };
+      },
+      run: async (basis) => applyUndo(client, await planAt(counterOf(Number(basis)))),
     };
   },
 

@@ -177,6 +177,7 @@ export type Change =
       readonly lease: string | undefined;
     }
   | { readonly kind: "delete"; readonly key: string; readonly isPrefix: boolean }
+  | { readonly kind: "undo"; readonly key: string; readonly isPrefix: boolean; readonly revision: number }
   | { readonly kind: "revoke"; readonly id: string }
   | { readonly kind: "compact"; readonly revision: number }
   | { readonly kind: "defragment" }
@@ -187,10 +188,18 @@ export interface Preview {
   readonly title: string;
   readonly effects: readonly string[];
   readonly steps?: readonly StepRow[];
+  /** One line for each of the first keys that change. */
+  readonly difference?: readonly string[];
   /** The same change with `quoratectl`. */
   readonly command: string;
   /** Names the state that the effects are true for. The change is refused if that has passed. */
   readonly basis: string;
+}
+
+/** A change that was made, and the change that takes it back. */
+export interface Undoable {
+  readonly text: string;
+  readonly undo: Change;
 }
 
 /** Each is a POST to `/api/NAME`. */
@@ -208,7 +217,7 @@ export interface Api {
   /** Reads a whole snapshot. Requests at the same time share it. */
   usage(request: object): Promise<Usage>;
   preview(request: { readonly change: Change }): Promise<Preview>;
-  change(request: { readonly change: Change; readonly basis: string }): Promise<null>;
+  change(request: { readonly change: Change; readonly basis: string }): Promise<Undoable | null>;
 }
 
 export const rowsPerPage = 50;
