@@ -9,7 +9,7 @@ groups:
         annotations:
           summary: "Too few voters of {{ $labels.job }} are healthy, so all writes fail. See docs/operations/lost-quorum.md"
       - alert: QuorateAllMembersDown
-        expr: max by (job) (up{job=~".*quorate.*"}) == 0
+        expr: max by (job) (up{job=~".*quorate.*",job!~".*backup.*"}) == 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -115,3 +115,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A certificate of {{ $labels.instance }} ends within 14 days. Replace its file"
+      - alert: QuorateBackupIsOld
+        # The long range keeps the alert on when the agent is gone.
+        expr: time() - max by (job) (max_over_time(quorate_backup_complete_timestamp_seconds[7d])) > 120
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: "The backup of {{ $labels.job }} lacks the latest writes. See the log of quoratectl backup run"
+      - alert: QuorateBackupHasHole
+        expr: increase(quorate_backup_holes_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A compaction has overtaken the backup of {{ $labels.job }}. Let the cluster keep a longer history"

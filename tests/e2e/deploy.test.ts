@@ -1,6 +1,7 @@
 /** Checks the files in deploy/ against the server, without a container. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { metricsText, newMetrics } from "@quorate/backup";
 import { load } from "@quorate/server/testing";
 import { afterEach, expect, test } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
@@ -62,7 +63,7 @@ const ofEtcd = `etcd_disk_backend_commit_duration_seconds_bucket etcd_network_cl
   etcd_network_peer_sent_failures_total etcd_server_proposals_failed_total etcd_server_proposals_pending
   grpc_server_handling_seconds_bucket`;
 
-test("a member has each metric that the alerts and dashboards of Quorate and of etcd use", async () => {
+test("a member or the backup agent has each metric that the alerts and dashboards of Quorate and of etcd use", async () => {
   const cluster = await ServerCluster.start(scope, { program: "quorate", flags: ["--metrics=extensive"] });
   const leader = await cluster.leader();
   await cluster.members.find((member) => member !== leader)?.kill();
@@ -79,7 +80,8 @@ test("a member has each metric that the alerts and dashboards of Quorate and of 
     const metrics = await (await fetch(`${leader.clientUrl}/metrics`)).text();
     return /peer_sent_failures_total/.test(metrics) && /peer_round_trip/.test(metrics) && metrics;
   });
-  expect([...used].filter((name) => !new RegExp(`^${name}[{ ]`, "m").test(text))).toEqual([]);
+  const all = text + metricsText(newMetrics());
+  expect([...used].filter((name) => !new RegExp(`^${name}[{ ]`, "m").test(all))).toEqual([]);
   expect(text).toMatch(/^grpc_server_handling_seconds_count\{grpc_method="Put",.*\} 1$/m);
   expect(text).toMatch(/^quorate_memory_account_used_bytes\{account=/m);
 });
@@ -144,9 +146,21 @@ test.skipIf(promtool === undefined)(
         firing(20, "QuorateDiskNearlyFull", "QuorateDiskFull"),
       ],
     };
+    // The agent works for ten minutes, and is then gone, together with its metrics.
+    const backups = {
+      interval: "1m",
+      input_series: [
+        { series: 'quorate_backup_complete_timestamp_seconds{job="backup"}', values: "0+60x10 stale" },
+        { series: 'quorate_backup_holes_total{job="backup"}', values: "0+0x9 1 stale" },
+      ],
+      promql_expr_test: [firing(9), firing(11, "QuorateBackupHasHole"), firing(90, "QuorateBackupIsOld")],
+    };
     writeFileSync(
       join(dir, "story.yaml"),
-      JSON.stringify({ rule_files: [pathOf("alerts.yaml"), "panels.yaml"], tests: [story, outages, machines, disks] }),
+      JSON.stringify({
+        rule_files: [pathOf("alerts.yaml"), "panels.yaml"],
+        tests: [story, outages, machines, disks, backups],
+      }),
     );
     const { code, stdout, stderr } = await runProgram(promtool as string, ["test", "rules", join(dir, "story.yaml")]);
     expect(code, stdout + stderr).toBe(0);

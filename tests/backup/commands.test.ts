@@ -1,0 +1,165 @@
+/** The agent with a folder, and undo, next to one member. */
+import { randomBytes } from "node:crypto";
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { applyUndo, planUndo } from "@quorate/backup";
+import { toLeaseId } from "@quorate/base";
+import type { Client } from "@quorate/client";
+import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { clientOf } from "../e2e/support/operations.ts";
+import { freePort, repositoryRoot, Scope, ServerCluster, waitFor } from "../support/index.ts";
+import { Operator, patient, put, revisionOf } from "./support.ts";
+
+const [shared, scope] = [new Scope(), new Scope()];
+let endpoints: string[];
+let client: Client;
+
+beforeAll(async () => {
+  const cluster = await ServerCluster.start(shared, { program: "quorate", members: 1 });
+  [endpoints, client] = [cluster.endpoints, clientOf(shared, cluster.members)];
+});
+afterEach(() => scope.close());
+afterAll(() => shared.close());
+
+const filesOf = ({ target }: Operator, kind: string): string[] =>
+  readdirSync(target, { recursive: true, encoding: "utf8" })
+    .filter((name) => name.includes(kind) && name.endsWith(".gz"))
+    .sort()
+    .map((name) => join(target, name));
+
+test.each([
+  ["backup run TARGET --keep 14", 128, "such as 90m, 12h or 14d"],
+  ["backup run TARGET --encrypt-to=", 128, "--encrypt-to is empty"],
+  ["backup run TARGET --encrypt-to key.txt", 1, "not a public key"],
+  ["backup list TARGET", 1, "has no backup"],
+  ["backup export TARGET x.db --to-time 10m ago", 128, "quotation marks"],
+  ["backup export TARGET x.db --to-revision=", 128, "--to-revision is empty"],
+  ["undo --prefix= --to-revision 1 --yes", 128, "use --all-keys"],
+  ["undo k --to-revision 1 --identity key", 128, "--identity needs --from"],
+  ["undo app/ --prefix --to-revision 1", 128, "the prefix comes after its flag"],
+  ["undo k --to-revision 999999", 1, "in the future"],
+])("quoratectl %s is refused, and writes nothing", async (line, code, text) => {
+  const operator = new Operator(scope, endpoints);
+  expect(await operator.ctl(line, code)).toContain(text);
+  expect(readdirSync(operator.target)).toEqual([]);
+});
+
+test("undo skips ended leases, stops at a newer change, and a second run finishes it", async () => {
+  const operator = new Operator(scope, endpoints);
+  const range = { key: Buffer.from("u/"), rangeEnd: Buffer.from("u0") };
+  const [kept, ended] = [toLeaseId((await client.leaseGrant(600)).id), toLeaseId((await client.leaseGrant(600)).id)];
+  await Promise.all(Array.from({ length: 200 }, (_, at) => put(client, `u/${100 + at}`)));
+  await put(client, "u/kept", "v", kept);
+  const past = await put(client, "u/ended", "v", ended);
+  await client.deleteRange(range);
+  await Promise.all([client.leaseRevoke(ended), put(client, "u/new"), put(client, "u0")]);
+  const line = `undo --prefix u/ --to-revision ${past}`;
+  expect(await operator.ctl(line, 1)).toMatch(
+    /^skip +"u\/ended".*201 to put, 1 to delete, 1 to skip. This needs 2 transactions/s,
+  );
+  expect(await operator.ctl(`${line} --yes --max-txn-ops 500`, 1)).toContain("a lower --max-txn-ops");
+
+  const plan = await planUndo(client, { range, past });
+  await put(client, "u/299", "newer");
+  await expect(applyUndo(client, plan)).rejects.toThrow("stopped after 1 of 2 transactions");
+  const second = await operator.ctl(`${line} --yes`);
+  expect(second).toMatch(/"u\/299" = "v", now "newer".*73 to put/s);
+  expect((await client.range({ ...range, rangeEnd: Buffer.from("u1") })).count).toBe(202);
+  expect((await client.leaseTimeToLive(kept, true)).keys).toHaveLength(1);
+  expect(await operator.ctl(line)).toContain("Nothing to undo");
+  await operator.ctl(`undo --yes --to-revision=${/this undo is revision (\d+)/.exec(second)?.[1]} -- u/299`);
+  expect(await operator.ctl("get u/298 u/3")).toBe("u/298\nv\nu/299\nnewer\n");
+});
+
+test("verify names a damaged piece, and a restarted agent saves a snapshot after its removal", async () => {
+  const operator = new Operator(scope, endpoints);
+  const agent = operator.startAgent();
+  const good = await operator.shipped(client);
+  for (const key of ["a", "b"]) await operator.shipped(await put(client, key));
+  expect((await agent.stop()).code).toBe(0);
+  const [piece] = filesOf(operator, "events-");
+  truncateSync(piece, 20);
+  const said = await operator.ctl("backup verify TARGET", 1);
+  expect(said).toContain(`${piece.slice(operator.target.length + 1)} is cut or altered`);
+  expect(said).toContain(`can be restored is ${good},`);
+  rmSync(piece);
+  operator.startAgent();
+  await operator.shipped(client);
+  const { spans } = JSON.parse(await operator.ctl("backup list TARGET -w json"));
+  expect(spans).toMatchObject([{ lastRevision: good }, { state: "missing" }, { state: "restorable" }]);
+});
+
+test("--keep removes old pieces and no other files, and the rest verifies", async () => {
+  const operator = new Operator(scope, endpoints);
+  const first = operator.startAgent();
+  await operator.shipped(client);
+  await operator.shipped(await put(client, "a"));
+  await first.stop();
+  const old = filesOf(operator, "-");
+  const foreign = [`${old[0]}.copy`, join(operator.target, "today.db")];
+  for (const path of foreign) writeFileSync(path, "mine");
+  const agent = operator.startAgent("--keep=1s", "--snapshot-interval=1s");
+  await waitFor("the pruning", () => !old.some(existsSync), patient);
+  await agent.stop();
+  expect(foreign.map(existsSync)).toEqual([true, true]);
+  expect(await operator.ctl("backup verify TARGET")).toContain("the cluster had the same keys");
+  expect(readdirSync(operator.env["TMPDIR"])).toEqual([]);
+});
+
+test("a target that is away costs bounded memory, shows in the metrics, and gets everything when it returns", async () => {
+  const operator = new Operator(scope, endpoints, join(scope.dir(), "new/target"));
+  const address = `127.0.0.1:${await freePort()}`;
+  const metrics = async (): Promise<string> => (await fetch(`http://${address}/metrics`)).text();
+  const metric = async (name: string): Promise<number> =>
+    Number(new RegExp(`^quorate_backup_${name} (.*)`, "m").exec(await metrics())?.[1]);
+  const agent = operator.startAgent("--metrics-addr", address);
+  await agent.waitForOutput(/following the cluster/, patient.timeoutMs);
+  renameSync(operator.target, `${operator.target}.away`);
+  await put(client, "a");
+  const awaySeconds = Date.now() / 1000;
+  const value = randomBytes(1024).toString("hex").repeat(512);
+  for (let count = 0; count < 40; count++) await put(client, "large", value);
+  await waitFor("a full queue", async () => (await metric("waiting_bytes")) >= 2 ** 24, patient);
+  const failures = await metric("failures_total");
+  await waitFor("another attempt", async () => (await metric("failures_total")) > failures, patient);
+  expect(await metric("waiting_bytes")).toBeLessThan(24 * 2 ** 20);
+  expect(await metric("complete_timestamp_seconds")).toBeLessThanOrEqual(awaySeconds);
+  expect(existsSync(operator.target)).toBe(false);
+
+  renameSync(`${operator.target}.away`, operator.target);
+  const last = await operator.shipped(client);
+  await waitFor("a current backup", async () => (await metric("complete_timestamp_seconds")) > awaySeconds, patient);
+  expect(await operator.spans()).toMatchObject([[{ state: "restorable", last }]]);
+  expect(agent.output).toMatch(/cannot write to the target.*can write to the target again/s);
+  const page = readFileSync(join(repositoryRoot, "docs/operations/continuous-backup.md"), "utf8");
+  expect(page.match(/quorate_backup_\w+/g)).toEqual((await metrics()).match(/^quorate_backup_\w+/gm));
+});
+
+test("an agent with a password outlives its token, and verify finds a cluster with the same ID and other keys", async () => {
+  const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1, flags: ["--bcrypt-cost=4"] });
+  const [[member], own] = [cluster.members, clientOf(scope, cluster.members)];
+  await own.auth.userAdd("root", "secret");
+  await own.auth.userGrantRole("root", "root");
+  await own.auth.enable();
+  const operator = new Operator(scope, cluster.endpoints);
+  expect(await operator.ctl("backup run TARGET --user root:wrong", 1)).toContain("authentication failed");
+  const agent = operator.startAgent("--user=root:secret");
+  await operator.shipped(1);
+  await member.stop();
+  member.start();
+  await member.ready();
+  await operator.ctl("put k old --user root:secret");
+  await operator.shipped(2);
+  await Promise.all([agent.stop(), member.kill()]);
+
+  const elsewhere = new Operator(scope, endpoints, operator.target);
+  const line = "undo k --to-revision 2 --from TARGET --yes";
+  const [advice] = /--history [\w-]+/.exec(await elsewhere.ctl(line, 1)) ?? [];
+  expect(await elsewhere.ctl(`${line} ${advice}`)).toContain('put    "k" = "old"');
+
+  rmSync(member.dataDir, { recursive: true });
+  member.start();
+  await revisionOf(own);
+  await put(own, "k", "new");
+  expect(await operator.ctl("backup verify TARGET", 1)).toContain('differ in the key "k" at revision 2');
+});

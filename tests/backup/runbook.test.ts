@@ -1,0 +1,76 @@
+/** Executes docs/operations/continuous-backup.md and undo.md, with the cluster key and authentication. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { blocksOf, canPlayMachines, Machines, names } from "../e2e/support/machines.ts";
+import { ownBinary, type Program, repositoryRoot, Scope } from "../support/index.ts";
+import { Operator, patient } from "./support.ts";
+
+const scope = new Scope();
+afterAll(() => scope.close());
+
+const page = "continuous-backup.md";
+
+/** Runs the line of the unit with the documented settings. */
+function startUnit(machines: Machines, flags = ""): Program {
+  const unit = readFileSync(join(repositoryRoot, "deploy/quorate-backup.service"), "utf8");
+  const line = /^ExecStart=\S+quoratectl (.*)$/m.exec(unit)?.[1];
+  const script = machines.translate(`set -a\n${blocksOf(page, "Run the agent")[0]}exec "$0" ${line} ${flags}`);
+  return scope.spawn({ name: "agent", command: "sh", args: ["-c", script, ownBinary("quoratectl")] });
+}
+
+test.skipIf(!canPlayMachines)(
+  "the runbooks undo a deletion, also after a compaction, and survive the loss of all disks",
+  { timeout: 300_000 },
+  async () => {
+    const machines = await Machines.found(scope);
+    const operator = new Operator(scope, [], machines.translate("/var/backups/quorate"));
+    const write = async (line: string): Promise<number> =>
+      JSON.parse(await machines.run(`quoratectl ${line} -w json`)).header.revision;
+    const expectKeys = async (): Promise<void> =>
+      expect(await machines.run("quoratectl --command-timeout=20s get --prefix app/")).toBe("app/a\n1\napp/b\n2\n");
+    await machines.run("quoratectl user add root --no-password; quoratectl auth enable; quoratectl put app/a 1");
+    const agent = startUnit(machines);
+    await agent.waitForOutput(/following the cluster/, patient.timeoutMs);
+    await machines.run("quoratectl put app/b 2; quoratectl del --prefix app/");
+
+    const [find, fromHistory] = blocksOf("undo.md", "From the cluster's history");
+    const hint = /--to-revision (\d+) is just before the deletion of 2 keys/.exec(
+      (await machines.attempt(find)).stderr,
+    );
+    const undo = `echo y | ${fromHistory.replace("41", hint?.[1] ?? "")}`;
+    await machines.run(undo);
+    await expectKeys();
+
+    await operator.shipped(await write("put other 1"));
+    const time = new Date().toISOString();
+    await write("del --prefix app/");
+    await machines.run(`quoratectl compact ${await operator.shipped(await write("put other 2"))}`);
+    expect((await machines.attempt(undo)).stderr).toMatch(/has compacted revision.*\nAdd --from/);
+    const [fromBackup] = blocksOf("undo.md", "From a backup");
+    expect(await machines.run(`echo y | TZ=Asia/Kolkata ${fromBackup.replace("10m ago", time)}`)).toContain(
+      "+05:30 is revision",
+    );
+    await expectKeys();
+    await operator.shipped(await write("put other 3"));
+    const [check] = blocksOf(page, "Check the backup");
+    expect(await machines.run(check)).toMatch(/can be restored.*the cluster had the same keys/s);
+
+    await Promise.all(names.map((name) => machines.process(name).kill()));
+    const [init, exportFile] = blocksOf(page, "Restore");
+    await machines.run(`${exportFile}quorateutl snapshot status state.db`);
+    await machines.onEach(blocksOf("backup-and-restore.md", "Restore a cluster")[0]);
+    for (const name of names) await machines.process(name).waitForOutput(/waits for its cluster/, patient.timeoutMs);
+    const [accept] = /--accept-cluster \w+/.exec(await machines.run(`${init.trim()} --to-time ${time}`)) ?? [];
+    await expectKeys();
+    await machines.expectValue("other", "1", ["m3"]);
+
+    expect([(await agent.waitForExit(patient.timeoutMs)).code, agent.tail(1)]).toEqual([
+      1,
+      expect.stringContaining(accept),
+    ]);
+    await startUnit(machines, accept).waitForOutput(/following the cluster/, patient.timeoutMs);
+    await operator.shipped(await write("put other 4"), 2);
+    expect(await machines.run(check)).toMatch(/^0001-.*^0002-.*the cluster had the same keys/ms);
+  },
+);

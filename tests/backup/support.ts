@@ -1,0 +1,66 @@
+import { openTarget, type Span, spansOf } from "@quorate/backup";
+import type { Client } from "@quorate/client";
+import { expect } from "vitest";
+import { ownBinary, type Program, runProgram, type Scope, waitFor } from "../support/index.ts";
+
+type Variables = Record<string, string>;
+
+export const patient = { timeoutMs: 90_000 } as const;
+
+/** A user's shell with the variables for one cluster, and one target. */
+export class Operator {
+  readonly target: string;
+  readonly env: Variables;
+  readonly #scope: Scope;
+  readonly #agents: Program[] = [];
+
+  constructor(scope: Scope, endpoints: readonly string[], target = scope.dir("target"), env: Variables = {}) {
+    this.#scope = scope;
+    this.target = target;
+    this.env = {
+      ETCDCTL_ENDPOINTS: endpoints.join(),
+      ETCDCTL_COMMAND_TIMEOUT: "20s",
+      TMPDIR: scope.dir("tmp"),
+      ...env,
+    };
+  }
+
+  startAgent(...flags: string[]): Program {
+    const args = ["backup", "run", this.target, ...flags];
+    const agent = this.#scope.spawn({ name: "agent", command: ownBinary("quoratectl"), args, env: this.env });
+    this.#agents.push(agent);
+    return agent;
+  }
+
+  /** Runs quoratectl with the words of a line, in which TARGET is the target. Returns all its output. */
+  async ctl(line: string, exitCode = 0): Promise<string> {
+    const args = line.split(" ").map((word) => (word === "TARGET" ? this.target : word));
+    const { code, stdout, stderr } = await runProgram(ownBinary("quoratectl"), args, { env: this.env, ...patient });
+    expect(code, `${line}\n${stdout}${stderr}`).toBe(exitCode);
+    return stdout + stderr;
+  }
+
+  /** Returns the spans of each history. */
+  async spans(): Promise<Span[][]> {
+    const histories = await (await openTarget(this.target, this.env)).histories();
+    return histories.map(({ pieces }) => spansOf(pieces));
+  }
+
+  /** Waits until a history can restore a revision, or the current one of a client. Returns that revision. */
+  async shipped(upTo: Client | number, history = 1): Promise<number> {
+    const revision = typeof upTo === "number" ? upTo : await revisionOf(upTo);
+    const hasIt = ({ state, last }: Span): boolean => state === "restorable" && last >= revision;
+    await waitFor(`revision ${revision}`, async () => (await this.spans())[history - 1]?.some(hasIt), patient).catch(
+      (error: unknown) => expect.unreachable([error, ...this.#agents.map((agent) => agent.tail())].join("\n\n")),
+    );
+    return revision;
+  }
+}
+
+export const revisionOf = (client: Client): Promise<number> =>
+  waitFor("a revision", async () => (await client.range({ key: Buffer.from("-") })).header?.revision, patient);
+
+/** Returns the revision of the write. */
+export async function put(client: Client, key: string, value: string | Buffer = "v", lease = 0n): Promise<number> {
+  return (await client.put({ key: Buffer.from(key), value: Buffer.from(value), lease })).header?.revision ?? 0;
+}
