@@ -33,12 +33,16 @@ const tool = "etcdctl-3.7";
 const keyOf = (number: number): Buffer => Buffer.from(`backup/${String(number).padStart(9, "0")}`);
 
 /** Writes values that do not repeat, so that no program can save work. */
-export async function fillMebibytes(client: Client, mebibytes: number): Promise<void> {
+export async function fillMebibytes(
+  client: Client,
+  mebibytes: number,
+  valueOf = (bytes: number, number: number): Buffer => Buffer.alloc(bytes, `${number} `),
+): Promise<void> {
   const count = (mebibytes * mebibyte) / valueBytes;
   let next = 0;
   const write = async (): Promise<void> => {
     for (let number = next++; number < count; number = next++) {
-      const value = Buffer.alloc(valueBytes, `${number} `);
+      const value = valueOf(valueBytes, number);
       await client.put({ key: keyOf(number), value });
     }
   };
@@ -46,7 +50,7 @@ export async function fillMebibytes(client: Client, mebibytes: number): Promise<
 }
 
 /** Sends requests at a constant rate until `isOver`. Returns the sorted latencies in milliseconds. */
-async function latenciesUntil(
+export async function latenciesUntil(
   client: Client,
   perSecond: number,
   isOver: () => boolean,
@@ -71,7 +75,7 @@ async function latenciesUntil(
 const putSmall = (client: Client, number: number): Promise<unknown> =>
   client.put({ key: Buffer.from(`busy/${number % 1000}`), value: Buffer.alloc(256, "v") });
 
-async function timed(command: string, args: readonly string[]): Promise<number> {
+export async function timed(command: string, args: readonly string[]): Promise<number> {
   const startedMs = performance.now();
   const { code, stderr } = await runProgram(command, args, { timeoutMs: 300_000 });
   if (code !== 0) throw new Error(`${command} ${args.join(" ")} ended with ${code}\n${stderr}`);

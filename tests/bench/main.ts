@@ -6,6 +6,7 @@ import { cpus } from "node:os";
 import { ctlOk, realBinary, Scope, ServerCluster, type ServerMember } from "../support/index.ts";
 import { newDataDir, quotaFlag } from "./bench-data.ts";
 import { runAccess } from "./access.ts";
+import { runAgentBench } from "./agent.ts";
 import { checkAnswers } from "./answers.ts";
 import { runBackup } from "./backup.ts";
 import { runCosts } from "./costs.ts";
@@ -58,6 +59,11 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   if (values["sizes"] === true) return () => runSizes(readSizeOptions(values));
   if (values["turns"] === true) return () => runTurns(readTurnOptions(values));
   if (values["backup"] === true) return () => runBackup(readBackupOptions(values));
+  if (values["agent"] === true) {
+    const isQuick = values["quick"] === true;
+    const defaults = { servers: "quorate", rounds: isQuick ? "1" : "5", points: isQuick ? "16" : "100,1024" };
+    return () => runAgentBench(readBackupOptions({ ...defaults, ...values }), isQuick ? 5000 : 100_000);
+  }
   if (values["replace"] === true) return () => runReplace(readReplaceOptions(values));
   if (values["usage"] === true) return runDatabaseUsage;
   if (values["lifecycle"] === true) return () => runLifecycle(Number(values["rounds"] ?? 5));

@@ -47,6 +47,7 @@ export function readValues(): Values {
       sizes: { type: "boolean", default: false },
       turns: { type: "boolean", default: false },
       backup: { type: "boolean", default: false },
+      agent: { type: "boolean", default: false },
       replace: { type: "boolean", default: false },
       usage: { type: "boolean", default: false },
       lifecycle: { type: "boolean", default: false },
