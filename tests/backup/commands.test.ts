@@ -71,7 +71,7 @@ test("undo skips ended leases, stops at a newer change, and a second run finishe
   expect(await operator.ctl("get u/298 u/3")).toBe("u/298\nv\nu/299\nnewer\n");
 });
 
-test("verify names a damaged piece, and a restarted agent saves a snapshot after its removal", async () => {
+test("verify names a damaged piece, and a restarted agent replaces it, or saves a snapshot after a compaction", async () => {
   const operator = new Operator(scope, endpoints);
   const agent = operator.startAgent();
   const good = await operator.shipped(client);
@@ -83,6 +83,15 @@ test("verify names a damaged piece, and a restarted agent saves a snapshot after
   expect(said).toContain(`${piece.slice(operator.target.length + 1)} is cut or altered`);
   expect(said).toContain(`can be restored is ${good},`);
   rmSync(piece);
+  const second = operator.startAgent();
+  await waitFor("a filled hole", async () => (await operator.spans())[0].length === 1, patient);
+  await operator.shipped(await put(client, "c"));
+  await second.stop();
+  await operator.ctl("backup verify TARGET");
+
+  for (const path of [...filesOf(operator, "events-").slice(0, -1), ...filesOf(operator, "snapshot-").slice(1)])
+    rmSync(path);
+  await client.compact({ revision: good + 2 });
   operator.startAgent();
   await operator.shipped(client);
   const { spans } = JSON.parse(await operator.ctl("backup list TARGET -w json"));

@@ -5,7 +5,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { decodeKeyValue, type KeyValue } from "@quorate/api";
-import { allKeys, keysInBackup, openTarget } from "@quorate/backup";
+import { allKeys, keysInBackup, openTarget, type Span } from "@quorate/backup";
 import { type LeaseId, SeededRandom, toHex, toLeaseId } from "@quorate/base";
 import { type Client, isTemporary } from "@quorate/client";
 import { afterEach, expect, test } from "vitest";
@@ -91,8 +91,14 @@ class Story {
     }
   }
 
-  shipped(): Promise<number> {
-    return this.operator.shipped(this.client, this.states.length);
+  /** Waits until the backup has every revision that no compaction has taken away. */
+  async shipped(): Promise<number> {
+    const revision = await this.operator.shipped(this.client, this.states.length);
+    const isNeedless = ({ state, first, last }: Span): boolean =>
+      state !== "restorable" && !this.compactions.some((at) => first - 1 <= at && at <= last + 1);
+    const holes = async (): Promise<Span[]> => (await this.operator.spans()).flat().filter(isNeedless);
+    await expect.poll(holes, { timeout: patient.timeoutMs, message: this.operator.logs() }).toEqual([]);
+    return revision;
   }
 
   async withoutAgents(meanwhile: () => Promise<void>): Promise<void> {
@@ -103,7 +109,9 @@ class Story {
 
   async compact(revision: number): Promise<void> {
     this.compactions.push(revision);
-    await retried(() => this.client.compact({ revision, physical: true }).catch((error) => error.code === "compacted"));
+    await retried(() =>
+      this.client.compact({ revision, physical: true }).catch((error: unknown) => /compacted/.test(String(error))),
+    );
   }
 
   /** Returns the revisions that clients have read, and that the backup offers. */
@@ -157,14 +165,11 @@ const faults: readonly ((story: Story) => Promise<unknown>)[] = [
 ];
 
 async function expectStates(story: Story): Promise<void> {
-  const { operator, client, states, compactions } = story;
+  const { operator, client, states } = story;
   const spans = await operator.spans();
   expect(spans).toHaveLength(2);
   const holes = spans.flat().filter(({ state }) => state !== "restorable");
   expect(new Set(holes.map(({ state }) => state))).toEqual(new Set(["unrecorded"]));
-  // Two agents may also begin a history with different snapshots.
-  const causes = [...compactions, spans[1][0].first];
-  expect(holes.filter(({ first, last }) => !causes.some((at) => first - 1 <= at && at <= last + 1))).toEqual([]);
   const target = await openTarget(operator.target, {});
   const work = { signal: new AbortController().signal, onProgress: () => undefined };
   for (const history of [1, 2]) {
@@ -182,7 +187,9 @@ async function expectUsersAndLeases(story: Story, program: string): Promise<void
   const target = await openTarget(operator.target, {});
   const setup = async () => (await target.histories())[1].pieces.findLast(({ kind }) => kind === "snapshot").setup;
   const before = await setup();
-  await retried(() => client.auth.userAdd("ada", undefined).catch((error) => /already exists/.test(error.message)));
+  await retried(() =>
+    client.auth.userAdd("ada", undefined).catch((error: unknown) => /already exists/.test(String(error))),
+  );
   await waitFor("a snapshot with the user", async () => (await setup()) !== before, patient);
   const putWith = async (seconds: number): Promise<[LeaseId, number]> => {
     const id = toLeaseId((await client.leaseGrant(seconds)).id);

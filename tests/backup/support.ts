@@ -40,6 +40,10 @@ export class Operator {
     return stdout + stderr;
   }
 
+  logs(): string {
+    return this.#agents.map((agent) => `\n\n${agent.tail()}`).join("");
+  }
+
   /** Returns the spans of each history. */
   async spans(): Promise<Span[][]> {
     const histories = await (await openTarget(this.target, this.env)).histories();
@@ -51,7 +55,7 @@ export class Operator {
     const revision = typeof upTo === "number" ? upTo : await revisionOf(upTo);
     const hasIt = ({ state, last }: Span): boolean => state === "restorable" && last >= revision;
     await waitFor(`revision ${revision}`, async () => (await this.spans())[history - 1]?.some(hasIt), patient).catch(
-      (error: unknown) => expect.unreachable([error, ...this.#agents.map((agent) => agent.tail())].join("\n\n")),
+      (error: unknown) => expect.unreachable(String(error) + this.logs()),
     );
     return revision;
   }

@@ -1,7 +1,7 @@
 import { newKeyValue } from "@quorate/api";
 import { SeededRandom } from "@quorate/base";
 import { expect, test } from "vitest";
-import { decideStart, expiredPieces, snapshotReason } from "./agent/decisions.ts";
+import { decideStart, expiredPieces, snapshotReason, tailBeforeHole } from "./agent/decisions.ts";
 import { parseHistory, pathOf, snapshotsOf } from "./format/names.ts";
 import { routeTo, spansOf } from "./restore/coverage.ts";
 import { chooseHistory } from "./restore/point.ts";
@@ -109,6 +109,15 @@ test.each([
 ] as const)("an agent decides its start with %s", (_title, facts, verdict) => {
   const usual = { newest, head: { clusterId: "a", revision: 9 }, acceptedClusterId: undefined, overlap: undefined };
   expect(decideStart({ ...usual, encrypts: false, ...facts })).toMatchObject(verdict);
+});
+
+test.each([
+  ["s5 6-9", undefined],
+  ["2-3 s5", undefined],
+  ["s5 8-9", 5],
+  ["s1 s5<2 6-7 s12<2", 7],
+])("with the pieces %s, an agent tries to fill a hole after revision %s", (words, last) => {
+  expect(tailBeforeHole(piecesOf(words))?.last).toBe(last);
 });
 
 const [base] = snapshotsOf(newest.pieces);

@@ -14,7 +14,7 @@ import type { History, SnapshotFacts } from "../format/names.ts";
 import { routeTo } from "../restore/coverage.ts";
 import { pause } from "../work.ts";
 import { type AgentContext, Failures } from "./context.ts";
-import { decideStart, expiredPieces, type Start, type StartFacts } from "./decisions.ts";
+import { decideStart, expiredPieces, type Start, type StartFacts, tailBeforeHole } from "./decisions.ts";
 import { type Position, Recording } from "./recording.ts";
 import { findOverlap } from "./revisions.ts";
 import { saveSnapshot } from "./snapshots.ts";
@@ -101,7 +101,9 @@ class Agent {
     if (start.kind !== "continue") return await this.#startWithSnapshot(start, facts);
     const base = baseOf(facts.newest);
     metrics.snapshot_timestamp_seconds = (base?.lastMs ?? 0) / 1000;
-    return { clusterId, history: start.history, tail: start.tail, base };
+    const earlier = tailBeforeHole(facts.newest?.pieces ?? []);
+    const canFill = earlier !== undefined && (await findOverlap(client, clusterId, earlier, signal)) === "same";
+    return { clusterId, history: start.history, tail: canFill ? earlier : start.tail, base };
   }
 
   async #startWithSnapshot(

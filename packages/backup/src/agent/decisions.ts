@@ -1,6 +1,7 @@
 /** What the agent does, as pure functions. */
 import type { ClusterHead } from "../cluster.ts";
 import { type History, historyName, type Piece, type SnapshotFacts, snapshotsOf, type Tail } from "../format/names.ts";
+import { spansOf } from "../restore/coverage.ts";
 
 /** What the cluster has at the last revision of the target. */
 export type Overlap = "same" | "different" | "compacted";
@@ -36,6 +37,12 @@ export function decideStart({ newest, head, acceptedClusterId, encrypts, overlap
   if (isOther || head.revision < tail.last || overlap === "different") return newHistory;
   if (overlap === "compacted") return { kind: "hole", history: newest.name, lostFrom: tail.last + 1 };
   return overlap === "same" ? { kind: "continue", history: newest.name, tail } : { kind: "compare", tail };
+}
+
+/** Returns the end of the pieces before the newest hole. If the cluster still has that revision, the hole can be filled. */
+export function tailBeforeHole(pieces: readonly Piece[]): Tail | undefined {
+  const hole = spansOf(pieces).findLast(({ state }) => state !== "restorable");
+  return hole && pieces.findLast(({ last }) => last === hole.first - 1);
 }
 
 /** A small database is not saved again for fewer events. */
