@@ -226,7 +226,7 @@ describe("calls about operations", () => {
   function serving(leadName = "m1") {
     const member = new ScriptedLeader("- - -");
     const requests = { isServing: true, reads: 0, whenLinearizable: async () => void (requests.reads += 1) };
-    const operations = new Operations(member.context, member.parts, requests);
+    const operations = new Operations(member.context, { ...member.parts, decisions: member.decisions }, requests);
     const follow = (name: string): void => {
       member.node.role = name === "m1" ? "leader" : "follower";
       member.context.lead = name === "" ? noMember : member.idOf(name);
