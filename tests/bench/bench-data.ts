@@ -10,7 +10,7 @@ export const quotaFlag: string = `--quota-backend-bytes=${8 * 2 ** 30}`;
  * scope.
  */
 export function newDataDir(scope: Scope): string {
-  const dir = join(repositoryRoot, ".peers/bench-data");
+  const dir = join(repositoryRoot, "node_modules/.cache/bench-data");
   rmSync(dir, { recursive: true, force: true });
   mkdirSync(dir, { recursive: true });
   scope.defer(() => rmSync(dir, { recursive: true, force: true }));

@@ -11,6 +11,7 @@ import { checkAnswers } from "./answers.ts";
 import { runBackup } from "./backup.ts";
 import { runCosts } from "./costs.ts";
 import { runGrowth } from "./growth.ts";
+import { runLarge } from "./large-store.ts";
 import { runLibrary } from "./library.ts";
 import { runDatabaseUsage } from "./database-usage.ts";
 import { runLifecycle } from "./lifecycle.ts";
@@ -36,6 +37,7 @@ import {
   readLightOptions,
   readOptions,
   readProxyOptions,
+  readLargeOptions,
   readReplaceOptions,
   readSizeOptions,
   readTurnOptions,
@@ -66,6 +68,7 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   }
   if (values["replace"] === true) return () => runReplace(readReplaceOptions(values));
   if (values["usage"] === true) return runDatabaseUsage;
+  if (values["large"] === true) return () => runLarge(readLargeOptions(values));
   if (values["lifecycle"] === true) return () => runLifecycle(Number(values["rounds"] ?? 5));
   if (values["standby"] === true) return () => runStandby(Number(values["rounds"] ?? 5));
   if (values["access"] === true)

@@ -7,6 +7,7 @@ import type { CostOptions } from "./costs.ts";
 import type { ProxyOptions } from "./proxy.ts";
 import type { ReplaceOptions } from "./replace.ts";
 import { growthAxes, type GrowthAxis, type GrowthOptions } from "./growth.ts";
+import { type LargeOptions, largeParts } from "./large-store.ts";
 import type { LightOptions } from "./light/run.ts";
 import { lightWorkloads } from "./light/workloads.ts";
 import { type Workload, workloads } from "./load.ts";
@@ -50,6 +51,7 @@ export function readValues(): Values {
       agent: { type: "boolean", default: false },
       replace: { type: "boolean", default: false },
       usage: { type: "boolean", default: false },
+      large: { type: "boolean", default: false },
       lifecycle: { type: "boolean", default: false },
       standby: { type: "boolean", default: false },
       access: { type: "boolean", default: false },
@@ -119,6 +121,21 @@ export function readBackupOptions(values: Values): BackupOptions {
 export function readReplaceOptions(values: Values): ReplaceOptions {
   const { rounds, servers, mebibytes } = readBackupOptions(values);
   return { rounds, servers, mebibytes: mebibytes[0] ?? 256 };
+}
+
+export function readLargeOptions(values: Values): LargeOptions {
+  const { rounds, servers } = readBackupOptions(values);
+  const only = list(textOf(values["only"])) ?? largeParts;
+  const unknown = only.find((part) => !largeParts.some((known) => known === part));
+  if (unknown !== undefined) throw new Error(`--large has no part ${unknown}; choose from ${largeParts.join(", ")}`);
+  return {
+    rounds,
+    servers,
+    only,
+    keys: Number(values["keys"] ?? 80_000),
+    flags: list(textOf(values["flags"])) ?? [],
+    nodeOptions: list(textOf(values["node-options"])) ?? [],
+  };
 }
 
 /** Reads the options of `--costs`. `--only` is a part of a request's name. */

@@ -18,7 +18,7 @@ import { findFreePages } from "./free-pages.ts";
 import { type BackendSnapshot, StoreSnapshot } from "./snapshot.ts";
 import { createFile, updateBothMetas, parentOf, readMeta } from "./meta.ts";
 import { Store } from "./store.ts";
-import type { BackendOptions, BatchTx, ReadTx } from "./types.ts";
+import type { BackendOptions, BatchTx, CheckedPages, ReadTx } from "./types.ts";
 
 const mebibyte = 1024 * 1024;
 /**
@@ -53,6 +53,8 @@ export class Backend {
   onFailure: ((error: unknown) => void) | undefined;
   readonly batch: BatchTx;
   readonly path: string;
+  /** For the next opening of this file. Undefined if this one has not checked the pages. */
+  readonly checked: CheckedPages | undefined;
   readonly #batch: Batch;
   readonly #disk: Disk;
   readonly #options: BackendOptions;
@@ -66,8 +68,9 @@ export class Backend {
   /** Files that a defragmentation has replaced, but that still have readers. */
   readonly #replacedStores: Store[] = [];
 
-  private constructor(disk: Disk, path: string, options: BackendOptions, store: Store) {
+  private constructor(disk: Disk, path: string, options: BackendOptions, store: Store, checked?: CheckedPages) {
     this.path = path;
+    this.checked = checked;
     this.#disk = disk;
     this.#options = options;
     this.#growBytes = options.growBytes ?? 16 * mebibyte;
@@ -105,10 +108,10 @@ export class Backend {
         growBytes: options.growBytes ?? 16 * mebibyte,
       });
       store.lock = lock;
-      const isFlat = options.isFlat === true;
-      if (!readOnly || isFlat) await findFreePages(store, options.clock, { step, isFlat });
+      const checks = !readOnly || options.isFlat === true;
+      const checked = checks ? await findFreePages(store, options.clock, { ...options, step }) : undefined;
       if (!readOnly) await updateBothMetas(file, store.meta, options.noSync !== true);
-      return new Backend(disk, path, options, store);
+      return new Backend(disk, path, options, store, checked);
     } catch (error) {
       lock?.release();
       file.close();

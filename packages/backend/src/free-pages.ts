@@ -1,15 +1,15 @@
-import { budgets, type Clock, CorruptError, type LongStep, TurnBudget } from "@quorate/base";
-import { decodeBucket, type Page, type PageMemory, pageMemory } from "./page.ts";
+import { budgets, type Clock, CorruptError, equalBytes, type LongStep, TurnBudget } from "@quorate/base";
+import { decodeBucket, type Page, pageMemory } from "./page.ts";
+import { PageRuns } from "./page-runs.ts";
 import type { Store } from "./store.ts";
+import type { BackendOptions, CheckedPages, FirstReader } from "./types.ts";
 
 const bytesPerStep = 256 * 1024;
 const pagesPerStep = 20_000;
 
-interface SearchOptions {
+interface SearchOptions extends Pick<BackendOptions, "isFlat" | "firstReader" | "checked"> {
   /** Receives the progress. */
   readonly step?: LongStep;
-  /** See `BackendOptions`. */
-  readonly isFlat?: boolean;
 }
 
 /**
@@ -21,41 +21,43 @@ interface SearchOptions {
  * @throws CorruptError if a page is damaged or has two parents, or if its keys are out of order or outside the range of
  *   its branch.
  */
-export async function findFreePages(
-  store: Store,
-  clock: Clock,
-  { step, isFlat = false }: SearchOptions = {},
-): Promise<void> {
-  const walk = new ReachWalk(store, isFlat);
+export async function findFreePages(store: Store, clock: Clock, options: SearchOptions = {}): Promise<CheckedPages> {
+  const { txid } = store.meta;
   let budget = new TurnBudget(clock, budgets.restore);
-  const endTurn = async (): Promise<void> => {
+  const endTurn = async (visited: number): Promise<void> => {
     if (!budget.isOver) return;
-    step?.progress(walk.visited, store.highWaterMark);
+    options.step?.progress(visited, store.highWaterMark);
     await new Promise<void>((resolve) => clock.nextTurn(resolve));
     budget = new TurnBudget(clock, budgets.restore);
   };
   for (let page = 0; page < store.highWaterMark; page += pagesPerStep) {
     store.makeRoom(Math.min(page + pagesPerStep, store.highWaterMark));
-    await endTurn();
+    await endTurn(0);
   }
-  while (walk.step(bytesPerStep)) await endTurn();
-  if (walk.allHaveChecksums) store.requireChecksums();
-  freeStoredFreelist(store, walk.reached);
-  addUnusedPages(store, walk.reached);
+  let { checked } = options;
+  if (checked?.txid !== txid) {
+    const walk = new ReachWalk(store, options);
+    while (walk.step(bytesPerStep)) await endTurn(walk.visited);
+    checked = { txid, reached: walk.reached, allHaveChecksums: walk.allHaveChecksums };
+  }
+  if (checked.allHaveChecksums) store.requireChecksums();
+  const reached = checked.reached.slice();
+  freeStoredFreelist(store, reached);
+  addUnusedPages(store, reached);
+  return checked;
 }
+
+/** The bucket of a page: the root bucket, that of the first reader, or another one. */
+type Owner = "top" | "read" | "other";
 
 /** One page on the path from the root to the current position. */
 interface Level {
-  /** Memory for the page. The next page on this level reuses it. */
-  readonly memory: PageMemory;
-  page: Page;
+  readonly page: Page;
   /** The next element to visit. */
   next: number;
-  /** The page's keys are in [low, high) according to its branch. Both are parts of pages above. */
-  low: Uint8Array | undefined;
-  high: Uint8Array | undefined;
-  /** Whether the page belongs to the root bucket. */
-  isTop: boolean;
+  /** The page's keys are below this one, according to its branch. */
+  readonly high: Uint8Array | undefined;
+  readonly owner: Owner;
 }
 
 /** Visits all trees in the order of their keys, because neighbours in this order are mostly neighbours in the file. */
@@ -67,17 +69,18 @@ class ReachWalk {
   readonly #store: Store;
   readonly #isFlat: boolean;
   readonly #levels: Level[] = [];
-  /** Number of levels in use. */
-  #depth = 0;
+  readonly #runs: PageRuns;
+  readonly #reader: FirstReader | undefined;
   #visited = 0;
-  #visitedBytes = 0;
 
-  constructor(store: Store, isFlat: boolean) {
+  constructor(store: Store, { isFlat = false, firstReader }: SearchOptions) {
+    this.#runs = new PageRuns(store);
+    this.#reader = firstReader;
     this.#store = store;
     this.#isFlat = isFlat;
     this.reached = new Uint32Array((store.highWaterMark + 31) >>> 5);
     mark(store, this.reached, 0, 2);
-    this.#enter(store.meta.root, undefined, undefined, true);
+    this.#enter(store.meta.root, undefined, undefined, "top");
   }
 
   /** Number of visited pages. */
@@ -87,22 +90,20 @@ class ReachWalk {
 
   /** Visits pages of about `bytes`, and at least one. Returns false after the last one. */
   step(bytes: number): boolean {
-    const stop = this.#visitedBytes + bytes;
-    while (this.#visitedBytes < stop && this.#depth > 0) {
-      const level = this.#levels[this.#depth - 1] as Level;
-      if (level.next === level.page.count) this.#depth -= 1;
+    const stop = this.#visited + bytes / this.#store.pageSize;
+    while (this.#visited < stop && this.#levels.length > 0) {
+      const level = this.#levels.at(-1) as Level;
+      if (level.next === level.page.count) this.#levels.pop();
       else if (level.page.leaf) this.#enterBucket(level);
       else this.#enterChild(level);
     }
-    return this.#depth > 0;
+    return this.#levels.length > 0;
   }
 
-  #enter(id: number, low: Uint8Array | undefined, high: Uint8Array | undefined, isTop: boolean): void {
+  #enter(id: number, low: Uint8Array | undefined, high: Uint8Array | undefined, owner: Owner): void {
     const store = this.#store;
-    const memory = this.#levels[this.#depth]?.memory ?? pageMemory(store.pageSize);
-    const page = store.readPage(id, memory);
-    this.#visited += 1;
-    this.#visitedBytes += page.length;
+    const page = this.#runs.read(id);
+    this.#visited += page.overflow + 1;
     if (!page.hasChecksum) this.allHaveChecksums = false;
     mark(store, this.reached, id, page.overflow + 1);
     const problem = page.orderProblem(low, high);
@@ -110,9 +111,16 @@ class ReachWalk {
       const at = id * store.pageSize + problem.at;
       throw new CorruptError(store.path, `page ${id}: element ${problem.element} at byte ${at}: ${problem.message}`);
     }
-    if (page.leaf) this.#checkKinds(page, isTop);
-    this.#levels[this.#depth] = { memory, page, next: page.leaf ? page.firstBucket(0) : 0, low, high, isTop };
-    this.#depth += 1;
+    if (page.leaf) this.#onLeaf(page, owner);
+    const next = page.leaf ? page.firstBucket(0) : 0;
+    // The pages below this one will overwrite it.
+    if (next < page.count) this.#levels.push({ page: page.copyTo(pageMemory(page.length)), next, high, owner });
+  }
+
+  #onLeaf(leaf: Page, owner: Owner): void {
+    this.#checkKinds(leaf, owner === "top");
+    if (owner !== "read") return;
+    for (let i = 0; i < leaf.count; i++) if (!leaf.isBucket(i)) this.#reader?.visit(leaf.key(i), leaf.value(i));
   }
 
   /** Checks that a leaf of a flat database has only buckets, if it belongs to the root bucket, or else only rows. */
@@ -126,9 +134,9 @@ class ReachWalk {
   }
 
   #enterChild(level: Level): void {
-    const { page, next, isTop } = level;
+    const { page, next, owner } = level;
     level.next += 1;
-    this.#enter(page.child(next), page.key(next), level.next < page.count ? page.key(level.next) : level.high, isTop);
+    this.#enter(page.child(next), page.key(next), level.next < page.count ? page.key(level.next) : level.high, owner);
   }
 
   /** Visits the next nested bucket of a leaf. */
@@ -137,13 +145,13 @@ class ReachWalk {
     level.next = page.firstBucket(next + 1);
     const { path, highWaterMark } = this.#store;
     const { root } = decodeBucket(page.value(next), path, highWaterMark);
-    if (typeof root === "number") {
-      this.#enter(root, undefined, undefined, false);
-      return;
-    }
-    this.#checkKinds(root, false);
+    const isRead =
+      level.owner === "top" && this.#reader !== undefined && equalBytes(page.key(next), this.#reader.bucket);
+    const owner = isRead ? "read" : "other";
+    if (typeof root === "number") return this.#enter(root, undefined, undefined, owner);
     const message = root.orderProblem(undefined, undefined)?.message;
     if (message !== undefined) throw new CorruptError(path, `page ${page.id}: inline bucket ${next}: ${message}`);
+    this.#onLeaf(root, owner);
   }
 }
 

@@ -150,13 +150,18 @@ export class Store {
    * @throws CorruptError if it is not a valid branch or leaf page.
    */
   readPage(id: number, memory: PageMemory = pageMemory(this.pageSize)): Page {
+    return this.checkedPage(id, (pages) => {
+      const length = pages * this.pageSize;
+      return this.#readInto(id, pages === 1 ? memory : pageMemory(length), length);
+    });
+  }
+
+  /** The checks of `readPage`. @param read returns so many pages of the file, from `id` on. */
+  checkedPage(id: number, read: (pages: number) => Page): Page {
     if (id < 2 || id >= this.highWaterMark) throw new CorruptError(this.path, `page ${id} is out of bounds`);
-    let page = this.#readInto(id, memory, this.pageSize);
+    let page = read(1);
     this.#check(id, page.headerProblem(id, this.highWaterMark));
-    if (page.overflow > 0) {
-      const length = (page.overflow + 1) * this.pageSize;
-      page = this.#readInto(id, pageMemory(length), length);
-    }
+    if (page.overflow > 0) page = read(page.overflow + 1);
     this.#check(id, page.problem(id, this.highWaterMark) ?? page.checksumProblem(id, this.meta.hasChecksums));
     return page;
   }

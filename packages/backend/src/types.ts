@@ -31,8 +31,27 @@ export interface BackendOptions {
    * the whole file is checked, too.
    */
   readonly isFlat?: boolean;
+  /** Gets the rows of one bucket in their order while the file is checked, so that the caller need not read them again. */
+  readonly firstReader?: FirstReader | undefined;
+  /** From an earlier opening of this file. If nothing was committed since, its pages are not checked again. */
+  readonly checked?: CheckedPages | undefined;
   /** How long to wait for a lock that another process holds. Default: 0, which does not wait. */
   readonly lockWaitMs?: number;
+}
+
+export interface FirstReader {
+  /** The name of a bucket at the top level. */
+  readonly bucket: Uint8Array;
+  /** The bytes are overwritten after the call. */
+  visit(key: Uint8Array, value: Uint8Array): void;
+}
+
+/** The result of a check of all pages of one transaction. */
+export interface CheckedPages {
+  readonly txid: number;
+  /** One bit for each page that is in use. */
+  readonly reached: Uint32Array;
+  readonly allHaveChecksums: boolean;
 }
 
 /** Receives one row. It may keep both byte strings: they never change. Returns false to stop. */

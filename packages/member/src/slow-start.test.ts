@@ -57,7 +57,7 @@ async function start(disk: MemoryDisk, turnMs: number): Promise<Map<string, unkn
   return logged;
 }
 
-test("a slow start logs the progress of opening the database and building its index, and a fast start does not", async () => {
+test("a slow start logs the progress of opening the database, and a fast start does not", async () => {
   const disk = new MemoryDisk();
   expect(await start(disk, 0)).toEqual(new Map());
   const clock = new VirtualClock();
@@ -72,16 +72,6 @@ test("a slow start logs the progress of opening the database and building its in
   await backend.close();
   expect(await start(disk, 0)).toEqual(new Map());
   const logged = await start(disk, 250);
-  expect([...logged.keys()]).toEqual(["still opening the database", "still building the key index"]);
-  expect(logged.get("still building the key index")).toEqual([
-    "8%",
-    "20%",
-    "31%",
-    "42%",
-    "54%",
-    "65%",
-    "77%",
-    "88%",
-    "99%",
-  ]);
+  expect([...logged.keys()]).toEqual(["still opening the database"]);
+  expect(logged.get("still opening the database")?.join(" ")).toBe("6% 14% 23% 31% 40% 48% 57% 65% 73% 82% 90% 99%");
 });

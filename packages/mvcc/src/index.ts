@@ -28,7 +28,7 @@ export {
   SortOrder,
   SortTarget,
 } from "./range-query.ts";
-export { checkRows, type RestoreJob } from "./restore.ts";
+export { IndexBuilder, type RestoreJob } from "./restore.ts";
 export type { LeasedKey } from "./slot-leases.ts";
 export { isTombstoneKey, mainOf, revisionBound, revisionKey, subOf } from "./revision.ts";
 export { SortedRuns } from "./sorted-runs.ts";

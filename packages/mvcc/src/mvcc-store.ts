@@ -1,14 +1,14 @@
 import { invariant, type Logger } from "@quorate/base";
 import { CompactionJob } from "./compaction.ts";
 import { HashCache, HashJob, type KvHash } from "./hash-kv.ts";
-import { KeyIndex } from "./key-index.ts";
+import type { KeyIndex } from "./key-index.ts";
 import { withoutValue } from "./key-value.ts";
 import { finishedCompact, readMark, scheduledCompact, writeMark } from "./meta-keys.ts";
 import { RevisionPins } from "./revision-pins.ts";
 import type { MetaStore, RowStore } from "./ports.ts";
 import { type CursorHost, RangeCursor } from "./range-cursor.ts";
 import { filterOf, keySpan, passes, type RangeOutcome, type RangeQuery, type RevisionRefusal } from "./range-query.ts";
-import { RestoreJob } from "./restore.ts";
+import { IndexBuilder, RestoreJob } from "./restore.ts";
 import { RowReads } from "./row-reads.ts";
 import { RowSlab } from "./row-slab.ts";
 import { StateWalk } from "./state-walk.ts";
@@ -18,6 +18,8 @@ export interface MvccOptions {
   readonly logger: Logger;
   /** Hash the rows before each compaction, as etcd does since 3.5.5. This reads every row once more. */
   readonly hashCompactions?: boolean;
+  /** It has seen the first rows or all of them, so that `restore` need not read these. */
+  readonly builder?: IndexBuilder;
 }
 
 /** `ok`: the compaction is accepted, and reads below its revision fail from now on. */
@@ -41,10 +43,11 @@ const compactionsMax = 10;
  * with `compact()` and `stepCompaction()`.
  */
 export class MvccStore implements TxnHost, CursorHost {
-  readonly index: KeyIndex = new KeyIndex();
+  readonly index: KeyIndex;
   readonly rows: RowStore;
   readonly reads: RowReads;
   readonly slab: RowSlab;
+  readonly #builder: IndexBuilder;
   readonly #meta: MetaStore;
   readonly #logger: Logger;
   readonly #hashCompactions: boolean;
@@ -63,6 +66,8 @@ export class MvccStore implements TxnHost, CursorHost {
   #resumedCompaction = -1;
 
   constructor(rows: RowStore, meta: MetaStore, options: MvccOptions) {
+    this.#builder = options.builder ?? new IndexBuilder();
+    this.index = this.#builder.index;
     this.rows = rows;
     this.slab = new RowSlab(rows);
     this.reads = new RowReads(rows);
@@ -108,8 +113,8 @@ export class MvccStore implements TxnHost, CursorHost {
    * again.
    */
   restore(): RestoreJob {
-    invariant(this.index.newestMain === 0 && !this.#restored, "a store is restored once");
-    return new RestoreJob(this.index, this.rows, (lastRevision) => this.#onRestored(lastRevision));
+    invariant(!this.#restored, "a store is restored once");
+    return new RestoreJob(this.#builder, this.rows, (lastRevision) => this.#onRestored(lastRevision));
   }
 
   #onRestored(lastRevision: number): void {

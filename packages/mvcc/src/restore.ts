@@ -1,5 +1,5 @@
-import { CorruptError, emptyBytes, type Steps } from "@quorate/base";
-import type { KeyIndex } from "./key-index.ts";
+import { compareBytes, CorruptError, invariant } from "@quorate/base";
+import { KeyIndex } from "./key-index.ts";
 import { noLease, RowReader } from "./key-value.ts";
 import { storedCompactRevision } from "./meta-keys.ts";
 import type { MetaStore, RowStore } from "./ports.ts";
@@ -24,98 +24,45 @@ function readRow(reader: RowReader, key: Uint8Array, row: Uint8Array): void {
   );
 }
 
-/** Rows per step of `checkRows`. */
-const checkedPerStep = 500;
 /** Changes need higher revisions and versions, and these end at 2^53 - 1. */
 const counterMax = 2 ** 52;
 
 /**
- * Checks that a store can be restored from these rows, and can be changed afterwards.
- *
- * @returns the revision that the store will have.
- * @throws CorruptError
+ * Builds the key index from the rows. They come in the order of their revisions, so each row is the newest one of its key
+ * so far. The create revision comes from the row, because its own row may be compacted.
  */
-export function* checkRows(rows: Pick<RowStore, "range">, meta: Pick<MetaStore, "get">): Steps<number> {
-  const reader = new RowReader();
-  let from: Uint8Array = emptyBytes;
-  const compacted = storedCompactRevision(meta);
-  let revision = 1;
-  let sub = 0;
-  let highest = compacted;
-  let bytes = 0;
-  const visit = (key: Uint8Array, row: Uint8Array): boolean => {
-    readRow(reader, key, row);
-    revision = mainOf(key);
-    sub = subOf(key);
-    highest = Math.max(highest, revision, reader.version);
-    bytes += row.length;
-    return bytes < bytesPerStep;
-  };
-  for (;;) {
-    bytes = 0;
-    const visited = rows.range(from, lastBound, visit, checkedPerStep);
-    if (highest > counterMax) throw new CorruptError("bucket key", `revision or version ${highest} is too high`);
-    if (visited < checkedPerStep && bytes < bytesPerStep) return Math.max(revision, compacted);
-    from = revisionKey(revision, sub + 1, false);
-    yield;
-  }
-}
-
-/**
- * Rebuilds the key index from the rows, in steps. The rows are in the order of their revisions, so each row is the newest
- * one of its key so far. The create revision comes from the row, because its own row may be compacted.
- */
-export class RestoreJob {
-  readonly #index: KeyIndex;
-  readonly #rows: RowStore;
-  readonly #onRestored: (lastRevision: number) => void;
+export class IndexBuilder {
+  readonly index: KeyIndex = new KeyIndex();
   readonly #reader: RowReader = new RowReader();
-  readonly #leases: SlotLeases = new SlotLeases();
-  #from: Uint8Array = revisionKey(1, 0, false);
+  #leases: SlotLeases = new SlotLeases();
   #lastMain = 1;
-  #lastSub = 0;
-  #done = false;
+  #lastSub = -1;
+  #versionMax = 0;
 
-  /** @param onRestored receives the highest revision of all rows, or 1 if there are no rows. */
-  constructor(index: KeyIndex, rows: RowStore, onRestored: (lastRevision: number) => void) {
-    this.#index = index;
-    this.#rows = rows;
-    this.#onRestored = onRestored;
-  }
-
-  /** The revision of the last row that was read. */
+  /** The revision of the last row, or 1 without rows. */
   get revision(): number {
     return this.#lastMain;
   }
 
-  /** Reads up to `rowsMax` rows. Returns true when the store is ready. Throws `CorruptError`. */
-  step(rowsMax: number): boolean {
-    if (this.#done) return true;
-    let bytes = 0;
-    const visit = (key: Uint8Array, row: Uint8Array): boolean => {
-      this.#addRow(key, row);
-      bytes += row.length;
-      return bytes < bytesPerStep;
-    };
-    const visited = this.#rows.range(this.#from, lastBound, visit, rowsMax);
-    if (visited >= rowsMax || bytes >= bytesPerStep) {
-      this.#from = revisionKey(this.#lastMain, this.#lastSub + 1, false);
-      return false;
-    }
-    this.#done = true;
-    this.#onRestored(this.#lastMain);
-    return true;
+  /** The rows from this key on are not in the index yet. */
+  get nextKey(): Uint8Array {
+    return revisionKey(this.#lastMain, this.#lastSub + 1, false);
   }
 
-  #addRow(key: Uint8Array, row: Uint8Array): void {
+  /** Adds the next row, and keeps none of its memory. Throws `CorruptError`. */
+  add(key: Uint8Array, row: Uint8Array): void {
+    if (compareBytes(key, lastBound) >= 0) return;
     const reader = this.#reader;
     readRow(reader, key, row);
+    const main = mainOf(key);
+    if (main < 1) return;
     const tombstone = isTombstoneKey(key);
-    this.#lastMain = mainOf(key);
+    this.#lastMain = main;
     this.#lastSub = subOf(key);
-    const slot = this.#index.restore(
+    this.#versionMax = Math.max(this.#versionMax, reader.version);
+    const slot = this.index.restore(
       row.subarray(reader.keyStart, reader.keyEnd),
-      this.#lastMain,
+      main,
       this.#lastSub,
       reader.createRevision,
       reader.version,
@@ -125,8 +72,66 @@ export class RestoreJob {
     else this.#leases.delete(slot);
   }
 
+  /**
+   * Checks that a store with these rows can be changed.
+   *
+   * @returns the revision that the store will have.
+   * @throws CorruptError
+   */
+  checkedRevision(meta: Pick<MetaStore, "get">): number {
+    const revision = Math.max(this.#lastMain, storedCompactRevision(meta));
+    const highest = Math.max(revision, this.#versionMax);
+    if (highest > counterMax) throw new CorruptError("bucket key", `revision or version ${highest} is too high`);
+    return revision;
+  }
+
+  /** Returns the leases of the keys, and frees their memory here. */
+  takeLeases(): SlotLeases {
+    const leases = this.#leases;
+    this.#leases = new SlotLeases();
+    return leases;
+  }
+}
+
+/** Reads the rows that a builder lacks, in steps. */
+export class RestoreJob {
+  readonly #builder: IndexBuilder;
+  readonly #rows: RowStore;
+  readonly #onRestored: (lastRevision: number) => void;
+  /** Set when the store is ready. */
+  #leases: SlotLeases | undefined;
+
+  /** @param onRestored receives the highest revision of all rows, or 1 if there are no rows. */
+  constructor(builder: IndexBuilder, rows: RowStore, onRestored: (lastRevision: number) => void) {
+    this.#builder = builder;
+    this.#rows = rows;
+    this.#onRestored = onRestored;
+  }
+
+  /** The revision of the last row that was read. */
+  get revision(): number {
+    return this.#builder.revision;
+  }
+
+  /** Reads up to `rowsMax` rows. Returns true when the store is ready. Throws `CorruptError`. */
+  step(rowsMax: number): boolean {
+    if (this.#leases !== undefined) return true;
+    let bytes = 0;
+    const visit = (key: Uint8Array, row: Uint8Array): boolean => {
+      this.#builder.add(key, row);
+      bytes += row.length;
+      return bytes < bytesPerStep;
+    };
+    const visited = this.#rows.range(this.#builder.nextKey, lastBound, visit, rowsMax);
+    if (visited >= rowsMax || bytes >= bytesPerStep) return false;
+    this.#leases = this.#builder.takeLeases();
+    this.#onRestored(this.revision);
+    return true;
+  }
+
   /** All existing keys with a lease. Call it when the store is ready, and before it changes. */
   leasedKeys(): Generator<LeasedKey, void> {
+    invariant(this.#leases !== undefined, "the store is not ready");
     return this.#leases.entries();
   }
 }

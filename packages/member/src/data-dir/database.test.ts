@@ -2,12 +2,10 @@ import { newPutRequest } from "@quorate/api";
 import { Backend } from "@quorate/backend";
 import { largestLimits, type LeaseId, type MemberId, newScheduler, silentLogger, utf8Encode } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
-import { MvccStore } from "@quorate/mvcc";
 import { describeRowStore } from "@quorate/mvcc/conformance";
-import { StateMachine } from "@quorate/state";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { MemberOptions, MemberPorts } from "../options.ts";
-import { openState, restore, rowsOf, tablesOf } from "./database.ts";
+import { openState, restore, rowsOf, type Scan, tablesOf } from "./database.ts";
 import { checkReceivedDatabase } from "./received-database.ts";
 
 describeRowStore("the database", async () => {
@@ -44,45 +42,57 @@ class PassingClock extends VirtualClock {
   }
 }
 
-test("a database with large values is opened and restored in many turns, because a member may run meanwhile", async () => {
+const options = {
+  backendBatchMs: 100,
+  backendBatchLimit: 1e9,
+  memory: { ...largestLimits, pageCache: 1024 * 1024 },
+  learnersMax: 1,
+  heartbeatMs: 100,
+  electionMs: 1000,
+  quotaBytes: 0,
+} as MemberOptions;
+
+test("a start and the receiver of a database read the file once, in large runs and in many turns", async () => {
   const disk = new MemoryDisk();
   const clock = new PassingClock();
-  const settings = { clock, logger: silentLogger, pageCacheBytesMax: 64 * 1024, batchIntervalMs: 100, batchLimit: 1e9 };
-  const first = await Backend.open(disk, "/db", settings);
-  const tables = tablesOf(first);
-  const options = { learnersMax: 1, leaseTtlSecondsMin: 1, quotaBytes: 0, databaseSize: () => 0 };
-  const written = new StateMachine(tables, new MvccStore(rowsOf(first), tables.meta, settings), options);
-  await restore({ machine: written, backend: first }, { ...settings, scheduler: newScheduler(clock), disk } as never);
-  const value = new Uint8Array(512 * 1024);
-  for (let i = 0; i < 40; i++) {
-    written.kv.put({ ...newPutRequest(), key: utf8Encode(`key${i}`), value, lease: 0n as LeaseId });
-  }
-  await first.close();
-
-  clock.turns = 0;
-  const backend = await Backend.open(disk, "/db", settings);
-  expect(clock.turns).toBeGreaterThanOrEqual(8);
-  clock.turns = 0;
-  const again = tablesOf(backend);
-  const machine = new StateMachine(again, new MvccStore(rowsOf(backend), again.meta, settings), options);
-  await restore({ machine, backend }, { ...settings, scheduler: newScheduler(clock), disk } as never);
-  expect(clock.turns).toBeGreaterThanOrEqual(8);
-  expect(machine.store.revision).toBe(41);
+  const ports = { clock, scheduler: newScheduler(clock), disk, logger: silentLogger } as unknown as MemberPorts;
+  const open = async (scan?: Scan) => {
+    const state = await openState(options, ports, "/db", () => ({}), scan);
+    await restore(state, ports);
+    return state;
+  };
+  const { backend, machine } = await open();
+  const [value, lease] = [new Uint8Array(8000), 7n as LeaseId];
+  machine.leases.grant(lease, 60);
+  for (let i = 0; i < 2000; i++)
+    machine.kv.put({ ...newPutRequest(), key: utf8Encode(`key${i % 1500}`), value, lease });
+  machine.advance(1, 1);
+  machine.appliedState.write();
   await backend.close();
+
+  const file = disk.open("/db", "read");
+  const reads = vi.spyOn(Object.getPrototypeOf(file), "readAt");
+  onTestFinished(() => reads.mockRestore());
+  file.close();
+  for (const isReceived of [false, true]) {
+    reads.mockClear();
+    clock.turns = 0;
+    const again = await open(isReceived ? (await checkReceivedDatabase("/db", 1, options, ports)).scan : undefined);
+    expect(reads.mock.results.reduce((sum, result) => sum + result.value, 0)).toBeLessThan(1.2 * backend.size());
+    expect(reads.mock.calls.length).toBeLessThan(200);
+    expect(clock.turns).toBeGreaterThanOrEqual(8);
+    expect([again.machine.store.revision, again.machine.store.keys, again.backend.sizeInUse()]).toEqual([
+      2001,
+      1500,
+      backend.sizeInUse(),
+    ]);
+    await again.backend.close();
+  }
 });
 
 test("very many leases and alarms in a database do not hold the event loop when it is checked, opened and restored", async () => {
   const disk = new MemoryDisk();
   const clock = new PassingClock();
-  const options = {
-    backendBatchMs: 100,
-    backendBatchLimit: 1e9,
-    memory: { ...largestLimits, pageCache: 1024 * 1024 },
-    learnersMax: 1,
-    heartbeatMs: 100,
-    electionMs: 1000,
-    quotaBytes: 0,
-  } as MemberOptions;
   const ports = { clock, scheduler: newScheduler(clock), disk, logger: silentLogger } as unknown as MemberPorts;
   const { backend, machine } = await openState(options, ports, "/db", () => ({}));
   for (let i = 1; i <= 10_000; i++) {

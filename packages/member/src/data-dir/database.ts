@@ -1,18 +1,17 @@
-import { Backend, type Bucket } from "@quorate/backend";
+import { Backend, type Bucket, type CheckedPages, type FirstReader } from "@quorate/backend";
 import {
   budgets,
   type Clock,
   CorruptError,
   DiskError,
+  invariant,
   InvariantError,
   type LogIndex,
-  LongStep,
   type Scheduler,
-  type Steps,
   type Term,
   utf8Encode,
 } from "@quorate/base";
-import { mainOf, MvccStore, type RowStore } from "@quorate/mvcc";
+import { IndexBuilder, mainOf, MvccStore, type RowStore } from "@quorate/mvcc";
 import type { ConfState } from "@quorate/raft";
 import {
   type BucketName,
@@ -26,9 +25,6 @@ import {
 } from "@quorate/state";
 import { CompactionRunner } from "./compaction-runner.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
-
-/** The time of a restore is checked after this number of rows. */
-const restoreRowsPerStep = 500;
 
 /** Returns the tables of a database, one per bucket. Creates missing buckets. */
 export function tablesOf(backend: Backend): Tables {
@@ -120,12 +116,26 @@ export const machineOptionsOf = (options: MemberOptions, backend: Backend, clock
   databaseSize: () => backend.size(),
 });
 
+/** What one pass over a database file has found. */
+export interface Scan {
+  readonly builder: IndexBuilder;
+  readonly checked: CheckedPages | undefined;
+}
+
+export const readerFor = (builder: IndexBuilder): FirstReader => ({
+  bucket: utf8Encode("key"),
+  visit: (key, row) => builder.add(key, row),
+});
+
+/** Checks the pages and builds the key index in one pass, unless `scan` has its results. Call `restore` next. */
 export async function openState(
   options: MemberOptions,
   ports: MemberPorts,
   path: string,
   events: () => StorageEvents,
+  scan?: Scan,
 ): Promise<State> {
+  const builder = scan?.builder ?? new IndexBuilder();
   const { clock, logger, disk } = ports;
   const startedMs = clock.nowMs();
   const backend = await Backend.open(disk, path, {
@@ -136,6 +146,7 @@ export async function openState(
     batchIntervalMs: options.backendBatchMs,
     batchLimit: options.backendBatchLimit,
     noSync: options.unsafeNoFsync,
+    ...(scan === undefined ? { firstReader: readerFor(builder) } : { checked: scan.checked }),
   });
   logger.log("info", "opened backend db", { path, took: `${(clock.nowMs() - startedMs).toFixed(3)}ms` });
   const machineOptions: MachineOptions = {
@@ -145,7 +156,7 @@ export async function openState(
   };
   try {
     const tables = tablesOf(backend);
-    const store = new MvccStore(rowsOf(backend), tables.meta, { logger, hashCompactions: true });
+    const store = new MvccStore(rowsOf(backend), tables.meta, { logger, builder, hashCompactions: true });
     const machine = new StateMachine(tables, store, machineOptions);
     await ports.scheduler.restore.run(machine.load(), budgets.restore);
     return { backend, machine, compaction: new CompactionRunner(store, clock, options, () => backend.isFull) };
@@ -169,28 +180,15 @@ export function newestRevision({ batch }: Backend): number {
   return cursor.last() ? mainOf(cursor.key) : 0;
 }
 
-/** Rebuilds the key index from the database, in turns that are short enough for heartbeats. */
+/** Makes the store of `openState` ready, and attaches its keys to their leases. */
 export async function restore(
-  { machine, backend }: Pick<State, "machine" | "backend">,
-  { clock, scheduler, logger }: MemberPorts,
+  { machine }: Pick<State, "machine">,
+  { scheduler, logger }: MemberPorts,
   check: () => void = () => undefined,
 ): Promise<void> {
-  const newest = newestRevision(backend);
-  const progress = new LongStep(clock, logger, "building the key index", "revisions");
   const job = machine.store.restore();
-  function* steps(): Steps<number> {
-    try {
-      while (!job.step(restoreRowsPerStep)) {
-        progress.progress(job.revision, newest);
-        yield;
-        check();
-      }
-    } finally {
-      progress.end();
-    }
-    return yield* machine.leases.attachAll(job.leasedKeys());
-  }
-  const orphans = await scheduler.restore.run(steps(), budgets.restore);
+  invariant(job.step(1), "the opening of the database has left rows out of the index");
+  const orphans = await scheduler.restore.run(machine.leases.attachAll(job.leasedKeys()), budgets.restore);
   check();
   if (orphans > 0) logger.log("warn", "failed to attach keys to leases that do not exist", { keys: orphans });
 }

@@ -1,5 +1,5 @@
 /** Work on the database of a stopped member: hash, defragmentation, and migration to another storage version. */
-import { Backend } from "@quorate/backend";
+import { Backend, type BackendOptions } from "@quorate/backend";
 import { type Clock, type Disk, InvariantError, type Logger, LongStep, silentLogger, utf8Encode } from "@quorate/base";
 import { type KvHash, MvccStore } from "@quorate/mvcc";
 import { EntryType } from "@quorate/raft";
@@ -31,9 +31,14 @@ export interface OfflinePorts {
 /**
  * Opens a database that no member uses. All changes are committed together when it is closed.
  *
- * @param isFlat checks the whole file. See `BackendOptions`.
+ * @param checks see `BackendOptions`.
  */
-export function openOffline(path: string, readOnly: boolean, ports: OfflinePorts, isFlat = false): Promise<Backend> {
+export function openOffline(
+  path: string,
+  readOnly: boolean,
+  ports: OfflinePorts,
+  checks: Pick<BackendOptions, "isFlat" | "firstReader"> = {},
+): Promise<Backend> {
   const { disk, clock, logger, lockWaitMs } = ports;
   return Backend.open(disk, path, {
     clock,
@@ -43,7 +48,7 @@ export function openOffline(path: string, readOnly: boolean, ports: OfflinePorts
     batchLimit: Number.POSITIVE_INFINITY,
     growBytes: 0,
     readOnly,
-    isFlat,
+    ...checks,
     ...(lockWaitMs !== undefined && { lockWaitMs }),
   });
 }

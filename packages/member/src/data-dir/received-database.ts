@@ -1,6 +1,6 @@
 import { decodeAlarmMember, leasepb } from "@quorate/api";
 import { copyBytes, CorruptError, type LogIndex, type Steps } from "@quorate/base";
-import { checkRows, MvccStore } from "@quorate/mvcc";
+import { IndexBuilder, MvccStore } from "@quorate/mvcc";
 import type { Snapshot } from "@quorate/raft";
 import { AppliedState, eachRow, type MemberRecord, parseMemberJson, StateMachine, type Tables } from "@quorate/state";
 import type { Snapshotter } from "@quorate/wal";
@@ -10,8 +10,10 @@ import {
   adoptSnapshot,
   machineOptionsOf,
   openState,
+  readerFor,
   readOnlyTablesOf,
   rowsOf,
+  type Scan,
   type State,
   type StorageEvents,
   tablesOf,
@@ -64,7 +66,7 @@ function* membersOf({ members }: Tables): Steps<MemberRecord[]> {
  * Checks that a received file is a complete database, not newer than its snapshot, and that this member can use it. Raft
  * replaces its log before the database is opened. So after a wrong one, the member could not start any more.
  *
- * @returns the revision of the database.
+ * @returns the revision of the database, and what `openReceivedDatabase` would have to read again.
  * @throws Error that tells what is wrong.
  */
 export async function checkReceivedDatabase(
@@ -72,8 +74,9 @@ export async function checkReceivedDatabase(
   index: LogIndex,
   options: MemberOptions,
   ports: MemberPorts,
-): Promise<number> {
-  const backend = await openOffline(path, true, ports, true);
+): Promise<{ readonly revision: number; readonly scan: Scan }> {
+  const builder = new IndexBuilder();
+  const backend = await openOffline(path, true, ports, { isFlat: true, firstReader: readerFor(builder) });
   try {
     const tables = readOnlyTablesOf(backend);
     const store = new MvccStore(rowsOf(backend), tables.meta, { logger: ports.logger });
@@ -93,7 +96,7 @@ export async function checkReceivedDatabase(
     const fault = clusterFault({ members, clusterVersion: membership.clusterVersion });
     if (fault !== undefined) throw new CorruptError(path, `the received database cannot be used: ${fault}`);
     await ports.scheduler.peers.run(checkLeasesAndAlarms(tables));
-    return await ports.scheduler.peers.run(checkRows(rowsOf(backend), tables.meta));
+    return { revision: builder.checkedRevision(tables.meta), scan: { builder, checked: backend.checked } };
   } finally {
     await backend.close();
   }
@@ -137,6 +140,7 @@ export async function openReceivedDatabase(
   { options, ports, snapshotter, databasePath, events }: DatabaseFiles,
   { data, metadata }: Snapshot,
   checkStopped: () => void = () => undefined,
+  scan?: Scan,
 ): Promise<State | undefined> {
   const received = snapshotter.findDb(metadata.index);
   if (received === undefined) return undefined;
@@ -144,7 +148,7 @@ export async function openReceivedDatabase(
   ports.disk.rename(received, databasePath);
   await ports.disk.syncDirectory(snapshotter.directory);
   checkStopped();
-  const state = await openState(options, ports, databasePath, events);
+  const state = await openState(options, ports, databasePath, events, scan);
   try {
     const { index, term, confState } = metadata;
     await adoptSnapshot(state.machine, ports.scheduler, data, index, term, confState);

@@ -16,7 +16,7 @@ import type { Snapshotter, Wal } from "@quorate/wal";
 import type { MemberOptions, MemberPorts, RemoteMember } from "../options.ts";
 import { openWithPeers } from "../lifecycle/start-opening.ts";
 import { type BootstrapPlan, checkAttributes } from "./bootstrap.ts";
-import { restoreOrClose, type State, type StorageEvents } from "./database.ts";
+import { restoreOrClose, type Scan, type State, type StorageEvents } from "./database.ts";
 import { Defragmentation } from "./defragmentation.ts";
 import type { IdentityFile } from "./identity-file.ts";
 import { openOwnState } from "./own-bucket.ts";
@@ -53,6 +53,8 @@ export class Storage {
   #namedSnapshot: LogIndex;
   /** The revisions of the databases that have arrived with snapshots, by the index of the snapshot. */
   readonly #received: Map<LogIndex, number> = new Map();
+  /** The results of the check of the last of these. A key index is large, so older ones are not kept. */
+  #lastScan: { readonly index: LogIndex; readonly scan: Scan | undefined } | undefined;
   /** Pending while a received database replaces the current one. */
   #replacing: Promise<void> | undefined;
   #onReplacementOver: () => void = () => undefined;
@@ -139,15 +141,26 @@ export class Storage {
   /** Returns the file for the database of a snapshot that is being received. */
   receiveDatabase(index: LogIndex): DatabaseSink {
     let revision = 0;
+    let scan: Scan | undefined;
     // One at a time, because anybody can send databases that take long to check.
     const check = (path: string): Promise<void> => {
       const checked = this.#checking.then(async () => {
-        revision = await checkReceivedDatabase(path, index, this.#options, this.#ports);
+        ({ revision, scan } = await checkReceivedDatabase(path, index, this.#options, this.#ports));
       });
       this.#checking = checked.catch(() => undefined);
       return checked;
     };
-    return this.#snapshotter.receiveDb(index, check, () => this.#received.set(index, revision));
+    return this.#snapshotter.receiveDb(index, check, () => {
+      this.#received.set(index, revision);
+      this.#lastScan = { index, scan };
+    });
+  }
+
+  #takeScan(index: LogIndex): Scan | undefined {
+    if (this.#lastScan?.index !== index) return undefined;
+    const { scan } = this.#lastScan;
+    this.#lastScan = undefined;
+    return scan;
   }
 
   /** Returns the revision of the database that was received for the snapshot at `index` and is not in use yet. */
@@ -163,6 +176,7 @@ export class Storage {
   /** Removes the database of a snapshot that Raft does not use. */
   removeReceived(index: LogIndex): Promise<void> {
     this.#received.delete(index);
+    this.#takeScan(index);
     return this.#snapshotter.removeDb(index);
   }
 
@@ -180,9 +194,9 @@ export class Storage {
       // A defragmentation that ends now would rename its file over the new database.
       await this.backend.endWrites();
       checkStopped();
-      const state = await openReceivedDatabase(this.#files, snapshot, checkStopped);
+      const { index } = snapshot.metadata;
+      const state = await openReceivedDatabase(this.#files, snapshot, checkStopped, this.#takeScan(index));
       if (state === undefined) {
-        const { index } = snapshot.metadata;
         throw new CorruptError(this.#snapshotter.directory, `the database of the snapshot at ${index} is missing`);
       }
       return await restoreOrClose(state, this.#ports, checkStopped);

@@ -70,3 +70,14 @@ test("a follower that refuses each snapshot at once does not keep the leader fro
   expect(attempts).toBeGreaterThan(2);
   expect(attempts).toBeLessThan(8);
 });
+
+test("a receiver keeps the entries that it lacks as long as it catches up, but not when it stands still", () => {
+  const [sent, to] = [new SentSnapshots(), a];
+  sent.begin(to, 100);
+  sent.end(to, true, 0);
+  const keptAt = (seconds: number, match: number) => {
+    sent.onProgress(to, match, true, seconds * 1000);
+    return sent.lowestIndex(seconds * 1000);
+  };
+  expect([keptAt(20, 200), keptAt(45, 300), keptAt(70, 300), keptAt(80, 300)]).toEqual([200, 300, 300, Infinity]);
+});

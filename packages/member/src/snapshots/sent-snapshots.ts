@@ -1,6 +1,6 @@
 import type { LogIndex, MemberId } from "@quorate/base";
 
-/** After a snapshot was sent, its receiver needs the following entries for this time. */
+/** After a snapshot was sent, its receiver needs the following entries for this time, or while it catches up. */
 const neededMs = 30_000;
 /**
  * After a failure, the same receiver gets the next snapshot after this time. For each one, the database is committed, and
@@ -16,7 +16,8 @@ export interface SendProgress {
 interface SentSnapshot {
   progress?: SendProgress;
   readonly to: MemberId;
-  readonly index: LogIndex;
+  /** The receiver has the entries up to here. */
+  index: LogIndex;
   /** Infinity while it is being sent. */
   neededUntilMs: number;
 }
@@ -60,6 +61,15 @@ export class SentSnapshots {
     const ended = this.#snapshots.find((sent) => sent.to === to && isSending(sent));
     if (ended !== undefined) ended.neededUntilMs = ok ? nowMs + neededMs : nowMs;
     if (!ok) this.#failedMs.set(to, nowMs);
+  }
+
+  /** Called with the end of a member's log. @param isBehind it lacks entries that no other member needs. */
+  onProgress(to: MemberId, match: LogIndex, isBehind: boolean, nowMs: number): void {
+    for (const sent of this.#snapshots) {
+      if (sent.to !== to || isSending(sent) || match <= sent.index) continue;
+      sent.index = match;
+      if (isBehind) sent.neededUntilMs = nowMs + neededMs;
+    }
   }
 
   /** Tells whether to wait before the next snapshot for a member. */

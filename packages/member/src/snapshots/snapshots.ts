@@ -224,6 +224,8 @@ export class Snapshots {
   #compact(index: LogIndex, catchUpEntries: number): void {
     const { node, clock, logger } = this.#context;
     const unneeded = Math.max(index - catchUpEntries, node.excessIndex(this.#logBytesMax / 2));
+    for (const { id, match } of node.status().progress)
+      this.#sent.onProgress(id, match, match < unneeded, clock.nowMs());
     const needed = this.#sent.lowestIndex(clock.nowMs());
     const compactIndex = Math.min(index, unneeded, Math.max(needed, node.excessIndex(this.#logBytesMax)));
     if (compactIndex <= 1 || compactIndex < node.firstIndex) return;
