@@ -177,8 +177,8 @@ export interface Signal {
 
 /** Receives the database that another member sends. The caller ends it with `commit`, or with `abort` after a failure. */
 export interface DatabaseSink {
-  /** Writes the next bytes. The caller may reuse `chunk` when the call or its promise is done. */
-  write(chunk: Uint8Array): void | Promise<void>;
+  /** Writes the next bytes. The caller may reuse `chunks` when the call or its promise is done. */
+  write(...chunks: readonly Uint8Array[]): void | Promise<void>;
   /** Makes the database durable under its final name. */
   commit(): Promise<void>;
   /** Removes the received part. Never throws. */

@@ -252,6 +252,8 @@ export class Snapshotter {
 
 /** A received database leaves this space for the next segment of the log. */
 const freeBytesMin = 64 * 1024 * 1024;
+/** The disk stores a received database in portions of this size while the rest arrives. */
+const bytesPerSync = 32 * 1024 * 1024;
 
 interface ReceiverParts {
   readonly disk: Disk;
@@ -273,6 +275,9 @@ export class DbReceiver implements DatabaseSink {
   #open = true;
   /** The last write. It may run in a thread. */
   #writing: Promise<void> = Promise.resolve();
+  /** The last sync, which runs next to writes and to the check. After a failed one, all later ones fail too. */
+  #syncing: Promise<void> = Promise.resolve();
+  #unsyncedBytes = 0;
 
   constructor(parts: ReceiverParts) {
     this.#parts = parts;
@@ -290,18 +295,27 @@ export class DbReceiver implements DatabaseSink {
   }
 
   /**
-   * Appends data without blocking the event loop. The caller can reuse `bytes` when the promise resolves. It should not
+   * Appends data without blocking the event loop. The caller can reuse `chunks` when the promise resolves. It should not
    * write more before, so that the sender waits for a slow disk.
    */
-  write(bytes: Uint8Array): Promise<void> {
+  write(...chunks: readonly Uint8Array[]): Promise<void> {
     const position = this.#size;
-    this.#size += bytes.length;
+    const bytes = chunks.reduce((sum, { length }) => sum + length, 0);
+    this.#size += bytes;
     this.#writing = this.#writing.then(async () => {
-      this.#checkSpace(bytes.length);
-      await this.#file.writeAllAt([bytes], position);
+      this.#checkSpace(bytes);
+      await this.#file.writeAllAt(chunks, position);
+      this.#unsyncedBytes += bytes;
+      if (this.#unsyncedBytes >= bytesPerSync && this.#open) this.#syncLater(() => this.#file.sync());
     });
     this.#writing.catch(() => undefined); // `commit` reports a failure that the caller does not await.
     return this.#writing;
+  }
+
+  #syncLater(sync: () => Promise<void>): void {
+    this.#unsyncedBytes = 0;
+    this.#syncing = this.#syncing.then(sync);
+    this.#syncing.catch(() => undefined); // `commit` reports it.
   }
 
   /** The sender may never stop. Without free space for the log, the member would stop. */
@@ -323,8 +337,9 @@ export class DbReceiver implements DatabaseSink {
     const path = `${directory}/${name}`;
     try {
       await this.#writing;
+      this.#syncLater(() => syncObserved(this.#file, "database", observer));
       await check?.(this.path);
-      await syncObserved(this.#file, "database", observer);
+      await this.#syncing;
       this.#open = false;
       this.#file.close();
       if (disk.info(path) === undefined) {
@@ -343,9 +358,9 @@ export class DbReceiver implements DatabaseSink {
     if (!this.#open) return;
     this.#open = false;
     this.#parts.disk.remove(this.path);
-    // While a thread writes, the descriptor must stay open. Otherwise, another file could get its number.
+    // While a thread writes or syncs, the descriptor must stay open. Otherwise, another file could get its number.
     const close = (): void => this.#file.close();
-    this.#writing.then(close, close);
+    Promise.allSettled([this.#writing, this.#syncing]).then(close, close);
   }
 }
 

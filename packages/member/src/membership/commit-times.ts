@@ -1,24 +1,29 @@
 import type { LogIndex } from "@quorate/base";
 
-const samplesMax = 256;
+/** Thinning leaves about 600 samples of a year. */
+const samplesMax = 1024;
+/** Samples are merged if their ages differ by less than this share. */
+const precision = 1 / 32;
 
 /** Remembers when this member saw the commit index rise. Older samples are thinned out, so an old age may be too high. */
 export class CommitTimes {
   /** The entries after those of the sample before, up to `index`, were committed at `atMs` or later. */
-  readonly #samples: { readonly atMs: number; readonly index: LogIndex }[] = [];
+  #samples: { readonly atMs: number; readonly index: LogIndex }[] = [];
 
   onTick(index: LogIndex, atMs: number): void {
     if (index <= (this.#samples.at(-1)?.index ?? -1)) return;
     if (this.#samples.push({ atMs, index }) > samplesMax) this.#thinOut(atMs);
   }
 
-  /** Merges the two neighbours whose ages differ by the smallest share. The first sample stands for all earlier time. */
+  /** The first sample stays as it is, because it stands for all earlier time. */
   #thinOut(nowMs: number): void {
-    const ageOf = (at: number): number => nowMs + 1 - (this.#samples[at + 1]?.atMs ?? nowMs);
-    const shares = this.#samples.slice(3).map((_sample, at) => ageOf(at) / ageOf(at + 2));
-    const at = 1 + shares.indexOf(Math.min(...shares));
-    const [older, newer] = this.#samples.slice(at, at + 2);
-    if (older !== undefined && newer !== undefined) this.#samples.splice(at, 2, { ...older, index: newer.index });
+    const kept = this.#samples.slice(0, 2);
+    for (const sample of this.#samples.slice(2)) {
+      const { atMs } = kept.at(-1) ?? sample;
+      if (sample.atMs - atMs >= precision * (nowMs - atMs)) kept.push(sample);
+      else kept[kept.length - 1] = { atMs, index: sample.index };
+    }
+    this.#samples = kept;
   }
 
   /**

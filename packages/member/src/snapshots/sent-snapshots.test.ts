@@ -2,6 +2,7 @@ import { toMemberId } from "@quorate/base";
 import { MessageType, newMessage } from "@quorate/raft";
 import { expect, test } from "vitest";
 import { SentSnapshots } from "./sent-snapshots.ts";
+import { TestCluster } from "../testing/cluster.ts";
 import { lagging, valueAt } from "../testing/lagging.ts";
 
 const [a, b] = [toMemberId(1n), toMemberId(2n)];
@@ -80,4 +81,23 @@ test("a receiver keeps the entries that it lacks as long as it catches up, but n
     return sent.lowestIndex(seconds * 1000);
   };
   expect([keptAt(20, 200), keptAt(45, 300), keptAt(70, 300), keptAt(80, 300)]).toEqual([200, 300, 300, Infinity]);
+});
+
+test("large entries leave the memory before the next snapshot, but a leader keeps those that a follower lacks", async () => {
+  const cluster = await TestCluster.start(3, { overrides: { snapshotCatchUpEntries: 10 } });
+  const leader = cluster.leader() ?? expect.unreachable();
+  const [near, away] = cluster.up().filter((member) => member !== leader);
+  cluster.isolate(away.options.name);
+  await cluster.settle(Promise.all(Array.from({ length: 300 }, () => cluster.put(leader, "k", "v".repeat(60_000)))));
+  await cluster.clock.advance(300);
+  const isTrimmed = () => [leader, near].map((member) => member.raftStatus().firstIndex > 250);
+  expect(isTrimmed()).toEqual([false, true]);
+  cluster.heal();
+  await cluster.clock.until(() => away.applied === leader.applied);
+  await cluster.settle(cluster.put(leader, "k", "last"));
+  expect(isTrimmed()).toEqual([true, true]);
+  cluster.kill(near.options.name);
+  const restarted = await cluster.boot(near.options.name);
+  await cluster.clock.until(() => restarted.publisher.isPublished);
+  expect(restarted.machine.store.revision).toBe(302);
 });

@@ -26,6 +26,9 @@ const saveRetryMs = 10_000;
 
 const sendChunkBytes = 256 * 1024;
 
+/** A log of this size is also compacted between two snapshots, in steps of this number of entries. */
+const trimming = { bytesMin: 16 * 1024 * 1024, entriesMin: 250 } as const;
+
 const purgeIntervalMs = 30_000;
 /** Pause between two removals while there are more old files. */
 const nextPurgeMs = 1_000;
@@ -70,7 +73,7 @@ export class Snapshots {
   readonly #applier: Applier;
   readonly #proposals: Pick<Requests["proposals"], "lastProposed">;
   #lastIndex: LogIndex;
-  /** The memory of the log after the last snapshot. */
+  /** The memory of the log after the last snapshot, minus what was trimmed since. */
   #lastLogBytes = 0;
   #saving: Promise<void> | undefined;
   #saveFromMs = 0;
@@ -117,6 +120,7 @@ export class Snapshots {
   /** Called after each turn that applied entries. Saves a snapshot if it is time. */
   onApplied(index: LogIndex): void {
     const { options, clock, logger } = this.#context;
+    this.#maybeTrim(index);
     const isDue =
       index - this.#lastIndex > options.snapshotCount ||
       this.#hasLargeEntries() ||
@@ -138,6 +142,18 @@ export class Snapshots {
     );
     // The error was logged, and the next attempt follows later. A broken disk stops the member at its next write.
     this.#saving.catch(() => undefined);
+  }
+
+  /** Frees the memory of large entries that no member needs. A restart reads them from the files. */
+  #maybeTrim(applied: LogIndex): void {
+    const { node, options } = this.#context;
+    const { firstIndex, logBytes } = node;
+    const unneeded = applied - options.snapshotCatchUpEntries;
+    if (logBytes < trimming.bytesMin || unneeded < firstIndex + trimming.entriesMin) return;
+    const index = Math.min(unneeded, ...node.status().progress.map(({ match }) => match));
+    if (index < firstIndex + trimming.entriesMin) return;
+    node.compact(index);
+    this.#lastLogBytes -= logBytes - node.logBytes;
   }
 
   /** Whether a start would read a joint entry, although a snapshot could prevent this. */

@@ -10,6 +10,8 @@ const copiedBytesMax = 1024 * 1024;
 /** After this number of parts, a part must have `partBytesMin` on average. Each part needs memory and time. */
 const smallPartsMax = 1000;
 const partBytesMin = 64;
+/** More parts than this are so small that a copy costs less. */
+const partsMax = 256;
 
 /**
  * Reads the body of a request in chunks. Each chunk must arrive within a time limit, and a long body must not be too
@@ -75,16 +77,23 @@ export class BodyReader implements MeasuredUpload {
    * @throws Error if the connection breaks, if nothing arrives in time, or after `abort`.
    */
   async next(): Promise<Uint8Array | undefined> {
+    const parts = await this.nextParts();
+    return parts === undefined || parts.length === 1 ? parts?.[0] : concatBytes(parts);
+  }
+
+  /** The same, but a few parts are not copied together. */
+  async nextParts(): Promise<Uint8Array[] | undefined> {
     if (this.#held.length === 0 && !this.#ended && this.#failure === undefined) await this.#wait();
     if (this.#aborted !== undefined) throw this.#aborted;
     if (this.#held.length > 0) {
-      const chunk = this.#held.length === 1 ? (this.#held[0] as Uint8Array) : concatBytes(this.#held);
+      const parts = this.#held.length > partsMax ? [concatBytes(this.#held)] : this.#held;
+      const bytes = this.#heldBytes;
       this.#held = [];
       this.#heldBytes = 0;
-      this.#bytes += chunk.length;
-      if (this.#isKept) this.#memory.add(this, chunk.length);
+      this.#bytes += bytes;
+      if (this.#isKept) this.#memory.add(this, bytes);
       if (this.#request.isPaused()) this.#request.resume();
-      return chunk;
+      return parts;
     }
     if (this.#ended) return undefined;
     throw this.#failure ?? new Error("i/o timeout");

@@ -83,8 +83,8 @@ async function collect(body: BodyReader, first: Uint8Array, from: number, to: nu
 async function saveDatabase(sink: DatabaseSink, first: Uint8Array, body: BodyReader): Promise<void> {
   try {
     if (first.length > 0) await sink.write(first);
-    for (let chunk = await body.next(); chunk !== undefined; chunk = await body.next()) {
-      const taken = sink.write(chunk);
+    for (let parts = await body.nextParts(); parts !== undefined; parts = await body.nextParts()) {
+      const taken = sink.write(...parts);
       if (taken !== undefined) await taken;
     }
     await sink.commit();

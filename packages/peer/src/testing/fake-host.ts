@@ -119,7 +119,7 @@ export class FakeHost implements PeerHost {
   receiveSnapshotDb(index: number): DatabaseSink {
     const chunks: Uint8Array[] = [];
     return {
-      write: (chunk) => void chunks.push(chunk),
+      write: (...more) => void chunks.push(...more),
       commit: () => {
         this.databases.set(index, concatBytes(chunks));
         return Promise.resolve();

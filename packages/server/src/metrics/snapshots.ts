@@ -73,7 +73,7 @@ export class SnapshotMetrics {
     const startedMs = performance.now();
     transfers.start();
     return {
-      write: (chunk) => sink.write(chunk),
+      write: (...chunks) => sink.write(...chunks),
       commit: async () => {
         await sink.commit();
         this.#saves.observe((performance.now() - startedMs) / 1000);
