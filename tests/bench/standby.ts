@@ -1,7 +1,6 @@
 // `npm run bench -- --standby`: what a distant or frozen standby costs the main site.
 import { connect } from "@quorate/client";
-import { ownBinary, runProgram, Scope, ServerCluster, type ServerMember, waitFor } from "../support/index.ts";
-import { PeerNetwork } from "../support/peer-network.ts";
+import { foundCluster, PeerNetwork, Scope, ServerCluster, type ServerMember, waitFor } from "../support/index.ts";
 import { newDataDir } from "./bench-data.ts";
 import { runLoad } from "./load.ts";
 import { resetPeak, usageOf } from "./usage.ts";
@@ -22,24 +21,9 @@ const medianOf = (values: readonly number[]): number => values.toSorted((a, b) =
 async function startSites(scope: Scope) {
   const cluster = await ServerCluster.create(scope, { program: "quorate", members: 4, dir: newDataDir(scope) });
   const network = await PeerNetwork.between(scope, cluster);
-  const line = [`--peers=${cluster.members.map(({ peerUrl }) => peerUrl).join()}`, "--insecure"];
   const named = (name: string | undefined) => cluster.members.find((one) => one.name === name) as ServerMember;
   const standby = named("m4");
-  for (const member of cluster.members) {
-    const own = member.flags.filter((flag) => !flag.startsWith("--initial-cluster"));
-    member.flags = [
-      "start",
-      ...line,
-      ...own,
-      `--memory-limit=${memoryLimitMegabytes}MiB`,
-      `--standby=${member === standby}`,
-    ];
-    member.start();
-  }
-  const { code, stderr } = await runProgram(ownBinary("quorate"), ["init", ...line, "--timeout=60s"], {
-    timeoutMs: 120_000,
-  });
-  if (code !== 0) throw new Error(stderr);
+  await foundCluster(cluster, (one) => [`--memory-limit=${memoryLimitMegabytes}MiB`, `--standby=${one === standby}`]);
   const etcd = connect({ endpoints: cluster.endpoints.slice(0, 3) });
   scope.defer(() => etcd.close());
   scope.defer(() => standby.process.signal("SIGCONT"));

@@ -1,7 +1,8 @@
 /** The screens for the quorum and for changes of members, in a real browser. */
 import { describe, expect, test } from "vitest";
 import { kinds, shared } from "../doctor/support.ts";
-import type { ServerMember } from "../support/index.ts";
+import { scopeOfTest } from "../library/support.ts";
+import { foundCluster, ServerCluster, type ServerMember } from "../support/index.ts";
 import { apply, card, goTo, hasBrowser, inspect, open, press, see, startCluster, startConsole } from "./support.ts";
 
 const long = { timeout: 180_000 };
@@ -141,3 +142,18 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     expect(await page.locator("img").count()).toBe(0);
   });
 });
+
+test.runIf(hasBrowser)(
+  "the first screen shows spares, the lag of standbys, and the next action of the policy",
+  long,
+  async () => {
+    const cluster = await ServerCluster.create(scopeOfTest(), { program: "quorate", members: 5 });
+    await foundCluster(cluster, ({ name }) => [`--standby=${name === "m5"}`]);
+    const page = await open((await startConsole(cluster)).url);
+    await see(card(page, "Members").getByRole("row", { name: /^m4/ }), "spare");
+    await see(card(page, "Members").getByRole("row", { name: /^m5.*standby/ }), /^\d+\.\d s$/);
+    await cluster.members[2].kill();
+    await see(card(page, "Policy"), /In [45]m\d+s, m4 takes the vote of m3/);
+    await inspect(page, "policy");
+  },
+);

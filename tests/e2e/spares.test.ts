@@ -2,7 +2,15 @@
 import type { KvError } from "@quorate/client";
 import { expect, test } from "vitest";
 import { clientOfTest, scopeOfTest } from "../library/support.ts";
-import { ownBinary, runProgram, ServerCluster, type ServerMember, serverCommand, waitFor } from "../support/index.ts";
+import {
+  foundCluster,
+  ownBinary,
+  runProgram,
+  ServerCluster,
+  type ServerMember,
+  serverCommand,
+  waitFor,
+} from "../support/index.ts";
 import { blocksOf } from "./support/machines.ts";
 import { Writers } from "./support/writers.ts";
 
@@ -10,21 +18,9 @@ const long = { timeout: 240_000 };
 const patience = { timeout: 60_000, interval: 200 };
 
 async function found(count: number, flagsOf: (member: ServerMember) => string[]) {
-  const { members, endpoints } = await ServerCluster.create(scopeOfTest(), { program: "quorate", members: count });
-  const line = [`--peers=${members.map(({ peerUrl }) => peerUrl).join()}`, "--insecure"];
-  for (const member of members) {
-    member.flags = [
-      "start",
-      ...line,
-      ...member.flags.filter((flag) => !flag.startsWith("--initial-cluster")),
-      ...flagsOf(member),
-    ];
-    member.start();
-  }
-  const { code, stdout, stderr } = await runProgram(ownBinary("quorate"), ["init", ...line, "--timeout=60s"], {
-    timeoutMs: 120_000,
-  });
-  expect(code, stdout + stderr).toBe(0);
+  const cluster = await ServerCluster.create(scopeOfTest(), { program: "quorate", members: count });
+  const founded = await foundCluster(cluster, flagsOf);
+  const { members, endpoints } = cluster;
   const etcd = clientOfTest({ endpoints, timeoutMs: 30_000 });
   const attempt = (words: string) =>
     runProgram(ownBinary("quoratectl"), [
@@ -51,7 +47,7 @@ async function found(count: number, flagsOf: (member: ServerMember) => string[])
           .join(" ")
       : "";
   };
-  return { members, endpoints, etcd, attempt, ctl, follow, voters, founded: stdout };
+  return { members, endpoints, etcd, attempt, ctl, follow, voters, founded };
 }
 
 const clientAt = ({ clientUrl }: ServerMember) =>
@@ -97,7 +93,7 @@ test(
       waitFor("writes", () => writers.count > before + 20, { timeoutMs: 60_000 });
     await expectWrites();
     await m1.kill();
-    const announcement = /In [12]m\d+s, m4 takes the vote of m1 \(m1 is silent for 2m0s\)/;
+    const announcement = /In [12]m\d+s, m4 takes the vote of m1\. .* m1 is silent for 2m0s/;
     await expect.poll(() => ctl("member status"), patience).toMatch(announcement);
     expect((await attempt("doctor")).stdout).toMatch(/m4 is a spare.*m4 takes the vote of m1/s);
     await ctl("cluster set replace-after=4s");

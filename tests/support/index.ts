@@ -11,6 +11,7 @@ export {
 } from "./cluster.ts";
 export { commitSeed } from "./commit-seed.ts";
 export { type CtlOptions, ctl, ctlOk } from "./ctl.ts";
+export { foundCluster } from "./founding.ts";
 export { type Front, startFront } from "./front.ts";
 export {
   copyGoldenSnapshot,

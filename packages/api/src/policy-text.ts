@@ -16,5 +16,5 @@ export function policyLines(policy: PolicyStatus | undefined): string[] {
   const { next, reason, inMs, notes } = policy;
   if (next === "") return notes.length === 0 ? ["The policy has nothing to do."] : notes;
   const when = inMs === 0 ? "Now" : `In ${durationText(1000 * Math.ceil(inMs / 1000))}`;
-  return [`${when}, ${next} (${reason}).`, ...notes];
+  return [`${when}, ${next}. The reason will be that ${reason}.`, ...notes];
 }

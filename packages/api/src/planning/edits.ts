@@ -103,7 +103,12 @@ function resolveEdit(members: readonly LayoutMember[], edit: MemberEdit): KnownE
 function checkFree(edit: MemberEdit, staying: readonly LayoutMember[], earlier: readonly MemberEdit[]): void {
   const sharesUrl = ({ peerUrls }: Pick<LayoutMember, "peerUrls">): boolean =>
     peerUrls.some((url) => edit.peerUrls.includes(url));
-  const replace = (holder: LayoutMember): string => `or replace that member with --remove ${hexId(holder.id)}.`;
+  const replace = ({ id, role }: LayoutMember): string => {
+    // A new machine that was started first has joined as a spare.
+    const promote =
+      role === "learner" && edit.action === "add" ? `give that member a vote with --promote ${hexId(id)}, ` : "";
+    return `${promote}or replace that member with --remove ${hexId(id)}.`;
+  };
   const atUrl = staying.find(sharesUrl);
   if (atUrl !== undefined) {
     const taken = `${memberText(atUrl)} is at ${atUrl.peerUrls.join()} already.`;

@@ -2,7 +2,7 @@
 import { quorumOf } from "@quorate/api";
 import { type MemberId, noMember } from "@quorate/base";
 import { type ConfChange, ConfChangeType, type ConfChangeV2 } from "@quorate/raft";
-import { type ChangeMarks, toRaftChange } from "@quorate/state";
+import { type ChangeMarks, type MemberRecord, toRaftChange } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { isSpare } from "../policy/spares.ts";
 import { memberIdFor } from "../requests/ids.ts";
@@ -56,9 +56,12 @@ export function placeOf(context: MemberContext, leaving: MemberId = noMember): P
   });
 }
 
-/** Tells whether no member runs etcd or an earlier release. */
-export const allKnowSpares = (context: MemberContext): boolean =>
-  !context.membership.list().some((member) => lacks(context, member, "spares"));
+/** Tells whether no member runs etcd or an earlier release. A founder that is still starting is not taken for one. */
+export function allKnowSpares(context: MemberContext): boolean {
+  const isKnown = ({ id, clientUrls }: MemberRecord): boolean =>
+    clientUrls.length > 0 || context.identity.peer(id).standing !== "unknown";
+  return context.membership.list().every((member) => !isKnown(member) || supports(context, member.id, "spares"));
+}
 
 /** Spares need no place of a learner, and leave these places to others. */
 function fitsAsExtra(context: MemberContext, marks: ChangeMarks): boolean {

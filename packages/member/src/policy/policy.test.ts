@@ -189,6 +189,17 @@ test("a spare that is cut off forgets its leader, as a follower does", async () 
   expect(await site.settle(site.put(spare, "k", "v"))).toMatchObject({ kind: "put" });
 });
 
+test("spares join while a founder is still starting", async () => {
+  const site = new Site();
+  for (const name of ["a1", "b1", "c1"]) site.add(name);
+  for (const name of ["a1", "b1"]) await site.boot(name);
+  await site.clock.until(() => site.up().every(({ publisher }) => publisher.isPublished));
+  for (const name of ["a2", "b2"]) await site.settle(site.lead.changes.addSpare([site.add(name).url]));
+  const late = await site.boot("c1", "new", ["a1", "b1", "c1"]);
+  await site.clock.until(() => late.publisher.isPublished);
+  expect(late.machine.membership.confState().learners).toHaveLength(2);
+});
+
 test("the policy rests while a member runs etcd", async () => {
   const site = await Site.of("a1 b1 c1", "voters=3 replace-after=3s", "a2");
   site.kill("b1");

@@ -1,5 +1,9 @@
-import { expect, test } from "vitest";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
 import { readCommand } from "../read-command.ts";
+import { startFlagsOf } from "../status/advised-flags.ts";
 import { parseContacts, withWholePeers } from "./contacts.ts";
 import { ownAddress } from "./own-address.ts";
 import { completeStartFlags } from "./start-flags.ts";
@@ -65,4 +69,33 @@ test.each([
   ["a stored address that it has lost", [at("b", there)], at("10.0.0.9", "10.0.0.9"), here],
 ])("a machine finds its address with %s", (_, contacts, stored, expected) => {
   expect(ownAddress({ names: ["a"], localAddresses: [here], routes: [here], contacts, stored })?.host).toBe(expected);
+});
+
+test("--auto-defrag is on only with quorate start, and --standby needs that line", () => {
+  const commands = [
+    read("--peers=a --insecure"),
+    read("--peers=a --insecure --auto-defrag=false"),
+    readCommand([], {}),
+    readCommand(["--auto-defrag"], {}),
+  ];
+  expect(commands.map(({ config }) => config.autoDefrag)).toEqual([true, false, false, true]);
+  expect(JSON.stringify(readCommand(["--standby"], {}))).toContain("--standby has an effect only with");
+});
+
+test.each([
+  "--cluster-key=/k.pem",
+  "--insecure --auto-tls",
+  "--peer-cert-file=/p --peer-key-file=/pk --peer-trusted-ca-file=/ca --peer-cert-allowed-cn=a,b --cert-file=/c --key-file=/ck --trusted-ca-file=/ca --client-cert-auth --client-crl-file=/crl",
+])("the advised line for a new machine protects its ports as %s does", (flags) => {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-flags-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  for (const [path] of flags.matchAll(/\/\S+/g)) writeFileSync(folder + path, "");
+  const { config } = read(`--peers=a ${flags.replaceAll("=/", `=${folder}/`)}`);
+  const { clusterKey, peerTls, clientTls, listenClientUrls } = config;
+  expect(read(`--peers=a ${startFlagsOf(config).join(" ")}`).config).toMatchObject({
+    clusterKey,
+    peerTls,
+    clientTls,
+    listenClientUrls,
+  });
 });

@@ -227,12 +227,13 @@ export class LocalView {
     return { fence, silence, ...ofDisk, index, zone: own?.zone ?? card?.zone, isForeign, holds, line: own ?? {} };
   }
 
-  /** Without contact to a leader, nobody here knows what has been committed since. */
+  /** Only the leader knows what is committed. Others count from its last answer, unless it runs etcd and gives none. */
   #lagMs(id: MemberId, { index, silence }: Findings): number {
-    const { clock, commitTimes } = this.#member;
+    const { clock, commitTimes, identity, isLeader } = this.#member;
     const nowMs = clock.nowMs();
     const { currentMs = nowMs } = this.records.of(id);
-    if (this.leader === noMember || (index === undefined && silence !== undefined)) return nowMs - currentMs;
+    const isInformed = isLeader || identity.peer(this.leader).standing === "foreign";
+    if (!isInformed || (index === undefined && silence !== undefined)) return nowMs - currentMs;
     const missing = index === undefined ? undefined : commitTimes.after(index);
     if (missing === undefined) return 0;
     return nowMs - (missing.isEarlier ? Math.min(missing.atMs, currentMs) : missing.atMs);
