@@ -79,7 +79,7 @@ function restoredSpansOf(backend: Backend, index: LogIndex, compactRevision: num
 
 /** Checks every page. @throws CorruptError, DiskError, BackendLockedError. */
 export async function readDatabaseFacts(ports: OfflinePorts, path: string): Promise<DatabaseFacts> {
-  const backend = await openOffline(path, true, ports, true);
+  const backend = await openOffline(path, true, ports, { isFlat: true });
   try {
     const tables = readOnlyTablesOf(backend);
     const [membership, alarms] = [new Membership(tables, 1), new Alarms(tables.alarm)];
