@@ -125,6 +125,8 @@ export interface Sha256 {
 
 /** `quorate start`: the member finds its cluster through contacts, and never founds one by itself. */
 export interface PeersPort {
+  /** A removed member applies like a new machine, instead of staying out. */
+  readonly rejoinsRemoved?: boolean;
   /** Returns the peer URLs that `--peers` stands for now. Never rejects. */
   contacts(): Promise<readonly string[]>;
   /** Opens the ports of a machine that runs no member yet. */

@@ -34,4 +34,6 @@ export interface Joining {
   tls?(config: ServerConfig, logger: Logger): Promise<TlsPolicies> | undefined;
   joiner?(parts: JoinParts): ServerJoiner;
   peers?(parts: StartParts): PeersPort;
+  /** The member has begun to serve clients. */
+  onServing?(): void;
 }

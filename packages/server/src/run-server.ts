@@ -137,7 +137,10 @@ async function serveOnce(
   };
   for (const name of signals) process.on(name, onFirst);
   server.serveClients().then(
-    () => notifyReady(env, logger),
+    () => {
+      around.joining?.onServing?.();
+      return notifyReady(env, logger);
+    },
     (error: unknown) => {
       logger.log("fatal", "listener failed", { error: errorText(error) });
       stopped(1);

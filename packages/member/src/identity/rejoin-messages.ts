@@ -10,12 +10,19 @@ export interface FormerMember {
   readonly id: MemberId;
 }
 
+interface StartClaim {
+  readonly token: string;
+  readonly former: FormerMember | undefined;
+  /** It joins although an operator has removed its former member. */
+  readonly rejoinsRemoved?: boolean | undefined;
+}
+
 /** A member without a log that asks who it is. */
 export interface Applicant {
   readonly name: string;
   readonly peerUrls: readonly string[];
   /** Set for `quorate start`, which also joins as a further member. It answers with `token` at its URLs. */
-  readonly start?: { readonly token: string; readonly former: FormerMember | undefined } | undefined;
+  readonly start?: StartClaim | undefined;
   readonly isStandby?: boolean;
 }
 
@@ -48,7 +55,11 @@ export const readFormerMember = (f: Fields): FormerMember => ({ clusterId: f.id(
 export const readApplicant = (f: Fields): Applicant => ({
   name: f.text("name"),
   peerUrls: f.texts("peerUrls"),
-  start: f.optional("start", (one) => ({ token: one.text("token"), former: one.optional("former", readFormerMember) })),
+  start: f.optional("start", (one) => ({
+    token: one.text("token"),
+    former: one.optional("former", readFormerMember),
+    rejoinsRemoved: one.flag("rejoinsRemoved"),
+  })),
   isStandby: f.flag("isStandby"),
 });
 

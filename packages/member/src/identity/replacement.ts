@@ -67,7 +67,7 @@ export class Replacement {
     if (member?.peerUrls.some((url) => applicant.peerUrls.includes(url)) === true)
       return hasPublished(storage.machine, member.id) || member.id === former?.id ? "lost" : "awaited";
     if (member === undefined && this.#promisedRole(applicant) !== undefined) return "lost";
-    if (former !== undefined) {
+    if (former !== undefined && applicant.start?.rejoinsRemoved !== true) {
       const wasGivenUp = storage.machine.own.get(forcedKey(former.id)) !== undefined;
       if (former.clusterId !== clusterId || (membership.isRemoved(former.id) && !wasGivenUp)) return "removed";
     }

@@ -45,7 +45,7 @@ export class WaitingMachine implements WaitingHost {
     this.#token = hexId(ports.random.u64());
     this.directory = directory;
     this.pledges = new Pledges(options, ports, ports.peers);
-    const start = { token: this.#token, former: directory.former };
+    const start = { token: this.#token, former: directory.former, rejoinsRemoved: ports.peers.rejoinsRemoved };
     this.applicant = {
       name: options.name,
       peerUrls: options.advertisePeerUrls,

@@ -224,6 +224,8 @@ export function buildConfig(v: FlagValues): ServerConfig {
     autoDefrag: v.bool("auto-defrag"),
     isInsecure: v.bool("insecure"),
     rejoin: v.bool("rejoin"),
+    rejoinsRemoved: v.bool("rejoin-removed"),
+    certificateHosts: settingItems(v.string("certificate-hosts")),
     restored: v.bool("restored"),
     trustCopy: v.bool("trust-copy"),
     addressesChanged: v.bool("addresses-changed"),

@@ -165,6 +165,8 @@ export interface ServerConfig {
   readonly isStandby: boolean;
   readonly autoDefrag: boolean;
   readonly rejoin: boolean;
+  readonly rejoinsRemoved: boolean;
+  readonly certificateHosts: readonly string[];
   readonly restored: boolean;
   readonly trustCopy: boolean;
   readonly addressesChanged: boolean;

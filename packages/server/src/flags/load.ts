@@ -30,7 +30,9 @@ export type CompleteFlags = (flags: GivenFlags) => Pick<FlagProblem, "flag" | "m
 
 /** Refuses the flags of `quorate start` on another line, which could found a cluster. */
 export const withoutStart: CompleteFlags = (flags) => {
-  const name = ["peers", "cluster-key", "insecure", "standby"].find((one) => flags.isGiven(one));
+  const name = ["peers", "cluster-key", "certificate-hosts", "rejoin-removed", "insecure", "standby"].find((one) =>
+    flags.isGiven(one),
+  );
   const message = `--${name} has an effect only with \`quorate start\`; write start as the first argument`;
   return name === undefined ? undefined : { flag: `--${name}`, message };
 };

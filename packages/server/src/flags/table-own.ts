@@ -40,6 +40,12 @@ export const ownFlags: readonly FlagDefinition[] = [
       "If the cluster knows another disk for this member, replace the old member by a new one. Otherwise start as usual, so the flag can stay in a service file.",
     ],
     [
+      "rejoin-removed",
+      "bool",
+      "false",
+      "With quorate start: a removed member joins again at its next start, and sets its files aside. For supervisors that start only the wanted members, such as Kubernetes.",
+    ],
+    [
       "restored",
       "bool",
       "false",
@@ -83,6 +89,12 @@ export const ownFlags: readonly FlagDefinition[] = [
       "bool",
       "false",
       "Defragment the database when much of it is unused, one member at a time, and end the alarm NOSPACE when all members have room. quorate start turns it on by default.",
+    ],
+    [
+      "certificate-hosts",
+      "string",
+      "",
+      "With --cluster-key: more host names or addresses at which clients call this member, such as that of a load balancer.",
     ],
     [
       "memory-limit",

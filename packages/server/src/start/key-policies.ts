@@ -1,10 +1,9 @@
 /** The TLS settings of a machine with `--cluster-key`. */
-import { isIP } from "node:net";
 import { errorText, type Logger } from "@quorate/base";
 import { hostName, localAddresses } from "@quorate/platform";
 import type { ServerConfig } from "../flags/index.ts";
 import { type TlsPolicies, versionsOf } from "../tls/policies.ts";
-import { parseContacts } from "./contacts.ts";
+import { isHost, parseContacts } from "./contacts.ts";
 
 /** Clients check the host that they have called. A contact may be a name for all members. */
 function hostsOf(config: ServerConfig): string[] {
@@ -15,9 +14,16 @@ function hostsOf(config: ServerConfig): string[] {
     ...initialAdvertisePeerUrls,
     ...parseContacts(peers, true),
   ];
-  return [...places.map(({ host }) => host), name, hostName(), "localhost", ...localAddresses()]
+  return [
+    ...places.map(({ host }) => host),
+    ...config.certificateHosts,
+    name,
+    hostName(),
+    "localhost",
+    ...localAddresses(),
+  ]
     .map((host) => host.replace(/\.$|%.*/, "").toLowerCase())
-    .filter((host) => isIP(host) !== 0 || /^[\w-]+(\.[\w-]+)*$/.test(host));
+    .filter(isHost);
 }
 
 /** @throws Error of one line if the file cannot be used. */

@@ -1,9 +1,10 @@
 /** What `quorate start` requires of the flags, and its defaults. */
 import { isIP } from "node:net";
+import { settingItems } from "@quorate/base";
 import { hostName } from "@quorate/platform";
 import { type CompleteFlags, type GivenFlags, ValueError } from "../flags/index.ts";
 import { completeUrls, urlText } from "../join/addresses.ts";
-import { parseContacts } from "./contacts.ts";
+import { isHost, parseContacts } from "./contacts.ts";
 import { isLoopback, type Place } from "./own-address.ts";
 
 type Problem = ReturnType<CompleteFlags>;
@@ -78,6 +79,17 @@ function keyProblem(flags: GivenFlags): Problem {
   return undefined;
 }
 
+function hostsProblem(flags: GivenFlags, hasKey: boolean): Problem {
+  const [flag, hosts] = ["--certificate-hosts", settingItems(flags.string("certificate-hosts"))];
+  if (hosts.length > 0 && !hasKey) return { flag, message: `${flag} has no effect without --cluster-key` };
+  const wrong = hosts.find((host) => !isHost(host));
+  if (wrong === undefined) return undefined;
+  return {
+    flag,
+    message: `${flag} has ${JSON.stringify(wrong)}; write host names or addresses, without ports or wildcards`,
+  };
+}
+
 function peersProblem(flags: GivenFlags, isTls: boolean): Problem {
   try {
     const own = flags.urls("advertise-client-urls");
@@ -105,6 +117,7 @@ export function completeStartFlags(flags: GivenFlags, place: Place | undefined):
   const isClientTls = hasKey || flags.string("cert-file") !== "" || flags.bool("auto-tls");
   const problem =
     (hasKey ? keyProblem(flags) : undefined) ??
+    hostsProblem(flags, hasKey) ??
     completeUrls(flags, place, isClientTls) ??
     peersProblem(flags, hasKey || hasPeerTls);
   if (problem !== undefined) return problem;

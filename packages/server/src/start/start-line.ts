@@ -38,7 +38,11 @@ const unknownPlace: Place = { host: "unknown.invalid", port: 2380 };
 export function startLine(onWaiting?: () => void): Joining {
   // The member may start several times in this process.
   let policies: Promise<TlsPolicies> | undefined;
+  let hasServed = false;
   return {
+    onServing: () => {
+      hasServed = true;
+    },
     tls: (config, logger) => (config.clusterKey === "" ? undefined : (policies ??= openKeyPolicies(config, logger))),
     readCommand: async (read) => {
       const draft = read((flags) => completeStartFlags(flags, unknownPlace));
@@ -51,6 +55,8 @@ export function startLine(onWaiting?: () => void): Joining {
       return read((flags) => completeStartFlags(flags, place));
     },
     peers: (parts) => ({
+      // A member that is removed while it runs is about to be stopped, and must not undo its removal.
+      rejoinsRemoved: parts.config.rejoinsRemoved && !hasServed,
       contacts: () => resolveContacts(contactsOf(parts.config)),
       listen: async (host) => {
         const ports = await openWaitingPorts(parts, host);

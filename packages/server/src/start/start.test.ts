@@ -41,12 +41,14 @@ test.each([
   ["--cluster-key=k --peers=http://a", "write https://"],
   ["--cluster-key=k --peers=a --trusted-ca-file=ca", "--trusted-ca-file has no effect"],
   ["--cluster-key=k --peers=a --listen-client-urls=http://127.0.0.1:2379", "has no TLS"],
+  ["--insecure --peers=a --certificate-hosts=b", "no effect without --cluster-key"],
+  ["--cluster-key=k --peers=a --certificate-hosts=b,https://c", 'has "https://c"'],
 ])("quorate start %s is refused", (line, message) => {
   expect(read(line).problems?.[0].message).toContain(message);
 });
 
 test("the flags of quorate start are refused without it, because that line founds a cluster", () => {
-  for (const flag of ["--peers=a", "--cluster-key=k", "--insecure"])
+  for (const flag of ["--peers=a", "--rejoin-removed", "--certificate-hosts=b", "--cluster-key=k", "--insecure"])
     expect(readCommand([flag], {}).problems?.[0].message).toContain("only with `quorate start`");
 });
 
