@@ -1,14 +1,19 @@
 # In a clone of the repository: docker build -f deploy/Dockerfile -t quorate:0.2.0 .
-FROM node:22-slim AS build
+# Another base image needs node, npm, sh, env and install.
+ARG BASE=node:24-slim
+
+FROM $BASE AS build
 WORKDIR /source
 COPY . .
-RUN npm pack && npm install --global --prefix /opt/quorate ./quorate-*.tgz
+# The script `prepare` would also compile type declarations, which an image does not need.
+RUN npm run setup && npm pkg delete scripts.prepare && npm pack && \
+    npm install --global --prefix /opt/quorate ./quorate-*.tgz
 
-FROM node:22-slim
+FROM $BASE
 COPY --from=build /opt/quorate /opt/quorate
-RUN install -d -o node -g node -m 700 /var/lib/quorate
+RUN install -d -o 1000 -g 1000 -m 700 /var/lib/quorate
 ENV PATH=/opt/quorate/bin:$PATH
-# The user node. Kubernetes needs the number.
+# Kubernetes needs the user as a number.
 USER 1000:1000
 # Without --data-dir, the data is in NAME.etcd below this directory.
 WORKDIR /var/lib/quorate

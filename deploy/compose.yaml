@@ -1,11 +1,21 @@
-# Three members on one machine, without TLS: docker compose -f deploy/compose.yaml up --wait
-# Clients connect to 127.0.0.1:23791, 23792 and 23793.
+# Three members on one machine, without TLS. Clients connect to 127.0.0.1:23791, 23792 and 23793.
+#   docker compose -f deploy/compose.yaml run --rm init    starts the members, and founds their cluster once
+#   docker compose -f deploy/compose.yaml up --wait        starts them later
 name: quorate
 
-x-member: &member
+x-quorate: &quorate
   build:
     context: ..
     dockerfile: deploy/Dockerfile
+  read_only: true
+  tmpfs: [/tmp]
+  environment:
+    QUORATE_PEERS: m1,m2,m3
+    QUORATE_INSECURE: "true"
+
+x-member: &member
+  <<: *quorate
+  command: [start, --data-dir=/var/lib/quorate/data, --auto-compaction-retention=24h]
   restart: unless-stopped
   stop_grace_period: 15s
   mem_limit: 1g
@@ -15,43 +25,28 @@ x-member: &member
     timeout: 10s
     start_period: 30s
 
-x-settings: &settings
-  ETCD_DATA_DIR: /var/lib/quorate/data
-  ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
-  ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
-  ETCD_INITIAL_CLUSTER: m1=http://m1:2380,m2=http://m2:2380,m3=http://m3:2380
-  ETCD_AUTO_COMPACTION_RETENTION: 24h
-  # A member whose volume was lost replaces itself.
-  QUORATE_REJOIN: "true"
-
 services:
   m1:
     <<: *member
-    environment:
-      <<: *settings
-      ETCD_NAME: m1
-      ETCD_ADVERTISE_CLIENT_URLS: http://m1:2379
-      ETCD_INITIAL_ADVERTISE_PEER_URLS: http://m1:2380
+    hostname: m1
     ports: ["127.0.0.1:23791:2379"]
     volumes: ["m1:/var/lib/quorate"]
   m2:
     <<: *member
-    environment:
-      <<: *settings
-      ETCD_NAME: m2
-      ETCD_ADVERTISE_CLIENT_URLS: http://m2:2379
-      ETCD_INITIAL_ADVERTISE_PEER_URLS: http://m2:2380
+    hostname: m2
     ports: ["127.0.0.1:23792:2379"]
     volumes: ["m2:/var/lib/quorate"]
   m3:
     <<: *member
-    environment:
-      <<: *settings
-      ETCD_NAME: m3
-      ETCD_ADVERTISE_CLIENT_URLS: http://m3:2379
-      ETCD_INITIAL_ADVERTISE_PEER_URLS: http://m3:2380
+    hostname: m3
     ports: ["127.0.0.1:23793:2379"]
     volumes: ["m3:/var/lib/quorate"]
+  init:
+    <<: *quorate
+    command: [init, --timeout=1m]
+    depends_on: [m1, m2, m3]
+    # `up` leaves it out, and so never founds an empty cluster in place of a lost one.
+    profiles: [init]
 
 volumes:
   m1:

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { metricsText, newMetrics } from "@quorate/backup";
 import { load } from "@quorate/server/testing";
 import { afterEach, expect, test } from "vitest";
-import { parse, parseAllDocuments } from "yaml";
+import { parseAllDocuments } from "yaml";
 import {
   ctlOk,
   ownBinary,
@@ -38,12 +38,7 @@ function expectFounder(args: readonly string[], variables: Record<string, string
   ]).toEqual([true, []]);
 }
 
-test("each member of the Compose file and of the StatefulSet has valid settings, and is in its initial cluster", () => {
-  const { services } = parse(read("compose.yaml"), { merge: true }) as {
-    services: Record<string, { environment: Record<string, string> }>;
-  };
-  expect(Object.keys(services)).toHaveLength(3);
-  for (const { environment } of Object.values(services)) expectFounder([], environment);
+test("each member of the StatefulSet has valid settings, and is in its initial cluster", () => {
   const args = parseAllDocuments(read("kubernetes.yaml"))
     .at(-1)
     ?.getIn(["spec", "template", "spec", "containers", 0, "args"]);

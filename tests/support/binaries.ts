@@ -49,13 +49,13 @@ const found = new Map<string, string | undefined>();
  * Finds a real program: `etcd-3.4` … `etcd-3.7`, `etcdctl-…`, `etcdutl-…`, `benchmark`, `etcd-dump-logs`, `bbolt`,
  * `h2spec`, `h2load`, `curl`, `grpc-interop-client`, `grpc-interop-server`.
  *
- * @returns its path in `.peers/bin` or in PATH. Undefined if it is missing, so that a test can skip itself.
+ * @returns its path in `.peers` or in PATH. Undefined if it is missing, so that a test can skip itself.
  * @throws Error if it is missing and the environment variable CI is `true`, because CI must run all tests.
  */
 export function realBinary(name: string): string | undefined {
   if (!found.has(name)) {
-    const built = join(repositoryRoot, ".peers/bin", name);
-    found.set(name, isExecutable(built) ? built : (findInPath(name) ?? findInstalled(name)));
+    const own = [".peers/bin", ".peers/conda/bin"].map((folder) => join(repositoryRoot, folder, name));
+    found.set(name, own.find(isExecutable) ?? findInPath(name) ?? findInstalled(name));
   }
   const path = found.get(name);
   if (path === undefined && process.env["CI"] === "true") {

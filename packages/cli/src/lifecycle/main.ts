@@ -9,7 +9,7 @@ import { accessOptions, contextOf, type LifecycleContext } from "./context.ts";
 import { init } from "./init.ts";
 import { recover } from "./recover.ts";
 
-const explained = (command: Command<LifecycleContext>): Command<LifecycleContext> => ({
+export const explained = <C>(command: Command<C>): Command<C> => ({
   ...command,
   run: (c) =>
     command.run(c).catch((error: unknown) => {

@@ -51,6 +51,8 @@ const unchanged = "No cluster was founded.";
 const machinesText = (machines: readonly Machine[]): string =>
   machines.map(({ name, url }) => `${name} at ${url}`).join(", ");
 
+const mayPass = ({ kind }: InitVerdict): boolean => kind === "silent" || kind === "starting";
+
 function refusalOf(verdict: Exclude<InitVerdict, { kind: "found" | "exists" }>): LifecycleError {
   const refusal = (message: string, advice: string) => new LifecycleError(message, `${unchanged} ${advice}`);
   switch (verdict.kind) {
@@ -173,6 +175,18 @@ async function whenServing(ports: ToolPorts, machines: readonly Machine[], found
   );
 }
 
+/** Returns the ID of the machines' cluster, or undefined if `initCluster` would found one. @throws LifecycleError */
+export async function findCluster(ports: ToolPorts, timeoutMs: number): Promise<bigint | undefined> {
+  const { clock, directory } = ports;
+  for (const endMs = clock.nowMs() + timeoutMs; ; await sleep(clock, 2 * retryMs)) {
+    const contacts = await ports.contacts(stepMs());
+    const verdict = decideInit(contacts, await survey(directory, contacts));
+    if (verdict.kind === "exists") return verdict.cluster.clusterId;
+    if (verdict.kind === "found") return undefined;
+    if (!mayPass(verdict) || clock.nowMs() >= endMs) throw refusalOf(verdict);
+  }
+}
+
 /** Founds a cluster of the waiting machines, unless they have one. Resolves when it serves. @throws LifecycleError */
 export async function initCluster(ports: ToolPorts, { timeoutMs, backup }: InitOptions): Promise<InitResult> {
   const { clock, directory, random } = ports;
@@ -199,7 +213,7 @@ export async function initCluster(ports: ToolPorts, { timeoutMs, backup }: InitO
       obstacle = await found(ports, verdict, founding, backup);
     } else {
       obstacle = refusalOf(verdict);
-      if (verdict.kind !== "silent" && verdict.kind !== "starting") throw obstacle;
+      if (!mayPass(verdict)) throw obstacle;
     }
     if (obstacle === undefined && last !== undefined) return await whenServing(ports, last.machines, last.founding);
     if (obstacle !== undefined && clock.nowMs() >= endMs) throw obstacle;

@@ -1,7 +1,15 @@
 // An entry of its own, because it loads a library. Import it only when a cluster key is in use.
 export { createGeneration } from "./certificates.ts";
 export { clientCredentials, keyPolicy, materialFor, rootCredentials } from "./credentials.ts";
-export { type ClusterKey, exposureOf, fingerprintOf, newest, readClusterKey } from "./key-file.ts";
+export {
+  type ClusterKey,
+  clusterKeyText,
+  exposureOf,
+  fingerprintOf,
+  newest,
+  parseClusterKey,
+  readClusterKey,
+} from "./key-file.ts";
 export { KeyRing } from "./key-ring.ts";
 export { nextStep, rotated, type RotationStep, rotationSteps } from "./rotation.ts";
 export { saveCredentials, saveKey, saveNewKey } from "./saving.ts";

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { type NameSettings, toNameSettings } from "../names/settings.ts";
 
 export interface DnsRecords {
-  readonly address?: string;
+  readonly address?: string | readonly string[];
   /** As 32 hexadecimal digits. `dropped` leaves only these queries without an answer. */
   readonly ipv6?: string;
   readonly pointer?: string;
@@ -17,7 +17,8 @@ const encodeName = (name: string): Buffer =>
   Buffer.concat([...name.split("."), ""].map((label) => Buffer.from([label.length, ...Buffer.from(label)])));
 
 function dataOf({ address, ipv6, pointer, services = [] }: DnsRecords, type: number): Buffer[] {
-  if (type === types.a && address !== undefined) return [Buffer.from(address.split(".").map(Number))];
+  if (type === types.a && address !== undefined)
+    return [address].flat().map((one) => Buffer.from(one.split(".").map(Number)));
   if (type === types.aaaa && ipv6 !== undefined) return [Buffer.from(ipv6, "hex")];
   if (type === types.ptr && pointer !== undefined) return [encodeName(pointer)];
   return type === types.srv

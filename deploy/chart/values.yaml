@@ -1,0 +1,96 @@
+# docs/kubernetes.md explains how to use these values.
+
+# The largest odd number of pods up to five vote. The others are spares.
+replicas: 3
+
+image:
+  # Build it with deploy/Dockerfile.
+  repository: quorate
+  # Default: the version of the chart.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+tls:
+  # Without TLS, every pod that reaches the members has all rights.
+  enabled: true
+  # Your own Secret with the entry cluster.pem. Default: the chart creates NAME-key once.
+  keySecret: ""
+  # Each user gets the Secret NAME-user-USER, unless it exists.
+  users: [app]
+  # More names at which clients call the members, such as that of a load balancer.
+  hosts: []
+  clusterDomain: cluster.local
+
+init:
+  # false: the chart never founds a cluster.
+  enabled: true
+  # The ID of a lost cluster, in quotes. Only then does the chart found another one.
+  replaces: ""
+  # The backup from which a new cluster continues: s3://bucket/prefix, or a folder or snapshot below /backup.
+  from: ""
+  # More flags of `quorate init`, such as --to-time.
+  extraArgs: []
+
+backup:
+  # Runs the backup agent for s3://bucket/prefix, or for a folder below /backup.
+  target: ""
+  # A Secret whose entries become variables, such as AWS_ACCESS_KEY_ID, and files in /etc/backup.
+  # init.from uses it too.
+  secret: ""
+  # An existing PersistentVolumeClaim, which appears at /backup. init.from uses it too.
+  claim: ""
+  # More flags of `quoratectl backup run`.
+  extraArgs: []
+
+# Kubernetes allows no change of these after the installation.
+storage:
+  size: 8Gi
+  className: ""
+
+# How much history the members keep. "0" keeps all.
+autoCompactionRetention: 24h
+# More flags of `quorate start`, such as --quota-backend-bytes=4000000000.
+extraArgs: []
+
+# Of a member. A CPU limit would delay heartbeats.
+resources:
+  requests: { cpu: 250m, memory: 1Gi }
+  limits: { memory: 1Gi }
+# Of the jobs and the backup agent.
+toolResources:
+  requests: { cpu: 50m, memory: 256Mi }
+  limits: { memory: 1Gi }
+
+# The pause between two members in a rolling upgrade.
+minReadySeconds: 10
+# What the scheduler does if it cannot spread the members evenly: DoNotSchedule or ScheduleAnyway.
+spread:
+  nodes: DoNotSchedule
+  zones: ScheduleAnyway
+# Of the members.
+podAnnotations: {}
+
+# Of all pods.
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+
+# Opens the peer port only to the pods of this release.
+networkPolicy: true
+
+# These need the Prometheus Operator.
+monitoring:
+  serviceMonitor: false
+  # The text of a file with rules: --set-file monitoring.alerts=deploy/alerts.yaml
+  alerts: ""
+  # The labels by which your Prometheus selects both.
+  labels: {}

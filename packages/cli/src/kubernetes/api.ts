@@ -1,0 +1,66 @@
+/** Reads and writes objects in the namespace of this pod, with its service account. */
+import { once } from "node:events";
+import type { IncomingMessage } from "node:http";
+import { request } from "node:https";
+import { text } from "node:stream/consumers";
+import { errorText, utf8Decode } from "@quorate/base";
+import { CommandError, Exit, type Io } from "../io.ts";
+
+const groups = { secrets: "/api/v1", configmaps: "/api/v1", statefulsets: "/apis/apps/v1" } as const;
+type Kind = keyof typeof groups;
+
+/** The fields that the jobs use. The data of a Secret is in base64. */
+export interface KubernetesObject {
+  readonly metadata: { readonly name: string; readonly labels?: Readonly<Record<string, string>> };
+  readonly data?: Readonly<Record<string, string>>;
+  readonly spec?: { readonly replicas: number };
+}
+
+/** Each method throws a `CommandError` if the API server refuses or does not answer. */
+export interface KubernetesApi {
+  get(kind: Kind, name: string): Promise<KubernetesObject | undefined>;
+  /** Fails if the object exists. */
+  create(kind: Kind, object: KubernetesObject): Promise<unknown>;
+  replace(kind: Kind, object: KubernetesObject): Promise<unknown>;
+}
+
+const accountFolder = "/var/run/secrets/kubernetes.io/serviceaccount";
+const timeoutMs = 30_000;
+
+export function openKubernetes(io: Io): KubernetesApi {
+  const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = io.variables;
+  if (host === undefined)
+    throw new CommandError(Exit.error, "this command runs only in a pod", "The Helm chart in deploy/chart starts it.");
+  const account = (name: string): string => utf8Decode(io.readFile(`${accountFolder}/${name}`)).trim();
+  const call = async (
+    method: string,
+    kind: Kind,
+    name: string,
+    body?: object,
+  ): Promise<KubernetesObject | undefined> => {
+    try {
+      const sent = request({
+        host,
+        port,
+        method,
+        path: `${groups[kind]}/namespaces/${account("namespace")}/${kind}${method === "POST" ? "" : `/${name}`}`,
+        ca: account("ca.crt"),
+        headers: { authorization: `Bearer ${account("token")}`, "content-type": "application/json" },
+        agent: false,
+        signal: AbortSignal.timeout(timeoutMs),
+      });
+      const [response] = (await once(sent.end(JSON.stringify(body)), "response")) as [IncomingMessage];
+      const answer = await text(response);
+      if (method === "GET" && response.statusCode === 404) return undefined;
+      if ((response.statusCode ?? 0) >= 300) throw new Error(`status ${response.statusCode}: ${answer.trim()}`);
+      return JSON.parse(answer) as KubernetesObject;
+    } catch (error) {
+      throw new CommandError(Exit.error, `Kubernetes: ${method} ${kind}/${name}: ${errorText(error)}`);
+    }
+  };
+  return {
+    get: (kind, name) => call("GET", kind, name),
+    create: (kind, object) => call("POST", kind, object.metadata.name, object),
+    replace: (kind, object) => call("PUT", kind, object.metadata.name, object),
+  };
+}
