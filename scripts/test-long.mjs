@@ -11,8 +11,8 @@ import { fail, parseArgs, root, since } from "./lib/run.mjs";
 import { runVitest, summary } from "./lib/vitest.mjs";
 import { setup } from "./setup.mjs";
 
-/** Ends a file that hangs. The slowest one needs a few minutes. */
-const fileTimeoutMs = 15 * 60_000;
+/** Ends a file that hangs. The slowest one, in containers, needs over 15 minutes on an overloaded machine. */
+const fileTimeoutMs = 25 * 60_000;
 /** A file in the background can last as long as all others together. */
 const backgroundTimeoutMs = 75 * 60_000;
 
