@@ -30,6 +30,8 @@ interface Setup {
 }
 
 const putsPerSecond = 1000;
+/** A machine that is too busy gets fewer puts. The results show the rate. */
+const runningMax = 1000;
 const timeoutMs = 600_000;
 
 /** gzip halves these values. */
@@ -41,31 +43,34 @@ async function write(
   isOver: (count: number) => boolean,
   acknowledged?: Map<number, number>,
 ): Promise<number> {
-  let count = 0;
+  let [count, running] = [0, 0];
   const put = async (): Promise<void> => {
+    if (running >= runningMax) return;
+    running += 1;
     const { header } = await client.put({ key: Buffer.from(`busy/${count++ % 1000}`), value: valueOf(256) });
+    running -= 1;
     acknowledged?.set(header?.revision ?? 0, performance.now());
   };
   await latenciesUntil(client, putsPerSecond, () => isOver(count), put);
   return count;
 }
 
-/** Writes until the agent has its snapshot, and for three more seconds. */
+/** Waits for the first snapshot, and writes for three seconds. */
 async function startAgent({ scope, cluster, client }: Setup, folder: string): Promise<Program> {
   const args = ["--endpoints", cluster.endpoints.join(), "backup", "run", folder];
   const agent = scope.spawn({ name: "agent", command: ownBinary("quoratectl"), args });
-  const following = /following the cluster/;
-  await write(client, (count) => following.test(agent.output) || agent.exit !== undefined || count > timeoutMs);
-  await agent.waitForOutput(following);
+  await agent.waitForOutput(/following the cluster/, timeoutMs);
   await write(client, (count) => count >= 3 * putsPerSecond);
   return agent;
 }
 
 async function measureCpu(setup: Setup, rounds: number, puts: number, sink: Sink): Promise<void> {
   const pids = setup.cluster.members.map(({ process }) => process.pid);
+  const rates: number[] = [];
   const microsPerPut = async (): Promise<number> => {
-    const before = threadMicrosOf(pids);
+    const [before, startedMs] = [threadMicrosOf(pids), performance.now()];
     const done = await write(setup.client, (count) => count >= puts);
+    rates.push((1000 * done) / (performance.now() - startedMs));
     return (threadMicrosOf(pids) - before) / done;
   };
   await microsPerPut();
@@ -78,27 +83,28 @@ async function measureCpu(setup: Setup, rounds: number, puts: number, sink: Sink
     ratios.push((2 * recorded) / (before + after));
     before = after;
   }
+  sink("puts per second", median(rates));
   for (const [at, ratio] of ratios.entries()) sink(`CPU of three members, round ${at + 1}`, ratio);
   sink("CPU of three members, against no agent", median(ratios), 1.15);
 }
 
-async function measureAgent(setup: Setup, folder: string, events: number, sink: Sink): Promise<void> {
+/** Writes until `isOver`, and waits until the target has everything. */
+async function measureAge(setup: Setup, folder: string, isOver: (count: number) => boolean, sink: Sink): Promise<void> {
   const target = await openTarget(folder, {});
   const shipped = async (): Promise<number> => (await target.histories())[0]?.pieces.at(-1)?.last ?? 0;
-  const agent = await startAgent(setup, folder);
   const acknowledged = new Map<number, number>();
+  const startedMs = performance.now();
   let ageMs = 0;
-  const writing = write(setup.client, (count) => count >= events, acknowledged);
+  const writing = write(setup.client, isOver, acknowledged);
   while ((await Promise.race([writing, pause(50)])) === undefined) {
     const atMs = acknowledged.get(await shipped());
     if (atMs !== undefined) ageMs = Math.max(ageMs, performance.now() - atMs);
   }
-  if (ageMs === 0) throw new Error(`the agent has not caught up\n${agent.tail()}`);
+  sink("puts per second", (1000 * acknowledged.size) / (performance.now() - startedMs));
+  if (ageMs === 0) throw new Error("the agent has shipped nothing");
   const { header } = await setup.client.status();
   await waitFor("the last revision", async () => (await shipped()) === header?.revision);
   sink("highest age of the newest write in the target, s", ageMs / 1000, 2);
-  sink("peak memory of the agent, MB", usageOf([agent.pid]).peakMegabytes, 200);
-  await agent.stop();
 }
 
 async function measureExport({ scope, client }: Setup, folder: string, rounds: number, sink: Sink): Promise<void> {
@@ -121,7 +127,9 @@ async function measureExport({ scope, client }: Setup, folder: string, rounds: n
 async function withCluster(program: string, members: number, use: (setup: Setup) => Promise<void>): Promise<void> {
   const scope = new Scope();
   try {
-    const cluster = await ServerCluster.start(scope, { program, members, flags: ["--log-level=error", quotaFlag] });
+    // An election on a busy machine would fail puts.
+    const flags = ["--log-level=error", "--election-timeout=10000", quotaFlag];
+    const cluster = await ServerCluster.start(scope, { program, members, flags });
     await withClient((await cluster.leader()).clientUrl, (client) => use({ scope, cluster, client }));
   } finally {
     await scope.close();
@@ -139,18 +147,28 @@ export async function runAgentBench({ servers, rounds, mebibytes }: BackupOption
         results.push({ server, mebibytes: size, what, value, bar, load });
         const notes = `load ${load.toFixed(1)}${bar === undefined ? "" : `, bar ${bar}`}`;
         console.log(
-          `${String(size).padStart(5)} MiB  ${server.padEnd(9)} ${what.padEnd(50)} ${value.toFixed(2)}  (${notes})`,
+          `${String(size).padStart(5)} MiB  ${server.padEnd(9)} ${what.padEnd(68)} ${value.toFixed(2)}  (${notes})`,
         );
       };
-    await withCluster(server, 3, (setup) => measureCpu(setup, rounds, events / 10, sinkFor(0)));
     for (const size of mebibytes) {
       await withCluster(server, 1, async (setup) => {
         const folder = setup.scope.dir();
         await fillMebibytes(setup.client, size, valueOf);
-        await measureAgent(setup, folder, events, sinkFor(size));
-        await measureExport(setup, folder, rounds, sinkFor(size));
+        const [agent, sink] = [await startAgent(setup, folder), sinkFor(size)];
+        await measureAge(setup, folder, (count) => count >= events, sink);
+        await measureExport(setup, folder, rounds, sink);
+        await setup.client.auth.roleAdd("causes-a-snapshot");
+        const isSaved = (count: number): boolean => count >= 3 * putsPerSecond && agent.output.includes("have changed");
+        await measureAge(
+          setup,
+          folder,
+          (count) => isSaved(count) || agent.exit !== undefined,
+          (what, ...rest) => sink(`during a snapshot: ${what}`, ...rest),
+        );
+        sink("peak memory of the agent, MB", usageOf([agent.pid]).peakMegabytes, 200);
       });
     }
+    await withCluster(server, 3, (setup) => measureCpu(setup, rounds, events / 10, sinkFor(0)));
   }
   return results;
 }
