@@ -40,7 +40,7 @@ async function inDefragmentOrder({ look }: Tools): Promise<Patient[]> {
   return members.toSorted((a, b) => Number(a.id === status.leader) - Number(b.id === status.leader));
 }
 
-export const clusterActions: Omit<Actions, "save" | "delete" | "revoke"> = {
+export const clusterActions: Omit<Actions, "save" | "delete" | "undo" | "revoke"> = {
   moveLeader: ({ look, at, ctlAt }, change) => {
     const id = toMemberId(idOf(change.id));
     const find = async (): Promise<{ from: Patient; to: Patient }> => {
