@@ -62,7 +62,10 @@ describe("flags for safe membership", () => {
     ["QUORATE_TRUSTCOPY", "write QUORATE_TRUST_COPY"],
     ["quorate_zone", "write QUORATE_ZONE"],
     ["QUORATE_DATA_DIR", "write ETCD_DATA_DIR"],
-    ["QUORATE_ZOEN", "the server reads QUORATE_PEERS, QUORATE_CLUSTER_KEY, QUORATE_INSECURE, QUORATE_STANDBY, QUORATE_ZONE"],
+    [
+      "QUORATE_ZOEN",
+      "the server reads QUORATE_PEERS, QUORATE_CLUSTER_KEY, QUORATE_INSECURE, QUORATE_STANDBY, QUORATE_ZONE",
+    ],
   ])("the variable %s gets a warning with advice", (name, advice) => {
     for (const command of [load([], { [name]: "a" }), load(["--config-file=f"], { [name]: "a" }, { f: "" })]) {
       if (command.kind !== "serve") throw new Error(command.kind);
