@@ -22,6 +22,10 @@ export type InitVerdict =
   /** Only this machine knows whether an earlier init has decided. */
   | { readonly kind: "undecided"; readonly name: string };
 
+/** True if init should ask again. The machine that decides another init is silent while it becomes a member. */
+export const mayPass = ({ kind }: InitVerdict): boolean =>
+  kind === "silent" || kind === "starting" || kind === "undecided";
+
 /** Returns the largest odd number of machines that survives as many zones as any smaller one. */
 function chooseVoters(machines: readonly At<WaitingReport>[]): At<WaitingReport>[] {
   const near = machines.filter(({ isStandby }) => !isStandby);

@@ -2,7 +2,7 @@
 import { type DiskFile, errorText, hexId, toHex } from "@quorate/base";
 import type { Sha256 } from "../options.ts";
 import { backupPath, clusterOf, type Founder, type Founding, pieceBytesMax, pieceHeadBytes } from "./founding.ts";
-import { decideInit, type InitVerdict } from "./init-verdict.ts";
+import { decideInit, type InitVerdict, mayPass } from "./init-verdict.ts";
 import { done, LifecycleError, order, type Reply, sleep, type ToolPorts } from "./orders.ts";
 import { type At, isLed, ofKind, survey, type WaitingReport } from "./reports.ts";
 import { serves, whenAll } from "./serving.ts";
@@ -50,8 +50,6 @@ const unchanged = "No cluster was founded.";
 
 const machinesText = (machines: readonly Machine[]): string =>
   machines.map(({ name, url }) => `${name} at ${url}`).join(", ");
-
-const mayPass = ({ kind }: InitVerdict): boolean => kind === "silent" || kind === "starting";
 
 function refusalOf(verdict: Exclude<InitVerdict, { kind: "found" | "exists" }>): LifecycleError {
   const refusal = (message: string, advice: string) => new LifecycleError(message, `${unchanged} ${advice}`);

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { decideOnContact } from "./contact-verdict.ts";
 import { clusterOf } from "./founding.ts";
-import { decideInit } from "./init-verdict.ts";
+import { decideInit, mayPass } from "./init-verdict.ts";
 import { decideWithPeers } from "./peers-verdict.ts";
 import { decideRecovery } from "./recover-verdict.ts";
 
@@ -80,6 +80,11 @@ test.each([
   ["an earlier init that has not decided", [1, 2, 3].map((n) => waiting(n, { pledge })), "found"],
 ])("init with %s", (_, reports, expected) => {
   expect(decideInit([2, 3].map(urlOf), reports).kind).toBe(expected);
+});
+
+test("init waits for the silent machine that decides another init, but not for a mistake", () => {
+  expect(mayPass(decideInit([], [silent(1), waiting(2, { pledge })]))).toBe(true);
+  expect(mayPass(decideInit([], [waiting(1, { name: "twin" }), waiting(2, { name: "twin" })]))).toBe(false);
 });
 
 test.each([
