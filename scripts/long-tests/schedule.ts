@@ -4,13 +4,12 @@ import { SeededRandom } from "@quorate/base";
 /**
  * What a file needs from the machine.
  *
- * - `alone`: it measures time, so no other file may run.
+ * - `alone`: it measures time or fills the machine, so no other file may run.
  * - `background`: it computes for minutes in virtual time, so it can use what the others leave of a core.
- * - `lengthy`: it is busy for so long that it would end far behind the others if it started late.
  * - `busy`: it uses about one core.
  * - `waiting`: it starts real processes, and waits for their timers about half of its time.
  */
-export type Load = "alone" | "background" | "lengthy" | "busy" | "waiting";
+export type Load = "alone" | "background" | "busy" | "waiting";
 
 /** The content of `tests/long.json`. */
 export type FilesByLoad = Readonly<Record<Load, readonly string[]>>;
@@ -25,7 +24,6 @@ const slotsPerCore = 3;
 const slotsOf: Readonly<Record<Load, number>> = {
   alone: Number.POSITIVE_INFINITY,
   background: 0,
-  lengthy: slotsPerCore,
   busy: slotsPerCore,
   waiting: 2,
 };
@@ -34,7 +32,7 @@ const slotsOf: Readonly<Record<Load, number>> = {
 export function shuffled(files: FilesByLoad, seed: number): TestFile[] {
   const random = new SeededRandom(seed);
   const order: TestFile[] = [];
-  for (const load of ["alone", "background", "lengthy", "busy", "waiting"] as const) {
+  for (const load of ["alone", "background", "busy", "waiting"] as const) {
     for (const path of files[load]) order.splice(random.below(order.length + 1), 0, { path, load });
   }
   return order;
@@ -44,8 +42,7 @@ export function shuffled(files: FilesByLoad, seed: number): TestFile[] {
  * Returns the file to start now. Undefined if a running file has to end first, or if none is left.
  *
  * Files that need the machine alone come first, and then those for the background. After them, one busy file always
- * runs, the lengthy ones first, and waiting files share the other cores. When no waiting file is left, busy files take
- * these cores too.
+ * runs, and waiting files share the other cores. When no waiting file is left, busy files take these cores too.
  */
 export function nextFile(
   remaining: readonly TestFile[],
@@ -53,9 +50,9 @@ export function nextFile(
   cores: number,
 ): TestFile | undefined {
   const first = (load: Load): TestFile | undefined => remaining.find((file) => file.load === load);
-  const hasBusy = running.some(({ load }) => load === "lengthy" || load === "busy");
-  const busy = first("lengthy") ?? first("busy");
-  const file = first("alone") ?? first("background") ?? (hasBusy ? undefined : busy) ?? first("waiting") ?? busy;
+  const hasBusy = running.some(({ load }) => load === "busy");
+  const file =
+    first("alone") ?? first("background") ?? (hasBusy ? undefined : first("busy")) ?? first("waiting") ?? first("busy");
   if (file === undefined || running.length === 0) return file;
   const needed = [...running, file].reduce((sum, { load }) => sum + slotsOf[load], 0);
   return needed <= cores * slotsPerCore ? file : undefined;

@@ -6,7 +6,7 @@ import config from "../../vitest.config.ts";
 import longTests from "../long.json" with { type: "json" };
 import { repositoryRoot } from "../support/index.ts";
 
-const loads = { a: "alone", g: "background", l: "lengthy", b: "busy", w: "waiting" };
+const loads = { a: "alone", g: "background", b: "busy", w: "waiting" };
 /** Each letter is a file with one of these loads. */
 const filesLike = (letters) => letters.split("").map((letter, at) => ({ path: `${letter}${at}`, load: loads[letter] }));
 
@@ -24,8 +24,6 @@ test.each([
   { remaining: "w", running: "ww", cores: 2, next: "w0" },
   { remaining: "b", running: "b", cores: 1, next: undefined },
   { remaining: "wbg", running: "bb", cores: 2, next: "g2" },
-  { remaining: "wbl", running: "g", cores: 2, next: "l2" },
-  { remaining: "bw", running: "l", cores: 2, next: "w1" },
   { remaining: "g", running: "a", cores: 2, next: undefined },
   { remaining: "", running: "", cores: 2, next: undefined },
 ])(
