@@ -79,7 +79,9 @@ export class Pledges {
   async #whyUnreachable({ founders, spares }: Founding): Promise<string | undefined> {
     const failures = await Promise.all(
       [...founders, ...spares].map(async ({ name, peerUrls, token }) => {
-        const why = await whyUnreachable(this.#ports.directory, peerUrls, token);
+        const ask = (): Promise<string> => whyUnreachable(this.#ports.directory, peerUrls, token);
+        // A machine that has just started may miss one call, and a refusal ends the init.
+        const why = (await ask()) && (await ask());
         return why && `it cannot reach ${name} at ${why}; check --initial-advertise-peer-urls there, and the firewall`;
       }),
     );
