@@ -17,7 +17,7 @@ const flood = { portions: 4, requests: 2500, valueBytes: 100_000 } as const;
 
 const medianOf = (values: readonly number[]): number => values.toSorted((a, b) => a - b)[values.length >> 1] ?? 0;
 
-/** Three voters and a standby. All of them talk through the same proxies, whatever the place of the standby. */
+/** Starts three voters and a standby. A near standby uses the proxies too, so that only the delay differs. */
 async function startSites(scope: Scope) {
   const cluster = await ServerCluster.create(scope, { program: "quorate", members: 4, dir: newDataDir(scope) });
   const network = await PeerNetwork.between(scope, cluster);

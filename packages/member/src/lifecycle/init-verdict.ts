@@ -26,7 +26,7 @@ export type InitVerdict =
 export const mayPass = ({ kind }: InitVerdict): boolean =>
   kind === "silent" || kind === "starting" || kind === "undecided";
 
-/** Returns the largest odd number of machines that survives as many zones as any smaller one. */
+/** Chooses an odd number of voters. It takes two fewer if the cluster can then lose more zones. */
 function chooseVoters(machines: readonly At<WaitingReport>[]): At<WaitingReport>[] {
   const near = machines.filter(({ isStandby }) => !isStandby);
   const zonesOf = (voters: readonly WaitingReport[]): number =>
