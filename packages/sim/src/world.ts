@@ -141,8 +141,9 @@ export class World implements NodeWorld, NodeWatcher {
     const cluster = new Map<string, readonly string[]>();
     for (const { peerUrls } of member.machine.membership.list()) {
       const host = this.network.hostAt(peerUrls);
-      const name = this.nodes[host?.number ?? -1]?.name;
-      if (name !== undefined) cluster.set(name, peerUrls);
+      const node = this.nodes[host?.number ?? -1];
+      // The mistyped URL of another member can lead to this machine too.
+      if (node !== undefined && (!cluster.has(node.name) || peerUrls.includes(node.url))) cluster.set(node.name, peerUrls);
     }
     return cluster;
   }
