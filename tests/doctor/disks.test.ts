@@ -85,7 +85,12 @@ describe.skipIf(!canTrace)("a disk that hangs", () => {
     const leader = await cluster.leader();
     const [hung] = trio.filter((member) => member !== leader);
     await delaySyncs(hung, forEverMs);
+    // etcd applies an entry before its sync if the entry arrives as committed. Only the next one has to wait.
     await keysAt(leader).put("k", "v");
+    await waitFor("the member to fall behind", async () => {
+      const { revision } = await keysAt(leader).put("k", "v");
+      return revision - (await metricOf(hung, /^etcd_debugging_mvcc_current_revision/)) >= 10;
+    });
     const status = await ctlOk(["member", "status"], at(leader));
     expect(status).toContain("Healthy voters: 2 of 3.");
     expect(status).toMatch(new RegExp(`${hung.name} is stalled: .*its disk hangs`));

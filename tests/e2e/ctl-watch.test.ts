@@ -36,6 +36,8 @@ describe.skipIf(tools.some((name) => realBinary(name) === undefined))("quoratect
     const both = startBoth([`--rev=${start}`, ...options, "", "--prefix"]);
     const last = options.includes("--hex") && options.includes("simple") ? "\\x45\\x4e\\x44" : undefined;
     await both.wrote(last ?? (options.includes("json") ? "RU5E" : "END"));
+    // In this form, a line follows the value, and etcdctl writes each line by itself.
+    if (options.includes("fields")) await both.wrote('"END"\n"Lease" : 0');
     const { ours, theirs } = await both.stop();
     expect(ours).toEqual(theirs);
   });
@@ -47,7 +49,7 @@ describe.skipIf(tools.some((name) => realBinary(name) === undefined))("quoratect
     await writer.put({ key: Buffer.from("large/last"), value: Buffer.from("THE END") });
     await writer.close();
     const both = startBoth(["large/", "--prefix", `--rev=${start}`]);
-    await both.wrote("THE END");
+    await both.wrote("THE END\n");
     const { ours, theirs } = await both.stop();
     expect(ours.stdout.length).toBeGreaterThan(6_000_000);
     expect(ours.stdout === theirs.stdout).toBe(true);
@@ -93,7 +95,7 @@ describe.skipIf(tools.some((name) => realBinary(name) === undefined))("quoratect
     const env = { ETCDCTL_WATCH_KEY: "k", ETCDCTL_WATCH_RANGE_END: "l" };
     const both = startBoth(["--rev=6", "--", "sh", "-c", "env | grep ^ETCD_ | sort"], env);
     await both.wrote('ETCD_WATCH_EVENT_TYPE="DELETE"');
-    await both.wrote('ETCD_WATCH_VALUE=""');
+    await both.wrote('ETCD_WATCH_VALUE=""\n');
     const { ours, theirs } = await both.stop();
     expect(ours).toEqual(theirs);
   });
