@@ -29,8 +29,13 @@ export class InputBudget {
     this.#clock = clock;
   }
 
-  /** Call this when the HTTP server has just got the connection. */
-  limit(socket: Socket): void {
+  /**
+   * Call this when the HTTP server has just got the connection.
+   *
+   * @param isUploading tells whether a large body is arriving. It is not divided, because the server copies each part
+   * into a buffer of its own.
+   */
+  limit(socket: Socket, isUploading?: () => boolean): void {
     const [parse] = socket.listeners("data") as ((data: Buffer) => void)[];
     if (parse === undefined) return;
     socket.off("data", parse);
@@ -56,6 +61,7 @@ export class InputBudget {
         isLate = this.#isLate();
         if (isLate && !isFirst) break;
         const data = waiting[0] as Buffer;
+        if (isUploading?.() === true) size = data.length;
         parse(data.subarray(0, size));
         if (data.length > size) waiting[0] = data.subarray(size);
         else waiting.shift();

@@ -58,6 +58,8 @@ class Listener {
   readonly #input: InputBudget;
   /** The TCP sockets below TLS sockets. */
   readonly #rawSockets: WeakMap<Duplex, Socket> = new WeakMap();
+  /** The response to the last snapshot that each connection has uploaded. */
+  readonly #uploads: WeakMap<Duplex, ServerResponse> = new WeakMap();
 
   constructor(url: string, options: ListenOptions) {
     const target = parseTarget(url);
@@ -118,7 +120,10 @@ class Listener {
     socket.setNoDelay(true);
     socket.setKeepAlive(true, 30_000);
     this.#http.emit("connection", socket);
-    this.#input.limit(socket);
+    this.#input.limit(socket, () => {
+      const response = this.#uploads.get(socket);
+      return response?.headersSent === false && !response.req.complete;
+    });
   }
 
   #newGate(): TlsGate {
@@ -136,6 +141,7 @@ class Listener {
   #newHttpServer(): HttpServer {
     const { handler, limits } = this.#options;
     const http = createHttpServer({ requestTimeout: 0, noDelay: true }, (request, response) => {
+      if (request.url === "/raft/snapshot") this.#uploads.set(request.socket, response);
       if (this.#connections.onRequest(this.#rawSocket(request.socket), request, response)) handler(request, response);
     });
     http.timeout = limits.idleTimeoutMs;
