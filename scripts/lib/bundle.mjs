@@ -17,7 +17,10 @@ async function esbuild(options) {
   return await build(options);
 }
 
-/** Gives `require` to the CommonJS library ws, which needs it for the modules of Node. */
+/**
+ * Gives `require` to the CommonJS library ws, which needs it for the modules of Node. `node:http` is loaded in the same
+ * way, because an import reads all its exports, and one of them loads a whole client for `fetch` and WebSocket.
+ */
 const nodeRequire = {
   name: "node-require",
   setup(build) {
@@ -25,6 +28,7 @@ const nodeRequire = {
       if (kind !== "require-call" || !isBuiltin(path)) return undefined;
       return { path, namespace: "node-require" };
     });
+    build.onResolve({ filter: /^node:http$/ }, ({ path }) => ({ path, namespace: "node-require" }));
     build.onLoad({ filter: /./, namespace: "node-require" }, ({ path }) => ({
       contents: `module.exports = process.getBuiltinModule("${path}");`,
     }));
