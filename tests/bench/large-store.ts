@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { decodeKeyValue } from "@quorate/api";
 import { Client } from "@quorate/client";
 import { ownBinary, pause, runProgram, Scope, ServerCluster, type ServerMember, waitFor } from "../support/index.ts";
 import { newDataDir } from "./bench-data.ts";
@@ -167,7 +168,7 @@ class LargeStore {
   async upkeep(): Promise<void> {
     await this.#measureLoad("20,000 random reads", 20_000, async (client) => {
       const { kvs } = await client.range({ key: keyOf(Math.floor(Math.random() * this.#keys)) });
-      if (kvs[0] === undefined || !largeValue.equals(kvs[0].value))
+      if (kvs[0] === undefined || !largeValue.equals(decodeKeyValue(kvs[0]).value))
         throw new Error("a read has returned another value");
     });
     const leader = await this.#cluster.leader();
