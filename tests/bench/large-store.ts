@@ -112,9 +112,23 @@ class LargeStore {
   /** The JSON gateway needs no client that waits between its attempts to connect. */
   async #serves({ clientUrl }: ServerMember, revision: number): Promise<boolean> {
     const body = JSON.stringify({ key: keyOf(this.#keys - 1).toString("base64"), serializable: true });
-    const response = await fetch(`${clientUrl}/v3/kv/range`, { method: "POST", body });
+    const response = await fetch(`${clientUrl}/v3/kv/range`, {
+      method: "POST",
+      body,
+      signal: AbortSignal.timeout(2000),
+    });
     const { header, kvs } = (await response.json()) as { header?: { revision: string }; kvs?: { value: string }[] };
     return kvs?.[0]?.value === largeValue.toString("base64") && Number(header?.revision) >= revision;
+  }
+
+  /** Starts a member, and reports the time until it serves. */
+  async #measureStart(name: string, member: ServerMember, wanted: () => number): Promise<void> {
+    const process = member.start();
+    const timeoutMs = Math.max(60_000, this.#keys);
+    const serves = () => waitFor(name, () => process.exit ?? this.#serves(member, wanted()), { ...often, timeoutMs });
+    const took = await seconds(serves).catch(String);
+    if (typeof took === "string" || process.exit !== undefined) throw new Error(`${name}: ${took}\n${process.tail()}`);
+    this.#report(`${name}, s`, took);
   }
 
   /** Measures from the start of a learner until it serves the last key, at the revision that `wanted` returns. */
@@ -127,9 +141,8 @@ class LargeStore {
     await waitFor("all voters to know it", async () =>
       (await Promise.all(this.#voters.map((one) => one.memberList()))).every(({ members }) => members.length === 4),
     );
-    const process = learner.start();
-    this.#report(`${name}, s`, await seconds(() => waitFor(name, () => this.#serves(learner, wanted()), often)));
-    this.#report(`${name}: snapshots`, process.output.split('"applied snapshot"').length - 1);
+    await this.#measureStart(name, learner, wanted);
+    this.#report(`${name}: snapshots`, learner.process.output.split('"applied snapshot"').length - 1);
     await learner.stop(60_000);
     await this.#voter(0).memberRemove(id);
     this.#cluster.members.pop();
@@ -174,11 +187,7 @@ class LargeStore {
     const leader = await this.#cluster.leader();
     const follower = this.#cluster.members.find((member) => member !== leader) as ServerMember;
     await follower.stop(120_000);
-    follower.start();
-    this.#report(
-      "restart of a follower, s",
-      await seconds(() => waitFor("the restart", () => this.#serves(follower, 0), often)),
-    );
+    await this.#measureStart("restart of a follower", follower, () => 0);
     const ctl = async (...args: string[]): Promise<void> => {
       const flags = [`--endpoints=${leader.clientUrl}`, "--command-timeout=15m"];
       const { code, stderr } = await runProgram(ownBinary("quoratectl"), [...flags, ...args], often);
