@@ -4,7 +4,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { clientOfTest, scopeOfTest } from "../library/support.ts";
 import { ctl, ctlOk, ownBinary, realBinary, runProgram, type ServerMember, waitFor } from "../support/index.ts";
-import { canTrace, delaySyncs } from "./slow-syncs.ts";
+import { canTrace, delayReads, delaySyncs } from "./slow-syncs.ts";
 import { doctor, doctorOfDirectories, expectHealthy, kinds, metricOf, shared, startCluster } from "./support.ts";
 
 const long = { timeout: 150_000 };
@@ -99,6 +99,27 @@ describe.skipIf(!canTrace)("a disk that hangs", () => {
       evidence: [expect.stringContaining("its disk hangs")],
     });
   });
+});
+
+test.skipIf(!canTrace)("a leader stays while its disk is slow to read for a backup or a new member", long, async () => {
+  const flags = ["--snapshot-count=5", "--snapshot-catchup-entries=1"];
+  const { cluster } = await startCluster({ program: "quorate", flags });
+  const leader = await cluster.leader();
+  const keys = keysAt(leader);
+  for (let i = 0; i < 20; i++) await keys.put("k", "v");
+  const learner = await cluster.join();
+  await waitFor("the addition", () =>
+    ctlOk(["member", "add", learner.name, "--learner", `--peer-urls=${learner.peerUrl}`], at(leader)),
+  );
+  const delayMs = 4 * electionMs;
+  await delayReads(leader, delayMs);
+  const changes = () => metricOf(leader, /^etcd_server_leader_changes_seen_total/);
+  const [before, startedMs] = [await changes(), performance.now()];
+  await ctlOk(["snapshot", "save", `${scopeOfTest().dir("backup")}/db`], at(leader));
+  expect(await changes()).toBe(before);
+  await learner.start().waitForOutput(/applied snapshot/);
+  expect(await changes()).toBe(before);
+  expect(performance.now() - startedMs).toBeGreaterThan(2 * delayMs);
 });
 
 test("both doctors see a disk fill up, and its member names the remedy and loses nothing", long, async ({ skip }) => {

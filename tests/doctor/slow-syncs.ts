@@ -7,12 +7,19 @@ import { type Program, runProgram, type ServerMember } from "../support/index.ts
  *
  * @param file by default the log, because etcd tells no status while it syncs its database.
  */
-export async function delaySyncs(
+export const delaySyncs = (member: ServerMember, ms: number, file = "wal/0000000000000000-0000000000000000.wal") =>
+  delayCalls(member, "fdatasync", ms, file);
+
+/** The same for each read of the database. */
+export const delayReads = (member: ServerMember, ms: number) => delayCalls(member, "pread64", ms, "snap/db");
+
+async function delayCalls(
   { process: { pid }, dataDir }: ServerMember,
+  call: string,
   ms: number,
-  file = "wal/0000000000000000-0000000000000000.wal",
+  file: string,
 ): Promise<Program> {
-  const delay = ["-e", "trace=fdatasync", "-e", `inject=fdatasync:delay_exit=${ms * 1000}`];
+  const delay = ["-e", `trace=${call}`, "-e", `inject=${call}:delay_exit=${ms * 1000}`];
   const args = ["-P", `${dataDir}/member/${file}`, "-f", "-o", "/dev/null", ...delay, "-p", String(pid)];
   const strace = scopeOfTest().spawn({ name: "strace", command: "strace", args });
   await strace.waitForOutput(/attached/);

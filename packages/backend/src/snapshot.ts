@@ -8,12 +8,15 @@ export interface BackendSnapshot {
   readonly size: number;
   /** The transaction that the copy shows. */
   readonly txid: number;
+  /** The end of the last chunk that was read. */
+  readonly position: number;
   /**
-   * Reads the copy from its beginning. Each chunk is read when the caller requests it.
+   * Reads the copy from its beginning. Each chunk is read when the caller requests it. `for await` reads in the
+   * background. A member needs this, because one read of a busy disk can last longer than an election timeout.
    *
    * @param maxBytes limit for a chunk. A chunk has whole pages, and at least one.
    */
-  chunks(maxBytes: number): Iterable<Uint8Array>;
+  chunks(maxBytes: number): Iterable<Uint8Array> & AsyncIterable<Uint8Array>;
   /** Releases the pages. Idempotent. */
   close(): void;
 }
@@ -22,6 +25,7 @@ export interface BackendSnapshot {
 export class StoreSnapshot implements BackendSnapshot {
   readonly size: number;
   readonly txid: number;
+  position = 0;
   readonly #store: Store;
   readonly #head: Uint8Array;
   readonly #onClose: (store: Store) => void;
@@ -40,17 +44,37 @@ export class StoreSnapshot implements BackendSnapshot {
     this.#head.set(encodeMeta({ ...meta, txid: Math.max(0, meta.txid - 1) }, 1), meta.pageSize);
   }
 
-  *chunks(maxBytes: number): Generator<Uint8Array, void, undefined> {
-    const store = this.#store;
-    const piece = Math.max(1, Math.floor(maxBytes / store.pageSize)) * store.pageSize;
+  chunks(maxBytes: number): Iterable<Uint8Array> & AsyncIterable<Uint8Array> {
+    return {
+      [Symbol.iterator]: () => this.#read(maxBytes),
+      [Symbol.asyncIterator]: () => this.#readInBackground(maxBytes),
+    };
+  }
+
+  *#read(maxBytes: number): Generator<Uint8Array, void, undefined> {
+    for (const [chunk, at] of this.#emptyChunks(maxBytes))
+      yield this.#complete(chunk, at, this.#store.readAt(chunk, at));
+  }
+
+  async *#readInBackground(maxBytes: number): AsyncGenerator<Uint8Array, void, undefined> {
+    for (const [chunk, at] of this.#emptyChunks(maxBytes))
+      yield this.#complete(chunk, at, await this.#store.readInBackground(chunk, at));
+  }
+
+  *#emptyChunks(maxBytes: number): Generator<[chunk: Uint8Array, at: number], void, undefined> {
+    const { pageSize } = this.#store;
+    const piece = Math.max(1, Math.floor(maxBytes / pageSize)) * pageSize;
     for (let at = 0; at < this.size; at += piece) {
       invariant(this.#pin !== undefined, "the snapshot is closed");
-      const chunk = new Uint8Array(Math.min(piece, this.size - at));
-      const bytesRead = store.readAt(chunk, at);
-      if (bytesRead < chunk.length) throw new CorruptError(store.path, `the file ends at ${at + bytesRead}`);
-      if (at < this.#head.length) chunk.set(this.#head.subarray(at, at + chunk.length));
-      yield chunk;
+      yield [new Uint8Array(Math.min(piece, this.size - at)), at];
     }
+  }
+
+  #complete(chunk: Uint8Array, at: number, bytesRead: number): Uint8Array {
+    if (bytesRead < chunk.length) throw new CorruptError(this.#store.path, `the file ends at ${at + bytesRead}`);
+    if (at < this.#head.length) chunk.set(this.#head.subarray(at, at + chunk.length));
+    this.position = at + chunk.length;
+    return chunk;
   }
 
   close(): void {

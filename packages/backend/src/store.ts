@@ -178,6 +178,15 @@ export class Store {
     return this.file.readAt(target, at);
   }
 
+  /** The same, without blocking the event loop. */
+  async readInBackground(target: Uint8Array, at: number): Promise<number> {
+    try {
+      return await (this.file.readInBackground?.(target, at) ?? this.readAt(target, at));
+    } catch (error) {
+      throw this.#closedBy ?? error;
+    }
+  }
+
   #check(id: number, problem: string | undefined): void {
     if (problem === undefined) return;
     throw new CorruptError(this.path, `${problem} (at byte ${id * this.pageSize})`);

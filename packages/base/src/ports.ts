@@ -66,6 +66,8 @@ export interface DiskFile {
    * @returns how many bytes were read. Less than `target.length` only at the end of the file.
    */
   readAt(target: Uint8Array, position: number): number;
+  /** Like `readAt`, without blocking the event loop. A disk that never blocks does not need it. */
+  readInBackground?(target: Uint8Array, position: number): Promise<number>;
   /** Writes `bytes` at `position`. The caller may reuse `bytes` afterwards. */
   writeAt(bytes: Uint8Array, position: number): void;
   /**

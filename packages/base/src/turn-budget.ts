@@ -24,9 +24,6 @@ export const budgets = {
   slice: { ms: 2 },
   /** Messages of one stream that have waited. */
   delivery: { ms: 2, leastMs: 2 },
-  backup: { ms: 1 },
-  /** A new member gets its database also from a busy leader. */
-  snapshotUpload: { ms: 4, leastMs: 2 },
   progressNotifications: { ms: 1 },
   apply: { ms: 4 },
   reads: { ms: 5 },

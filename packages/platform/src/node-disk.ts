@@ -187,6 +187,8 @@ class NodeFile implements DiskFile {
   #descriptor: number;
   #lock: FileLock | undefined;
   readonly #running: RunningOperations;
+  /** The last read in the background. They run one by one, so that threads remain for the syncs of the log. */
+  #reading: Promise<unknown> = Promise.resolve();
 
   constructor(path: string, descriptor: number, running: RunningOperations) {
     this.#running = running;
@@ -217,6 +219,31 @@ class NodeFile implements DiskFile {
     } catch (error) {
       throw diskError("read", this.path, error);
     }
+  }
+
+  readInBackground(target: Uint8Array, position: number): Promise<number> {
+    const read = this.#reading.then(async () => {
+      let done = 0;
+      while (done < target.length) {
+        const count = await this.#readSome(target.subarray(done), position + done);
+        if (count === 0) break;
+        done += count;
+      }
+      return done;
+    });
+    this.#reading = read.catch(() => undefined);
+    return read;
+  }
+
+  #readSome(target: Uint8Array, position: number): Promise<number> {
+    return new Promise((resolve, reject) => {
+      fs.read(this.#use("read"), target, 0, target.length, position, (error, count) => {
+        // After `close`, the descriptor may have belonged to another file.
+        if (this.#descriptor < 0) reject(new DiskError("read", this.path, "EBADF"));
+        else if (error === null) resolve(count);
+        else reject(diskError("read", this.path, error));
+      });
+    });
   }
 
   writeAt(bytes: Uint8Array, position: number): void {

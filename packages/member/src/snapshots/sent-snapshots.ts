@@ -1,3 +1,4 @@
+import type { BackendSnapshot } from "@quorate/backend";
 import type { LogIndex, MemberId } from "@quorate/base";
 
 /** After a snapshot was sent, its receiver needs the following entries for this time, or while it catches up. */
@@ -9,12 +10,12 @@ const neededMs = 30_000;
 const retryMs = 1000;
 
 export interface SendProgress {
-  done: number;
+  readonly done: number;
   readonly total: number;
 }
 
 interface SentSnapshot {
-  progress?: SendProgress;
+  database?: BackendSnapshot;
   readonly to: MemberId;
   /** The receiver has the entries up to here. */
   index: LogIndex;
@@ -42,18 +43,14 @@ export class SentSnapshots {
     this.#snapshots.push({ to, index, neededUntilMs: Number.POSITIVE_INFINITY });
   }
 
-  /** Passes on the chunks of a database, and counts their bytes. */
-  *count(to: MemberId, total: number, chunks: Iterable<Uint8Array>): Iterable<Uint8Array> {
-    const progress = { done: 0, total };
-    for (const sent of this.#snapshots) if (sent.to === to && isSending(sent)) sent.progress = progress;
-    for (const chunk of chunks) {
-      progress.done += chunk.length;
-      yield chunk;
-    }
+  /** Called when the database for a member is ready to be read. */
+  onOpened(to: MemberId, database: BackendSnapshot): void {
+    for (const sent of this.#snapshots) if (sent.to === to && isSending(sent)) sent.database = database;
   }
 
   progressOf(to: MemberId): SendProgress | undefined {
-    return this.#snapshots.find((sent) => sent.to === to && isSending(sent))?.progress;
+    const database = this.#snapshots.find((sent) => sent.to === to && isSending(sent))?.database;
+    return database && { done: database.position, total: database.size };
   }
 
   /** Called when a snapshot was sent or has failed. */

@@ -24,7 +24,8 @@ const sendsMax = 16;
 /** After a snapshot could not be saved, the next attempt follows after this time. */
 const saveRetryMs = 10_000;
 
-const sendChunkBytes = 256 * 1024;
+/** A busy leader sends one chunk in a turn. */
+const sendChunkBytes = 1024 * 1024;
 
 /** A log of this size is also compacted between two snapshots, in steps of this number of entries. */
 const trimming = { bytesMin: 16 * 1024 * 1024, entriesMin: 250 } as const;
@@ -277,8 +278,8 @@ export class Snapshots {
       if (backend !== storage.backend) throw new AbortError("the state was replaced by a snapshot of another leader");
       if (!this.jointGuard.allowsSnapshot(message.to)) throw new AbortError("the configuration has become joint");
       const database = backend.snapshot();
-      const chunks = (): Iterable<Uint8Array> =>
-        this.#sent.count(message.to, database.size, database.chunks(sendChunkBytes));
+      this.#sent.onOpened(message.to, database);
+      const chunks = (): AsyncIterable<Uint8Array> => database.chunks(sendChunkBytes);
       const snapshot: Snapshot = {
         data: encodeV2Store(storage.machine.membership),
         metadata: this.#metadata(),

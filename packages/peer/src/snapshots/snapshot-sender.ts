@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import type { ClientRequest, IncomingMessage } from "node:http";
-import { budgets, errorText, hexId, TurnBudget } from "@quorate/base";
+import { hexId, errorText } from "@quorate/base";
 import { encodeMessage, type Message } from "@quorate/raft";
 import type { PeerContext } from "../context.ts";
 import { type HttpAnswer, readBody } from "../dialing/dialer.ts";
@@ -113,16 +113,10 @@ export class SnapshotSender {
     new DataView(head.buffer).setBigUint64(0, BigInt(encoded.length));
     head.set(encoded, 8);
     request.write(head);
-    const { clock } = this.#peer;
-    let budget = new TurnBudget(clock, budgets.snapshotUpload);
     for await (const chunk of database.chunks()) {
       if (over) return;
       if (!request.write(chunk)) await once(request, "drain");
       pace.onSent(chunk.length);
-      if (!budget.isOver) continue;
-      // If the receiver is faster than this disk, "drain" comes at once, and no heartbeat would be sent until the end.
-      await new Promise<void>((resolve) => clock.nextTurn(resolve));
-      budget = new TurnBudget(clock, budgets.snapshotUpload);
     }
   }
 }

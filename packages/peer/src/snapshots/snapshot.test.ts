@@ -74,21 +74,6 @@ describe("snapshots between members", () => {
     expect(state.closed).toBe(1);
   });
 
-  test("the sender's event loop runs between slow reads, also if the connection takes all at once", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
-    introduce([a, b]);
-    let turns = 0;
-    const seen = new Set<number>();
-    const { database: db } = database(20 * 60_000, async () => {
-      seen.add(turns);
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
-      setImmediate(() => turns++);
-    });
-    a.transport.sendSnapshot(snapshot(a, b), db);
-    await a.host.until(() => a.host.snapshots.length > 0);
-    expect(seen.size).toBe(20);
-  });
-
   /** Uploads `parts` to a member. */
   async function upload(to: TestMember, memory: EvictingAccount<BodyReader>, clock: Clock, ...parts: Uint8Array[]) {
     const request = new PassThrough();

@@ -2,7 +2,7 @@ import { failCall } from "@quorate/calls";
 import { createHash, type Hash } from "node:crypto";
 import { encodeSnapshotResponse, KvError, MaintenanceMethods, startWriter } from "@quorate/api";
 import type { BackendSnapshot } from "@quorate/backend";
-import { budgets, LogLimit, type StreamCall, type Timer, TurnBudget } from "@quorate/base";
+import { LogLimit, type StreamCall, type Timer } from "@quorate/base";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 
 /** Size of the pieces that etcd sends. */
@@ -36,13 +36,13 @@ function blobHeader(length: number): Uint8Array {
 /**
  * Sends one copy of the database to a client: pieces of 32 KiB, then the SHA-256 of all of them.
  *
- * It reads no faster than the client takes the pieces, and only for a short time in each turn.
+ * It reads no faster than the client takes the pieces, and at most one chunk of the file in each turn.
  */
 class DatabaseStream {
   readonly #context: CallContext;
   readonly #stream: StreamCall;
   readonly #database: BackendSnapshot;
-  readonly #chunks: Iterator<Uint8Array>;
+  readonly #chunks: AsyncIterator<Uint8Array>;
   readonly #hash: Hash = createHash("sha256");
   readonly #version: string;
   readonly #onClosed: () => void;
@@ -52,6 +52,7 @@ class DatabaseStream {
   /** The client must read before more can be sent. */
   #isUnread = false;
   #timer: Timer;
+  #isReading = false;
   #isOver = false;
 
   constructor(context: CallContext, stream: StreamCall, onClosed: () => void) {
@@ -60,7 +61,7 @@ class DatabaseStream {
     this.#stream = stream;
     this.#onClosed = onClosed;
     this.#database = storage.backend.snapshot();
-    this.#chunks = this.#database.chunks(readBytes)[Symbol.iterator]();
+    this.#chunks = this.#database.chunks(readBytes)[Symbol.asyncIterator]();
     this.#version = machine.appliedState.knownStorageVersion;
     this.#timer = this.#checkLater();
   }
@@ -68,8 +69,7 @@ class DatabaseStream {
   #checkLater(): Timer {
     return this.#context.clock.startTimer(checkIntervalMs, () => {
       if (this.#isUnread && this.#sent - this.#sentAtCheck < readBytesMin) {
-        this.close();
-        failCall(this.#context, this.#stream, new KvError("timeout", { explanation: tooSlow }));
+        this.#fail(new KvError("timeout", { explanation: tooSlow }));
         return;
       }
       this.#sentAtCheck = this.#sent;
@@ -81,36 +81,41 @@ class DatabaseStream {
     return this.#database.size;
   }
 
-  /** Sends until the client is busy or the turn is over, and continues by itself. */
+  /** Sends until the client is busy or the chunk is used up, and continues by itself. */
   readonly send = (): void => {
-    if (this.#isOver) return;
+    if (this.#isOver || this.#isReading) return;
     this.#isUnread = false;
     try {
-      const budget = new TurnBudget(this.#context.clock, budgets.backup);
-      while (this.#sent < this.size) {
+      while (this.#chunk.length > 0) {
         // `onDrain` calls this method again.
         if (!this.#sendBlob()) {
           this.#isUnread = true;
           return;
         }
-        if (budget.isOver) {
-          this.#context.scheduler.clients.continue(this.send);
-          return;
-        }
       }
-      this.#sendHash();
+      if (this.#sent < this.size) this.#read().catch((error: unknown) => this.#fail(error));
+      else this.#sendHash();
     } catch (error) {
-      this.close();
-      failCall(this.#context, this.#stream, error);
+      this.#fail(error);
     }
   };
 
+  async #read(): Promise<void> {
+    this.#isReading = true;
+    this.#chunk = (await this.#chunks.next()).value as Uint8Array;
+    this.#hash.update(this.#chunk);
+    this.#isReading = false;
+    this.#context.scheduler.clients.continue(this.send);
+  }
+
+  #fail(error: unknown): void {
+    if (this.#isOver) return;
+    this.close();
+    failCall(this.#context, this.#stream, error);
+  }
+
   /** @returns false when the client takes no more for now. */
   #sendBlob(): boolean {
-    if (this.#chunk.length === 0) {
-      this.#chunk = this.#chunks.next().value as Uint8Array;
-      this.#hash.update(this.#chunk);
-    }
     const blob = this.#chunk.subarray(0, blobBytes);
     this.#chunk = this.#chunk.subarray(blob.length);
     this.#sent += blob.length;
