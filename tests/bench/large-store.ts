@@ -141,7 +141,13 @@ class LargeStore {
     await waitFor("all voters to know it", async () =>
       (await Promise.all(this.#voters.map((one) => one.memberList()))).every(({ members }) => members.length === 4),
     );
-    await this.#measureStart(name, learner, wanted);
+    // If no entry follows its snapshot, a learner of etcd can refuse its own publication for minutes.
+    const tick = () =>
+      this.#voter(0)
+        .put({ key: Buffer.from("tick") })
+        .catch(() => undefined);
+    const ticking = setInterval(tick, 250);
+    await this.#measureStart(name, learner, wanted).finally(() => clearInterval(ticking));
     this.#report(`${name}: snapshots`, learner.process.output.split('"applied snapshot"').length - 1);
     await learner.stop(60_000);
     await this.#voter(0).memberRemove(id);
