@@ -43,20 +43,6 @@ const plots: readonly Plot[] = [
     what: /requests\/s/,
   },
   {
-    file: "clients-cpu",
-    axis: "clients",
-    x: "clients",
-    title: "Server CPU, µs a request (three members)",
-    what: /CPU/,
-  },
-  {
-    file: "clients-latency",
-    axis: "clients",
-    x: "clients",
-    title: "Median latency, ms (three members)",
-    what: /latency/,
-  },
-  {
     file: "values-cpu",
     axis: "value-bytes",
     x: "bytes of a value",
