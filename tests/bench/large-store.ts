@@ -146,7 +146,7 @@ class LargeStore {
       this.#voter(0)
         .put({ key: Buffer.from("tick") })
         .catch(() => undefined);
-    const ticking = setInterval(tick, 250);
+    const ticking = setInterval(() => void tick(), 250);
     await this.#measureStart(name, learner, wanted).finally(() => clearInterval(ticking));
     this.#report(`${name}: snapshots`, learner.process.output.split('"applied snapshot"').length - 1);
     await learner.stop(60_000);

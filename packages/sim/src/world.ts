@@ -143,7 +143,8 @@ export class World implements NodeWorld, NodeWatcher {
       const host = this.network.hostAt(peerUrls);
       const node = this.nodes[host?.number ?? -1];
       // The mistyped URL of another member can lead to this machine too.
-      if (node !== undefined && (!cluster.has(node.name) || peerUrls.includes(node.url))) cluster.set(node.name, peerUrls);
+      if (node !== undefined && (!cluster.has(node.name) || peerUrls.includes(node.url)))
+        cluster.set(node.name, peerUrls);
     }
     return cluster;
   }
