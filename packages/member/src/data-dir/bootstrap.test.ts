@@ -20,6 +20,7 @@ function view(names: readonly string[], started: readonly string[]): RemoteClust
 async function join(
   answers: Readonly<Record<string, { readonly afterMs: number; readonly says: RemoteCluster | Error }>>,
   initialClusterState: MemberOptions["initialClusterState"] = "existing",
+  clusterVersionAt = (_ms: number): string => "3.6.0",
 ): Promise<{ readonly plan: BootstrapPlan | Error; readonly tookMs: number }> {
   const clock = new VirtualClock();
   const directory: ClusterDirectory = {
@@ -30,7 +31,7 @@ async function join(
       if (answer.says instanceof Error) throw answer.says;
       return answer.says;
     },
-    versions: () => Promise.resolve({ server: "3.6.14", cluster: "3.6.0" }),
+    versions: () => Promise.resolve({ server: "3.6.14", cluster: clusterVersionAt(clock.nowMs()) }),
     identity: () => Promise.resolve({ kind: "closed" }),
     sameUrls: ([a], [b]) => Promise.resolve(a === b ? { same: true } : { same: false, reason: `${a} is not ${b}` }),
     promote: () => Promise.reject(new Error("unexpected promotion")),
@@ -96,6 +97,26 @@ describe("joining an existing cluster", () => {
       const { plan } = await join({ m1: { afterMs: 10, says: replaced }, m2: { afterMs, says: known } });
       expect(plan).toMatchObject({ kind: "join", memberId: 4n });
     }
+  });
+
+  test.each([
+    [7000, "3.0.0", "the start is not refused"],
+    [7000, "4.0.0", "it runs 4.0.0, this member is 3.6.14"],
+    [60_000, "3.6.0", "a new cluster has none until it has a leader"],
+  ])("a member joins a cluster that decides after %i ms on version %s: %s", async (decidedMs, version, result) => {
+    const versionAt = (ms: number): string => (ms < decidedMs ? "not_decided" : version);
+    const { plan, tookMs } = await join({ m1: { afterMs: 5, says: current } }, "existing", versionAt);
+    expect(messageOf(plan)).toContain(result);
+    expect(tookMs).toBeGreaterThanOrEqual(7000);
+  });
+
+  test("a member that has waited for the cluster version is refused if the others then know of its earlier start", async () => {
+    const m1 = { afterMs: 5, says: current };
+    const { plan } = await join({ m1 }, "existing", (ms) => {
+      m1.says = view(["m1", "m2", "m3"], ["m1", "m2", "m3"]);
+      return ms < 100 ? "not_decided" : "3.6.0";
+    });
+    expect(messageOf(plan)).toContain("already started in this cluster");
   });
 
   test("a joining member waits at most one second for members that do not answer", async () => {

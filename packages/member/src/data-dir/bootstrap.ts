@@ -14,6 +14,7 @@ import { changeContext, compareMinor, type MemberRecord, parseVersion, understan
 import { Fields, toJson } from "../identity/card.ts";
 import { clusterIdFor, memberIdFor } from "../requests/ids.ts";
 import { areAttributesTooLong, arePeerUrlsTooLong } from "../membership/member-data.ts";
+import { sleep } from "../lifecycle/orders.ts";
 import type { ClusterDirectory, MemberOptions, MemberPorts, RemoteCluster, RemoteMember } from "../options.ts";
 
 /** The member cannot start with these flags or files. `message` is one line that names the flag, file or member. */
@@ -38,6 +39,9 @@ export type BootstrapPlan =
     };
 
 const minVersion = { major: 3, minor: 0, patch: 0 };
+/** A leader waits some seconds for silent members before it decides the version of a new cluster. */
+const versionWaitMs = 15_000;
+const versionRetryMs = 500;
 const urlComparisonText = (urls: readonly string[]): string => urls.join(",");
 
 /** The `--initial-cluster` text that etcd prints: sorted `name=url` pairs. */
@@ -262,6 +266,20 @@ export async function findRemotes(
 /** Finds the place that `member add` has prepared. @throws BootError if the flags do not match the cluster. */
 export async function planJoin(options: MemberOptions, ports: MemberPorts): Promise<BootstrapPlan> {
   checkConfiguration(options);
+  const endMs = ports.clock.nowMs() + versionWaitMs;
+  do {
+    const plan = await tryJoin(options, ports);
+    if (plan !== undefined) return plan;
+    await sleep(ports.clock, versionRetryMs);
+  } while (ports.clock.nowMs() < endMs);
+  throw new BootError(
+    "incompatible with current running cluster: no other member returned the cluster version; " +
+      "a new cluster has none until it has a leader",
+  );
+}
+
+/** Returns undefined while no member knows the cluster version. Their member lists may then be outdated too. */
+async function tryJoin(options: MemberOptions, ports: MemberPorts): Promise<BootstrapPlan | undefined> {
   const { remote, self } = await findCluster(options, ports);
   // The first members of a cluster have their names before they start.
   const isAwaited = self.clientUrls.length === 0 && self.id === memberIdFor(self.peerUrls, options.initialClusterToken);
@@ -272,7 +290,7 @@ export async function planJoin(options: MemberOptions, ports: MemberPorts): Prom
         `start with --rejoin, or remove it with 'member remove ${hexId(self.id)}' and add it again`,
     );
   }
-  await checkVersions(options, ports, remote, self.id);
+  if (!(await hasClusterVersion(options, ports, remote, self.id))) return undefined;
   const learners = remote.members.filter((member) => member.isLearner).length;
   if (learners > options.learnersMax && !(await hasSameLearnersMax(options, ports, remote, self.id))) {
     throw new BootError(`the cluster has ${learners} learners, more than --max-learners=${options.learnersMax}`);
@@ -338,12 +356,13 @@ async function matchMembers(options: MemberOptions, ports: MemberPorts, remote: 
   return self;
 }
 
-async function checkVersions(
+/** @throws BootError if this member cannot run with that version. */
+async function hasClusterVersion(
   options: MemberOptions,
   ports: MemberPorts,
   remote: RemoteCluster,
   self: MemberId,
-): Promise<void> {
+): Promise<boolean> {
   let known = 0;
   const others = remote.members.filter(({ id }) => id !== self);
   for (const versions of await Promise.all(others.map(({ peerUrls }) => ports.directory.versions(peerUrls, 5000)))) {
@@ -356,8 +375,7 @@ async function checkVersions(
       );
     }
   }
-  if (known === 0)
-    throw new BootError("incompatible with current running cluster: no other member returned the cluster version");
+  return known > 0;
 }
 
 /** Returns the first entries of a new cluster's log and their hard state. They are identical on all members. */
