@@ -276,8 +276,12 @@ function word(bytes: Uint8Array, at: number): number {
   return (low | ((bytes[at + 2] as number) << 16) | ((bytes[at + 3] as number) << 24)) >>> 0;
 }
 
+/** Compares words, because each start looks through the unused space of the last segment. */
 export function isZero(bytes: Uint8Array, from: number, to: number): boolean {
-  for (let i = from; i < to; i++) if (bytes[i] !== 0) return false;
+  const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  let at = from;
+  for (; at + 8 <= to; at += 8) if ((words.getInt32(at, true) | words.getInt32(at + 4, true)) !== 0) return false;
+  for (; at < to; at++) if (bytes[at] !== 0) return false;
   return true;
 }
 
