@@ -15,7 +15,8 @@ export interface SendProgress {
 }
 
 interface SentSnapshot {
-  database?: BackendSnapshot;
+  /** Only while it is being sent, because it keeps the page cache of its file in memory. */
+  database?: BackendSnapshot | undefined;
   readonly to: MemberId;
   /** The receiver has the entries up to here. */
   index: LogIndex;
@@ -56,7 +57,10 @@ export class SentSnapshots {
   /** Called when a snapshot was sent or has failed. */
   end(to: MemberId, ok: boolean, nowMs: number): void {
     const ended = this.#snapshots.find((sent) => sent.to === to && isSending(sent));
-    if (ended !== undefined) ended.neededUntilMs = ok ? nowMs + neededMs : nowMs;
+    if (ended !== undefined) {
+      ended.neededUntilMs = ok ? nowMs + neededMs : nowMs;
+      ended.database = undefined;
+    }
     if (!ok) this.#failedMs.set(to, nowMs);
   }
 
