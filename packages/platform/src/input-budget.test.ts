@@ -8,7 +8,10 @@ import { InputBudget } from "./input-budget.ts";
 import { NodeClock } from "./node-clock.ts";
 
 /** A connection whose HTTP server needs a millisecond for each part. */
-function connection(onPart: (bytes: number, socket: FakeSocket) => void): {
+function connection(
+  onPart: (bytes: number, socket: FakeSocket) => void,
+  isUploading?: () => boolean,
+): {
   events: string[];
   receive: () => void;
   clock: VirtualClock;
@@ -29,7 +32,7 @@ function connection(onPart: (bytes: number, socket: FakeSocket) => void): {
     events.push(String(part.length));
     onPart(part.length, socket);
   });
-  new InputBudget(clock).limit(socket as unknown as Socket);
+  new InputBudget(clock).limit(socket as unknown as Socket, isUploading);
   return { events, receive: () => void socket.emit("data", Buffer.alloc(65_536)), clock: virtual };
 }
 
@@ -61,6 +64,19 @@ test("a member processes a large input in several turns, and runs its own turns 
   const sizes = events.map(Number).filter((size) => size > 0);
   expect(sizes.reduce((sum, size) => sum + size, 15_360)).toBe(2 * 65_536);
   expect(events.at(-1)).toBe("resume");
+});
+
+test("a member divides no input during an upload, and divides it again afterwards", () => {
+  let uploaded = 0;
+  const { events, receive } = connection(
+    (bytes) => {
+      uploaded += bytes;
+    },
+    () => uploaded < 65_536,
+  );
+  receive();
+  receive();
+  expect(events).toEqual(["65536", "1024", "2048", "4096", "turn", "pause"]);
 });
 
 test("requests after the end of a connection are not processed (X15)", () => {
