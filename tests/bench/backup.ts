@@ -2,6 +2,7 @@
 // wait of requests during a defragmentation.
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { KvError } from "@quorate/api";
 import type { Client } from "@quorate/client";
 import { ownBinary, pause, realBinary, runProgram, Scope, ServerCluster, type ServerMember } from "../support/index.ts";
 import { newDataDir, quotaFlag } from "./bench-data.ts";
@@ -114,13 +115,21 @@ async function measureDefragmentation(client: Client, mebibytes: number, sink: S
   const { header } = await client.deleteRange({ key: keyOf(0), rangeEnd: half });
   await client.compact({ revision: header?.revision ?? 0, physical: true });
   let isOver = false;
-  const load = latenciesUntil(client, 200, () => isOver, putSmall);
+  // etcd blocks all writes meanwhile, which can take longer than its request timeout.
+  let timeouts = 0;
+  const countTimeout = (error: unknown): void => {
+    if (!(error instanceof KvError && error.code === "timeout")) throw error;
+    timeouts += 1;
+  };
+  const put = (to: Client, number: number): Promise<unknown> => putSmall(to, number).catch(countTimeout);
+  const load = latenciesUntil(client, 200, () => isOver, put);
   await pause(500);
   const startedMs = performance.now();
   await client.defragment();
   sink("defragmentation: ms", performance.now() - startedMs);
   isOver = true;
   sink("puts during the defragmentation: longest, ms", (await load).at(-1) ?? 0);
+  sink("puts during the defragmentation: timed out", timeouts);
 }
 
 async function measure(server: string, mebibytes: number, sink: Sink): Promise<void> {
