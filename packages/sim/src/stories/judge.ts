@@ -21,6 +21,9 @@ const spreadMs = 20;
 
 const foundedEmpty = "empty directories have founded a cluster, and met nobody before";
 
+const isLearnerForAll = ({ member: own }: Machine, members: readonly Machine[]): boolean =>
+  members.every(({ member }) => member?.machine.membership.list().find(({ id }) => id === own?.id)?.isLearner === true);
+
 export class Judge {
   /** Whether a cluster has gone on without others that hold data, on purpose or within a documented limit. */
   hasForked = false;
@@ -160,7 +163,9 @@ export class Judge {
     const kinds = this.#site.members.map(({ past, downReason }) =>
       downReason === "removed" && past.kind === "copied" ? "emptied" : past.kind,
     );
-    const isHeld = (key: string): boolean => this.#site.members.some(({ past }) => past.writes.includes(key));
+    // A learner cannot be elected, so only a recovery brings back a write that no voter has.
+    const electable = this.#site.members.filter((one) => !isLearnerForAll(one, this.#site.members));
+    const isHeld = (key: string): boolean => electable.some(({ past }) => past.writes.includes(key));
     if (!this.promised.every(isHeld)) return false;
     // A copy cannot know that the entries which another member has reported, and has lost since, were never acknowledged.
     const hasLostReported = this.#site.members.every((one) => one.isUp && endOfLog(one) < this.#longest);
