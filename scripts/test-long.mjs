@@ -24,8 +24,8 @@ if (!(await setup())) {
   process.exit(1);
 }
 
-const { commitSeed, runFiles, shuffled } = await importProgram("scripts/long-tests/index.ts");
-const seed = commitSeed();
+const { testSeed, runFiles, shuffled } = await importProgram("scripts/long-tests/index.ts");
+const seed = testSeed;
 process.env["TEST_SEED"] = String(seed); // A commit during the run does not change it.
 const files = shuffled(JSON.parse(readFileSync(join(root, "tests/long.json"), "utf8")), seed);
 console.log(`${files.length} files, TEST_SEED=${seed}`);

@@ -1,2 +1,2 @@
-export { commitSeed } from "../../tests/support/index.ts";
+export { testSeed } from "../../tests/support/index.ts";
 export { runFiles, shuffled } from "./schedule.ts";

@@ -10,7 +10,7 @@ import { type LeaseId, SeededRandom, toHex, toLeaseId } from "@quorate/base";
 import { type Client, isTemporary } from "@quorate/client";
 import { afterEach, expect, test } from "vitest";
 import { clientOf, quickElections } from "../e2e/support/operations.ts";
-import { commitSeed, type Program, realBinary, runProgram, Scope, ServerCluster, waitFor } from "../support/index.ts";
+import { testSeed, type Program, realBinary, runProgram, Scope, ServerCluster, waitFor } from "../support/index.ts";
 import { Operator, patient, put, revisionOf } from "./support.ts";
 
 const scope = new Scope();
@@ -214,9 +214,9 @@ async function expectUsersAndLeases(story: Story, program: string): Promise<void
 
 const versions = ["etcd-3.4", "etcd-3.5", "etcd-3.6", "etcd-3.7"];
 const rounds = Number(process.env["BACKUP_ROUNDS"] ?? 0);
-const programs = ["quorate", ...(rounds > 0 ? versions : [versions[commitSeed() % versions.length]])];
+const programs = ["quorate", ...(rounds > 0 ? versions : [versions[testSeed % versions.length]])];
 const runs = programs.flatMap((program) =>
-  Array.from({ length: rounds || 1 }, (_, at) => [program, commitSeed() + at] as const),
+  Array.from({ length: rounds || 1 }, (_, at) => [program, testSeed + at] as const),
 );
 
 test.skipIf(versions.some((program) => restorerOf(program) === undefined)).each(runs)(

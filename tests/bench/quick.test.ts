@@ -2,13 +2,13 @@
 import { SeededRandom } from "@quorate/base";
 import { expect, test } from "vitest";
 import { bundleProgram } from "../../scripts/lib/program.mjs";
-import { commitSeed, realBinary, runProgram } from "../support/index.ts";
+import { testSeed, realBinary, runProgram } from "../support/index.ts";
 import { lightWorkloads } from "./light/workloads.ts";
 import { workloads } from "./load.ts";
 import { ownClientsWorkloads } from "./own-clients/run.ts";
 
 const program = await bundleProgram("tests/bench/main.ts");
-const random = new SeededRandom(commitSeed());
+const random = new SeededRandom(testSeed);
 const oneOf = (names) => names[random.below(names.length)];
 const timeoutMs = 300_000;
 

@@ -16,10 +16,10 @@ import {
 } from "../../packages/client/src/index.ts";
 import { withMembers } from "../../packages/client/src/testing/test-members.ts";
 import { addUsers, app, root } from "../e2e/support/users.ts";
-import { commitSeed } from "../support/index.ts";
+import { testSeed } from "../support/index.ts";
 import { faultsOf, keepDeletions, lateMs } from "./virtual-faults.ts";
 
-const [first = 1, last = first] = process.env["LIBRARY_SEEDS"]?.split("..").map(Number) ?? [commitSeed()];
+const [first = 1, last = first] = process.env["LIBRARY_SEEDS"]?.split("..").map(Number) ?? [testSeed];
 const seeds = Array.from({ length: last - first + 1 }, (_, at) => first + at);
 
 /** The label of each request is its letter. */

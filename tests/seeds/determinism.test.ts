@@ -1,10 +1,10 @@
 import { execFileSync } from "node:child_process";
 import { beforeAll, describe, expect, test } from "vitest";
-import { cleanEnvironment, commitSeed, registryEnvironment } from "../support/index.ts";
+import { cleanEnvironment, testSeed, registryEnvironment } from "../support/index.ts";
 import { runSimulator } from "./run-simulator.ts";
 
 const [manySeeds, someSeeds] = [6, 3];
-const many = ["--seeds", `${manySeeds}`, "--from", `${commitSeed()}`, "--each"];
+const many = ["--seeds", `${manySeeds}`, "--from", `${testSeed}`, "--each"];
 const some = many.with(1, `${someSeeds}`);
 const perProcessMs = 300_000;
 

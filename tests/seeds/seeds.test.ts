@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { commitSeed } from "../support/index.ts";
+import { testSeed } from "../support/index.ts";
 import corpus from "./corpus.json" with { type: "json" };
 import { runSimulator } from "./run-simulator.ts";
 
-const first = commitSeed();
+const first = testSeed;
 const count = 50;
 
 test(`${count} seeds of the simulator, from ${first} on, break no invariant`, { timeout: 600_000 }, () => {

@@ -9,7 +9,6 @@ export {
   type ServerProgram,
   serverCommand,
 } from "./cluster.ts";
-export { commitSeed } from "./commit-seed.ts";
 export { type CtlOptions, ctl, ctlOk } from "./ctl.ts";
 export { foundCluster } from "./founding.ts";
 export { type Front, startFront } from "./front.ts";
@@ -33,6 +32,7 @@ export {
   type ProgramOptions,
   runProgram,
 } from "./program.ts";
+export { scaled, seeds, testSeed } from "./scale.ts";
 export { Scope } from "./scope.ts";
 export { type MemberStatus, statuses } from "./status.ts";
 export { pause, type WaitOptions, waitFor } from "./wait.ts";

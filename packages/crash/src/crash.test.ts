@@ -3,14 +3,14 @@
  * tries all.
  */
 import { describe, expect, test } from "vitest";
-import { commitSeed } from "../../../tests/support/index.ts";
+import { testSeed } from "../../../tests/support/index.ts";
 import { explore, type Recording } from "./explorer.ts";
 import { defaultBounds } from "./loss-patterns.ts";
 import { exploreSecondCrashes, openNamedImage } from "./second-crash.ts";
 import { record } from "./recorder.ts";
 import { runs } from "./runs.ts";
 
-const seed = commitSeed();
+const seed = testSeed;
 const secondCrashBounds = { pairs: 3, sectors: 2, random: 1 };
 
 describe.each(runs)("$name", (run) => {

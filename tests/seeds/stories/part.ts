@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { commitSeed } from "../../support/commit-seed.ts";
+import { testSeed } from "../../support/scale.ts";
 import { runSimulator } from "../run-simulator.ts";
 
 /** Each part has its own file, so that several cores can share the stories. */
@@ -12,7 +12,7 @@ const samples = 40;
 const withStart = "\\w+ start;";
 
 export function testPart(part: number): void {
-  const sample = ((commitSeed() + part) % samples) + 1;
+  const sample = ((testSeed + part) % samples) + 1;
   test.each([
     ["etcd's flags and two steps", 1000, "--steps=2", `--part=${part}/${parts}`, `--match=^(?!${withStart})`],
     ["quorate start and one step", 50, "--steps=1", `--part=${part}/${parts}`, `--match=^${withStart}`],

@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { commitSeed } from "../../../../tests/support/index.ts";
+import { testSeed } from "../../../../tests/support/index.ts";
 import { catalogue, scriptsOf } from "./catalogue.ts";
 import { runScenarios } from "./command.ts";
 import { runScenario } from "./run-scenario.ts";
 
 /** One of three known seeds, because some scripts bound the time of an election, and a rare split vote takes longer. */
-const seed = 1 + (commitSeed() % 3);
+const seed = 1 + (testSeed % 3);
 
 describe.each(catalogue.filter(({ finding }) => finding === undefined))("$id", (scenario) => {
   // Only the number, because several variants belong to one scenario of the catalogue.
