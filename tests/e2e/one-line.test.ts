@@ -80,6 +80,24 @@ test(
   },
 );
 
+test(
+  "a machine whose volume arrives while it waits starts from that data, and init removes nothing",
+  long,
+  async () => {
+    const { members } = await waitingMachines(1);
+    const [m1] = members;
+    await succeed("init", members);
+    await clientOf(m1).keyspace("").put("k", "kept");
+    await m1.stop();
+    renameSync(m1.dataDir, `${m1.dataDir}.volume`);
+    m1.start();
+    await waits(m1);
+    renameSync(`${m1.dataDir}.volume`, m1.dataDir);
+    expect(await succeed("init", members, "--timeout=40s")).toContain("exists already");
+    expect(await valueAt(m1)).toBe("kept");
+  },
+);
+
 test("one line serves a member after damage and a removal, until two folders lie aside", long, async () => {
   const { members } = await waitingMachines(3);
   const [m1, , m3] = members;

@@ -6,7 +6,10 @@
  *                     backup    the file of `--from`
  * ```
  */
-import type { Disk, MemberId } from "@quorate/base";
+import { encodeMetadata } from "@quorate/api";
+import { type Disk, equalBytes, type MemberId } from "@quorate/base";
+import { hasWal, listSegments, logStart, readWal, segmentName } from "@quorate/wal";
+import { BootError } from "../data-dir/bootstrap.ts";
 import { readCheckedJson, writeCheckedJson } from "../data-dir/checked-json.ts";
 import { makeDurableDirectory } from "../data-dir/log-opening.ts";
 import { createMember, type RestorePorts, unfinishedRestore } from "../data-dir/restore.ts";
@@ -38,7 +41,46 @@ export async function forgetPledge(options: MemberOptions, disk: Disk): Promise<
 export const isHalfFounded = (options: MemberOptions, disk: Disk): boolean =>
   storedPledge(options, disk)?.isDecided === true && disk.info(`${options.dataDir}/${unfinishedRestore}`) !== undefined;
 
-/** Writes the files of this machine's member into an empty or half founded directory. */
+/** The files in `member` that hold no data: notes about a start, spare segments, and a log that was never completed. */
+const leftover = /^((witnesses|identity|forced-new-cluster|jumped-revision)(\.tmp)?|wal\/[01]\.tmp|wal\.tmp\/.*)$/;
+
+function filesIn(disk: Disk, path: string): string[] {
+  const info = disk.info(path);
+  if (info === undefined) return [];
+  return info.kind === "directory" ? disk.list(path).flatMap((name) => filesIn(disk, `${path}/${name}`)) : [path];
+}
+
+/** Tells whether a log belongs to this member, and has nothing but the entries of its founding. */
+function isFoundingLog(disk: Disk, walDir: string, pledge: Pledge, nodeId: MemberId): boolean {
+  if (listSegments(disk, walDir)[0]?.name !== segmentName(0, 0).name) return false;
+  const { metadata, lastIndex } = readWal(disk, walDir, logStart);
+  const { clusterId, members } = clusterOf(pledge);
+  return equalBytes(metadata, encodeMetadata({ nodeId, clusterId })) && lastIndex <= members.length;
+}
+
+/** Removes what earlier attempts have left. A volume may have been mounted since the pledge, so it looks at each file. */
+function removeLeftovers(options: MemberOptions, disk: Disk, pledge: Pledge, memberId: MemberId): void {
+  const { dataDir, walDir } = options;
+  const memberDir = `${dataDir}/member`;
+  const log = walDir !== undefined && disk.info(walDir) !== undefined && hasWal(disk, walDir) ? walDir : undefined;
+  const found =
+    filesIn(disk, memberDir).find((path) => !leftover.test(path.slice(memberDir.length + 1))) ??
+    (log === undefined || isFoundingLog(disk, log, pledge, memberId) ? undefined : log);
+  if (found !== undefined) {
+    throw new BootError(
+      `quorate init has taken this machine for empty, but ${found} may hold data; nothing was removed; ` +
+        "to found the new cluster here, move it out of the member's directories, and start again",
+    );
+  }
+  if (log !== undefined) disk.removeTree(log);
+  disk.removeTree(memberDir);
+}
+
+/**
+ * Writes the files of this machine's member into an empty or half founded directory.
+ *
+ * @throws BootError if the directory has other files of a member. They stay as they are.
+ */
 export async function foundDirectory(
   options: MemberOptions,
   ports: RestorePorts,
@@ -47,8 +89,7 @@ export async function foundDirectory(
 ): Promise<void> {
   const { dataDir, walDir, walSegmentBytes } = options;
   const cluster = clusterOf(pledge);
-  if (walDir !== undefined && isHalfFounded(options, ports.disk)) ports.disk.removeTree(walDir);
-  ports.disk.removeTree(`${dataDir}/member`);
+  removeLeftovers(options, ports.disk, pledge, memberId);
   const backup = pledge.backup && {
     backupPath: receivedBackup(options),
     // The command has checked the file, and this machine has checked its copy.

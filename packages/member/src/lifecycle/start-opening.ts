@@ -1,5 +1,5 @@
 /** Opens the directory of `quorate start`. If it runs no member, the machine first waits for its place in a cluster. */
-import { type Disk, invariant } from "@quorate/base";
+import { type Disk, DiskError, invariant } from "@quorate/base";
 import { hasWal } from "@quorate/wal";
 import { BootError, type BootstrapPlan } from "../data-dir/bootstrap.ts";
 import { planWithPeers } from "../data-dir/first-start.ts";
@@ -10,7 +10,7 @@ import { setAside } from "../data-dir/setting-aside.ts";
 import type { MemberOptions, MemberPorts, PeersPort } from "../options.ts";
 import { readEndedMark } from "./ended-mark.ts";
 import { forgetPledge, foundDirectory, isHalfFounded } from "./founding-files.ts";
-import { type IdleDirectory, WaitingMachine } from "./waiting-machine.ts";
+import { DirectoryChanged, type IdleDirectory, WaitingMachine, type WatchedDirectory } from "./waiting-machine.ts";
 
 type Ports = MemberPorts & { readonly peers: PeersPort };
 
@@ -33,6 +33,24 @@ function idleDirectory(options: MemberOptions, disk: Disk): IdleDirectory | unde
   throw new BootError(`${text}; mount its volume, or move --data-dir away if the log is lost`);
 }
 
+/** Notices another volume, and files of a member that come or go. */
+function watch(options: MemberOptions, disk: Disk, idle: IdleDirectory): WatchedDirectory {
+  const { dataDir, walDir = `${dataDir}/member/wal` } = options;
+  const namesIn = (path: string): string[] => (disk.info(path) === undefined ? [] : disk.list(path));
+  const look = (): string =>
+    JSON.stringify([disk.fileIdentity?.(dataDir), namesIn(walDir), namesIn(`${dataDir}/member/snap`)]);
+  const judged = look();
+  const hasChanged = (): boolean => {
+    try {
+      return look() !== judged;
+    } catch (error) {
+      if (error instanceof DiskError) return true;
+      throw error;
+    }
+  };
+  return { ...idle, hasChanged };
+}
+
 async function makeRoom(options: MemberOptions, { clock, disk, logger }: Ports, idle: IdleDirectory): Promise<void> {
   const label = `${idle.condition}-${Math.floor(clock.wallMs())}`;
   const obstacle = await setAside(disk, options, label);
@@ -45,13 +63,14 @@ async function makeRoom(options: MemberOptions, { clock, disk, logger }: Ports, 
 async function awaitPlace(
   options: MemberOptions,
   ports: Ports,
-  idle: IdleDirectory,
+  idle: WatchedDirectory,
 ): Promise<BootstrapPlan | undefined> {
   const { peers } = ports;
   const machine = new WaitingMachine(options, ports, idle, await peers.contacts());
   const listening = await peers.listen(machine);
   try {
     const plan = await planWithPeers(options, ports, machine);
+    if (idle.hasChanged()) throw new DirectoryChanged();
     if (plan.kind === "join") {
       if (idle.condition !== "empty") await makeRoom(options, ports, idle);
       return plan;
@@ -66,32 +85,44 @@ async function awaitPlace(
   }
 }
 
-/** @param open opens the files of a member. With a plan, it creates them. */
-export async function openWithPeers<T>(
-  options: MemberOptions,
-  ports: Ports,
-  open: (plan?: BootstrapPlan) => Promise<T>,
-): Promise<T> {
-  const { dataDir } = options;
+/** Opens the files of a member. With a plan, it creates them. */
+type Open<T> = (plan?: BootstrapPlan) => Promise<T>;
+
+/** The caller has the lock. @throws DirectoryChanged */
+async function openOrWait<T>(options: MemberOptions, ports: Ports, open: Open<T>): Promise<T> {
   const { disk } = ports;
-  await makeDurableDirectory(disk, dataDir, dataDir);
-  const lock = await disk.lockDirectory(dataDir);
-  if (lock === undefined) throw new BootError(`--data-dir ${dataDir} is in use by another process`);
-  try {
-    let idle = idleDirectory(options, disk);
-    if (idle?.condition !== "empty") await forgetPledge(options, disk);
-    if (idle === undefined) {
-      try {
-        return await open();
-      } catch (error) {
-        if (!isDamage(error)) throw error;
-        idle = { condition: "damaged", text: toBootError(options, error).message };
-      }
+  let idle = idleDirectory(options, disk);
+  if (idle?.condition !== "empty") await forgetPledge(options, disk);
+  if (idle === undefined) {
+    try {
+      return await open();
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      idle = { condition: "damaged", text: toBootError(options, error).message };
     }
-    const plan = await awaitPlace(options, ports, idle);
-    await forgetPledge(options, disk);
-    return await open(plan);
-  } finally {
-    lock.release();
+  }
+  const plan = await awaitPlace(options, ports, watch(options, disk, idle));
+  await forgetPledge(options, disk);
+  return await open(plan);
+}
+
+export async function openWithPeers<T>(options: MemberOptions, ports: Ports, open: Open<T>): Promise<T> {
+  const { dataDir } = options;
+  const { disk, logger } = ports;
+  for (;;) {
+    await makeDurableDirectory(disk, dataDir, dataDir);
+    // A mount hides the directory that has the lock, so each round takes its own.
+    const lock = await disk.lockDirectory(dataDir);
+    if (lock === undefined) throw new BootError(`--data-dir ${dataDir} is in use by another process`);
+    try {
+      return await openOrWait(options, ports, open);
+    } catch (error) {
+      if (!(error instanceof DirectoryChanged)) throw error;
+      logger.log("warn", "the data directory has changed while this machine waited; reading it again", {
+        "data-dir": dataDir,
+      });
+    } finally {
+      lock.release();
+    }
   }
 }

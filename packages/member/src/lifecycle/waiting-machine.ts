@@ -17,10 +17,19 @@ export interface IdleDirectory extends Partial<EndedMark> {
   readonly text: string;
 }
 
+/** The directory of a machine that waits. */
+export interface WatchedDirectory extends IdleDirectory {
+  /** Looks at the disk again. True if the condition may no longer hold, for example after a volume was mounted. */
+  hasChanged(): boolean;
+}
+
+/** The wait has ended, because the directory must be judged again. */
+export class DirectoryChanged extends Error {}
+
 export class WaitingMachine implements WaitingHost {
   reason = "It is asking its contacts.";
   readonly pledges: Pledges;
-  readonly directory: IdleDirectory;
+  readonly directory: WatchedDirectory;
   readonly applicant: Applicant;
   readonly #options: MemberOptions;
   readonly #ports: MemberPorts;
@@ -34,7 +43,7 @@ export class WaitingMachine implements WaitingHost {
   constructor(
     options: MemberOptions,
     ports: MemberPorts & { readonly peers: PeersPort },
-    directory: IdleDirectory,
+    directory: WatchedDirectory,
     contacts: readonly string[],
   ) {
     this.#options = options;
@@ -71,8 +80,10 @@ export class WaitingMachine implements WaitingHost {
     });
   }
 
+  /** @throws DirectoryChanged */
   async facts(): Promise<PeersFacts> {
     const reports = (await this.#unlessDecided(() => this.#askContacts())) ?? [];
+    if (this.directory.hasChanged()) throw new DirectoryChanged();
     return {
       line: "start",
       condition: this.directory.condition,
@@ -118,6 +129,8 @@ export class WaitingMachine implements WaitingHost {
 
   /** Each request but those of `quorate init` gets the report. Its token proves the address. */
   async answer(body: string): Promise<string> {
+    // For the caller, an answer without a report means that the machine is starting.
+    if (this.directory.hasChanged()) return toJson({});
     const urls =
       Fields.parse(body, (fields) => fields.object("card", readCard).peerUrls) ??
       Fields.parse(body, (fields) => fields.object("report", (question) => question.texts("from"))) ??
