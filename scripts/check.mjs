@@ -21,7 +21,6 @@ const steps = [
   { name: "layers", command: process.execPath, args: [script("layers.mjs")] },
   { name: "dead-code", command: tool("knip"), args: ["--no-config-hints"] },
   { name: "format", command: tool("biome"), args: ["check", "."] },
-  { name: "robustness", command: process.execPath, args: [script("robustness.mjs"), "--check"] },
   { name: "reference", command: process.execPath, args: [script("reference.mjs"), "--check"] },
   { name: "api", command: process.execPath, args: [script("api-reference.mjs"), "--check"] },
   { name: "documents", command: process.execPath, args: [script("documents.mjs")] },

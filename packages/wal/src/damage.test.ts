@@ -1,4 +1,4 @@
-/** Logs after crashes and with damage. The IDs are those of the robustness list. */
+/** Logs after crashes and with damage. docs/robustness.md explains the IDs in the titles. */
 import { DiskError } from "@quorate/base";
 import { type DiskStep, MemoryDisk } from "@quorate/base/testing";
 import { beforeAll, describe, expect, test } from "vitest";
