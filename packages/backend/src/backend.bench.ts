@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { silentLogger } from "@quorate/base";
+import { processClock } from "@quorate/base/testing";
 import { Backend } from "./backend.ts";
 import type { Bucket } from "./bucket.ts";
 import { FileDisk } from "./testing/file-disk.ts";
@@ -12,18 +13,8 @@ const rows = 200_000;
 const valueBytes = 300;
 const batchRows = 10_000;
 
-const clock = {
-  nowMs: () => performance.now(),
-  wallMs: () => Date.now(),
-  startTimer: (delayMs: number, fire: () => void) => {
-    const timer = setTimeout(fire, delayMs);
-    return { cancel: () => clearTimeout(timer) };
-  },
-  nextTurn: (run: () => void) => void setImmediate(run),
-};
-
 const options: BackendOptions = {
-  clock,
+  clock: processClock,
   logger: silentLogger,
   pageCacheBytesMax: 512 * 1024 * 1024,
   batchIntervalMs: 60_000,

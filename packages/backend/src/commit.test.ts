@@ -1,24 +1,25 @@
 import { DiskError, utf8Decode } from "@quorate/base";
+import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
 import { check } from "./check.ts";
-import { bytes, contentOf, ManualClock, newDisk, path, settle, testOptions } from "./testing/harness.ts";
+import { bytes, contentOf, newDisk, path, settle, testOptions } from "./testing/harness.ts";
 
 const key = bytes("key");
 
 describe("commits", () => {
   test("a commit starts when the batch interval is over, and not before", async () => {
     const disk = await newDisk();
-    const clock = new ManualClock();
+    const clock = new VirtualClock({ scheduleTurn: setImmediate });
     const backend = await Backend.open(disk, path, testOptions({ clock }));
     backend.batch.createBucket(key);
-    clock.advance(99);
+    clock.advanceSync(99);
     expect(backend.batch.pending).toBe(1);
-    clock.advance(1);
+    clock.advanceSync(1);
     expect(backend.batch.pending).toBe(0);
     await settle();
     backend.batch.put(key, bytes("k"), bytes("v"));
-    clock.advance(100);
+    clock.advanceSync(100);
     expect(backend.batch.pending).toBe(0);
     await backend.close();
   });

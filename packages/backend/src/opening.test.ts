@@ -1,10 +1,11 @@
 import { DiskError, utf8Decode } from "@quorate/base";
+import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
 import { check } from "./check.ts";
 import { encodeMeta } from "./format.ts";
 import { BackendLockedError } from "./lock.ts";
-import { bytes, contentOf, damage, ManualClock, newDisk, path, settle, testOptions } from "./testing/harness.ts";
+import { bytes, contentOf, damage, newDisk, path, settle, testOptions } from "./testing/harness.ts";
 import { bboltCheck, haveBbolt } from "./testing/real.ts";
 
 const key = bytes("key");
@@ -32,11 +33,11 @@ describe("opening a database", () => {
   test("opening waits for the lock up to lockWaitMs", async () => {
     const disk = await newDisk();
     const holder = await Backend.open(disk, path, testOptions());
-    const clock = new ManualClock();
+    const clock = new VirtualClock({ scheduleTurn: setImmediate });
     const waiting = Backend.open(disk, path, testOptions({ clock, lockWaitMs: 1000 }));
     await settle();
     await holder.close();
-    clock.advance(50);
+    clock.advanceSync(50);
     const backend = await waiting;
     await backend.close();
   });

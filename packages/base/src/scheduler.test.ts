@@ -3,29 +3,7 @@ import { Lane, newScheduler } from "./scheduler.ts";
 import type { Steps } from "./steps.ts";
 import { VirtualClock } from "./testing/index.ts";
 
-/** A clock whose time passes only in `spend`. It records the work of each turn. */
-class BusyClock extends VirtualClock {
-  readonly turnsMs: number[] = [0];
-  #nowMs = 0;
-
-  override nowMs(): number {
-    return this.#nowMs;
-  }
-
-  override nextTurn(run: () => void): void {
-    super.nextTurn(() => {
-      this.turnsMs.push(0);
-      run();
-    });
-  }
-
-  spend(ms: number): void {
-    this.#nowMs += ms;
-    this.turnsMs.push((this.turnsMs.pop() ?? 0) + ms);
-  }
-}
-
-function* steps(clock: BusyClock, count: number): Steps<number> {
+function* steps(clock: VirtualClock, count: number): Steps<number> {
   for (let i = 0; i < count; i++) {
     clock.spend(1);
     yield;
@@ -34,7 +12,7 @@ function* steps(clock: BusyClock, count: number): Steps<number> {
 }
 
 test("long work of a hundred callers shares the time of each turn", async () => {
-  const clock = new BusyClock();
+  const clock = new VirtualClock();
   const { clients } = newScheduler(clock);
   const works = Array.from({ length: 100 }, (_, i) => clients.run(steps(clock, 1 + (i % 10))));
   expect(await clock.finish(Promise.all(works))).toEqual(Array.from({ length: 100 }, (_, i) => 1 + (i % 10)));
@@ -42,7 +20,7 @@ test("long work of a hundred callers shares the time of each turn", async () => 
 });
 
 test("small work is done at once if the turn has time for it", () => {
-  const clock = new BusyClock();
+  const clock = new VirtualClock();
   const { clients } = newScheduler(clock);
   const done: number[] = [];
   for (let i = 0; i < 3; i++) clients.start(() => done.push(i));
@@ -50,7 +28,7 @@ test("small work is done at once if the turn has time for it", () => {
 });
 
 test("work that throws does not stop the work of others", async () => {
-  const clock = new BusyClock();
+  const clock = new VirtualClock();
   const { clients } = newScheduler(clock);
   function* faulty(): Steps<number> {
     clock.spend(5);
@@ -62,7 +40,7 @@ test("work that throws does not stop the work of others", async () => {
 });
 
 test("only 16 jobs have begun at a time, because they keep their results in memory", async () => {
-  const clock = new BusyClock();
+  const clock = new VirtualClock();
   const { clients } = newScheduler(clock);
   let begun = 0;
   let most = 0;
@@ -77,7 +55,7 @@ test("only 16 jobs have begun at a time, because they keep their results in memo
 });
 
 test("requests that arrive in one turn share a time limit, and the others run in order in later turns", async () => {
-  const clock = new BusyClock();
+  const clock = new VirtualClock();
   const { watchRequests } = newScheduler(clock);
   const done: number[] = [];
   for (let i = 0; i < 12; i++) {
@@ -88,7 +66,7 @@ test("requests that arrive in one turn share a time limit, and the others run in
   }
   await clock.settle();
   expect(done).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
-  expect(clock.turnsMs.filter((ms) => ms > 0)).toEqual([5, 5, 2]);
+  expect(clock.turnsMs).toEqual([5, 5, 2]);
 });
 
 test("a lane lets only its number of callers enter in each turn, also after an idle time", async () => {
@@ -109,7 +87,7 @@ test("a lane lets only its number of callers enter in each turn, also after an i
 });
 
 test("the checks of large messages run one after the other, also after one has failed", async () => {
-  const clock = new BusyClock();
+  const clock = new VirtualClock();
   const { postedChecks } = newScheduler(clock);
   const events: string[] = [];
   function* check(name: string): Steps<string> {
@@ -127,14 +105,14 @@ test("the checks of large messages run one after the other, also after one has f
 });
 
 test("short jobs that have waited for a long one run in one turn", async () => {
-  const clock = new BusyClock();
+  const clock = new VirtualClock();
   const lane = new Lane(clock, { ms: 20, jobsMax: 1 });
   await clock.finish(Promise.all([4, 1, 1, 1].map((count) => lane.run(steps(clock, count)))));
-  expect(clock.turnsMs.filter((ms) => ms > 0)).toEqual([3, 4]);
+  expect(clock.turnsMs).toEqual([3, 4]);
 });
 
 test("work that has waited can start further work in its turn", async () => {
-  const clock = new BusyClock();
+  const clock = new VirtualClock();
   const { watchRequests } = newScheduler(clock);
   const next = (left: number): void => {
     clock.spend(1);
@@ -142,5 +120,5 @@ test("work that has waited can start further work in its turn", async () => {
   };
   watchRequests.continue(() => next(12));
   await clock.settle();
-  expect(clock.turnsMs.filter((ms) => ms > 0)).toEqual([5, 5, 2]);
+  expect(clock.turnsMs).toEqual([5, 5, 2]);
 });

@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import { newScheduler } from "@quorate/base";
+import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { DeadlineWheel, type Expiring, formatTimeout, parseTimeout } from "./deadline.ts";
-import { FakeClock } from "./testing/fake-clock.ts";
 
 class Item implements Expiring {
   readonly deadlineAtMs: number;
@@ -10,9 +10,9 @@ class Item implements Expiring {
   wheelNext: Expiring | undefined = undefined;
   wheelPrevious: Expiring | undefined = undefined;
   firedMs = -1;
-  readonly #clock: FakeClock;
+  readonly #clock: VirtualClock;
 
-  constructor(clock: FakeClock, deadlineAtMs: number) {
+  constructor(clock: VirtualClock, deadlineAtMs: number) {
     this.#clock = clock;
     this.deadlineAtMs = deadlineAtMs;
   }
@@ -28,7 +28,7 @@ describe("deadline wheel", () => {
     const step = fc.record({ delayMs: fc.integer({ min: 0, max: 12_000 }), waitMs: fc.integer({ min: 0, max: 900 }) });
     fc.assert(
       fc.property(fc.array(step, { minLength: 1, maxLength: 40 }), (steps) => {
-        const clock = new FakeClock();
+        const clock = new VirtualClock({ startMs: 1_000_000 });
         const wheel = new DeadlineWheel(newScheduler(clock));
         const items: Item[] = [];
         const removed = new Set<Item>();
@@ -40,9 +40,9 @@ describe("deadline wheel", () => {
             removed.add(item);
             wheel.remove(item);
           }
-          clock.advance(waitMs);
+          clock.advanceSync(waitMs);
         }
-        clock.advance(13_000);
+        clock.advanceSync(13_000);
         for (const item of items) {
           if (removed.has(item)) {
             expect(item.firedMs).toBe(-1);
@@ -59,7 +59,7 @@ describe("deadline wheel", () => {
 });
 
 test("thousands of calls with the same deadline end in several turns, and in their order", () => {
-  const clock = new FakeClock();
+  const clock = new VirtualClock({ startMs: 1_000_000 });
   const wheel = new DeadlineWheel(newScheduler(clock));
   const ended: number[] = [];
   const count = 1000;
@@ -77,7 +77,7 @@ test("thousands of calls with the same deadline end in several turns, and in the
     perTurn.push(ended.length);
     nextTurn(run);
   };
-  clock.advance(100);
+  clock.advanceSync(100);
   expect(ended.sort((a, b) => a - b)).toEqual(Array.from({ length: count }, (_, i) => i));
   expect(perTurn[0]).toBeLessThan(count / 2);
 });

@@ -1,21 +1,15 @@
 import { DiskError, utf8Encode } from "@quorate/base";
-import { type DiskStep, MemoryDisk, type Unsynced } from "@quorate/base/testing";
+import { type Unsynced, WatchedDisk } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import type { Member } from "./member.ts";
 import { Node, TestCluster } from "./testing/cluster.ts";
-
-/** A disk with a callback before each operation. */
-class WatchedDisk {
-  onStep: (step: DiskStep) => void = () => undefined;
-  readonly disk: MemoryDisk = new MemoryDisk({ before: (step) => this.onStep(step) });
-}
 
 const names = ["m1", "m2", "m3"];
 
 function threeMembers(): { cluster: TestCluster; watched: WatchedDisk[] } {
   const cluster = new TestCluster();
   const watched = names.map(() => new WatchedDisk());
-  for (const [i, name] of names.entries()) cluster.nodes.set(name, new Node(name, (watched[i] as WatchedDisk).disk));
+  for (const [i, name] of names.entries()) cluster.nodes.set(name, new Node(name, watched[i]));
   return { cluster, watched };
 }
 
@@ -41,9 +35,9 @@ async function bootWithPowerCut(
 ): Promise<boolean> {
   let cut = false;
   for (const [i, name] of names.entries()) {
-    const { disk } = watched[i] as WatchedDisk;
+    const disk = watched[i] as WatchedDisk;
     let steps = 0;
-    (watched[i] as WatchedDisk).onStep = () => {
+    disk.onStep = () => {
       steps += 1;
       if (steps !== at) return;
       cut = true;
@@ -54,7 +48,7 @@ async function bootWithPowerCut(
       () => true,
       () => false,
     );
-    (watched[i] as WatchedDisk).onStep = () => undefined;
+    disk.onStep = () => undefined;
     if (booted) cluster.kill(name);
   }
   return cut;
@@ -78,7 +72,7 @@ function cutBeforeFirstSync(watched: WatchedDisk, survives: (operation: Unsynced
     if (operation === "rename" && path.includes("wal")) named = true;
     if (!named || operation !== "sync" || !path.endsWith(".wal")) return;
     watched.onStep = () => undefined;
-    watched.disk.crash(survives);
+    watched.crash(survives);
     throw new DiskError("power", "", "EIO");
   };
 }
@@ -137,7 +131,7 @@ test("directories of a first start that was killed are synced before the next st
   for (let at = 1; ; at++) {
     const cluster = new TestCluster();
     const watched = new WatchedDisk();
-    cluster.nodes.set("m1", new Node("m1", watched.disk));
+    cluster.nodes.set("m1", new Node("m1", watched));
     let syncs = 0;
     watched.onStep = ({ operation, path }) => {
       if (operation === "syncDirectory") syncs += 1;
@@ -162,7 +156,7 @@ test("a member can join after a power cut at any step of an earlier join", async
       const leader = cluster.node("m1").running;
       await cluster.settle(cluster.put(leader, "a", "1"));
       const watched = new WatchedDisk();
-      cluster.nodes.set("m2", new Node("m2", watched.disk));
+      cluster.nodes.set("m2", new Node("m2", watched));
       await cluster.settle(leader.changes.add([cluster.node("m2").url], true));
       let steps = 0;
       let cut = false;
@@ -172,7 +166,7 @@ test("a member can join after a power cut at any step of an earlier join", async
         cut = true;
         cluster.node("m2").member?.abandon();
         cluster.node("m2").member = undefined;
-        watched.disk.crash(() => survives);
+        watched.crash(() => survives);
         throw new DiskError("power", "", "EIO");
       };
       const joining = await cluster.boot("m2", "existing").catch(() => undefined);
@@ -208,12 +202,12 @@ test("a joining member that is restarted before it has received any entry knows 
 
 test("a member starts on a disk that is mounted below a file system without syncs of directories", async () => {
   const watched = new WatchedDisk();
-  watched.disk.makeDirectory("/data");
+  watched.makeDirectory("/data");
   watched.onStep = ({ operation, path }) => {
     if (operation === "syncDirectory" && path === "/") throw new DiskError(operation, path, "EINVAL");
   };
   const cluster = new TestCluster();
-  cluster.nodes.set("m1", new Node("m1", watched.disk));
+  cluster.nodes.set("m1", new Node("m1", watched));
   const member = await cluster.boot("m1");
   await cluster.clock.until(() => member.isLeader);
 });

@@ -15,29 +15,13 @@ const options = {
   electionMs: 1000,
 } as unknown as MemberOptions;
 
-/** A clock on which each step uses up its time, and the next turn comes `turnMs` later. */
-class SlowClock extends VirtualClock {
-  readonly #turnMs: number;
-  #passedMs = 0;
-
-  constructor(turnMs: number) {
-    super();
-    this.#turnMs = turnMs;
-  }
-
-  override nowMs(): number {
-    if (this.#turnMs > 0) this.#passedMs += 10;
-    return super.nowMs() + this.#passedMs;
-  }
-
-  override nextTurn(run: () => void): void {
-    this.startTimer(this.#turnMs, run);
-  }
-}
-
 /** Opens the database on a machine where each turn takes `turnMs`. Returns the progress that was logged. */
 async function start(disk: MemoryDisk, turnMs: number): Promise<Map<string, unknown[]>> {
-  const clock = new SlowClock(turnMs);
+  const clock: VirtualClock = new VirtualClock({
+    // On a slow machine, each step uses up its time.
+    readingMs: () => (turnMs > 0 ? 10 : 0),
+    scheduleTurn: (run) => clock.startTimer(turnMs, run),
+  });
   const logged = new Map<string, unknown[]>();
   const logger = {
     log: (_level: string, message: string, fields: LogFields = {}) => {

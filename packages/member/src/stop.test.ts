@@ -1,22 +1,17 @@
 import { KvError } from "@quorate/api";
 import { DiskError, utf8Encode } from "@quorate/base";
-import { type DiskStep, MemoryDisk } from "@quorate/base/testing";
+import { WatchedDisk } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import type { Member } from "./member.ts";
 import type { MemberOptions } from "./options.ts";
 import { Node, TestCluster } from "./testing/cluster.ts";
-
-class WatchedDisk {
-  onStep: (step: DiskStep) => void = () => undefined;
-  readonly disk: MemoryDisk = new MemoryDisk({ before: (step) => this.onStep(step) });
-}
 
 async function oneMember(
   overrides: Partial<MemberOptions> = {},
 ): Promise<{ cluster: TestCluster; watched: WatchedDisk; member: Member }> {
   const cluster = new TestCluster({ overrides });
   const watched = new WatchedDisk();
-  cluster.nodes.set("m1", new Node("m1", watched.disk));
+  cluster.nodes.set("m1", new Node("m1", watched));
   const member = await cluster.boot("m1", "new", ["m1"]);
   await cluster.clock.until(() => member.publisher.isPublished);
   await cluster.clock.advance(500);
@@ -62,7 +57,7 @@ describe("disk errors", () => {
         1000,
       );
       watched.onStep = () => undefined;
-      watched.disk.crash();
+      watched.crash();
       const again = await cluster.boot("m1", "new", ["m1"]);
       await cluster.clock.until(() => again.isLeader);
       await cluster.clock.advance(500);
@@ -89,7 +84,7 @@ test("after a snapshot could not be saved, the next attempt follows after a paus
   await cluster.clock.advance(11_000);
   await cluster.settle(cluster.put(member, "last", "v"));
   await cluster.clock.advance(100);
-  expect(watched.disk.list("/data/member/snap").some((name) => name.endsWith(".snap"))).toBe(true);
+  expect(watched.list("/data/member/snap").some((name) => name.endsWith(".snap"))).toBe(true);
 });
 
 test("a stopped member refuses writes, reads and changes of members with `stopped`", async () => {
@@ -121,7 +116,7 @@ test("an exception in the middle of an entry stops the member, and no part of th
   expect(cluster.node("m1").stopped).toMatchObject({ kind: "fatal" });
   await cluster.clock.advance(500);
   await cluster.settle(member.stop().catch(() => undefined));
-  watched.disk.crash(() => true);
+  watched.crash(() => true);
   const again = await cluster.boot("m1", "new", ["m1"]);
   await cluster.clock.until(() => again.isLeader);
   await cluster.clock.advance(500);

@@ -1,4 +1,5 @@
 import { hexId, type MemberId, newScheduler, toMemberId, utf8Decode } from "@quorate/base";
+import { processClock } from "@quorate/base/testing";
 import type { TlsPolicy } from "@quorate/platform";
 import { Certificates } from "@quorate/platform/testing";
 import { type Message, MessageType, newEntry } from "@quorate/raft";
@@ -6,7 +7,7 @@ import { afterEach, describe, expect, test } from "vitest";
 import { freePort } from "../../../tests/support/index.ts";
 import { fetchHashKv, fetchMembers, fetchVersion, findRunning, postPromote } from "./queries/queries.ts";
 import { streamsOf, type TestMember } from "./testing/cluster.ts";
-import { FakeHost, MemoryLogger, processClock } from "./testing/fake-host.ts";
+import { FakeHost, MemoryLogger } from "./testing/fake-host.ts";
 import { LogReader } from "./testing/follower.ts";
 import { messageWith } from "./testing/messages.ts";
 import { EtcdProcess, installedEtcds, type RealEtcd } from "./testing/real-etcd.ts";

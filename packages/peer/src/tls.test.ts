@@ -1,4 +1,5 @@
 import { newScheduler } from "@quorate/base";
+import { processClock } from "@quorate/base/testing";
 import { once } from "node:events";
 import { type AddressInfo, connect as connectPlain, createServer } from "node:net";
 import { connect } from "node:tls";
@@ -7,7 +8,7 @@ import { Certificates } from "@quorate/platform/testing";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { fetchMembers } from "./queries/queries.ts";
 import { introduce, startMember, type TestMember, untilStreaming } from "./testing/cluster.ts";
-import { MemoryLogger, processClock } from "./testing/fake-host.ts";
+import { MemoryLogger } from "./testing/fake-host.ts";
 import { appendsWith, messageWith } from "./testing/messages.ts";
 
 let certificates: Certificates;

@@ -1,7 +1,6 @@
 import { EventEmitter, once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import type { Clock } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import { InputBudget } from "./input-budget.ts";
@@ -17,23 +16,15 @@ function connection(
   clock: VirtualClock;
 } {
   const events: string[] = [];
-  let nowMs = 0;
-  const virtual = new VirtualClock();
-  const clock: Clock = {
-    nowMs: () => nowMs,
-    wallMs: () => nowMs,
-    startTimer: (delayMs, fire) => virtual.startTimer(delayMs, fire),
-    nextTurn: (run) => virtual.nextTurn(run),
-    turnNow: () => void events.push("turn"),
-  };
+  const clock = Object.assign(new VirtualClock(), { turnNow: () => void events.push("turn") });
   const socket = new FakeSocket(events);
   socket.on("data", (part: Buffer) => {
-    nowMs += 1;
+    clock.spend(1);
     events.push(String(part.length));
     onPart(part.length, socket);
   });
   new InputBudget(clock).limit(socket as unknown as Socket, isUploading);
-  return { events, receive: () => void socket.emit("data", Buffer.alloc(65_536)), clock: virtual };
+  return { events, receive: () => void socket.emit("data", Buffer.alloc(65_536)), clock };
 }
 
 class FakeSocket extends EventEmitter {

@@ -1,6 +1,6 @@
 /** Power cuts at every disk operation of a log. Synced data must be there afterwards, and the log must be usable. */
 import { DiskError, type LogIndex, SeededRandom } from "@quorate/base";
-import { type DiskStep, MemoryDisk, type Unsynced } from "@quorate/base/testing";
+import { type DiskStep, MemoryDisk, type Unsynced, WatchedDisk } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { hasWal, type LogPosition, logStart, validSnapshots, Wal, type WalOptions } from "./index.ts";
 import { bare, confState, directory, entryAt, metadata, namesIn, stateAt } from "./testing/log.ts";
@@ -97,61 +97,59 @@ const survivals: Record<string, (random: SeededRandom) => (o: Unsynced) => boole
     o.kind === "write" ? Math.ceil(random.below(o.length + 1) / 512) * 512 : true,
 };
 
-/** A disk with one power cut, at a given operation. */
-class CutDisk {
-  #operationsLeft = Number.POSITIVE_INFINITY;
-  readonly disk: MemoryDisk = new MemoryDisk({
-    before: ({ operation, path }) => {
-      if (this.#operationsLeft-- <= 0) throw new DiskError(operation, path, "EIO", { cause: new PowerCut() });
-    },
-  });
-
-  /** Runs `body` until the disk has done `steps` operations. Returns whether `body` has ended before. */
-  async run(steps: number, body: () => Promise<void>, about: string): Promise<boolean> {
-    this.#operationsLeft = steps;
-    try {
-      await body();
-      return true;
-    } catch (error) {
-      if (!(error instanceof DiskError && error.cause instanceof PowerCut)) throw error;
-      expect(error.code, about).toBe("EIO");
-      return false;
-    } finally {
-      this.#operationsLeft = Number.POSITIVE_INFINITY;
-    }
+/** Runs `body`, and cuts the power after `steps` operations of the disk. Returns whether `body` has ended before. */
+async function runUntilCut(
+  disk: WatchedDisk,
+  steps: number,
+  body: () => Promise<void>,
+  about: string,
+): Promise<boolean> {
+  let stepsLeft = steps;
+  disk.onStep = ({ operation, path }) => {
+    if (stepsLeft-- <= 0) throw new DiskError(operation, path, "EIO", { cause: new PowerCut() });
+  };
+  try {
+    await body();
+    return true;
+  } catch (error) {
+    if (!(error instanceof DiskError && error.cause instanceof PowerCut)) throw error;
+    expect(error.code, about).toBe("EIO");
+    return false;
+  } finally {
+    disk.onStep = () => undefined;
   }
 }
 
 const nothingYet = (): Acknowledged => ({ created: false, index: 0, term: 0, snapshot: logStart });
 
 async function cutAt(step: number, survival: string, how: WalOptions): Promise<boolean> {
-  const cut = new CutDisk();
+  const disk = new WatchedDisk();
   const acknowledged = nothingYet();
   const about = `${survival}, cut at step ${step}`;
-  const finished = await cut.run(step, () => writeLog(cut.disk, acknowledged, how), about);
-  cut.disk.crash((survivals[survival] as (typeof survivals)[string])(new SeededRandom(step)));
-  await recover(cut.disk, acknowledged, about);
+  const finished = await runUntilCut(disk, step, () => writeLog(disk, acknowledged, how), about);
+  disk.crash((survivals[survival] as (typeof survivals)[string])(new SeededRandom(step)));
+  await recover(disk, acknowledged, about);
   return finished;
 }
 
 /** Cuts the power while the log is written, and again while it is opened. */
 async function cutTwice(step: number, second: number): Promise<{ finished: boolean; started: boolean }> {
-  const cut = new CutDisk();
+  const disk = new WatchedDisk();
   const acknowledged = nothingYet();
   const random = new SeededRandom(step * 1000 + second);
   const half = (o: Unsynced): boolean | number =>
     o.kind === "write" ? random.below(o.length + 1) : random.below(2) === 1;
   const about = `cut at step ${step}, then at ${second}`;
-  const finished = await cut.run(step, () => writeLog(cut.disk, acknowledged), about);
-  cut.disk.crash(half);
+  const finished = await runUntilCut(disk, step, () => writeLog(disk, acknowledged), about);
+  disk.crash(half);
   const start = async (): Promise<void> => {
-    if (!hasWal(cut.disk, directory)) return;
-    const from = validSnapshots(cut.disk, directory).at(-1) ?? logStart;
-    await Wal.open(cut.disk, directory, from, options);
+    if (!hasWal(disk, directory)) return;
+    const from = validSnapshots(disk, directory).at(-1) ?? logStart;
+    await Wal.open(disk, directory, from, options);
   };
-  const started = await cut.run(second, start, about);
-  cut.disk.crash(half);
-  await recover(cut.disk, acknowledged, about);
+  const started = await runUntilCut(disk, second, start, about);
+  disk.crash(half);
+  await recover(disk, acknowledged, about);
   return { finished, started };
 }
 

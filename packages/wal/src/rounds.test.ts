@@ -1,27 +1,10 @@
-import type { DiskFile, OpenMode } from "@quorate/base";
-import { MemoryDisk } from "@quorate/base/testing";
+import { WatchedDisk } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import { Wal } from "./index.ts";
 import { confState, directory, entryAt, fill, metadata, namesIn, settle, small, stateAt } from "./testing/log.ts";
 
-/** A disk that records the open files. The space of a removed file is free only after it is closed. */
-class TrackingDisk extends MemoryDisk {
-  readonly openFiles: Set<DiskFile> = new Set();
-
-  override open(path: string, how: OpenMode, mode?: number): DiskFile {
-    const file = super.open(path, how, mode);
-    const close = file.close.bind(file);
-    file.close = () => {
-      this.openFiles.delete(file);
-      close();
-    };
-    this.openFiles.add(file);
-    return file;
-  }
-}
-
 test("a log has no more files after 20 rounds of entries, snapshots and purges than after three rounds", async () => {
-  const disk = new TrackingDisk();
+  const disk = new WatchedDisk();
   disk.makeDirectory("/member");
   const wal = await Wal.create(disk, directory, metadata, small);
   const counts: number[][] = [];
@@ -45,7 +28,7 @@ test("a log opens with a received snapshot after a purge, for any position of th
   const received = { index: 1000, term: 1, confState };
   // The snapshot record is shorter than 40 bytes, so for one of these sizes the first segment ends directly after it.
   for (let bytes = 2900; bytes < 3500; bytes += 20) {
-    const disk = new TrackingDisk();
+    const disk = new WatchedDisk();
     disk.makeDirectory("/member");
     const wal = await Wal.create(disk, directory, metadata, small);
     await fill(wal, 1, 2);

@@ -1,10 +1,10 @@
 /** Whole HTTP/2 connections: of clients to our server, and of our client to a server. */
 import type { Socket } from "node:net";
 import { concatBytes, type Random, utf8Encode } from "@quorate/base";
+import { VirtualClock } from "@quorate/base/testing";
 import { GrpcClient, GrpcServer } from "@quorate/grpc";
 import {
   clientPreface,
-  FakeClock,
   FakeSocket,
   frame,
   grpcMessage,
@@ -43,7 +43,7 @@ const trailerHeaders: HeaderChoices = {
 const responseHeaders: HeaderChoices = { ":status": ["200", "100", "404", "503", "x"], ...commonHeaders };
 
 function serve(parts: readonly Buffer[]): unknown {
-  const clock = new FakeClock();
+  const clock = new VirtualClock({ startMs: 1_000_000 });
   const log: string[] = [];
   const observer = {
     connectionFailed: (_peer: unknown, code: number, reason: string) => void log.push(`failed ${code} ${reason}`),
@@ -81,13 +81,13 @@ function serve(parts: readonly Buffer[]): unknown {
   const socket = new FakeSocket();
   server.attach(socket.asSocket());
   for (const part of parts) if (!socket.destroyed) socket.emit("data", part);
-  clock.turn();
+  clock.runTurns();
   // Some connections stay open until their deadlines and timeouts have passed.
-  if (log.length % 2 === 1) clock.advance(12_000);
+  if (log.length % 2 === 1) clock.advanceSync(12_000);
   const sent = socket.take().toString("hex");
   server.verify();
   socket.destroy();
-  clock.advance(2000);
+  clock.advanceSync(2000);
   expectSame([server.stats.connections, server.deadlines.size], [0, 0], "something is left after the end");
   return { log, sent };
 }
@@ -125,7 +125,7 @@ export const http2Server: Target = {
 const noRandom: Random = { below: () => 0, u64: () => 0n };
 
 function ask(parts: readonly Buffer[]): unknown {
-  const clock = new FakeClock();
+  const clock = new VirtualClock({ startMs: 1_000_000 });
   const log: string[] = [];
   const socket = new FakeSocket();
   const sockets = [socket.asSocket()];
@@ -149,11 +149,11 @@ function ask(parts: readonly Buffer[]): unknown {
   stream.onStatus((status) => void log.push(`end ${status.code} ${status.message}`));
   // All in one turn: whether a WINDOW_UPDATE is valid depends on the data that earlier turns have sent.
   for (const part of parts) if (!socket.destroyed) socket.emit("data", part);
-  clock.turn();
+  clock.runTurns();
   socket.destroy();
-  clock.turn();
+  clock.runTurns();
   client.close().catch(() => undefined);
-  clock.advance(100);
+  clock.advanceSync(100);
   expectSame(log.filter((line) => !line.startsWith("message")).length, 2, "not every call has one end");
   return log;
 }

@@ -1,42 +1,7 @@
 import { checksumBytes, checksumMark } from "../page-checksum.ts";
-import { type Clock, type Disk, silentLogger, type Timer, utf8Encode } from "@quorate/base";
-import { MemoryDisk, type MemoryDiskOptions } from "@quorate/base/testing";
+import { type Disk, silentLogger, utf8Encode } from "@quorate/base";
+import { MemoryDisk, type MemoryDiskOptions, VirtualClock } from "@quorate/base/testing";
 import type { BackendOptions } from "../types.ts";
-
-/** A clock that moves only when a test calls `advance`. `nextTurn` uses a real macrotask, so that `await` works. */
-export class ManualClock implements Clock {
-  #nowMs = 0;
-  #timers: { readonly atMs: number; readonly fire: () => void }[] = [];
-
-  nowMs(): number {
-    return this.#nowMs;
-  }
-
-  wallMs(): number {
-    return this.#nowMs;
-  }
-
-  startTimer(delayMs: number, fire: () => void): Timer {
-    const timer = { atMs: this.#nowMs + delayMs, fire };
-    this.#timers.push(timer);
-    return {
-      cancel: () => {
-        this.#timers = this.#timers.filter((one) => one !== timer);
-      },
-    };
-  }
-
-  nextTurn(run: () => void): void {
-    setImmediate(run);
-  }
-
-  advance(ms: number): void {
-    this.#nowMs += ms;
-    const due = this.#timers.filter((timer) => timer.atMs <= this.#nowMs);
-    this.#timers = this.#timers.filter((timer) => timer.atMs > this.#nowMs);
-    for (const timer of due) timer.fire();
-  }
-}
 
 /** Lets pending promises and turns run. */
 export async function settle(turns = 5): Promise<void> {
@@ -45,7 +10,7 @@ export async function settle(turns = 5): Promise<void> {
 
 export function testOptions(overrides: Partial<BackendOptions> = {}): BackendOptions {
   return {
-    clock: new ManualClock(),
+    clock: new VirtualClock({ scheduleTurn: setImmediate }),
     logger: silentLogger,
     pageCacheBytesMax: 64 * 1024,
     batchIntervalMs: 100,

@@ -2,37 +2,56 @@ import type { Clock, Timer } from "../ports.ts";
 
 interface Waiting {
   readonly dueMs: number;
-  readonly order: number;
   readonly fire: () => void;
   cancelled: boolean;
 }
 
 /** Microtask rounds between two turns. No chain of awaits in the tests is longer. */
 const settleRounds = 200;
+const defaultStartWallMs = 1_700_000_000_000;
 
-/** Virtual time for tests and checkers. Time moves only when one of its asynchronous methods moves it. */
+export interface VirtualClockOptions {
+  /** The first value of `nowMs`, by default 0. */
+  readonly startMs?: number;
+  /** The value of `wallMs` when `nowMs` is 0. */
+  readonly startWallMs?: number;
+  /** Returns the time that one call of `nowMs` takes. It uses up time budgets, but brings no timer nearer. */
+  readonly readingMs?: () => number;
+  /** Runs the callbacks of `nextTurn` in place of the test. With `setImmediate`, a test can simply await long work. */
+  readonly scheduleTurn?: (run: () => void) => void;
+}
+
+/**
+ * Virtual time for tests and checkers. Timers fire only when the test advances the time.
+ *
+ * The asynchronous methods let promises continue between all steps. Code without promises can use `runTurn`, `runTurns`
+ * and `advanceSync`.
+ */
 export class VirtualClock implements Clock {
-  readonly #startWallMs: number;
-  #nowMs = 0;
-  #order = 0;
+  readonly #options: VirtualClockOptions;
+  readonly #spentMsByTurn = new Map<number, number>();
+  #nowMs: number;
+  #readingsMs = 0;
+  #turnCount = 0;
   #timers: Waiting[] = [];
   #turns: (() => void)[] = [];
 
-  constructor(startWallMs = 1_700_000_000_000) {
-    this.#startWallMs = startWallMs;
+  constructor(options: VirtualClockOptions = {}) {
+    this.#options = options;
+    this.#nowMs = options.startMs ?? 0;
   }
 
   nowMs(): number {
-    return this.#nowMs;
+    this.#readingsMs += this.#options.readingMs?.() ?? 0;
+    return this.#nowMs + this.#readingsMs;
   }
 
   wallMs(): number {
-    return this.#startWallMs + this.#nowMs;
+    return (this.#options.startWallMs ?? defaultStartWallMs) + this.#nowMs;
   }
 
   startTimer(delayMs: number, fire: () => void): Timer {
-    this.#order += 1;
-    const waiting: Waiting = { dueMs: this.#nowMs + Math.max(0, delayMs), order: this.#order, fire, cancelled: false };
+    const waiting: Waiting = { dueMs: this.#nowMs + Math.max(0, delayMs), fire, cancelled: false };
     this.#timers.push(waiting);
     return {
       cancel: () => {
@@ -42,7 +61,47 @@ export class VirtualClock implements Clock {
   }
 
   nextTurn(run: () => void): void {
-    this.#turns.push(run);
+    const counted = (): void => {
+      this.#turnCount += 1;
+      run();
+    };
+    const { scheduleTurn } = this.#options;
+    if (scheduleTurn === undefined) this.#turns.push(counted);
+    else scheduleTurn(counted);
+  }
+
+  /** The number of callbacks of `nextTurn` that have run. */
+  get turnCount(): number {
+    return this.#turnCount;
+  }
+
+  /** The number of callbacks that `runTurn` would run. */
+  get waitingTurns(): number {
+    return this.#turns.length;
+  }
+
+  /** The sums of `spend` from one callback of `nextTurn` to the next. Turns without `spend` are left out. */
+  get turnsMs(): number[] {
+    return [...this.#spentMsByTurn.values()];
+  }
+
+  /** Lets time pass during a turn, as if the running code took so long. No timer fires. */
+  spend(ms: number): void {
+    this.#nowMs += ms;
+    this.#spentMsByTurn.set(this.#turnCount, (this.#spentMsByTurn.get(this.#turnCount) ?? 0) + ms);
+  }
+
+  /** Runs the waiting callbacks of `nextTurn`, but not those that they add. Returns false if there were none. */
+  runTurn(): boolean {
+    const turns = this.#turns;
+    this.#turns = [];
+    for (const run of turns) run();
+    return turns.length > 0;
+  }
+
+  /** Runs turns until none is left. */
+  runTurns(): void {
+    while (this.runTurn());
   }
 
   /** Resolves after `ms` of virtual time. */
@@ -50,12 +109,23 @@ export class VirtualClock implements Clock {
     return new Promise((resolve) => this.startTimer(ms, resolve));
   }
 
-  /** Fires all timers that are due within the next `ms` milliseconds, in order. */
+  /**
+   * Fires all timers that are due within the next `ms` milliseconds, in order. It ends exactly `ms` after its start, even
+   * if `spend` or a concurrent call has moved the time further.
+   */
   async advance(ms: number): Promise<void> {
     const endMs = this.#nowMs + ms;
     do await this.settle();
     while (this.#fireNext(endMs));
     this.#nowMs = endMs;
+  }
+
+  /** Like `advance`, but no promise continues in between. */
+  advanceSync(ms: number): void {
+    const endMs = this.#nowMs + ms;
+    do this.runTurns();
+    while (this.#fireNext(endMs));
+    this.#nowMs = Math.max(this.#nowMs, endMs);
   }
 
   /** Advances in small steps until `condition` holds. Throws when `limitMs` have passed before. */
@@ -116,10 +186,7 @@ export class VirtualClock implements Clock {
   async settle(stop: () => boolean = () => false): Promise<void> {
     for (;;) {
       for (let i = 0; i < settleRounds && !stop(); i++) await Promise.resolve();
-      if (stop() || this.#turns.length === 0) return;
-      const turns = this.#turns;
-      this.#turns = [];
-      for (const run of turns) run();
+      if (stop() || !this.runTurn()) return;
     }
   }
 }

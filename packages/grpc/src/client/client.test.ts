@@ -1,9 +1,9 @@
+import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { ErrorCode, Flag, FrameType, Setting } from "../h2/frames.ts";
 import { Metadata } from "../metadata.ts";
 import { AnswerMemory } from "../server/answer-memory.ts";
 import { GrpcCode } from "../status.ts";
-import { FakeClock } from "../testing/fake-clock.ts";
 import { FakeSocket } from "../testing/fake-socket.ts";
 import { type Frame, frame, grpcMessage, RawPeer, settingsFrame, uint32 } from "../testing/raw-peer.ts";
 import { GrpcClient } from "./client.ts";
@@ -13,15 +13,18 @@ const hello = Buffer.from("hello");
 const prefaceBytes = 24;
 const responseHead = [":status", "200", "content-type", "application/grpc"];
 
-/** A client with a fake clock. The test plays the server on fake sockets. */
+/** A client with a virtual clock. The test plays the server on fake sockets. */
 class ClientSetup {
-  readonly clock: FakeClock;
+  readonly clock: VirtualClock;
   readonly sockets: FakeSocket[] = [];
   readonly states: string[] = [];
   readonly client: GrpcClient;
   refuse = false;
 
-  constructor(options: Partial<GrpcClientOptions> = {}, clock: FakeClock = new FakeClock()) {
+  constructor(
+    options: Partial<GrpcClientOptions> = {},
+    clock: VirtualClock = new VirtualClock({ startMs: 1_000_000 }),
+  ) {
     this.clock = clock;
     const connect = (): ReturnType<FakeSocket["asSocket"]> => {
       if (this.refuse) throw new Error("refused");
@@ -135,9 +138,9 @@ describe("unary calls of a client", () => {
     const call = setup.unary({ timeoutMs: 100 });
     const peer = setup.accept();
     peer.receive();
-    setup.clock.advance(130);
+    setup.clock.advanceSync(130);
     expect(call.outcome).toBe("4 context deadline exceeded");
-    setup.clock.advance(200);
+    setup.clock.advanceSync(200);
     const [reset] = peer.receive();
     expect(reset?.payload.readUInt32BE(0)).toBe(ErrorCode.cancel);
   });
@@ -147,16 +150,16 @@ describe("unary calls of a client", () => {
     setup.unary();
     const peer = setup.accept();
     for (let i = 0; i < 3; i++) setup.unary().cancel();
-    setup.clock.advance(90);
+    setup.clock.advanceSync(90);
     setup.unary().cancel();
-    setup.clock.advance(90);
+    setup.clock.advanceSync(90);
     const resets = (): number[] =>
       peer.receive().flatMap(({ type, streamId }) => (type === FrameType.rstStream ? [streamId] : []));
     expect(resets()).toEqual([]);
     answer(peer, 5, hello);
-    setup.clock.advance(30);
+    setup.clock.advanceSync(30);
     expect(resets()).toEqual([3, 7, 9]);
-    setup.clock.advance(1000);
+    setup.clock.advanceSync(1000);
     setup.unary().cancel();
     setup.client.close().catch(() => undefined);
     expect(resets()).toEqual([11]);
@@ -166,7 +169,7 @@ describe("unary calls of a client", () => {
     const setup = new ClientSetup();
     const call = setup.unary({ timeoutMs: 100 });
     const peer = setup.accept();
-    setup.clock.advance(100);
+    setup.clock.advanceSync(100);
     peer.send(frame(FrameType.rstStream, 0, 1, uint32(ErrorCode.cancel)));
     expect(call.outcome).toBe("4 context deadline exceeded");
   });
@@ -195,7 +198,7 @@ describe("unary calls of a client", () => {
 });
 
 test("large responses wait for each other when they need too much memory together", () => {
-  const clock = new FakeClock();
+  const clock = new VirtualClock({ startMs: 1_000_000 });
   const size = 1024 * 1024;
   const setup = new ClientSetup({ responseMemory: new AnswerMemory(clock, 1.5 * size) }, clock);
   const read = { isRead: true };
@@ -241,7 +244,7 @@ test("large responses wait for each other when they need too much memory togethe
 });
 
 test("a limit for large responses does not slow down streams, which their readers can pause", () => {
-  const clock = new FakeClock();
+  const clock = new VirtualClock({ startMs: 1_000_000 });
   const setup = new ClientSetup({ responseMemory: new AnswerMemory(clock, 0) }, clock);
   setup.client.stream("/test.Test/Stream");
   const peer = setup.accept();
@@ -257,11 +260,11 @@ describe("connections of a client", () => {
     const patient = setup.unary({ waitForReady: true });
     expect(failed.outcome).toMatch(/^14 connection error: .*refused/);
     expect(setup.unary().outcome).toMatch(/^14 /);
-    setup.clock.advance(1000);
+    setup.clock.advanceSync(1000);
     setup.refuse = false;
-    setup.clock.advance(1900);
+    setup.clock.advanceSync(1900);
     expect(setup.sockets).toHaveLength(0);
-    setup.clock.advance(200);
+    setup.clock.advanceSync(200);
     expect(setup.sockets).toHaveLength(1);
     const peer = setup.accept();
     answer(peer, 1, hello);
@@ -283,7 +286,7 @@ describe("connections of a client", () => {
     const attempt = (end: (socket: FakeSocket) => void): string => {
       const call = setup.unary();
       end(setup.sockets.at(-1) as FakeSocket);
-      setup.clock.advance(1001);
+      setup.clock.advanceSync(1001);
       return call.outcome;
     };
     const alert = "8A:error:0A00045C:SSL routines:ssl3_read_bytes:tlsv13 alert certificate required:a.c:1:SSL alert";
@@ -314,15 +317,15 @@ describe("connections of a client", () => {
     const setup = new ClientSetup({ backoff: { baseMs: 1000, factor: 2, jitter: 0 } });
     setup.refuse = true;
     setup.unary({ waitForReady: true });
-    setup.clock.advance(62_000);
+    setup.clock.advanceSync(62_000);
     setup.refuse = false;
-    setup.clock.advance(1_000);
+    setup.clock.advanceSync(1_000);
     answer(setup.accept(), 1, hello);
     setup.refuse = true;
     setup.sockets[0]?.destroy();
     const call = setup.unary({ waitForReady: true });
     setup.refuse = false;
-    setup.clock.advance(1001);
+    setup.clock.advanceSync(1001);
     answer(setup.accept(), 1, hello);
     expect(call.outcome).toBe("ok hello");
   });
@@ -330,7 +333,7 @@ describe("connections of a client", () => {
   test("the connection fails if the server sends no settings before the timeout", () => {
     const setup = new ClientSetup({ connectTimeoutMs: 3000 });
     const call = setup.unary();
-    setup.clock.advance(3001);
+    setup.clock.advanceSync(3001);
     expect(call.outcome).toMatch(/^14 .*did not answer in time/);
     expect(setup.sockets[0]?.destroyed).toBe(true);
   });
@@ -338,7 +341,7 @@ describe("connections of a client", () => {
   test.each([0, -1000])("a connect timeout of %i ms disables the timeout", (connectTimeoutMs) => {
     const setup = new ClientSetup({ connectTimeoutMs });
     const call = setup.unary();
-    setup.clock.advance(3_600_000);
+    setup.clock.advanceSync(3_600_000);
     answer(setup.accept(), 1, hello);
     expect(call.outcome).toBe("ok hello");
   });
@@ -386,9 +389,9 @@ describe("connections of a client", () => {
     const call = setup.unary();
     const peer = setup.accept();
     peer.receive();
-    setup.clock.advance(61_000);
+    setup.clock.advanceSync(61_000);
     expect(peer.receive().map((one) => one.type)).toEqual([FrameType.ping]);
-    setup.clock.advance(10_000);
+    setup.clock.advanceSync(10_000);
     expect(call.outcome).toMatch(/^14 .*keepalive/);
   });
 
@@ -399,7 +402,7 @@ describe("connections of a client", () => {
     peer.receive();
     let pings = 0;
     for (let seconds = 0; seconds < 300; seconds++) {
-      setup.clock.advance(1000);
+      setup.clock.advanceSync(1000);
       for (const { type, payload } of peer.receive()) {
         if (type !== FrameType.ping) continue;
         pings += 1;
@@ -429,7 +432,7 @@ describe("connections of a client", () => {
     const setup = new ClientSetup({ target: { connect }, backoff: { baseMs: 1, jitter: 0 } });
     setup.unary();
     sockets[0]?.emit("error", new Error("refused"));
-    setup.clock.advance(1);
+    setup.clock.advanceSync(1);
     const call = setup.unary();
     sockets[0]?.emit("close");
     sockets[1]?.emit("connect");
@@ -446,7 +449,7 @@ describe("connections of a client", () => {
     expect(setup.unary().outcome).toMatch(/^1 .*closing/);
     answer(peer, 1, hello);
     expect(call.outcome).toBe("ok hello");
-    setup.clock.advance(1100);
+    setup.clock.advanceSync(1100);
     await closed;
     expect(peer.socket.destroyed).toBe(true);
   });
@@ -460,7 +463,7 @@ describe("connections of a client", () => {
     const call = setup.unary();
     setup.accept().send(bytes);
     expect(call.outcome).toMatch(/^14 /);
-    setup.clock.advance(1100);
+    setup.clock.advanceSync(1100);
     expect(setup.sockets[0]?.destroyed).toBe(true);
   });
 });

@@ -35,9 +35,9 @@ describe("answers that clients do not read", () => {
     const { setup, dropped } = largeSetup(400 * kib);
     const peers = [neverReads(setup, 2), neverReads(setup, 2)];
     expect(setup.server.answers.unreadBytes).toBeGreaterThan(400 * kib);
-    setup.clock.advance(1_900);
+    setup.clock.advanceSync(1_900);
     expect(peers.map(resets)).toEqual([[], []]);
-    setup.clock.advance(2_000);
+    setup.clock.advanceSync(2_000);
     expect(peers.map(resets)).toEqual([0, 1].map(() => [ErrorCode.enhanceYourCalm, ErrorCode.enhanceYourCalm]));
     expect(setup.server.answers.unreadBytes).toBe(0);
     expect(dropped).toMatchObject([{ answers: 4 }]);
@@ -46,7 +46,7 @@ describe("answers that clients do not read", () => {
   test("below the common limit, unread responses can wait forever, and the end of their connection frees their memory", () => {
     const { setup } = largeSetup(400 * kib);
     const peer = neverReads(setup, 3);
-    setup.clock.advance(60_000);
+    setup.clock.advanceSync(60_000);
     expect(resets(peer)).toEqual([]);
     expect(setup.server.answers.unreadBytes).toBeGreaterThan(300 * kib);
     peer.socket.destroy();
@@ -61,7 +61,7 @@ describe("answers that clients do not read", () => {
     slow.send(slow.unary(1, "/test.Huge/Get", hello), frame(FrameType.windowUpdate, 0, 0, uint32(2 ** 24)));
     for (let i = 0; i < 9; i++) {
       slow.send(frame(FrameType.windowUpdate, 0, 1, uint32(70 * kib)));
-      setup.clock.advance(1_000);
+      setup.clock.advanceSync(1_000);
       expect(resets(slow)).toEqual([]);
     }
   });
@@ -72,7 +72,7 @@ describe("answers that clients do not read", () => {
     const peer = setup.open([Setting.initialWindowSize, 0]);
     for (let i = 0; i < 100; i++) peer.send(peer.unary(2 * i + 1, "/test.Small/Get", hello));
     expect(setup.server.answers.unreadBytes).toBeLessThan(3 * 400 * kib + 61 * kib);
-    setup.clock.advance(10_000);
+    setup.clock.advanceSync(10_000);
     expect(peer.socket.destroyed).toBe(true);
     expect(setup.server.answers.unreadBytes).toBe(0);
     expect(dropped.length).toBeGreaterThan(0);
@@ -100,7 +100,7 @@ describe("answers that clients do not read", () => {
     peer.send(peer.unary(1, greedy, hello), peer.unary(3, "/test.Echo/Say", hello));
     const statuses = peer.receive().flatMap(({ fields }) => fields["grpc-status"] ?? []);
     expect(statuses).toEqual([String(GrpcCode.unavailable), "0"]);
-    setup.clock.advance(1_000);
+    setup.clock.advanceSync(1_000);
     expect(dropped).toMatchObject([{ answers: 3, bytes: 300 * kib }]);
   });
 });
@@ -125,10 +125,10 @@ describe("an answer that is made in pieces", () => {
     expect(open.map((reservation) => reservation.grow(40))).toEqual([true, true, true, false]);
     expect(open.slice(0, 3).map((reservation) => reservation.grow(40))).toEqual([false, false, true]);
     open[2]?.close();
-    setup.clock.turn();
+    setup.clock.runTurns();
     expect(resumed).toEqual([3]);
     open[3]?.close();
-    setup.clock.turn();
+    setup.clock.runTurns();
     expect(resumed).toEqual([3, 1]);
   });
 
@@ -146,7 +146,7 @@ describe("an answer that is made in pieces", () => {
     memory.onUnread(100);
     expect(open.map((reservation) => reservation.grow(10))).toEqual([false, false]);
     memory.onUnread(-50);
-    setup.clock.turn();
+    setup.clock.runTurns();
     expect(resumed).toEqual([1, 0]);
   });
 });

@@ -15,9 +15,9 @@ test("an exceeded deadline ends the call, and a later response is dropped", () =
   const peer = setup.open();
   peer.send(peer.unary(1, "/test.Echo/Wait", hello, ["grpc-timeout", "500m"]));
   expect(held?.deadlineMs).toBe(setup.clock.nowMs() + 500);
-  setup.clock.advance(490);
+  setup.clock.advanceSync(490);
   expect(peer.receive()).toEqual([]);
-  setup.clock.advance(40);
+  setup.clock.advanceSync(40);
   const [status] = peer.receive();
   expect(status?.fields).toMatchObject({ "grpc-status": "4", "grpc-message": "context deadline exceeded" });
   expect(reasons).toEqual(["deadline"]);
@@ -34,12 +34,12 @@ test("a call ends shortly before its deadline only if beforeDeadline returns det
   const peer = setup.open();
   peer.send(peer.unary(1, "/test.Echo/Wait", hello, ["grpc-timeout", "5S", "why", "1"]));
   peer.send(peer.unary(3, "/test.Echo/Wait", hello, ["grpc-timeout", "5S"]));
-  setup.clock.advance(4740);
+  setup.clock.advanceSync(4740);
   expect(peer.receive()).toEqual([]);
-  setup.clock.advance(250);
+  setup.clock.advanceSync(250);
   const late = { "grpc-status": "4", "grpc-message": "context deadline exceeded" };
   expect(peer.receive().map(({ fields }) => fields)).toMatchObject([{ ...late, "grpc-status-details-bin": "AQI" }]);
-  setup.clock.advance(40);
+  setup.clock.advanceSync(40);
   expect(peer.receive().map(({ fields }) => fields)).toMatchObject([late]);
 });
 

@@ -94,13 +94,13 @@ test("a random sequence of frames causes no exception, and leaves no call, timer
         const peer = setup.open([4, window]);
         for (const [make, turns, answers] of steps) {
           peer.send(make(peer));
-          if (turns > 0) setup.clock.advance(turns * 7);
+          if (turns > 0) setup.clock.advanceSync(turns * 7);
           if (answers) running.shift()?.respond([Buffer.alloc(3000), Buffer.alloc(20_000)]);
         }
         for (const call of running) call.fail(2, "late");
-        setup.clock.turn();
+        setup.clock.runTurns();
         peer.socket.destroy();
-        setup.clock.advance(2000);
+        setup.clock.advanceSync(2000);
         expect(setup.server.stats.connections).toBe(0);
         expect(setup.server.deadlines.size).toBe(0);
         const started = setup.log.filter((line) => line.startsWith("started")).length;

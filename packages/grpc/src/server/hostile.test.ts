@@ -12,7 +12,7 @@ const hello = Buffer.from("hello");
 function expectClosed(setup: ServerSetup, peer: RawPeer, code: number): void {
   expect(peer.goAwayCode(peer.receive())).toBe(code);
   expect(peer.socket.ended).toBe(true);
-  setup.clock.advance(1100);
+  setup.clock.advanceSync(1100);
   expect(peer.socket.destroyed).toBe(true);
   expect(setup.server.stats.connections).toBe(0);
 }
@@ -52,7 +52,7 @@ describe("malformed sessions", () => {
     const peer = setup.open();
     peer.socket.stalled = true;
     peer.send(frame(FrameType.data, 0, 1, hello));
-    setup.clock.advance(1100);
+    setup.clock.advanceSync(1100);
     expect(peer.socket.destroyed).toBe(true);
   });
 
@@ -113,7 +113,7 @@ describe("floods", () => {
     for (let i = 0; i < 300; i++) {
       const id = 1 + 2 * i;
       peer.send(peer.request(id, "/test.Echo/Say"), frame(FrameType.rstStream, 0, id, uint32(ErrorCode.cancel)));
-      setup.clock.advance(1000);
+      setup.clock.advanceSync(1000);
     }
     expect(peer.goAwayCode(peer.receive())).toBe(-1);
     expect(peer.socket.destroyed).toBe(false);
@@ -155,7 +155,7 @@ describe("floods", () => {
     const peer = setup.open();
     for (let i = 0; i < 5000; i++) {
       peer.send(peer.unary(1 + 2 * i, "/test.Echo/Wait", hello, ["grpc-timeout", "5S"]));
-      setup.clock.advance(1);
+      setup.clock.advanceSync(1);
       peer.send(frame(FrameType.rstStream, 0, 1 + 2 * i, uint32(ErrorCode.cancel)));
     }
     expect(peer.goAwayCode(peer.receive())).toBe(-1);
@@ -202,7 +202,7 @@ describe("floods", () => {
     const setup = new ServerSetup({ handshakeTimeoutMs: 10_000 });
     const peer = setup.open();
     peer.send(peer.headers(1, [":method", "POST"], 0));
-    setup.clock.advance(14_000);
+    setup.clock.advanceSync(14_000);
     expect(peer.socket.destroyed).toBe(true);
   });
 
@@ -408,7 +408,7 @@ describe("floods", () => {
       if (peer.socket.paused) break;
     }
     expect(peer.socket.paused).toBe(true);
-    setup.clock.advance(23_000);
+    setup.clock.advanceSync(23_000);
     expect(peer.socket.destroyed).toBe(true);
   });
 
@@ -419,10 +419,10 @@ describe("floods", () => {
     for (let round = 0; round < 3; round++) {
       peer.socket.stalled = true;
       for (; !peer.socket.paused; id += 2) peer.send(peer.unary(id, "/no.Such/Method", hello));
-      setup.clock.advance(15_000);
+      setup.clock.advanceSync(15_000);
       peer.socket.drain();
       expect(peer.socket.paused).toBe(false);
-      setup.clock.advance(30_000);
+      setup.clock.advanceSync(30_000);
       expect(peer.socket.destroyed).toBe(false);
     }
   });
@@ -436,7 +436,7 @@ describe("keepalive pings", () => {
     const peer = setup.open();
     for (let i = 0; i < 3; i++) {
       peer.send(ping);
-      setup.clock.advance(300);
+      setup.clock.advanceSync(300);
     }
     expect(peer.goAwayCode(peer.receive())).toBe(-1);
     peer.send(ping);
@@ -453,11 +453,11 @@ describe("keepalive pings", () => {
     peer.send(peer.unary(1, "/test.Echo/Wait", hello));
     for (let i = 0; i < 10; i++) {
       peer.send(ping);
-      setup.clock.advance(5001);
+      setup.clock.advanceSync(5001);
     }
     for (let i = 0; i < 100; i++) {
       peer.send(peer.unary(3 + 2 * i, "/test.Echo/Say", hello), ping);
-      setup.clock.advance(1);
+      setup.clock.advanceSync(1);
     }
     expect(peer.goAwayCode(peer.receive())).toBe(-1);
   });
@@ -501,7 +501,7 @@ test.each([true, false])(
         run();
       });
     peer.send(Buffer.concat(requests.flat()));
-    clock.advance(100);
+    clock.advanceSync(100);
     expect(seen).toEqual(Array.from({ length: 30 }, (_, i) => 10_000 + i));
     expect(Math.max(...turns)).toBeLessThanOrEqual(4);
   },
@@ -528,7 +528,7 @@ test("compressed messages that end their streams are also processed over several
       run();
     });
   peer.send(Buffer.concat(ids.map((id) => peer.data(id, grpcMessage(gzipSync(hello), true), false))));
-  setup.clock.advance(100);
+  setup.clock.advanceSync(100);
   expect(processed).toBe(30);
   expect(countsBeforeTurns[0]).toBeLessThanOrEqual(4);
 });
@@ -538,7 +538,7 @@ test("a header block must be completed in time, also if its client sends a byte 
   const peer = setup.open();
   peer.send(peer.headers(1, [":method", "POST"], 0));
   for (let i = 0; i < 13 && !peer.socket.destroyed; i++) {
-    setup.clock.advance(1000);
+    setup.clock.advanceSync(1000);
     peer.send(frame(FrameType.continuation, 0, 1, Buffer.of(0x82)));
   }
   expect(peer.socket.destroyed).toBe(true);

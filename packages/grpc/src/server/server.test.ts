@@ -29,7 +29,7 @@ describe("unary calls", () => {
     peer.receive();
     const before = peer.socket.writes.length;
     for (const call of waiting) call.respond(call.message);
-    setup.clock.turn();
+    setup.clock.runTurns();
     expect(peer.socket.writes.length).toBe(before + 1);
     expect(peer.receive().filter((one) => one.type === FrameType.data)).toHaveLength(50);
   });
@@ -286,7 +286,7 @@ describe("streaming calls", () => {
       peer.send(clientPreface, settingsFrame(), peer.unary(1, "/test.Slow/Say", Buffer.from(name)));
     }
     expect(handled).toEqual(["first"]);
-    setup.clock.turn();
+    setup.clock.runTurns();
     expect(handled).toEqual(["first", "second"]);
   });
 
@@ -358,7 +358,7 @@ describe("streaming calls", () => {
       call.onCancel((reason) => reasons.push(reason));
     });
     peer.send(peer.request(1, "/test.Echo/Stream"));
-    setup.clock.turn();
+    setup.clock.runTurns();
     peer.send(frame(FrameType.rstStream, 0, 1, uint32(ErrorCode.cancel)));
     held?.write(hello);
     held?.end();
@@ -444,9 +444,9 @@ describe("connections", () => {
     const silent = setup.connect();
     const half = setup.connect();
     half.send(clientPreface);
-    setup.clock.advance(9_000);
+    setup.clock.advanceSync(9_000);
     expect(silent.socket.destroyed).toBe(false);
-    setup.clock.advance(3_500);
+    setup.clock.advanceSync(3_500);
     expect(silent.socket.destroyed).toBe(true);
     expect(half.socket.destroyed).toBe(true);
   });
@@ -497,7 +497,7 @@ describe("connections", () => {
     held?.respond(hello);
     expect(peer.receive()).toHaveLength(3);
     expect(peer.socket.ended).toBe(true);
-    setup.clock.advance(1100);
+    setup.clock.advanceSync(1100);
     await closed;
   });
 
@@ -519,7 +519,7 @@ describe("connections", () => {
       return peer;
     });
     const destroyedAfter = (ms: number): boolean[] => {
-      setup.clock.advance(ms);
+      setup.clock.advanceSync(ms);
       return peers.map(({ socket }) => socket.destroyed);
     };
     const closed = setup.server.close({ graceMs: 5000, idleMs: 500 });
@@ -539,9 +539,9 @@ describe("connections", () => {
     const peer = setup.open();
     peer.send(peer.unary(1, "/test.Echo/Wait", hello));
     const closed = setup.server.close({ graceMs: 5000 });
-    setup.clock.advance(4900);
+    setup.clock.advanceSync(4900);
     expect(peer.socket.destroyed).toBe(false);
-    setup.clock.advance(200);
+    setup.clock.advanceSync(200);
     expect(peer.socket.destroyed).toBe(true);
     await closed;
   });
@@ -552,7 +552,7 @@ describe("connections", () => {
   ])("keepalive times of $timeMs and $timeoutMs ms disable pings", (keepalive) => {
     const setup = new ServerSetup({ keepalive });
     const silent = setup.open();
-    setup.clock.advance(200_000);
+    setup.clock.advanceSync(200_000);
     expect(silent.receive()).toEqual([]);
     expect(silent.socket.destroyed).toBe(false);
   });
@@ -561,11 +561,11 @@ describe("connections", () => {
     const setup = new ServerSetup({ keepalive: { timeMs: 60_000, timeoutMs: 20_000 } });
     const alive = setup.open();
     const dead = setup.open();
-    setup.clock.advance(62_500);
+    setup.clock.advanceSync(62_500);
     const [ping] = alive.receive();
     expect(ping?.type).toBe(FrameType.ping);
     alive.send(frame(FrameType.ping, Flag.ack, 0, ping?.payload));
-    setup.clock.advance(25_000);
+    setup.clock.advanceSync(25_000);
     expect(dead.socket.destroyed).toBe(true);
     expect(alive.socket.destroyed).toBe(false);
   });
@@ -574,10 +574,10 @@ describe("connections", () => {
     const setup = new ServerSetup({ keepalive: { timeMs: 60_000, timeoutMs: 20_000 } });
     const quiet = setup.open();
     for (let silences = 0; silences < 3; silences++) {
-      setup.clock.advance(62_500);
+      setup.clock.advanceSync(62_500);
       const [ping] = quiet.receive();
       expect(ping?.type).toBe(FrameType.ping);
-      setup.clock.advance(15_000);
+      setup.clock.advanceSync(15_000);
       quiet.send(frame(FrameType.ping, Flag.ack, 0, ping?.payload));
     }
     expect(quiet.socket.destroyed).toBe(false);

@@ -19,7 +19,7 @@ test("the server acknowledges the BDP ping of grpc-go with its next response, or
   expect(peer.receive()).toMatchObject([{}, { type: FrameType.data }, {}, ack]);
   peer.send(ping);
   expect(peer.receive()).toEqual([]);
-  setup.clock.advance(2100);
+  setup.clock.advanceSync(2100);
   expect(peer.receive()).toMatchObject([ack]);
   peer.send(ping, ping);
   expect(peer.receive()).toMatchObject([ack, ack]);

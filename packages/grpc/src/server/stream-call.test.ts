@@ -60,7 +60,7 @@ test("many large compressed messages that have waited are delivered in several t
   held?.resume();
   expect(taken.length).toBeLessThan(10);
   peer.send(peer.data(1, message(20), true));
-  setup.clock.turn();
+  setup.clock.runTurns();
   expect(taken).toEqual(Array.from({ length: 21 }, (_, i) => i));
 });
 
@@ -82,7 +82,7 @@ test("if many paused streams continue together, they share the time of a turn", 
   }
   for (const stream of held) stream.resume();
   expect(taken).toBeLessThan(10);
-  setup.clock.turn();
+  setup.clock.runTurns();
   expect(taken).toBe(50);
 });
 
@@ -134,10 +134,10 @@ test("very many requests on streams that arrive in one chunk are processed in se
   );
   const peer = setup.open();
   peer.send(peer.request(1, "/test.Echo/Stream"));
-  setup.clock.turn();
+  setup.clock.runTurns();
   const request = peer.data(1, grpcMessage(hello), false);
   peer.send(Buffer.concat(Array.from({ length: 1000 }, () => request)));
   expect(taken).toBeLessThan(10);
-  setup.clock.turn();
+  setup.clock.runTurns();
   expect(taken).toBe(1000);
 });

@@ -4,6 +4,5 @@ export { FrameReader } from "../h2/frame-reader.ts";
 export { HpackDecoder } from "../h2/hpack-decoder.ts";
 export { HpackEncoder } from "../h2/hpack-encoder.ts";
 export { MessageReader } from "../message-reader.ts";
-export { FakeClock } from "./fake-clock.ts";
 export { FakeSocket } from "./fake-socket.ts";
 export { frame, grpcMessage, settingsFrame, uint32 } from "./raw-peer.ts";

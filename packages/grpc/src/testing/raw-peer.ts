@@ -1,9 +1,9 @@
 /** A peer that sends arbitrary frames, also malformed ones, and parses the frames that it receives. */
+import type { VirtualClock } from "@quorate/base/testing";
 import { clientPreface, Flag, FrameType, putFrameHeader, putUint32 } from "../h2/frames.ts";
 import { FrameReader } from "../h2/frame-reader.ts";
 import { HpackDecoder } from "../h2/hpack-decoder.ts";
 import { type FieldPairs, HpackEncoder } from "../h2/hpack-encoder.ts";
-import type { FakeClock } from "./fake-clock.ts";
 import type { FakeSocket } from "./fake-socket.ts";
 
 export interface Frame {
@@ -40,11 +40,11 @@ export function settingsFrame(...pairs: (readonly [number, number])[]): Buffer {
 
 export class RawPeer {
   readonly socket: FakeSocket;
-  readonly clock: FakeClock;
+  readonly clock: VirtualClock;
   readonly encoder: HpackEncoder = new HpackEncoder();
   readonly #decoder = new HpackDecoder(1 << 20);
 
-  constructor(socket: FakeSocket, clock: FakeClock) {
+  constructor(socket: FakeSocket, clock: VirtualClock) {
     this.socket = socket;
     this.clock = clock;
   }
@@ -82,7 +82,7 @@ export class RawPeer {
 
   /** Ends the turn, and returns the frames received since the last call. First skips `preface` bytes. */
   receive(preface = 0): Frame[] {
-    this.clock.turn();
+    this.clock.runTurns();
     const frames: Frame[] = [];
     let data: Buffer[] = [];
     let head = { flags: 0, streamId: 0 };

@@ -1,13 +1,13 @@
-/** A server with a fake clock, for peers that send raw frames. */
+/** A server with a virtual clock, for peers that send raw frames. */
+import { VirtualClock } from "@quorate/base/testing";
 import { onTestFinished } from "vitest";
 import { GrpcServer } from "../server/server.ts";
 import type { GrpcServerOptions } from "../server/options.ts";
-import { FakeClock } from "./fake-clock.ts";
 import { FakeSocket } from "./fake-socket.ts";
 import { RawPeer } from "./raw-peer.ts";
 
 export class ServerSetup {
-  readonly clock: FakeClock = new FakeClock();
+  readonly clock: VirtualClock = new VirtualClock({ startMs: 1_000_000 });
   readonly server: GrpcServer;
   /** Calls of the observer, one line for each. */
   readonly log: string[] = [];

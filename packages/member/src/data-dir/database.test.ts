@@ -26,22 +26,6 @@ describeRowStore("the database", async () => {
   };
 });
 
-/** A clock on which a millisecond passes each time it is read. */
-class PassingClock extends VirtualClock {
-  turns = 0;
-  #readings = 0;
-
-  override nowMs(): number {
-    this.#readings += 1;
-    return this.#readings;
-  }
-
-  override nextTurn(run: () => void): void {
-    this.turns += 1;
-    setImmediate(run);
-  }
-}
-
 const options = {
   backendBatchMs: 100,
   backendBatchLimit: 1e9,
@@ -54,7 +38,7 @@ const options = {
 
 test("a start and the receiver of a database read the file once, in large runs and in many turns", async () => {
   const disk = new MemoryDisk();
-  const clock = new PassingClock();
+  const clock = new VirtualClock({ readingMs: () => 1, scheduleTurn: setImmediate });
   const ports = { clock, scheduler: newScheduler(clock), disk, logger: silentLogger } as unknown as MemberPorts;
   const open = async (scan?: Scan) => {
     const state = await openState(options, ports, "/db", () => ({}), scan);
@@ -76,11 +60,11 @@ test("a start and the receiver of a database read the file once, in large runs a
   file.close();
   for (const isReceived of [false, true]) {
     reads.mockClear();
-    clock.turns = 0;
+    const turnsBefore = clock.turnCount;
     const again = await open(isReceived ? (await checkReceivedDatabase("/db", 1, options, ports)).scan : undefined);
     expect(reads.mock.results.reduce((sum, result) => sum + result.value, 0)).toBeLessThan(1.2 * backend.size());
     expect(reads.mock.calls.length).toBeLessThan(200);
-    expect(clock.turns).toBeGreaterThanOrEqual(8);
+    expect(clock.turnCount - turnsBefore).toBeGreaterThanOrEqual(8);
     expect([again.machine.store.revision, again.machine.store.keys, again.backend.sizeInUse()]).toEqual([
       2001,
       1500,
@@ -92,7 +76,7 @@ test("a start and the receiver of a database read the file once, in large runs a
 
 test("very many leases and alarms in a database do not hold the event loop when it is checked, opened and restored", async () => {
   const disk = new MemoryDisk();
-  const clock = new PassingClock();
+  const clock = new VirtualClock({ readingMs: () => 1, scheduleTurn: setImmediate });
   const ports = { clock, scheduler: newScheduler(clock), disk, logger: silentLogger } as unknown as MemberPorts;
   const { backend, machine } = await openState(options, ports, "/db", () => ({}));
   for (let i = 1; i <= 10_000; i++) {
@@ -103,12 +87,12 @@ test("very many leases and alarms in a database do not hold the event loop when 
   machine.appliedState.write();
   await backend.close();
 
-  clock.turns = 0;
+  let turnsBefore = clock.turnCount;
   await checkReceivedDatabase("/db", 1, options, ports);
-  expect(clock.turns).toBeGreaterThan(8);
-  clock.turns = 0;
+  expect(clock.turnCount - turnsBefore).toBeGreaterThan(8);
+  turnsBefore = clock.turnCount;
   const again = await openState(options, ports, "/db", () => ({}));
-  expect(clock.turns).toBeGreaterThan(5);
+  expect(clock.turnCount - turnsBefore).toBeGreaterThan(5);
   expect([again.machine.leases.size, again.machine.alarms.list().length]).toEqual([10_000, 10_000]);
   await again.backend.close();
 });

@@ -1,26 +1,11 @@
 import { encodeCompactionRequest, KvError } from "@quorate/api";
 import { check } from "@quorate/backend";
 import { DiskError, type LogFields, type Logger } from "@quorate/base";
-import { type DiskStep, MemoryDisk } from "@quorate/base/testing";
+import { WatchedDisk } from "@quorate/base/testing";
 import { anonymous, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import type { Member } from "../member.ts";
 import { Node, TestCluster } from "../testing/cluster.ts";
-
-/** A disk with adjustable free space and a callback before each operation. */
-class WatchedDisk extends MemoryDisk {
-  free = Number.POSITIVE_INFINITY;
-  onStep: (step: DiskStep) => void;
-
-  constructor() {
-    super({ before: (step) => this.onStep(step) });
-    this.onStep = () => undefined;
-  }
-
-  freeBytes(): number {
-    return this.free;
-  }
-}
 
 interface FragmentedMember {
   readonly cluster: TestCluster;

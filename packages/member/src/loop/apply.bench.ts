@@ -3,23 +3,14 @@
  * and the commits of the database. Keys have 32 bytes, and values 256 bytes.
  */
 import { encodePutRequest, newPutRequest } from "@quorate/api";
-import { type Clock, largestLimits, newScheduler, SeededRandom, silentLogger, utf8Encode } from "@quorate/base";
-import { MemoryDisk } from "@quorate/base/testing";
+import { largestLimits, newScheduler, SeededRandom, silentLogger, utf8Encode } from "@quorate/base";
+import { MemoryDisk, processClock } from "@quorate/base/testing";
 import { encodeRaftRequest, parseRaftRequest, RequestKind } from "@quorate/state";
 import { openState, restore } from "../data-dir/database.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
 
 const entries = 200_000;
 const perTurn = 200;
-const clock: Clock = {
-  nowMs: () => performance.now(),
-  wallMs: () => Date.now(),
-  startTimer: (delayMs, fire) => {
-    const timer = setTimeout(fire, delayMs);
-    return { cancel: () => clearTimeout(timer) };
-  },
-  nextTurn: (run) => void setImmediate(run),
-};
 
 function report(what: string, value: number, budget: number): void {
   if (process.env["BENCH_JSON"] === "1") {
@@ -30,8 +21,8 @@ function report(what: string, value: number, budget: number): void {
 const disk = new MemoryDisk();
 disk.makeDirectory("/data");
 const ports = {
-  clock,
-  scheduler: newScheduler(clock),
+  clock: processClock,
+  scheduler: newScheduler(processClock),
   random: new SeededRandom(1),
   disk,
   logger: silentLogger,

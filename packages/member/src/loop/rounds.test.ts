@@ -1,10 +1,11 @@
 import { encodeLeaseGrantRequest } from "@quorate/api";
 import { AbortError, DiskError, largestLimits, toLeaseId, toMemberId } from "@quorate/base";
+import { WatchedDisk } from "@quorate/base/testing";
 import { anonymous, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import type { Member } from "../member.ts";
 import { Node, TestCluster } from "../testing/cluster.ts";
-import { isSwap, type Lagging, lagging, startBeforeLag, valueAt, WatchedDisk } from "../testing/lagging.ts";
+import { isSwap, type Lagging, lagging, startBeforeLag, valueAt } from "../testing/lagging.ts";
 
 // These tests repeat an operation, because some bugs appear only in the second round or after a failure.
 
@@ -27,8 +28,8 @@ async function putSome(cluster: TestCluster, member: Member, count: number): Pro
 /** Starts a single member with a disk that can fail. */
 async function single(): Promise<{ cluster: TestCluster; member: Member; watched: WatchedDisk }> {
   const cluster = new TestCluster({ overrides });
-  const watched = new WatchedDisk(() => cluster);
-  cluster.nodes.set("m1", new Node("m1", watched.disk));
+  const watched = new WatchedDisk(cluster.clock);
+  cluster.nodes.set("m1", new Node("m1", watched));
   const member = await cluster.boot("m1");
   await cluster.clock.until(() => member.isLeader && member.publisher.isPublished);
   return { cluster, member, watched };
@@ -114,7 +115,7 @@ test("a member keeps a constant number of log segments and snapshot files, also 
     expect(logLength(member)).toBeLessThanOrEqual(logLengthMax);
   }
   expect(failures).toBe(3);
-  const names = [...watched.disk.list("/data/member/wal"), ...watched.disk.list("/data/member/snap")];
+  const names = [...watched.list("/data/member/wal"), ...watched.list("/data/member/snap")];
   const count = (end: string): number => names.filter((name) => name.endsWith(end)).length;
   expect([count(".wal"), count(".snap"), count(".snap.db")]).toEqual([5, 5, 0]);
   // The others are the database, the next segment and the marker that the log is in use.
@@ -212,8 +213,8 @@ test("a request for the hash of the database waits while the member installs a s
 
 test("the last Raft snapshot stays until the log names the next one, also if only one file is kept (D10)", async () => {
   const cluster = new TestCluster({ overrides: { ...overrides, snapshotFilesMax: 1, walFilesMax: 1 } });
-  const watched = new WatchedDisk(() => cluster);
-  cluster.nodes.set("m1", new Node("m1", watched.disk));
+  const watched = new WatchedDisk(cluster.clock);
+  cluster.nodes.set("m1", new Node("m1", watched));
   const member = await cluster.boot("m1");
   await cluster.clock.until(() => member.isLeader && member.publisher.isPublished);
   // Afterwards, the log does not reach back to its first entry.

@@ -1,7 +1,8 @@
+import { WatchedDisk } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import type { Member } from "../member.ts";
 import { Node, TestCluster } from "../testing/cluster.ts";
-import { putMany, WatchedDisk } from "../testing/lagging.ts";
+import { putMany } from "../testing/lagging.ts";
 
 // Each tick requests a turn of the loop. This hides events that forget to request one. So these tests have rare ticks.
 
@@ -10,8 +11,8 @@ async function startWithRareTicks(count: number): Promise<TestCluster> {
   const rare = { heartbeatMs: 1000, electionMs: 10_000, backendBatchMs: 5000, backendBatchLimit: 100 };
   const cluster = new TestCluster({ overrides: rare });
   const names = Array.from({ length: count }, (_, i) => `m${i + 1}`);
-  const disks = names.map(() => new WatchedDisk(() => cluster));
-  for (const [i, { disk }] of disks.entries()) cluster.nodes.set(`m${i + 1}`, new Node(`m${i + 1}`, disk));
+  const disks = names.map(() => new WatchedDisk(cluster.clock));
+  for (const [i, disk] of disks.entries()) cluster.nodes.set(`m${i + 1}`, new Node(`m${i + 1}`, disk));
   for (const name of names) await cluster.boot(name, "new", names);
   await cluster.clock.until(() => cluster.up().every((member) => member.publisher.isPublished));
   await cluster.clock.advance(6000);

@@ -1,6 +1,7 @@
 import { encodePutRequest, membershippb, newPutRequest } from "@quorate/api";
 import type { BatchTx, Bucket } from "@quorate/backend";
 import { largestLimits, type MemberId, utf8Encode } from "@quorate/base";
+import { WatchedDisk } from "@quorate/base/testing";
 import { revisionKey } from "@quorate/mvcc";
 import {
   type Entry,
@@ -17,7 +18,7 @@ import { expect, test, vi } from "vitest";
 import type { Member } from "../member.ts";
 import { Node, TestCluster } from "../testing/cluster.ts";
 import { changedDatabase, databaseOf } from "../testing/databases.ts";
-import { isSwap, WatchedDisk } from "../testing/lagging.ts";
+import { isSwap } from "../testing/lagging.ts";
 
 const attacker = 0x99n as MemberId;
 const noData = new Uint8Array(0);
@@ -285,8 +286,8 @@ test("the database of a snapshot that is refused or ignored is removed (S14, D18
 
 test("the database of a snapshot that is ignored during the installation of another one is removed afterwards (S14, D18)", async () => {
   const cluster = new TestCluster();
-  const watched = new WatchedDisk(() => cluster);
-  cluster.nodes.set("m1", new Node("m1", watched.disk));
+  const watched = new WatchedDisk(cluster.clock);
+  cluster.nodes.set("m1", new Node("m1", watched));
   const member = await cluster.boot("m1");
   await cluster.clock.until(() => member.isLeader && member.publisher.isPublished);
   const whole = await databaseOf(cluster);

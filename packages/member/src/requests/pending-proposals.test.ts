@@ -1,7 +1,7 @@
 import { anonymous } from "@quorate/state";
 import type { Member } from "../member.ts";
 import { KvError } from "@quorate/api";
-import { type Clock, type MemberId, newScheduler } from "@quorate/base";
+import { type MemberId, newScheduler } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import { RequestIds } from "./ids.ts";
@@ -66,15 +66,13 @@ test("the largest part of hundreds of megabytes that wait for a leader is propos
 });
 
 test("thousands of proposals that were lost with a leader fail over several turns, and free their bytes at once", () => {
-  let nowMs = 0;
-  const turns: (() => void)[] = [];
-  const clock = { nowMs: () => nowMs, nextTurn: (run: () => void) => turns.push(run) } as unknown as Clock;
+  const clock = new VirtualClock();
   const proposals = new PendingProposals<string>(newScheduler(clock), new RequestIds(7n as MemberId, 0), 1000);
   const failed: number[] = [];
   for (let serial = 0; serial < 100; serial++) {
     const fail = (): void => {
       failed.push(serial);
-      nowMs += 1;
+      clock.spend(1);
     };
     proposals.queue(serial, new Uint8Array(10), { settle: () => undefined, fail });
     if (serial === 49) proposals.markProposed(1, 50);
@@ -83,7 +81,7 @@ test("thousands of proposals that were lost with a leader fail over several turn
   proposals.failQueued(new KvError("raftProposalDropped"));
   expect(failed.length).toBeLessThan(20);
   expect(proposals.bytes).toBe(0);
-  while (turns.length > 0) turns.shift()?.();
+  clock.runTurns();
   expect(failed.sort((a, b) => a - b)).toEqual(Array.from({ length: 100 }, (_, i) => i));
 });
 

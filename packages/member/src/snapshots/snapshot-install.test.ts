@@ -1,7 +1,8 @@
 import { DiskError, largestLimits } from "@quorate/base";
+import type { WatchedDisk } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import type { Member } from "../member.ts";
-import { isSwap, lagging, valueAt, type WatchedDisk } from "../testing/lagging.ts";
+import { isSwap, lagging, valueAt } from "../testing/lagging.ts";
 
 const read = (member: Member): Promise<void> =>
   new Promise((resolve, reject) => member.linearizable({ ready: resolve, fail: reject }));
@@ -172,7 +173,7 @@ describe("installation of a snapshot", () => {
         m3.stop().catch(() => undefined),
         5000,
       );
-      watched.disk.crash();
+      watched.crash();
       const restarted = await cluster.boot("m3");
       await cluster.clock.until(() => valueAt(restarted, "k39") === "v");
       expect(new Set(await cluster.hashes()).size).toBe(1);
@@ -192,7 +193,7 @@ describe("installation of a snapshot", () => {
           cut = true;
           m3.abandon();
           cluster.node("m3").member = undefined;
-          watched.disk.crash(() => survives);
+          watched.crash(() => survives);
           throw new DiskError("power", "", "EIO");
         };
         cluster.heal();

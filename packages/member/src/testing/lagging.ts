@@ -1,34 +1,11 @@
 import { encodeTxnRequest, newPutRequest, newRequestOp, newTxnRequest, type RequestOp } from "@quorate/api";
 import { utf8Decode, utf8Encode } from "@quorate/base";
-import { type DiskStep, MemoryDisk } from "@quorate/base/testing";
+import { type DiskStep, WatchedDisk } from "@quorate/base/testing";
 import { valueOf } from "@quorate/mvcc";
 import { anonymous, RequestKind } from "@quorate/state";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../options.ts";
 import { Node, TestCluster } from "./cluster.ts";
-
-/** A disk with a callback before each operation and with adjustable sync times. */
-export class WatchedDisk {
-  onStep: (step: DiskStep) => void = () => undefined;
-  syncMs = 0;
-  /** Only syncs of this path are slow. Undefined: all. */
-  slowPath: string | undefined;
-  readonly disk: MemoryDisk;
-  #synced = "";
-
-  constructor(clock: () => TestCluster) {
-    this.disk = new MemoryDisk({
-      before: (step) => {
-        this.#synced = step.path;
-        this.onStep(step);
-      },
-      syncDelay: () =>
-        this.syncMs === 0 || (this.slowPath ?? this.#synced) !== this.#synced
-          ? Promise.resolve()
-          : new Promise((resolve) => clock().clock.startTimer(this.syncMs, () => resolve())),
-    });
-  }
-}
 
 export function valueAt(member: Member, key: string): string | undefined {
   const found = member.machine.store.range({ key: utf8Encode(key) });
@@ -81,10 +58,10 @@ export async function startBeforeLag(options: LaggingOptions = {}): Promise<Lagg
   const { rows = 60, bulkTxns = 0, bulkTxnsBefore = 0 } = options;
   const overrides = { snapshotCount: 20, snapshotCatchUpEntries: 5, ...options.overrides };
   const cluster = new TestCluster({ overrides });
-  const watched = new WatchedDisk(() => cluster);
+  const watched = new WatchedDisk(cluster.clock);
   cluster.nodes.set("m1", new Node("m1"));
   cluster.nodes.set("m2", new Node("m2"));
-  cluster.nodes.set("m3", new Node("m3", watched.disk));
+  cluster.nodes.set("m3", new Node("m3", watched));
   const names = [...cluster.nodes.keys()];
   for (const name of names) await cluster.boot(name, "new", names);
   await cluster.clock.until(() => cluster.leader() !== undefined);

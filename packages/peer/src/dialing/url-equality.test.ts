@@ -1,23 +1,7 @@
-import type { Clock } from "@quorate/base";
+import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import { sameUrls } from "./url-equality.ts";
 import { parseTarget, UrlPicker } from "./urls.ts";
-
-/** A clock that jumps to the end of each timer. */
-function jumpingClock(): Clock & { slept: number } {
-  const clock = {
-    slept: 0,
-    nowMs: () => clock.slept,
-    wallMs: () => clock.slept,
-    startTimer: (delayMs: number, fire: () => void) => {
-      clock.slept += delayMs;
-      queueMicrotask(fire);
-      return { cancel: () => undefined };
-    },
-    nextTurn: (run: () => void) => queueMicrotask(run),
-  };
-  return clock;
-}
 
 const addresses: Record<string, string> = { a: "10.0.0.1", "a.example": "10.0.0.1", six: "fd00::1" };
 const resolve = (host: string): Promise<string> =>
@@ -37,7 +21,7 @@ test.each([
   [["unix://some.sock"], ["unix://some.sock"]],
   [[], []],
 ])("the URLs %s have the same addresses as %s", async (a, b) => {
-  expect(await sameUrls(a, b, { clock: jumpingClock(), resolve })).toEqual({ same: true });
+  expect(await sameUrls(a, b, { clock: new VirtualClock(), resolve })).toEqual({ same: true });
 });
 
 test.each([
@@ -47,23 +31,25 @@ test.each([
   [["http://localhost:1"], ["http://127.0.0.1:1"], 'resolved urls: "http://localhost:1" != "http://127.0.0.1:1"'],
   [["unix://one"], ["unix://two"], 'resolved urls: "unix://one" != "unix://two"'],
 ])("the URLs %s do not have the same addresses as %s", async (a, b, reason) => {
-  expect(await sameUrls(a, b, { clock: jumpingClock(), resolve })).toEqual({ same: false, reason });
+  expect(await sameUrls(a, b, { clock: new VirtualClock(), resolve })).toEqual({ same: false, reason });
 });
 
 test("a host name that cannot be resolved is tried again each second until the deadline", async () => {
-  const clock = jumpingClock();
+  const clock = new VirtualClock();
   let asked = 0;
   const failing = (host: string): Promise<string> => {
     asked++;
     return resolve(host);
   };
-  const outcome = await sameUrls(["http://nowhere:1"], ["http://10.0.0.1:1"], {
-    clock,
-    timeoutMs: 5_000,
-    resolve: failing,
-  });
+  const outcome = await clock.finish(
+    sameUrls(["http://nowhere:1"], ["http://10.0.0.1:1"], {
+      clock,
+      timeoutMs: 5_000,
+      resolve: failing,
+    }),
+  );
   expect(outcome).toEqual({ same: false, reason: "failed to resolve nowhere: no such host" });
-  expect([asked, clock.slept]).toEqual([6, 5_000]);
+  expect([asked, clock.nowMs()]).toEqual([6, 5_000]);
 });
 
 test("URLs are parsed with default ports, IPv6 addresses and unix sockets", () => {

@@ -1,4 +1,5 @@
 import { newScheduler, toMemberId } from "@quorate/base";
+import { processClock } from "@quorate/base/testing";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import {
   fetchDowngradeEnabled,
@@ -9,7 +10,7 @@ import {
   postPromote,
 } from "./queries.ts";
 import type { TestMember } from "../testing/cluster.ts";
-import { MemoryLogger, processClock, testCluster } from "../testing/fake-host.ts";
+import { MemoryLogger, testCluster } from "../testing/fake-host.ts";
 import { StartedMembers } from "../testing/started-members.ts";
 
 const scope = new StartedMembers();

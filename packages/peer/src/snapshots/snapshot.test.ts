@@ -3,13 +3,13 @@ import type { IncomingMessage } from "node:http";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { PassThrough } from "node:stream";
 import { type Clock, concatBytes, emptyBytes, EvictingAccount, toMemberId, utf8Encode } from "@quorate/base";
+import { processClock } from "@quorate/base/testing";
 import { encodeMessage, type Message, MessageType, type Snapshot } from "@quorate/raft";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { BodyReader } from "../serving/body-reader.ts";
 import { defaultLimits } from "../limits.ts";
 import { receiveSnapshot } from "./snapshot-receiver.ts";
 import { introduce, type TestMember } from "../testing/cluster.ts";
-import { processClock } from "../testing/fake-host.ts";
 import { messageWith } from "../testing/messages.ts";
 import { StartedMembers } from "../testing/started-members.ts";
 

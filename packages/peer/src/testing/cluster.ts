@@ -1,8 +1,9 @@
 import { type MemberId, noMember, toClusterId } from "@quorate/base";
+import { processClock } from "@quorate/base/testing";
 import type { TlsPolicy } from "@quorate/platform";
 import type { PeerLimits } from "../limits.ts";
 import { PeerTransport } from "../transport.ts";
-import { FakeHost, MemoryLogger, processClock } from "./fake-host.ts";
+import { FakeHost, MemoryLogger } from "./fake-host.ts";
 
 /** A transport with its fake member and its listener. */
 export interface TestMember {

@@ -1,7 +1,6 @@
 import {
   type DatabaseSink,
   type ClusterId,
-  type Clock,
   concatBytes,
   type LogFields,
   type Logger,
@@ -12,17 +11,6 @@ import {
 } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import type { PeerAnswer, PeerBinaryAnswer, PeerHost } from "../host.ts";
-
-/** The real clock. */
-export const processClock: Clock = {
-  nowMs: () => performance.now(),
-  wallMs: () => Date.now(),
-  startTimer: (delayMs, fire) => {
-    const timer = setTimeout(fire, Math.ceil(delayMs));
-    return { cancel: () => clearTimeout(timer) };
-  },
-  nextTurn: (run) => void setImmediate(run),
-};
 
 /** Stores log lines. */
 export class MemoryLogger implements Logger {

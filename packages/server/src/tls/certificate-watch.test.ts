@@ -21,7 +21,7 @@ test("the log warns once a day during the last 30 days of a certificate, until i
   const logger = {
     log: (level: LogLevel, message: string, fields?: LogFields) => lines.push({ level, message, fields }),
   };
-  const clock = new VirtualClock(Date.now());
+  const clock = new VirtualClock({ startWallMs: Date.now() });
   const watch = new CertificateWatch(clock, logger, { client: certificates.policy("own"), peer: undefined });
   watch.start();
   await clock.advance(1.5 * dayMs);

@@ -1,12 +1,5 @@
-import {
-  type Clock,
-  largestLimits,
-  SeededRandom,
-  silentLogger,
-  textOfBytes,
-  type Timer,
-  utf8Encode,
-} from "@quorate/base";
+import { largestLimits, SeededRandom, silentLogger, textOfBytes, utf8Encode } from "@quorate/base";
+import { VirtualClock } from "@quorate/base/testing";
 import { ChangeFeed, decodeKeyValue, MvccStore, noLease } from "@quorate/mvcc";
 import { MemoryMeta, MemoryRows } from "@quorate/mvcc/conformance";
 import {
@@ -25,45 +18,6 @@ export interface ReceivedEvent {
   readonly revision: number;
   readonly key: string;
   readonly isDeletion: boolean;
-}
-
-/**
- * A clock for tests, which run each turn themselves. Each reading takes some time, so that turns sometimes exceed their
- * budget.
- */
-export class TurnClock implements Clock {
-  readonly #random: SeededRandom;
-  #nowMs = 0;
-  #turns: (() => void)[] = [];
-
-  constructor(random: SeededRandom) {
-    this.#random = random;
-  }
-
-  nowMs(): number {
-    this.#nowMs += this.#random.below(3);
-    return this.#nowMs;
-  }
-
-  wallMs(): number {
-    return this.#nowMs;
-  }
-
-  startTimer(): Timer {
-    throw new Error("the watch hub needs no timers");
-  }
-
-  nextTurn(run: () => void): void {
-    this.#turns.push(run);
-  }
-
-  /** Runs the next turn. Returns false if there is none. */
-  runTurn(): boolean {
-    const turns = this.#turns;
-    this.#turns = [];
-    for (const run of turns) run();
-    return turns.length > 0;
-  }
 }
 
 /** A client with one channel. It stores its events, and can stop reading. */
@@ -109,7 +63,7 @@ export function createWatcher(world: WatchWorld, client: TestClient, spec: Watch
 
 /** A store with a watch hub, and the complete history of its changes. */
 export class WatchWorld {
-  readonly clock: TurnClock;
+  readonly clock: VirtualClock;
   readonly feed: ChangeFeed;
   readonly hub: WatchHub;
   readonly failures: unknown[] = [];
@@ -119,7 +73,9 @@ export class WatchWorld {
 
   /** @param watchEvents the memory for events. */
   constructor(seed = 1, watchEvents: number = largestLimits.watchEvents) {
-    this.clock = new TurnClock(new SeededRandom(seed));
+    const random = new SeededRandom(seed);
+    // Each reading takes some time, so that turns sometimes exceed their budget.
+    this.clock = new VirtualClock({ readingMs: () => random.below(3) });
     this.feed = new ChangeFeed(newStore());
     this.hub = new WatchHub(this.feed, this.clock, (error) => this.failures.push(error), {
       ...largestLimits,
