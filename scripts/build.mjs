@@ -37,7 +37,7 @@ export async function buildAll({ quiet, forPacking = false }) {
     const dist = join(root, "packages/cli/dist");
     const hostedDist = join(root, "packages/hosted/dist");
     const [built, ctl] = await Promise.all([
-      bundleCommands({ ...entries, quoratectl: sourceOf("cached-ctl") }, dist, [], keepOldMs),
+      bundleCommands({ ...entries, quoratectl: sourceOf("cached-ctl") }, dist, keepOldMs),
       bundleForCache(sourceOf("quoratectl"), join(dist, "quoratectl.cjs")),
       // quoratectl loads it only for --cluster-key.
       bundleLibraries({ "cluster-key": "packages/platform/src/cluster-key/index.ts" }, dist, "cjs"),
@@ -48,7 +48,7 @@ export async function buildAll({ quiet, forPacking = false }) {
       bundleLibraries(libraries, hostedDist, "cjs"),
       // For Jest, which cannot load an ES module.
       bundleLibraries(client, join(root, "packages/client/dist"), "cjs"),
-      bundleCommands(client, join(root, "packages/client/dist"), [], keepOldMs),
+      bundleCommands(client, join(root, "packages/client/dist"), keepOldMs),
     ]);
     for (const { name, ...own } of built) {
       const { bytes, changed } = name === "quoratectl" ? ctl : own;

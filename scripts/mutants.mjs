@@ -1,4 +1,4 @@
-// npm run mutants: plants one bug at a time into the production code, and shows which checkers find it, and in how many
+// npm run mutants: plants one bug at a time into the consensus code, and shows which checkers find it, and in how many
 // of their seeds. Each bug ("mutant") changes one place in one file (tests/mutants/mutants.json). It exists only in the
 // bundle of the checker. If no checker finds a mutant, the tests have a gap.
 //

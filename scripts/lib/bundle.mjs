@@ -99,12 +99,11 @@ export async function bundle(entry, outfile, plugins = []) {
  *
  * @param {Readonly<Record<string, string>>} entries source by name
  * @param {string} outdir
- * @param {readonly import("esbuild").Plugin[]} [plugins]
  * @param {number} [keepOldMs] how long the chunks of earlier builds stay.
  * @returns {Promise<{ name: string, bytes: number, changed: boolean }[]>} for each command the bytes that it loads at
  * its start. Rejects with esbuild's error if the sources are invalid.
  */
-export async function bundleCommands(entries, outdir, plugins = [], keepOldMs = oldChunkMs) {
+export async function bundleCommands(entries, outdir, keepOldMs = oldChunkMs) {
   const pageInputs = [];
   const { outputFiles, metafile } = await esbuild({
     ...common,
@@ -115,7 +114,7 @@ export async function bundleCommands(entries, outdir, plugins = [], keepOldMs = 
     chunkNames: "chunks/[name]-[hash]",
     outExtension: { ".js": ".mjs" },
     external: wsAddons,
-    plugins: [nodeRequire, consolePage(pageInputs), ...plugins],
+    plugins: [nodeRequire, consolePage(pageInputs)],
   });
   // Write chunks first, so that a new command finds all its chunks.
   const isEntry = (file) => dirname(file.path) === outdir;

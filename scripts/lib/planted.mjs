@@ -1,7 +1,6 @@
 // Plants bugs ("mutants") into the production code, in bundles and in tests. The source files stay unchanged.
-import { cpSync, readFileSync, rmSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { bundleCommands } from "./bundle.mjs";
 import { localBin, root, run } from "./run.mjs";
 
 /**
@@ -26,9 +25,6 @@ export function planted(mutant) {
   return [{ name: "mutant", setup }];
 }
 
-/** Tests in this folder start bundled commands. */
-const startsCommands = (file) => file.startsWith("tests/");
-
 /**
  * Runs the tests of a mutant, file by file, until one fails.
  *
@@ -38,34 +34,17 @@ const startsCommands = (file) => file.startsWith("tests/");
  * that ran.
  */
 export async function runTests(files, mutant) {
-  const folder = join(root, "node_modules/.cache/mutants", `${mutant?.id ?? "none"}-commands-${process.pid}`);
   const env = {
     ...process.env,
     QUORATE_LONG_TESTS: "true",
+    // Some bugs show only in a few of the random rounds.
+    TEST_SCALE: "full",
     ...(mutant === undefined ? {} : { QUORATE_MUTANT: JSON.stringify(mutant) }),
   };
-  try {
-    if (mutant !== undefined && files.some(startsCommands)) {
-      await plantedCommands(mutant, folder);
-      env["QUORATE_COMMANDS"] = join(folder, "bin");
-    }
-    let seen = 0;
-    for (const file of files) {
-      seen += 1;
-      const args = ["run", "--bail=1", "--reporter=dot", file];
-      const { code, output } = await run(join(localBin, "vitest"), args, { env, capture: true });
-      if (code !== 0) return { found: 1, seen, output };
-    }
-    return { found: 0, seen, output: "" };
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
+  for (const [index, file] of files.entries()) {
+    const args = ["run", "--bail=1", "--reporter=dot", file];
+    const { code, output } = await run(join(localBin, "vitest"), args, { env, capture: true });
+    if (code !== 0) return { found: 1, seen: index + 1, output };
   }
-}
-
-/** Builds the commands with a mutant in `folder`. */
-async function plantedCommands(mutant, folder) {
-  const names = ["quorate", "quoratectl", "quorateutl"];
-  const entries = Object.fromEntries(names.map((name) => [name, join(root, `packages/cli/src/bin/${name}.ts`)]));
-  await bundleCommands(entries, join(folder, "dist"), planted(mutant));
-  cpSync(join(root, "packages/cli/bin"), join(folder, "bin"), { recursive: true });
+  return { found: 0, seen: files.length, output: "" };
 }

@@ -16,6 +16,8 @@ test("a mutant that tests have to find names them, and they are there", () => {
     const tests = "tests" in rest ? rest.tests : [];
     expect([id, tests.length > 0]).toEqual([id, checkers.includes("test")]);
     for (const file of tests) expect([id, file, existsSync(join(root, file))]).toEqual([id, file, true]);
+    // Other tests start the built commands, which do not have the mutant.
+    for (const file of tests) expect(file, id).toMatch(/^packages\//);
   }
 });
 
