@@ -1,6 +1,7 @@
 import { join } from "node:path";
-import longTests from "./tests/long.json" with { type: "json" };
 import { defineConfig, type Plugin } from "vitest/config";
+import { filesBySpeed } from "./scripts/gate/costs.ts";
+import { scaled } from "./tests/support/scale.ts";
 
 /** Plants the bug that `npm run mutants` gives, so that it can see whether a test finds it. */
 function plantedMutant(text: string): Plugin {
@@ -24,9 +25,9 @@ export default defineConfig({
   test: {
     include: ["packages/*/src/**/*.test.ts", "tests/**/*.test.ts"],
     setupFiles: ["tests/setup.ts"],
-    exclude: ["**/node_modules/**", "**/dist/**", ...(withLongTests ? [] : Object.values(longTests).flat())],
+    exclude: ["**/node_modules/**", "**/dist/**", ...(withLongTests ? [] : filesBySpeed(import.meta.dirname).slow)],
     // This only ends a test that hangs. Slow tests share the cores with other files.
-    testTimeout: withLongTests ? 180_000 : 60_000,
+    testTimeout: scaled(withLongTests ? 180_000 : 60_000, 600_000),
     hookTimeout: 120_000,
     pool: "forks",
     maxWorkers: 2,

@@ -1,17 +1,34 @@
-// npm test: runs the tests. The last line is the result: `412 passed, 0 failed`, and `, N skipped` if tests were
-// skipped.
+// Starts the commands that run tests; CONTRIBUTING.md explains them. The last line of each is the result:
+// `412 passed, 0 failed`, and `, N skipped` if tests were skipped.
 //
-//   npm test                           the fast tests. npm run test:long runs the others
-//   npm test -- packages/raft -t vote  arguments for vitest: paths, or a title. Includes slow tests
-import { runVitest, summary } from "./lib/vitest.mjs";
+//   npm test [-- ARGUMENTS OF VITEST]
+//   npm run test:long [-- PATH… --minutes N]
+//   npm run soak [-- PATH… --minutes N --part K/N --seed N --new]
+//   npm run test:costs
+import { importProgram } from "./lib/program.mjs";
+import { fail, parseArgs, root, run } from "./lib/run.mjs";
 import { setup } from "./setup.mjs";
 
 if (!(await setup())) {
   console.log("0 passed, 1 failed");
   process.exit(1);
 }
-const args = process.argv.slice(2);
-const long = args.length > 0;
-const counts = await runVitest(long ? args : ["--config=vitest.fast.config.ts"], { long });
-console.log(summary(counts));
-process.exitCode = counts.failed > 0 ? 1 : 0;
+const gate = await importProgram("scripts/gate/index.ts");
+const [command, ...args] = process.argv.slice(2);
+try {
+  if (command === "--long") {
+    const { options, rest } = parseArgs(args, ["minutes"]);
+    process.exitCode = await gate.testLong({ root, run }, rest, options);
+  } else if (command === "--soak") {
+    const { options, rest } = parseArgs(args, ["minutes", "part", "seed"], ["new"]);
+    process.exitCode = await gate.soak({ root, run }, rest, options);
+  } else if (command === "--costs") {
+    if (args.length > 0) fail("npm run test:costs takes no arguments; it records the files that ran before");
+    gate.recordCosts(root);
+  } else {
+    process.exitCode = await gate.test({ root, run }, process.argv.slice(2));
+  }
+} catch (error) {
+  if (error instanceof RangeError) fail(error.message);
+  throw error;
+}

@@ -1,7 +1,6 @@
 // Helpers for scripts: runs programs with a timeout, and parses the command line.
 import { spawn } from "node:child_process";
-import { writeFileSync } from "node:fs";
-import { constants, setPriority } from "node:os";
+import { constants } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -11,16 +10,31 @@ export const root = join(dirname(fileURLToPath(import.meta.url)), "../..");
 /** The programs of the installed packages. */
 export const localBin = join(root, "node_modules/.bin");
 
-/** Lets a process with its own session, and its later children, use only the CPU time that others leave. */
-function lowerPriority(pid) {
-  const { PRIORITY_LOW } = constants.priority;
+/** The process groups that run. They do not get the signals of the terminal. */
+const groups = new Set();
+const endingSignals = ["SIGINT", "SIGTERM", "SIGHUP"];
+
+function kill(pid) {
   try {
-    setPriority(pid, PRIORITY_LOW);
-    // Linux gives each session an equal share of the CPU. So the session needs a low priority too.
-    writeFileSync(`/proc/${pid}/autogroup`, String(PRIORITY_LOW));
+    process.kill(pid, "SIGKILL");
   } catch {
-    // The process has ended, or this system has no such groups.
+    // It has ended in the meantime.
   }
+}
+
+function endWithGroups(signal) {
+  for (const pid of groups) kill(-pid);
+  process.exit(128 + constants.signals[signal]);
+}
+
+/** Lets a signal that ends this script end the group of `child` too. */
+function watchGroup(child) {
+  if (groups.size === 0) for (const signal of endingSignals) process.on(signal, endWithGroups);
+  groups.add(child.pid);
+  child.on("close", () => {
+    groups.delete(child.pid);
+    if (groups.size === 0) for (const signal of endingSignals) process.off(signal, endWithGroups);
+  });
 }
 
 /**
@@ -28,14 +42,14 @@ function lowerPriority(pid) {
  *
  * @param {string} command
  * @param {readonly string[]} args
- * @param {{ cwd?: string, env?: NodeJS.ProcessEnv, capture?: boolean, background?: boolean, input?: string,
- * timeoutMs?: number }} [options] capture: return the output instead of printing it. background: run a captured program
- * with the lowest priority. timeoutMs: kill the program and its children after this time, 10 minutes by default.
+ * @param {{ cwd?: string, env?: NodeJS.ProcessEnv, capture?: boolean, input?: string,
+ * timeoutMs?: number }} [options] capture: return the output instead of printing it.
+ * timeoutMs: kill the program and its children after this time, 10 minutes by default.
  * @returns {Promise<{ code: number, output: string, stdout: string }>} `output` is stdout and stderr together. `code`
  * is 127 if the program is missing, 124 after a timeout, and 128 after a signal.
  */
 export function run(command, args, options = {}) {
-  const { cwd = root, env = process.env, capture = false, background = false, input, timeoutMs = 600_000 } = options;
+  const { cwd = root, env = process.env, capture = false, input, timeoutMs = 600_000 } = options;
   // In its own process group, a timeout also kills its children. On Windows, it would open a window instead.
   const hasGroup = capture && process.platform !== "win32";
   return new Promise((resolve) => {
@@ -45,17 +59,13 @@ export function run(command, args, options = {}) {
       detached: hasGroup,
       stdio: [input === undefined ? "ignore" : "pipe", capture ? "pipe" : "inherit", capture ? "pipe" : "inherit"],
     });
-    if (background && hasGroup && child.pid !== undefined) lowerPriority(child.pid);
+    if (hasGroup && child.pid !== undefined) watchGroup(child);
     let output = "";
     let stdout = "";
     let late = false;
     const timer = setTimeout(() => {
       late = true;
-      try {
-        process.kill(hasGroup ? -(child.pid ?? 0) : (child.pid ?? 0), "SIGKILL");
-      } catch {
-        // It has ended in the meantime.
-      }
+      kill(hasGroup ? -child.pid : child.pid);
     }, timeoutMs);
     child.stdout?.setEncoding("utf8").on("data", (text) => {
       output += text;

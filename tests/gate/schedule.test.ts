@@ -1,70 +1,39 @@
-import { matchesGlob } from "node:path";
-import { expect, test, vi } from "vitest";
-import { filesOf } from "../../scripts/lib/files.mjs";
-import { nextFile, runFiles, shuffled } from "../../scripts/long-tests/schedule.ts";
-import config from "../../vitest.config.ts";
-import longTests from "../long.json" with { type: "json" };
-import { repositoryRoot } from "../support/index.ts";
+import { expect, test } from "vitest";
+import { nextJob, runScheduled } from "../../scripts/gate/schedule.ts";
 
-const loads = { a: "alone", g: "background", b: "busy", w: "waiting" };
-/** Each letter is a file with one of these loads. */
-const filesLike = (letters) => letters.split("").map((letter, at) => ({ path: `${letter}${at}`, load: loads[letter] }));
+const kinds = {
+  a: { cost: { cpu: 10, wall: 300 }, isAlone: true },
+  t: { cost: { cpu: 400, wall: 200 } },
+  b: { cost: { cpu: 100, wall: 100 } },
+  h: { cost: { cpu: 30, wall: 70 } },
+  w: { cost: { cpu: 1, wall: 50 } },
+};
+/** Each letter is a file: alone, using two cores, busy, half busy, or waiting. */
+const jobsLike = (letters) => letters.split("").map((letter) => ({ letter, ...kinds[letter] }));
 
 test.each([
-  { remaining: "wba", running: "", cores: 2, next: "a2" },
-  { remaining: "wba", running: "w", cores: 8, next: undefined },
-  { remaining: "wb", running: "a", cores: 8, next: undefined },
-  { remaining: "wb", running: "", cores: 2, next: "b1" },
-  { remaining: "wb", running: "w", cores: 2, next: "b1" },
-  { remaining: "wb", running: "ww", cores: 2, next: undefined },
-  { remaining: "bw", running: "ggb", cores: 2, next: "w1" },
-  { remaining: "bw", running: "bw", cores: 2, next: undefined },
-  { remaining: "b", running: "b", cores: 2, next: "b0" },
-  { remaining: "b", running: "bw", cores: 2, next: undefined },
-  { remaining: "w", running: "ww", cores: 2, next: "w0" },
-  { remaining: "b", running: "b", cores: 1, next: undefined },
-  { remaining: "wbg", running: "bb", cores: 2, next: "g2" },
-  { remaining: "g", running: "a", cores: 2, next: undefined },
+  { remaining: "wba", running: "", cores: 2, next: "a" },
+  { remaining: "a", running: "w", cores: 8, next: undefined },
+  { remaining: "w", running: "a", cores: 8, next: undefined },
+  { remaining: "whb", running: "b", cores: 2, next: "b" },
+  { remaining: "whb", running: "bh", cores: 2, next: "h" },
+  { remaining: "whb", running: "bb", cores: 2, next: undefined },
+  { remaining: "t", running: "b", cores: 2, next: "t" },
+  { remaining: "w", running: "wwwww", cores: 2, next: "w" },
+  { remaining: "w", running: "wwwwwww", cores: 2, next: undefined },
+  { remaining: "t", running: "", cores: 1, next: "t" },
+  { remaining: "w", running: "b", cores: 1, next: undefined },
   { remaining: "", running: "", cores: 2, next: undefined },
 ])(
   "of the slow files $remaining, $next starts next to $running on $cores cores",
   ({ remaining, running, cores, next }) => {
-    expect(nextFile(filesLike(remaining), filesLike(running), cores)?.path).toBe(next);
+    expect(nextJob(jobsLike(remaining), jobsLike(running), cores)?.letter).toBe(next);
   },
 );
 
-/** Runs files that take one minute each, and starts none after `minutes`. */
-async function runWithin(minutes, files) {
-  vi.useFakeTimers({ now: 0 });
-  const started: string[] = [];
-  const run = ({ path }) => new Promise((resolve) => setTimeout(resolve, 60_000, started.push(path)));
-  const left = runFiles(files, { cores: 2, run, isLate: () => Date.now() >= minutes * 60_000 });
-  await vi.runAllTimersAsync();
-  const tookMinutes = Date.now() / 60_000;
-  vi.useRealTimers();
-  return { started, left: await left, tookMinutes };
-}
-
-test("each slow file runs once, and waiting files run next to busy ones", async () => {
-  const files = filesLike("wwbbbbgga");
-  const { started, left, tookMinutes } = await runWithin(60, files);
-  expect(started.toSorted()).toEqual(files.map(({ path }) => path).toSorted());
-  expect([left, tookMinutes]).toEqual([[], 4]);
-});
-
-test("slow files that come too late are named, and another seed leaves out other files", async () => {
-  const all = Object.values(longTests).flat();
-  const first = await runWithin(10, shuffled(longTests, 1));
-  expect([...first.started, ...first.left].toSorted()).toEqual(all.toSorted());
-  expect(first.tookMinutes).toBe(10);
-  expect((await runWithin(10, shuffled(longTests, 1))).left).toEqual(first.left);
-  expect((await runWithin(10, shuffled(longTests, 2))).left.toSorted()).not.toEqual(first.left.toSorted());
-});
-
-test("npm test or npm run test:long runs each test file of the repository, and only one of them does", async () => {
-  const tests = (await filesOf(repositoryRoot)).filter((file) => /\.test\.\w+$/.test(file));
-  expect(tests.filter((file) => !config.test.include.some((pattern) => matchesGlob(file, pattern)))).toEqual([]);
-  const slow = Object.values(longTests).flat();
-  expect(slow.toSorted()).toEqual(tests.filter((file) => slow.includes(file)).toSorted());
-  expect(Object.keys(longTests)).toEqual(Object.values(loads));
+test.each([9, 4, 0])("each slow file either runs once or is returned, if there is time for %i of 9", async (count) => {
+  const [jobs, started] = [jobsLike("wwbhbbtha"), []];
+  const run = async (job) => void started.push(job);
+  const left = await runScheduled(jobs, { cores: 2, run, isLate: () => started.length >= count });
+  expect([started.length, left.length, new Set([...started, ...left]).size]).toEqual([count, 9 - count, 9]);
 });

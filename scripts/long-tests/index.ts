@@ -1,2 +1,0 @@
-export { testSeed } from "../../tests/support/index.ts";
-export { runFiles, shuffled } from "./schedule.ts";
