@@ -1,6 +1,5 @@
 /**
  * Records a cluster under faults in a random order, and compares exports with what clients have read at the time.
- * The commit chooses the seed and one version of etcd. BACKUP_ROUNDS=5 runs five seeds with every version.
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
@@ -10,7 +9,17 @@ import { type LeaseId, SeededRandom, toHex, toLeaseId } from "@quorate/base";
 import { type Client, isTemporary } from "@quorate/client";
 import { afterEach, expect, test } from "vitest";
 import { clientOf, quickElections } from "../e2e/support/operations.ts";
-import { testSeed, type Program, realBinary, runProgram, Scope, ServerCluster, waitFor } from "../support/index.ts";
+import {
+  allEtcdVersions,
+  type Program,
+  realBinary,
+  runProgram,
+  scaled,
+  Scope,
+  seeds,
+  ServerCluster,
+  waitFor,
+} from "../support/index.ts";
 import { Operator, patient, put, revisionOf } from "./support.ts";
 
 const scope = new Scope();
@@ -212,12 +221,8 @@ async function expectUsersAndLeases(story: Story, program: string): Promise<void
   );
 }
 
-const versions = ["etcd-3.4", "etcd-3.5", "etcd-3.6", "etcd-3.7"];
-const rounds = Number(process.env["BACKUP_ROUNDS"] ?? 0);
-const programs = ["quorate", ...(rounds > 0 ? versions : [versions[testSeed % versions.length]])];
-const runs = programs.flatMap((program) =>
-  Array.from({ length: rounds || 1 }, (_, at) => [program, testSeed + at] as const),
-);
+const versions = scaled(["etcd-3.5"], allEtcdVersions);
+const runs = ["quorate", ...versions].flatMap((program) => seeds(1, 3).map((seed) => [program, seed] as const));
 
 test.skipIf(versions.some((program) => restorerOf(program) === undefined)).each(runs)(
   "exports of %s equal what the cluster held, under the faults of seed %i",

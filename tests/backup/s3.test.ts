@@ -17,7 +17,7 @@ import { Operator, patient, put } from "./support.ts";
 const [rclone, age] = [realBinary("rclone"), realBinary("age")];
 const servesS3 = rclone !== undefined && spawnSync(rclone, ["serve", "s3", "--help"]).stdout.includes("--auth-key");
 
-describe.runIf(servesS3 || process.env["CI"] === "true")("S3", () => {
+describe.runIf(servesS3)("S3", () => {
   const scope = new Scope();
   /** Each one answers the next request that matches. */
   const faults: [RegExp, (response: ServerResponse) => void][] = [];

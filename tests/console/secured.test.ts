@@ -3,10 +3,10 @@ import { Certificates } from "@quorate/platform/testing";
 import { afterAll, expect, test } from "vitest";
 import { cheapHashes } from "../e2e/support/users.ts";
 import { clientOfTest, scopeOfTest } from "../library/support.ts";
-import { ServerCluster, serverCommand, waitFor } from "../support/index.ts";
+import { etcdVersions, ServerCluster, serverCommand, waitFor } from "../support/index.ts";
 import { apply, card, goTo, hasBrowser, open, press, see, startConsole } from "./support.ts";
 
-const programs = ["quorate", "etcd-3.4", "etcd-3.5", "etcd-3.7"].filter((one) => serverCommand(one) !== undefined);
+const programs = ["quorate", ...etcdVersions].filter((one) => serverCommand(one) !== undefined);
 
 const files = new Certificates();
 afterAll(() => files.remove());

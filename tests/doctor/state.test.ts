@@ -6,13 +6,14 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Certificates } from "@quorate/platform/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { clientOfTest, programs, scopeOfTest } from "../library/support.ts";
+import { clientOfTest, scopeOfTest } from "../library/support.ts";
 import {
   freePort,
   ownBinary,
   realBinary,
   runProgram,
   ServerCluster,
+  serverCommand,
   type ServerMember,
   waitFor,
 } from "../support/index.ts";
@@ -40,7 +41,7 @@ async function restart(member: ServerMember, ...flags: string[]): Promise<void> 
   await member.ready();
 }
 
-test.skipIf(!programs.includes("etcd-3.5"))("members of different versions", long, async () => {
+test.skipIf(serverCommand("etcd-3.5") === undefined)("members of different versions", long, async () => {
   const { cluster, trio } = await startCluster({ program: "etcd-3.6", members: ["etcd-3.5", "etcd-3.6", "etcd-3.6"] });
   expect((await doctor(cluster.endpoints)).findings).toMatchObject([
     {

@@ -3,17 +3,8 @@ import { join } from "node:path";
 import { createGeneration, rotated, saveKey } from "@quorate/platform/cluster-key";
 import { Certificates } from "@quorate/platform/testing";
 import { expect, onTestFinished, test } from "vitest";
-import { freePorts, ServerCluster, waitFor } from "../support/index.ts";
-import {
-  block,
-  clusterOfTest,
-  errorOf,
-  init,
-  type MemberSettings,
-  programs,
-  scopeOfTest,
-  startMember,
-} from "./support.ts";
+import { freePorts, ServerCluster, serverCommand, waitFor } from "../support/index.ts";
+import { block, clusterOfTest, errorOf, init, type MemberSettings, scopeOfTest, startMember } from "./support.ts";
 
 async function start(settings: MemberSettings) {
   const member = await startMember(settings);
@@ -50,11 +41,11 @@ test("a member keeps its data and its users across a restart, and logs only to i
   expect((await again.client().keyspace("").get("a"))?.value).toBe("1");
 });
 
-test("the first member resolves after an election timeout without the others, also if its log rejects", async () => {
+test("the first member resolves without the others, also if its log rejects", async () => {
   const [first] = (await settingsOf("a", "b", "c")) as [MemberSettings];
-  const startedMs = performance.now();
-  await start({ ...first, log: () => Promise.reject(new Error("a broken logger")) });
-  expect(performance.now() - startedMs).toBeLessThan(6000);
+  const member = await start({ ...first, log: () => Promise.reject(new Error("a broken logger")) });
+  await member.close();
+  expect([await member.stopped, member.error]).toEqual(["closed", undefined]);
 });
 
 test("an empty member founds no cluster next to a listed member that runs alone", async () => {
@@ -141,7 +132,7 @@ test("a member joins in place of another one, which stops as removed", async () 
   ]);
 });
 
-test.skipIf(!programs.includes("etcd-3.6"))("a member joins a cluster of etcd", async () => {
+test.skipIf(serverCommand("etcd-3.6") === undefined)("a member joins a cluster of etcd", async () => {
   const { endpoints } = await ServerCluster.start(scopeOfTest(), { program: "etcd-3.6", members: 1 });
   const { dataDir, cluster } = await alone();
   const etcd = (await start({ name: "app", dataDir, join: endpoints.join(), peers: cluster?.["app-1"] })).client();

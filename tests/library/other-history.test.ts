@@ -3,8 +3,8 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { RestoredError, SessionLostError } from "@quorate/client";
 import { describe, expect, test } from "vitest";
-import { ownBinary, runProgram, ServerCluster, type ServerMember, waitFor } from "../support/index.ts";
-import { clientOfTest, clusterOfTest, errorOf, programs, scopeOfTest, take, valuesOf, whenAborted } from "./support.ts";
+import { ownBinary, runProgram, ServerCluster, serverCommand, type ServerMember, waitFor } from "../support/index.ts";
+import { clientOfTest, clusterOfTest, errorOf, scopeOfTest, take, valuesOf, whenAborted } from "./support.ts";
 
 const flags = ["--heartbeat-interval=20", "--election-timeout=200"];
 
@@ -25,7 +25,7 @@ async function restore(member: ServerMember, backup: string, token: string, ...m
   expect(code, stderr).toBe(0);
 }
 
-describe.each(programs.filter((program) => ["quorate", "etcd-3.6"].includes(program)))("%s", (program) => {
+describe.each(["quorate", "etcd-3.6"].filter((program) => serverCommand(program) !== undefined))("%s", (program) => {
   test.each([
     ["with the same token", "quorate-test", 0],
     ["with a new token", "new", 0],

@@ -1,16 +1,14 @@
 /**
  * Clients write, watch, follow and take a lock, while a seed chooses faults. The history of the store is the judge.
  *
- * LIBRARY_SEEDS=1..50 makes more runs. A seed repeats the faults, but not the timing.
+ * A seed repeats the faults, but not the timing.
  */
 import { SeededRandom } from "@quorate/base";
 import { type Changes, CompactedError, type Etcd, isOutcomeUnknown } from "@quorate/client";
 import { expect, test } from "vitest";
-import { pause, waitFor } from "../support/index.ts";
+import { pause, seeds, waitFor } from "../support/index.ts";
 import { block, clusterOfTest, type TestCluster, valuesOf } from "./support.ts";
 
-const [first = 1, last = first] = (process.env["LIBRARY_SEEDS"] ?? "1..3").split("..").map(Number);
-const seeds = Array.from({ length: last - first + 1 }, (_, at) => first + at);
 const faultsPerRun = 14;
 
 async function causeFault(
@@ -38,7 +36,7 @@ async function causeFault(
   await pause(below(300));
 }
 
-test.each(seeds)(
+test.each(seeds(1, 10))(
   "watches, followers, writes, sessions and fences keep their promises under the faults of seed %i",
   { timeout: 180_000 },
   async (seed) => {

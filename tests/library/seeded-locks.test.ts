@@ -1,8 +1,6 @@
 /**
  * Users take all kinds of locks, write, follow and register, while a seed orders the faults. Each fault comes twice, and
  * the first one is there before the first call. The time is virtual, so a seed repeats its run.
- *
- * LIBRARY_SEEDS=1..50 makes more runs.
  */
 import { SeededRandom } from "@quorate/base";
 import { expect, test } from "vitest";
@@ -16,11 +14,8 @@ import {
 } from "../../packages/client/src/index.ts";
 import { withMembers } from "../../packages/client/src/testing/test-members.ts";
 import { addUsers, app, root } from "../e2e/support/users.ts";
-import { testSeed } from "../support/index.ts";
+import { seeds } from "../support/index.ts";
 import { faultsOf, keepDeletions, lateMs } from "./virtual-faults.ts";
-
-const [first = 1, last = first] = process.env["LIBRARY_SEEDS"]?.split("..").map(Number) ?? [testSeed];
-const seeds = Array.from({ length: last - first + 1 }, (_, at) => first + at);
 
 /** The label of each request is its letter. */
 const claims: Record<string, LockOptions> = { w: {}, r: { mode: "read" }, p: { permits: 2 } };
@@ -44,7 +39,7 @@ function unfairWrites(changes: readonly Change<string>[]): string[] {
   });
 }
 
-test.each(seeds)(
+test.each(seeds(1, 10))(
   "locks exclude, outcomes are true, and all that lasts recovers under the faults of seed %i",
   { timeout: 120_000 },
   withMembers(3, async (members, seed) => {

@@ -1,13 +1,13 @@
 import { connect, type ConnectOptions, type Etcd } from "@quorate/client";
 import { onTestFinished } from "vitest";
 import { type TestCluster, testCluster, type TestClusterOptions } from "@quorate/hosted/test-cluster";
-import { Scope, serverCommand } from "../support/index.ts";
+import { etcdVersions, Scope, serverCommand } from "../support/index.ts";
 
 export { init, type MemberSettings, startMember } from "@quorate/hosted/embed";
 export { type TestCluster, testCluster };
 
-/** The installed ones of Quorate and all supported versions of etcd. */
-export const programs: readonly string[] = ["quorate", "etcd-3.4", "etcd-3.5", "etcd-3.6", "etcd-3.7"].filter(
+/** The installed ones of Quorate and the versions of etcd for this scale. */
+export const programs: readonly string[] = ["quorate", ...etcdVersions].filter(
   (program) => serverCommand(program) !== undefined,
 );
 

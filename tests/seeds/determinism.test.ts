@@ -1,9 +1,9 @@
 import { execFileSync } from "node:child_process";
 import { beforeAll, describe, expect, test } from "vitest";
-import { cleanEnvironment, testSeed, registryEnvironment } from "../support/index.ts";
+import { cleanEnvironment, registryEnvironment, scaled, testSeed } from "../support/index.ts";
 import { runSimulator } from "./run-simulator.ts";
 
-const [manySeeds, someSeeds] = [6, 3];
+const [manySeeds, someSeeds] = scaled([2, 1], [6, 3]);
 const many = ["--seeds", `${manySeeds}`, "--from", `${testSeed}`, "--each"];
 const some = many.with(1, `${someSeeds}`);
 const perProcessMs = 300_000;
@@ -51,7 +51,7 @@ describe("the same seeds give the same traces", () => {
     );
   });
 
-  test.for(["22", "24", "26"])(
+  test.for(scaled(["24"], ["22", "24", "26"]))(
     "traces are the same on Node %s",
     { timeout: perProcessMs + 240_000 },
     (version, { skip }) => {

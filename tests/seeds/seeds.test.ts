@@ -1,24 +1,26 @@
 import { expect, test } from "vitest";
-import { testSeed } from "../support/index.ts";
+import { scaled, testSeed } from "../support/index.ts";
 import corpus from "./corpus.json" with { type: "json" };
 import { runSimulator } from "./run-simulator.ts";
 
 const first = testSeed;
-const count = 50;
+const count = scaled(10, 300);
+const policyCount = scaled(3, 60);
+const timeout = scaled(10, 40) * 60_000;
 
-test(`${count} seeds of the simulator, from ${first} on, break no invariant`, { timeout: 600_000 }, () => {
-  const lines = runSimulator({ args: ["--seeds", `${count}`, "--from", `${first}`], timeoutMs: 580_000 });
+test(`${count} seeds of the simulator, from ${first} on, break no invariant`, { timeout }, () => {
+  const lines = runSimulator({ args: ["--seeds", `${count}`, "--from", `${first}`], timeoutMs: timeout });
   const [, events = "0"] =
     new RegExp(`^${count} seeds: held, (\\d+) events, \\d+ events/s$`).exec(lines.at(-1) ?? "") ?? [];
   expect(Number(events)).toBeGreaterThan(count * 10_000);
 });
 
-test("12 seeds with spares, flapping members and rolling reboots break no invariant", { timeout: 600_000 }, () => {
+test(`${policyCount} seeds with spares, flapping members and rolling reboots break no invariant`, { timeout }, () => {
   const lines = runSimulator({
-    args: ["--policy", "--each", "--seeds", "12", "--from", `${first}`],
-    timeoutMs: 580_000,
+    args: ["--policy", "--each", "--seeds", `${policyCount}`, "--from", `${first}`],
+    timeoutMs: timeout,
   });
-  expect(lines.at(-1)).toMatch(/^12 seeds: held/);
+  expect(lines.at(-1)).toMatch(new RegExp(`^${policyCount} seeds: held`));
   expect(lines.join()).toContain("policy: ");
 });
 

@@ -70,9 +70,6 @@ export function realBinary(name: string): string | undefined {
  * @throws Error if it is not built. `npm run setup` builds it, and `npm test` starts with that.
  */
 export function ownBinary(name: "quorate" | "quoratectl" | "quorateutl"): string {
-  // Commands with a planted bug, from `npm run mutants`.
-  const planted = process.env["QUORATE_COMMANDS"];
-  if (planted !== undefined) return join(planted, `${name}.mjs`);
   const path = join(repositoryRoot, "node_modules/.bin", name);
   const bundle = join(repositoryRoot, `packages/cli/dist/${name}.mjs`);
   if (!existsSync(path) || !existsSync(bundle)) throw new Error(`${name} is not built; run "npm run setup"`);

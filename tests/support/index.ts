@@ -32,7 +32,7 @@ export {
   type ProgramOptions,
   runProgram,
 } from "./program.ts";
-export { scaled, seeds, testSeed } from "./scale.ts";
+export { allEtcdVersions, etcdVersions, scaled, seeds, testSeed } from "./scale.ts";
 export { Scope } from "./scope.ts";
 export { type MemberStatus, statuses } from "./status.ts";
 export { pause, type WaitOptions, waitFor } from "./wait.ts";

@@ -30,3 +30,8 @@ export function scaled<T>(small: T, full: T): T {
 export function seeds(small: number, full: number): number[] {
   return Array.from({ length: scaled(small, full) }, (_, round) => testSeed + round);
 }
+
+export const allEtcdVersions: readonly string[] = ["etcd-3.4", "etcd-3.5", "etcd-3.6", "etcd-3.7"];
+
+/** For a test that repeats with each version of etcd. The small scale has the oldest and the newest. */
+export const etcdVersions: readonly string[] = scaled(["etcd-3.4", "etcd-3.7"], allEtcdVersions);

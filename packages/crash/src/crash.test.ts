@@ -3,7 +3,7 @@
  * tries all.
  */
 import { describe, expect, test } from "vitest";
-import { testSeed } from "../../../tests/support/index.ts";
+import { scaled, testSeed } from "../../../tests/support/index.ts";
 import { explore, type Recording } from "./explorer.ts";
 import { defaultBounds } from "./loss-patterns.ts";
 import { exploreSecondCrashes, openNamedImage } from "./second-crash.ts";
@@ -21,7 +21,11 @@ describe.each(runs)("$name", (run) => {
   };
 
   test(`${run.scenarios} a member recovers exactly the acknowledged data after a crash at any disk operation: ${run.about}`, async () => {
-    const { images, failures } = await explore(await recorded(), { bounds: defaultBounds, seed, imagesMax: 200 });
+    const { images, failures } = await explore(await recorded(), {
+      bounds: defaultBounds,
+      seed,
+      imagesMax: scaled(80, 200),
+    });
     expect(failures.slice(0, 3), `TEST_SEED=${seed}`).toEqual([]);
     expect(images).toBeGreaterThan(50);
   });

@@ -2,6 +2,7 @@ import { SeededRandom, utf8Decode, utf8Encode } from "@quorate/base";
 import type { Unsynced } from "@quorate/base/testing";
 import { valueOf } from "@quorate/mvcc";
 import { expect, test } from "vitest";
+import { seeds } from "../../../tests/support/scale.ts";
 import type { Member } from "./member.ts";
 import { TestCluster } from "./testing/cluster.ts";
 
@@ -99,9 +100,7 @@ async function run(seed: number): Promise<void> {
   expect(acknowledged.size, `seed ${seed}`).toBeGreaterThan(10);
 }
 
-const seeds = Number(process.env["QUORATE_SEEDS"] ?? 6);
-
-test.each(Array.from({ length: seeds }, (_, i) => i + 1))(
+test.each(seeds(2, 30))(
   "power cuts, disconnections and leader changes lose no acknowledged write and cause no stale read (seed %i)",
   async (seed) => {
     await run(seed);

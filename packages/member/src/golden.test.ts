@@ -104,17 +104,17 @@ describe.each(versions)("data directories of %s", (version) => {
     await golden.close();
   });
 
-  test.runIf(hasGoldenSet(version, "crash"))(
-    "crash: entries that the database does not have yet are applied from the log",
-    async () => {
-      const golden = await boot("crash");
-      const { storage } = await golden.lead();
-      await expectAnswers(storage, goldenManifest<{ after_restart: GoldenAnswers }>(version, "crash").after_restart);
-      await golden.close();
-    },
-  );
+  /** Not each version has each set. */
+  const testWith = (set: string) => (hasGoldenSet(version, set) ? test : () => undefined);
 
-  test.runIf(hasGoldenSet(version, "crash-ahead"))(
+  testWith("crash")("crash: entries that the database does not have yet are applied from the log", async () => {
+    const golden = await boot("crash");
+    const { storage } = await golden.lead();
+    await expectAnswers(storage, goldenManifest<{ after_restart: GoldenAnswers }>(version, "crash").after_restart);
+    await golden.close();
+  });
+
+  testWith("crash-ahead")(
     "crash-ahead: entries above the commit index that the database already has are not applied twice",
     async () => {
       const golden = await boot("crash-ahead");
@@ -125,51 +125,42 @@ describe.each(versions)("data directories of %s", (version) => {
     },
   );
 
-  test.runIf(hasGoldenSet(version, "twoseg"))("twoseg: a log with two segments is read completely", async () => {
+  testWith("twoseg")("twoseg: a log with two segments is read completely", async () => {
     const golden = await boot("twoseg");
     const { storage } = await golden.lead();
     await expectAnswers(storage, goldenManifest<{ summary: GoldenAnswers }>(version, "twoseg").summary);
     await golden.close();
   });
 
-  test.runIf(hasGoldenSet(version, "restore1"))(
-    "restore1: after a restore, the member list is that of the new cluster",
-    async () => {
-      const golden = await boot("restore1");
-      const { storage } = await golden.lead();
-      const manifest = goldenManifest<{ after_start_restore1: GoldenAnswers }>(version, "restore");
-      await expectAnswers(storage, manifest.after_start_restore1);
-      await golden.close();
-    },
-  );
+  testWith("restore1")("restore1: after a restore, the member list is that of the new cluster", async () => {
+    const golden = await boot("restore1");
+    const { storage } = await golden.lead();
+    const manifest = goldenManifest<{ after_start_restore1: GoldenAnswers }>(version, "restore");
+    await expectAnswers(storage, manifest.after_start_restore1);
+    await golden.close();
+  });
 
-  test.runIf(hasGoldenSet(version, "restore-bump"))(
-    "restore-bump: a pending compaction continues after a restore",
-    async () => {
-      const golden = await boot("restore-bump");
-      const { storage } = await golden.lead();
-      await storage.whenCompacted();
-      type Manifest = { after_start_restore_bump_1000000: GoldenAnswers };
-      await expectAnswers(storage, goldenManifest<Manifest>(version, "restore").after_start_restore_bump_1000000);
-      expect(decimal(storage.machine.appliedState.confState?.voters ?? [])).toEqual(["15582762247457471935"]);
-      await golden.close();
-    },
-  );
+  testWith("restore-bump")("restore-bump: a pending compaction continues after a restore", async () => {
+    const golden = await boot("restore-bump");
+    const { storage } = await golden.lead();
+    await storage.whenCompacted();
+    type Manifest = { after_start_restore_bump_1000000: GoldenAnswers };
+    await expectAnswers(storage, goldenManifest<Manifest>(version, "restore").after_start_restore_bump_1000000);
+    expect(decimal(storage.machine.appliedState.confState?.voters ?? [])).toEqual(["15582762247457471935"]);
+    await golden.close();
+  });
 
-  test.runIf(hasGoldenSet(version, "restore3"))(
-    "restore3: one of three restored members knows the others and waits for them",
-    async () => {
-      const golden = await boot("restore3");
-      const member = await golden.start();
-      const { machine } = member.storage;
-      const members = ["6514731981076465544", "15582762247457471935", "16253352542263237607"];
-      expect(goldenMembers(member.storage).map(({ ID }) => ID)).toEqual(members);
-      expect(decimal(member.raftStatus().config.voters)).toEqual(members);
-      expect(machine.store.revision).toBe(382);
-      expect(member.isLeader).toBe(false);
-      await golden.close();
-    },
-  );
+  testWith("restore3")("restore3: one of three restored members knows the others and waits for them", async () => {
+    const golden = await boot("restore3");
+    const member = await golden.start();
+    const { machine } = member.storage;
+    const members = ["6514731981076465544", "15582762247457471935", "16253352542263237607"];
+    expect(goldenMembers(member.storage).map(({ ID }) => ID)).toEqual(members);
+    expect(decimal(member.raftStatus().config.voters)).toEqual(members);
+    expect(machine.store.revision).toBe(382);
+    expect(member.isLeader).toBe(false);
+    await golden.close();
+  });
 
   const clustered = ["m1", "m2", "m3", "m4"].filter((name) => hasGoldenSet(version, `cluster/${name}`));
   test.each(clustered)(

@@ -166,10 +166,12 @@ describe.each(installedEtcds())("the peer protocol with etcd $version", (real) =
     const unknown = await postPromote([etcd.peerUrl], toMemberId(1n), options);
     expect(unknown).toEqual({ status: 404, body: "membership: ID not found\n" });
   });
+});
 
-  test.skipIf(earlyCompaction[real.version] === undefined)(
-    "etcd uploads its database to a member that needs removed log entries, and then sends the later entries",
-    async () => {
+describe.each(installedEtcds().filter(({ version }) => version in earlyCompaction))(
+  "snapshots with etcd $version",
+  (real) => {
+    test("etcd uploads its database to a member that needs removed log entries, and then sends the later entries", async () => {
       const etcd = await startEtcd(real, earlyCompaction[real.version]);
       await fillLog(etcd);
       const { host, reader } = await joinAsLearner(etcd);
@@ -181,12 +183,9 @@ describe.each(installedEtcds())("the peer protocol with etcd $version", (real) =
       etcd.ctl("put", "after", "the snapshot");
       await host.until(() => reader.lastIndex() > reader.snapshotIndex);
       expect(etcd.running()).toBe(true);
-    },
-  );
+    });
 
-  test.skipIf(earlyCompaction[real.version] === undefined)(
-    "etcd accepts a snapshot from a Quorate leader, and then the later entries on its streams",
-    async () => {
+    test("etcd accepts a snapshot from a Quorate leader, and then the later entries on its streams", async () => {
       // A real leader creates the snapshot. Then this process takes the place of the leader, and a real member that of
       // the learner.
       const first = await startEtcd(real, earlyCompaction[real.version]);
@@ -239,6 +238,6 @@ describe.each(installedEtcds())("the peer protocol with etcd $version", (real) =
       const heartbeat = messageWith({ ...toJoiner, type: MessageType.heartbeat, commit: index + 3 });
       await sendUntil(heartbeat, () => host.received.some((m) => m.type === MessageType.heartbeatResp));
       expect(joiner.running()).toBe(true);
-    },
-  );
-});
+    });
+  },
+);

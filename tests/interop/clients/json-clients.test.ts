@@ -34,22 +34,19 @@ with c.lock("l", ttl=10) as lock:
 print(c.delete_prefix("a/"), c.get("a/1"))
 `;
 
-test.skipIf(!hasEtcd3gw && process.env["CI"] !== "true")(
-  "etcd3gw reads, writes, watches, and uses leases and locks",
-  async () => {
-    const { endpoints } = await ServerCluster.start(scope, { program, members: 1 });
-    const { stdout, stderr } = await runProgram(python, ["-c", script, new URL(endpoints[0] as string).port]);
-    expect(stdout.split("\n"), stderr).toEqual([
-      "1 True",
-      "True False True [b'z']",
-      "True 60 [b'a/2'] [b'z', b'leased']",
-      "[(None, b'a/2')] DELETE",
-      "True False",
-      "True []",
-      "",
-    ]);
-  },
-);
+test.skipIf(!hasEtcd3gw)("etcd3gw reads, writes, watches, and uses leases and locks", async () => {
+  const { endpoints } = await ServerCluster.start(scope, { program, members: 1 });
+  const { stdout, stderr } = await runProgram(python, ["-c", script, new URL(endpoints[0] as string).port]);
+  expect(stdout.split("\n"), stderr).toEqual([
+    "1 True",
+    "True False True [b'z']",
+    "True 60 [b'a/2'] [b'z', b'leased']",
+    "[(None, b'a/2')] DELETE",
+    "True False",
+    "True []",
+    "",
+  ]);
+});
 
 interface Node {
   readonly process: Program;

@@ -1,16 +1,16 @@
-/** Compares random requests of several users with etcd, over gRPC and JSON. DIFF_SEEDS=1..50 chooses the seeds. */
+/** Compares random requests of several users with etcd, over gRPC and JSON. */
 import { AuthMethods } from "@quorate/api";
 import { afterEach, expect, test } from "vitest";
-import { realBinary, Scope } from "../../support/index.ts";
+import { realBinary, Scope, seeds } from "../../support/index.ts";
 import { enableAuth, randomAuthRequest, Tokens } from "./auth-requests.ts";
-import { chosenSeeds, Dice } from "./generate.ts";
+import { Dice } from "./generate.ts";
 import { overGrpc, overJson } from "./json-calls.ts";
 import { Pair } from "./pair.ts";
 
 const scope = new Scope();
 afterEach(() => scope.close());
 
-const runs = chosenSeeds("1..2").map((seed) => ({ seed, oracle: seed % 2 === 0 ? "etcd-3.6" : "etcd-3.7" }));
+const runs = seeds(1, 10).map((seed) => ({ seed, oracle: seed % 2 === 0 ? "etcd-3.6" : "etcd-3.7" }));
 
 test.each(runs.filter(({ oracle }) => realBinary(oracle) !== undefined))(
   "users, roles and permissions have the same effects as in $oracle (seed $seed)",

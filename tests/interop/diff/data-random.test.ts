@@ -2,12 +2,12 @@
  * Random changes of many keys, with long and binary names, while the database is compacted, defragmented and opened
  * again. Old revisions and the events of the past must be the same as in real etcd.
  *
- * DIFF_SEEDS=1..50 chooses the seeds. DIFF_OURS=etcd-3.6 tests real etcd instead of Quorate.
+ * DIFF_OURS=etcd-3.6 tests real etcd instead of Quorate.
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { Scope } from "../../support/index.ts";
+import { Scope, seeds } from "../../support/index.ts";
 import { withoutTerm } from "./compare.ts";
-import { chosenSeeds, Dice } from "./generate.ts";
+import { Dice } from "./generate.ts";
 import type { Tree } from "./schema.ts";
 import { realVersions, type TestServer, Versions } from "./versions.ts";
 
@@ -15,7 +15,6 @@ const scope = new Scope();
 afterAll(() => scope.close());
 
 const steps = 150;
-const seeds = chosenSeeds("1..2");
 
 /** Beginnings of keys, and how many keys begin like this. */
 const stems: readonly (readonly [string, number])[] = [
@@ -129,7 +128,7 @@ describe.skipIf(realVersions.length === 0)("random changes of many keys", () => 
   });
   beforeEach(() => versions.alignRevisions());
 
-  test.each(seeds)(
+  test.each(seeds(1, 20))(
     "old revisions and past events of many keys are the same as in etcd, with seed %i",
     async (seed) => {
       const dice = new Dice(seed);

@@ -29,13 +29,6 @@ export class Dice {
   }
 }
 
-/** Returns the seeds that DIFF_SEEDS chooses: how many (`40`) or which (`12..40`). @param usual used without it. */
-export function chosenSeeds(usual: string): number[] {
-  const asked = process.env["DIFF_SEEDS"] ?? usual;
-  const [first = "1", last = first] = asked.includes("..") ? asked.split("..") : ["1", asked];
-  return Array.from({ length: Number(last) - Number(first) + 1 }, (_, i) => Number(first) + i);
-}
-
 // At most twelve keys. Beyond that, etcd's sort is not stable, so the order of equal rows would be random.
 const keys = ["a", "aa", "a\0", "b", "b\0\xff", "c", "d", "\0", "\0\0", "\xff", "\xff\xff", "m"];
 // No empty range end: etcd 3.6 distinguishes between an empty and a missing one (see intended-differences.test.ts).

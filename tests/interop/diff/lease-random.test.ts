@@ -1,12 +1,12 @@
 /**
  * Random grants, revocations, writes, locks and restarts. Each answer and each event must be the same as in real etcd.
  *
- * DIFF_SEEDS=1..50 chooses the seeds. DIFF_OURS=etcd-3.6 tests real etcd instead of Quorate.
+ * DIFF_OURS=etcd-3.6 tests real etcd instead of Quorate.
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { Scope } from "../../support/index.ts";
+import { Scope, seeds } from "../../support/index.ts";
 import { withoutTerm } from "./compare.ts";
-import { chosenSeeds, Dice } from "./generate.ts";
+import { Dice } from "./generate.ts";
 import { timeToLive, listLeases } from "./lease-calls.ts";
 import type { Tree } from "./schema.ts";
 import { type TestServer, realVersions, Versions } from "./versions.ts";
@@ -16,7 +16,6 @@ const scope = new Scope();
 afterAll(() => scope.close());
 
 const steps = 250;
-const seeds = chosenSeeds("1..3");
 
 const keys = ["a", "ab", "b", "b/1", "c", "\0", "\xff"];
 const ids = [1, 2, 3, 4, "-5", "9223372036854775807"];
@@ -108,10 +107,13 @@ describe.skipIf(realVersions.length === 0)("random lease operations", () => {
   });
   beforeEach(() => versions.alignRevisions());
 
-  test.each(seeds)("random lease operations leave the same keys and leases as in etcd, with seed %i", async (seed) => {
-    const dice = new Dice(seed);
-    const script = Array.from({ length: steps }, () => step(dice));
-    const results = await versions.agreed((server) => runScript(server, script));
-    expect(results["events"]?.length).toBeGreaterThan(10_000);
-  });
+  test.each(seeds(1, 20))(
+    "random lease operations leave the same keys and leases as in etcd, with seed %i",
+    async (seed) => {
+      const dice = new Dice(seed);
+      const script = Array.from({ length: steps }, () => step(dice));
+      const results = await versions.agreed((server) => runScript(server, script));
+      expect(results["events"]?.length).toBeGreaterThan(10_000);
+    },
+  );
 });

@@ -1,11 +1,11 @@
 /**
  * Random watches, writes and compactions. Each watch must get the same events as from real etcd.
  *
- * DIFF_SEEDS=1..50 chooses the seeds. DIFF_OURS=etcd-3.6 tests real etcd instead of Quorate.
+ * DIFF_OURS=etcd-3.6 tests real etcd instead of Quorate.
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { Scope } from "../../support/index.ts";
-import { chosenSeeds, Dice } from "./generate.ts";
+import { Scope, seeds } from "../../support/index.ts";
+import { Dice } from "./generate.ts";
 import type { Tree } from "./schema.ts";
 import { type WatchAnswer, WatchStream } from "./watch-stream.ts";
 import { realVersions, type TestServer, Versions } from "./versions.ts";
@@ -14,7 +14,6 @@ const scope = new Scope();
 afterAll(() => scope.close());
 
 const steps = 150;
-const seeds = chosenSeeds("1..4");
 
 const keys = ["a", "aa", "b", "ba", "c", "d", "\0", "\xff"];
 const ends = ["", "", "", "\0", "b", "c", "e", "a\0", "\xff\xff"];
@@ -145,7 +144,7 @@ describe.skipIf(realVersions.length === 0)("random watches", () => {
   });
   beforeEach(() => versions.alignRevisions());
 
-  test.each(seeds)("random watches get the same events as from etcd, with seed %i", async (seed) => {
+  test.each(seeds(2, 20))("random watches get the same events as from etcd, with seed %i", async (seed) => {
     const script = makeSteps(seed);
     const results = await versions.agreed((server) => runSteps(server, script));
     expect(JSON.stringify(results).length).toBeGreaterThan(10_000);

@@ -1,10 +1,10 @@
-/** Users and roles in clusters and directories that Quorate shares with etcd. DIFF_SEEDS=1..50 chooses the seeds. */
+/** Users and roles in clusters and directories that Quorate shares with etcd. */
 import { AuthMethods, KVMethods } from "@quorate/api";
 import { afterEach, expect, test } from "vitest";
 import { addUsers, app, cheapHashes, clientAs, root } from "../../e2e/support/users.ts";
-import { Scope, ServerCluster, type ServerMember, waitFor } from "../../support/index.ts";
+import { Scope, seeds, ServerCluster, type ServerMember, waitFor } from "../../support/index.ts";
 import { enableAuth, randomAuthRequest, Tokens } from "../diff/auth-requests.ts";
-import { chosenSeeds, Dice } from "../diff/generate.ts";
+import { Dice } from "../diff/generate.ts";
 import { overGrpc } from "../diff/json-calls.ts";
 import { Side } from "../diff/pair.ts";
 import { quickElections } from "./mixed-states.ts";
@@ -40,7 +40,7 @@ async function stateOf(side: Side, token: string): Promise<unknown[]> {
 // Debian's etcd 3.4 lacks the checks of nested transactions and leases, so its members would permit more.
 const patched = etcds.filter((name) => name !== "etcd-3.4");
 
-test.each(chosenSeeds("1").flatMap((seed) => patched.map((etcd) => ({ seed, etcd }))))(
+test.each(seeds(1, 5).flatMap((seed) => patched.map((etcd) => ({ seed, etcd }))))(
   "after random requests of several users, $etcd and Quorate have equal keys, users and roles (seed $seed)",
   async ({ seed, etcd }) => {
     const cluster = await ServerCluster.start(scope, { program: "quorate", members: ["quorate", etcd, etcd], flags });

@@ -13,7 +13,7 @@ import {
   statuses,
   waitFor,
 } from "../../support/index.ts";
-import { allKeys, etcdctl, etcds, hashes, haveCtl, putMany } from "./support.ts";
+import { allKeys, etcdctl, haveAllEtcds, hashes, haveCtl, putMany } from "./support.ts";
 
 let scope = new Scope();
 afterEach(async () => {
@@ -80,7 +80,7 @@ async function expectRestored(cluster: ServerCluster, backup: Backup, leastRevis
   expect(leases).toContain("found 1 leases");
 }
 
-describe.skipIf(!haveCtl || etcds.length < 4)("a backup of one program starts a cluster of others", () => {
+describe.skipIf(!haveCtl || !haveAllEtcds)("a backup of one program starts a cluster of others", () => {
   test.each([
     ["quorate", "etcd-3.6", "etcd-3.7"],
     ["etcd-3.5", "etcd-3.5", "quorate"],
@@ -117,7 +117,7 @@ describe.skipIf(!haveCtl || etcds.length < 4)("a backup of one program starts a 
   );
 });
 
-describe.skipIf(!haveCtl || etcds.length < 4)("a downgrade", () => {
+describe.skipIf(!haveCtl || !haveAllEtcds)("a downgrade", () => {
   test("to 3.5 lets etcd 3.5 replace the members one by one, and ends by itself", async () => {
     // The log still has the entry that names version 3.6.
     const cluster = await ServerCluster.start(scope, { program: "quorate" });

@@ -11,7 +11,7 @@ import { afterEach, describe, expect, test } from "vitest";
 import { Scope, ServerCluster, type ServerMember, waitFor } from "../../support/index.ts";
 import { grant, timeToLive, newId, renewals } from "../diff/lease-calls.ts";
 import { TestServer } from "../diff/versions.ts";
-import { etcds, haveCtl, quickMemberChanges, transferLeadership } from "./support.ts";
+import { haveAllEtcds, haveCtl, quickMemberChanges, transferLeadership } from "./support.ts";
 
 let scope = new Scope();
 afterEach(async () => {
@@ -87,7 +87,7 @@ async function clusterVersion(server: TestServer): Promise<string> {
   return ((await answer.json()) as { etcdcluster: string }).etcdcluster;
 }
 
-describe.skipIf(!haveCtl || etcds.length < 4)("lease checkpoints", () => {
+describe.skipIf(!haveCtl || !haveAllEtcds)("lease checkpoints", () => {
   test("a lease checkpoint survives restarts with Quorate and each version of etcd, and a renewal cancels it", async () => {
     const programs = ["etcd-3.5", "quorate", "etcd-3.6", "quorate", "etcd-3.7", "quorate"];
     const cluster = await ServerCluster.create(scope, { program: "etcd-3.5", members: 1 });

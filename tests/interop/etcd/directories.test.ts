@@ -10,7 +10,7 @@ import {
   statuses,
   waitFor,
 } from "../../support/index.ts";
-import { etcdctl, etcds, putMany, haveCtl, quickMemberChanges, allKeys } from "./support.ts";
+import { etcdctl, haveAllEtcds, putMany, haveCtl, quickMemberChanges, allKeys } from "./support.ts";
 
 let scope = new Scope();
 afterEach(async () => {
@@ -128,7 +128,7 @@ async function runPrograms(chain: readonly string[]): Promise<void> {
   }
 }
 
-describe.skipIf(!haveCtl || etcds.length < 4)("data directories of several programs", () => {
+describe.skipIf(!haveCtl || !haveAllEtcds)("data directories of several programs", () => {
   test("a data directory moves from etcd 3.4 to Quorate, etcd 3.6 and back to Quorate", () =>
     runPrograms(["etcd-3.4", "quorate", "etcd-3.6", "quorate"]));
 

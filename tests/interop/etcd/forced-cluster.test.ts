@@ -1,7 +1,17 @@
 /** `--force-new-cluster`: one member of a lost cluster goes on alone. */
 import { afterEach, describe, expect, test } from "vitest";
 import { Scope, ServerCluster, type ServerMember, statuses, waitFor } from "../../support/index.ts";
-import { addMember, allKeys, etcdctl, etcds, hashes, haveCtl, putMany, quickMemberChanges, remove } from "./support.ts";
+import {
+  addMember,
+  allKeys,
+  etcdctl,
+  haveAllEtcds,
+  hashes,
+  haveCtl,
+  putMany,
+  quickMemberChanges,
+  remove,
+} from "./support.ts";
 
 let scope = new Scope();
 afterEach(async () => {
@@ -25,7 +35,7 @@ async function expectRefused(member: ServerMember, code: number, message: string
   expect([exit.code, member.process.output]).toEqual([code, expect.stringContaining(message)]);
 }
 
-describe.skipIf(!haveCtl || etcds.length < 4)("after the loss of two of three members", () => {
+describe.skipIf(!haveCtl || !haveAllEtcds)("after the loss of two of three members", () => {
   test.each(["quorate", "etcd-3.5", "etcd-3.7"])(
     "a member of a cluster of %s continues alone with all acknowledged writes, and the cluster can grow again (O14)",
     async (program) => {

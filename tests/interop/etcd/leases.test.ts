@@ -1,13 +1,13 @@
 /** Leases, locks and elections in clusters with Quorate and several versions of etcd. Each program leads in turn. */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { pause, Scope, ServerCluster, type ServerMember, waitFor } from "../../support/index.ts";
+import { pause, scaled, Scope, ServerCluster, type ServerMember, waitFor } from "../../support/index.ts";
 import { bodyOf, waitForKeys, waitingKeys, newIds, PendingCall } from "../diff/lock-calls.ts";
 import { grant, timeToLive, listLeases, newId, renewals, revoke, unknownId } from "../diff/lease-calls.ts";
 import { quick } from "../diff/pair.ts";
 import type { Tree } from "../diff/schema.ts";
 import { TestServer } from "../diff/versions.ts";
 import {
-  etcds,
+  haveAllEtcds,
   putMany,
   hashes,
   haveCtl,
@@ -19,11 +19,14 @@ import {
 
 /** etcd 3.7 crashes on entries of 3.5, so these two cannot be in one cluster. */
 const clusters: readonly (readonly string[])[] = [
-  ["quorate", "etcd-3.5", "etcd-3.6"],
+  ...scaled([], [["quorate", "etcd-3.5", "etcd-3.6"]]),
   ["quorate", "etcd-3.6", "etcd-3.7"],
 ];
 
-describe.skipIf(!haveCtl || etcds.length < 4).each(clusters.map((kinds) => ({ kinds, names: kinds.join(", ") })))(
+/** Returns the seconds since a time of `performance.now`, rounded up. */
+const secondsSince = (ms: number): number => Math.ceil((performance.now() - ms) / 1000);
+
+describe.skipIf(!haveCtl || !haveAllEtcds).each(clusters.map((kinds) => ({ kinds, names: kinds.join(", ") })))(
   "a cluster of $names",
   ({ kinds }) => {
     const scope = new Scope();
@@ -59,6 +62,7 @@ describe.skipIf(!haveCtl || etcds.length < 4).each(clusters.map((kinds) => ({ ki
         expect(await grant(server, id, 60), server.name).toMatchObject({ code: 0, body: { ttl: 60 } });
         await server.write("Put", { key: `told/${id}`, lease: id });
         for (const asked of servers) {
+          const renewedMs = performance.now();
           const stream = renewals(asked);
           for (const lease of [id, unknownId, id]) stream.send({ id: lease });
           stream.halfClose();
@@ -69,7 +73,7 @@ describe.skipIf(!haveCtl || etcds.length < 4).each(clusters.map((kinds) => ({ ki
           expect(await stream.end(), asked.name).toEqual({ code: 0, message: "" });
           const { ttl, ...rest } = await timeToLive(asked, id);
           expect(rest, asked.name).toMatchObject({ grantedTtl: 60, keys: [`told/${id}`] });
-          expect(ttl, asked.name).toBeGreaterThanOrEqual(57);
+          expect(ttl, asked.name).toBeGreaterThanOrEqual(60 - secondsSince(renewedMs));
           expect((await timeToLive(asked, unknownId)).ttl, asked.name).toBe(-1);
         }
         expect((await revoke(server, id)).code, server.name).toBe(0);
@@ -83,17 +87,18 @@ describe.skipIf(!haveCtl || etcds.length < 4).each(clusters.map((kinds) => ({ ki
         const id = newId();
         await transferLeadership(cluster, memberOf(kind));
         const startedMs = performance.now();
-        await grant(servers[0] as TestServer, id, 2);
+        await grant(servers[0] as TestServer, id, 3);
         for (const [i, server] of servers.entries()) await server.write("Put", { key: `expired/${i}`, lease: id });
+        let renewedMs = startedMs;
         // Renewals through each member in turn keep it alive.
         for (const server of [...servers, ...servers]) {
-          await pause(400);
-          expect((await renewals(server).ask({ id })).ttl, server.name).toBe(2);
+          await pause(600);
+          renewedMs = performance.now();
+          expect((await renewals(server).ask({ id })).ttl, server.name).toBe(3);
         }
-        const renewedMs = performance.now();
-        expect(renewedMs - startedMs).toBeGreaterThan(2000);
+        expect(renewedMs - startedMs).toBeGreaterThan(3000);
         await waitFor("the keys to go", async () => (await countOf(servers[0] as TestServer, "expired")) === 0);
-        expect(performance.now() - renewedMs).toBeGreaterThan(1900);
+        expect(performance.now() - renewedMs).toBeGreaterThan(2900);
         await goneEverywhere(id, "expired");
       },
     );
@@ -101,21 +106,23 @@ describe.skipIf(!haveCtl || etcds.length < 4).each(clusters.map((kinds) => ({ ki
     test("a lease lives at least its TTL after each change between leaders with different programs", async () => {
       const [own, older, newer] = kinds as [string, string, string];
       await transferLeadership(cluster, memberOf(newer));
-      for (const kind of [own, older, own, newer]) {
+      for (const kind of scaled([own, older], [own, older, own, newer])) {
         const [from, to] = [serverOf(await cluster.leader()), serverOf(memberOf(kind))];
         const [short, long] = newIds(2) as [number, number];
-        await grant(servers[1] as TestServer, short, 2);
         await grant(servers[2] as TestServer, long, 60);
+        await grant(servers[1] as TestServer, short, 3);
         await (servers[0] as TestServer).write("Put", { key: "moved/short", lease: short });
         await pause(1000);
         const changedMs = performance.now();
-        // The short lease has one second left, which is too little for several starts of etcdctl.
+        // The short lease has two seconds left, which is too little for several starts of etcdctl.
         const moved = await from.ask("Maintenance/MoveLeader", { targetId: String(to.side.ids["self"]) });
         expect(moved, kind).toMatchObject({ code: 0 });
         for (const server of servers) await waitFor("a read under the new leader", () => server.revision());
-        expect((await timeToLive(servers[0] as TestServer, long)).ttl, kind).toBeGreaterThanOrEqual(58);
+        expect((await timeToLive(servers[0] as TestServer, long)).ttl, kind).toBeGreaterThanOrEqual(
+          60 - secondsSince(changedMs),
+        );
         await waitFor("the short lease to end", async () => (await countOf(servers[0] as TestServer, "moved")) === 0);
-        expect(performance.now() - changedMs, kind).toBeGreaterThan(2000);
+        expect(performance.now() - changedMs, kind).toBeGreaterThan(3000);
         await goneEverywhere(short, "moved");
         expect((await revoke(servers[1] as TestServer, long)).code).toBe(0);
       }
@@ -172,7 +179,7 @@ describe.skipIf(!haveCtl || etcds.length < 4).each(clusters.map((kinds) => ({ ki
   },
 );
 
-describe.skipIf(!haveCtl || etcds.length < 4)("members that join from a snapshot", () => {
+describe.skipIf(!haveCtl || !haveAllEtcds)("members that join from a snapshot", () => {
   const scope = new Scope();
   afterAll(() => scope.close());
 
@@ -191,7 +198,7 @@ describe.skipIf(!haveCtl || etcds.length < 4)("members that join from a snapshot
       const server = await TestServer.at(scope, cluster, first);
       const [kept, revoked, short] = newIds(3) as [number, number, number];
       for (const id of [kept, revoked]) await grant(server, id, 600);
-      await grant(server, short, 12);
+      await grant(server, short, scaled(6, 12));
       // The short lease must last until the new member leads, however long its start takes.
       const stream = renewals(server);
       const renewing = setInterval(() => stream.send({ id: short }), 1000);

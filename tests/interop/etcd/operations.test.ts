@@ -2,6 +2,7 @@ import { afterEach, describe, expect, test } from "vitest";
 import { accepted, quoratectl, refused } from "../../e2e/support/advice.ts";
 import { expectMembers, spawnCtl, startZones, succeeds } from "../../e2e/support/operations.ts";
 import {
+  etcdVersions,
   freePort,
   initialCluster,
   realBinary,
@@ -20,8 +21,6 @@ afterEach(async () => {
 
 type Three = [ServerMember, ServerMember, ServerMember];
 
-const versions = ["etcd-3.4", "etcd-3.5", "etcd-3.6", "etcd-3.7"];
-
 function startAmong(member: ServerMember, others: readonly ServerMember[]): void {
   member.flags = member.flags.map((flag) =>
     flag.startsWith("--initial-cluster=") ? `--initial-cluster=${initialCluster([...others, member])}` : flag,
@@ -29,10 +28,10 @@ function startAmong(member: ServerMember, others: readonly ServerMember[]): void
   member.start();
 }
 
-describe.skipIf(versions.some((version) => realBinary(version) === undefined))(
+describe.skipIf(etcdVersions.some((version) => realBinary(version) === undefined))(
   "changes of members next to real etcd",
   () => {
-    test.each(versions)(
+    test.each(etcdVersions)(
       "member replace swaps the leader of a cluster of %s in single steps, and quorate join replaces a dead member",
       async (program) => {
         const cluster = await ServerCluster.start(scope, { program });

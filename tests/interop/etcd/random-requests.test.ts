@@ -1,6 +1,6 @@
 /**
  * Random requests, also with unusual encodings, to the member of Quorate in a mixed cluster. The members of etcd must
- * survive them, and apply them in the same way. DIFF_SEEDS=1..50 chooses the seeds.
+ * survive them, and apply them in the same way.
  */
 import * as api from "@quorate/api";
 import { concatBytes, SeededRandom, toHex } from "@quorate/base";
@@ -9,8 +9,7 @@ import type protobuf from "protobufjs";
 import { afterEach, expect, test } from "vitest";
 import { pick } from "../../fuzz/engine/mutate.ts";
 import { methodOf, randomMessage } from "../../fuzz/engine/schema.ts";
-import { Scope, ServerCluster } from "../../support/index.ts";
-import { chosenSeeds } from "../diff/generate.ts";
+import { Scope, seeds, ServerCluster } from "../../support/index.ts";
 import { clientOf, etcds } from "./support.ts";
 
 const { put, deleteRange, txn, compact, range } = api.KVMethods;
@@ -59,7 +58,7 @@ afterEach(async () => {
   scope = new Scope();
 });
 
-test.each(etcds.flatMap((etcd) => chosenSeeds("1").map((seed) => ({ etcd, seed }))))(
+test.each(etcds.flatMap((etcd) => seeds(1, 5).map((seed) => ({ etcd, seed }))))(
   "random requests to a member of Quorate leave the same keys on all members ($etcd, seed $seed)",
   async ({ etcd, seed }) => {
     const cluster = await ServerCluster.start(scope, { program: etcd, members: ["quorate", etcd, etcd] });

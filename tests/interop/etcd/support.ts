@@ -1,11 +1,20 @@
 import { GrpcClient } from "@quorate/grpc";
 import { KvClient } from "../../e2e/support/kv-client.ts";
-import { ctlOk, realBinary, type ServerCluster, type ServerMember, statuses, waitFor } from "../../support/index.ts";
+import {
+  allEtcdVersions,
+  ctlOk,
+  etcdVersions,
+  realBinary,
+  type ServerCluster,
+  type ServerMember,
+  statuses,
+  waitFor,
+} from "../../support/index.ts";
 
-/** The installed versions of etcd. */
-export const etcds: readonly string[] = ["etcd-3.4", "etcd-3.5", "etcd-3.6", "etcd-3.7"].filter(
-  (name) => realBinary(name) !== undefined,
-);
+/** The versions of etcd for this scale, as far as they are installed. */
+export const etcds: readonly string[] = etcdVersions.filter((name) => realBinary(name) !== undefined);
+
+export const haveAllEtcds: boolean = allEtcdVersions.every((name) => realBinary(name) !== undefined);
 
 export const haveCtl: boolean = realBinary("etcdctl-3.4") !== undefined;
 

@@ -96,7 +96,7 @@ class ChaosRun {
 }
 
 /** Runs one cluster with random faults. Throws an error with the list of faults if something is wrong. */
-export async function runChaos(scope: Scope, seed: number): Promise<string> {
+export async function runChaos(scope: Scope, seed: number): Promise<void> {
   const random = new SeededRandom(seed);
   const members = mixes[random.below(mixes.length)] as readonly string[];
   const flags = [quickMemberChanges, "--snapshot-count=200"];
@@ -120,7 +120,6 @@ export async function runChaos(scope: Scope, seed: number): Promise<string> {
         `${member.name} lost ${missing.length} acknowledged writes, first ${missing[0]?.key}`,
       );
     }
-    return `${members.join(", ")}: ${writers.count} writes`;
   } catch (error) {
     throw new Error(`seed ${seed}, ${members.join(", ")}: ${String(error)}\n  ${run.done.join("\n  ")}`, {
       cause: error,

@@ -1,4 +1,4 @@
-/** The scenarios of `npm run interop`. Each one works with one version of etcd, and throws an error if it fails. */
+/** Scenarios with Quorate and etcd. Each one works with one version of etcd, and throws an error if it fails. */
 import { join } from "node:path";
 import { Client, prefixEnd, Session } from "@quorate/client";
 import { Writers } from "../../e2e/support/writers.ts";
@@ -25,14 +25,13 @@ import {
   transferLeadership,
 } from "../etcd/support.ts";
 
-/** Thrown if etcd cannot do this between its own versions either. */
-export class Impossible extends Error {}
-
 /** Who does the first part of the scenario, for example has the cluster that the other one joins. */
 export type Direction = "etcd first" | "Quorate first";
 
 export interface Scenario {
   readonly name: string;
+  /** False if etcd cannot do this between its own versions either. */
+  isPossible?(etcd: string, direction: Direction): boolean;
   /** @param etcd a real program, for example `etcd-3.6`. */
   run(scope: Scope, etcd: string, direction: Direction): Promise<void>;
 }
@@ -138,8 +137,9 @@ class KeyWatch {
 
 const replaceUnderLoad: Scenario = {
   name: "replace all members and back, under load, with a watch and a lease",
+  // A cluster of version 3.6 takes no members of an older version.
+  isPossible: (etcd) => !isOld(etcd),
   async run(scope, etcd, direction) {
-    if (isOld(etcd)) throw new Impossible("a cluster of version 3.6 takes no members of an older version");
     const [first, second] = direction === "etcd first" ? [etcd, "quorate"] : ["quorate", etcd];
     const cluster = await ServerCluster.start(scope, { program: first, flags: [quickMemberChanges] });
     const original = [...cluster.members];
@@ -177,10 +177,9 @@ const replaceUnderLoad: Scenario = {
 
 const handOver: Scenario = {
   name: "ten hand-overs of one data directory, after stops and after kill -9",
+  // Etcd 3.6 does not hand a directory over to an older version either.
+  isPossible: (etcd, direction) => !isOld(etcd) || direction === "etcd first",
   async run(scope, etcd, direction) {
-    if (isOld(etcd) && direction === "Quorate first") {
-      throw new Impossible("etcd 3.6 does not hand a directory over to an older version either");
-    }
     // From an older version there is only one way, so that the next versions take over.
     const chain = isOld(etcd)
       ? [

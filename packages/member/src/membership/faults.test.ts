@@ -1,5 +1,6 @@
 import { hexId, SeededRandom, utf8Encode } from "@quorate/base";
 import { expect, test } from "vitest";
+import { seeds } from "../../../../tests/support/scale.ts";
 import type { Member } from "../member.ts";
 import { Node, TestCluster } from "../testing/cluster.ts";
 
@@ -106,9 +107,7 @@ async function run(seed: number): Promise<void> {
   }
 }
 
-const seeds = Number(process.env["QUORATE_SEEDS"] ?? 4);
-
-test.each(Array.from({ length: seeds }, (_, i) => i + 1))(
+test.each(seeds(1, 20))(
   "members that join and leave under faults agree on the member list, and lose no acknowledged write (seed %i)",
   async (seed) => {
     await run(seed);

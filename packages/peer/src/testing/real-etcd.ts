@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort, realBinary } from "../../../../tests/support/index.ts";
+import { etcdVersions, freePort, realBinary } from "../../../../tests/support/index.ts";
 
 /** An installed version of etcd: the server and its command line client. */
 export interface RealEtcd {
@@ -12,9 +12,10 @@ export interface RealEtcd {
   readonly ctl: string;
 }
 
-/** Returns the installed versions of etcd. In CI, a missing one is an error. */
+/** Returns the installed versions of etcd for this scale. In CI, a missing one is an error. */
 export function installedEtcds(): RealEtcd[] {
-  return ["3.4", "3.5", "3.6", "3.7"].flatMap((version) => {
+  return etcdVersions.flatMap((name) => {
+    const version = name.replace("etcd-", "");
     const [server, ctl] = [realBinary(`etcd-${version}`), realBinary(`etcdctl-${version}`)];
     return server === undefined || ctl === undefined ? [] : { version, server, ctl };
   });

@@ -1,3 +1,4 @@
+/** Each story that has ever failed belongs into this file. */
 import { expect, test } from "vitest";
 import { allStories } from "./enumeration.ts";
 import { runStory } from "./run-story.ts";
@@ -46,6 +47,15 @@ test.each([
   "grown --rejoin; restore m1 m2 m3; put-back m2 copy-1; roll-back m1 copy-0",
 ])("the story '%s' is stuck, and the advice ends that", async (text) => {
   expect(await runStory(parseStory(text))).toEqual({ kind: "advised" });
+});
+
+test.each([
+  "grown --rejoin; roll-back m1 copy-0",
+  "three --rejoin; move m1; wait without m2; boot m1 without m3",
+  "three --rejoin; wait without m1; overwrite m2 copy-2 without m3",
+  "three --rejoin; wipe m1 m2; restart m1 m2 m3",
+])("the story '%s' loses no write", async (text) => {
+  expect(await runStory(parseStory(text))).toEqual({ kind: expect.stringMatching(/served|advised/) });
 });
 
 const cuts = (step, count) => Array.from({ length: count }, (_, at) => `${step} cut-${at + 1}`);

@@ -1,3 +1,0 @@
-import { testPart } from "./part.ts";
-
-testPart(1);
