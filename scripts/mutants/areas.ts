@@ -2,14 +2,9 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 
-/** Each entry is the start of a path: a folder, a file, or the start of file names. */
+/** Each entry is the start of a path: a folder, a file, or the start of file names. Areas may overlap. */
 export const areas: Readonly<Record<string, readonly string[]>> = {
-  operations: [
-    "packages/api/src/planning/",
-    "packages/member/src/operations/",
-    "packages/member/src/identity/own-fence.ts",
-    "packages/member/src/identity/vote-floor.ts",
-  ],
+  operations: ["packages/api/src/planning/", "packages/member/src/operations/"],
   restore: [
     "packages/cli/src/utl/restore",
     "packages/cli/src/utl/packed-file.ts",
@@ -23,10 +18,65 @@ export const areas: Readonly<Record<string, readonly string[]>> = {
     "packages/server/src/services/auth.ts",
   ],
   gateway: ["packages/server/src/gateway/"],
-  locks: ["packages/locks/src/", "packages/server/src/services/locks/"],
+  locks: [
+    "packages/locks/src/",
+    "packages/server/src/services/locks/",
+    "packages/client/src/concurrency/",
+    "packages/client/src/typed/lock",
+    "packages/client/src/typed/lead.ts",
+    "packages/client/src/typed/running-work.ts",
+    "packages/client/src/typed/session.ts",
+    "packages/client/src/typed/strays.ts",
+    "packages/client/src/typed/term.ts",
+    "packages/cli/src/ctl/elect.ts",
+    "packages/cli/src/ctl/holding.ts",
+    "packages/cli/src/ctl/lock.ts",
+    "packages/platform/src/locks/",
+  ],
   proxy: ["packages/proxy/src/"],
   doctor: ["packages/doctor/src/"],
   client: ["packages/client/src/"],
+  lifecycle: [
+    "packages/member/src/lifecycle/",
+    "packages/member/src/data-dir/discarding.ts",
+    "packages/member/src/data-dir/first-start.ts",
+    "packages/member/src/data-dir/recovered-cluster.ts",
+    "packages/member/src/data-dir/setting-aside.ts",
+    "packages/member/src/data-dir/start-verdict.ts",
+    "packages/server/src/start/",
+    "packages/server/src/join/",
+    "packages/server/src/joining.ts",
+    "packages/cli/src/lifecycle/",
+  ],
+  identity: [
+    "packages/member/src/identity/",
+    "packages/member/src/data-dir/identity-file.ts",
+    "packages/peer/src/queries/identity-call.ts",
+    "packages/peer/src/serving/duplicate-detector.ts",
+    "packages/platform/src/file-identity.ts",
+  ],
+  policy: ["packages/member/src/policy/"],
+  backup: ["packages/backup/src/", "packages/cli/src/backup/", "packages/server/src/start/init-backup.ts"],
+  "cluster-key": [
+    "packages/platform/src/cluster-key/",
+    "packages/server/src/start/key-policies.ts",
+    "packages/cli/src/credentials-folder.ts",
+    "packages/cli/src/utl/cluster-key",
+  ],
+};
+
+/**
+ * Test files that cover code in another folder, by the start of the code's path. They only change the order of a trial,
+ * which would otherwise run many nearer files first.
+ */
+export const distantTests: Readonly<Record<string, readonly string[]>> = {
+  "packages/member/src/lifecycle/": ["packages/sim/src/stories/stories.test.ts"],
+  "packages/member/src/identity/": ["packages/sim/src/stories/stories.test.ts"],
+  "packages/member/src/data-dir/": [
+    "packages/member/src/first-start.test.ts",
+    "packages/sim/src/stories/stories.test.ts",
+  ],
+  "packages/platform/src/cluster-key/": ["packages/cli/src/utl/cluster-key.test.ts"],
 };
 
 const isProduction = (file: string): boolean =>

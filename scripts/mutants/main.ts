@@ -1,6 +1,6 @@
 /**
- * Draws mutants by a seed, evenly from the areas of `areas.ts`, and prints those that the fast tests of the packages do
- * not find. The source files stay unchanged.
+ * Draws mutants by a seed, evenly from the areas of `areas.ts`, and prints those that the tests under `packages/` do
+ * not find, including the slow ones. The source files stay unchanged.
  *
  *   npm run mutants -- --draw 200 --seed 1 --out first.json
  *   npm run mutants -- --survivors first.json                   only the survivors of this draw

@@ -1,9 +1,10 @@
-/** Runs the fast tests of the packages against mutants. A mutant exists only in the memory of vitest. */
+/** Runs the fast and slow tests of the packages against mutants. A mutant exists only in the memory of vitest. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { createVitest, type TestSpecification, type Vitest } from "vitest/node";
 import { type PlacedMutant, withMutant, withProbes } from "./mutations.ts";
+import { inOrderFor } from "./test-order.ts";
 
 /** `unreached`: no test runs the code, or the mutant gives the same value as the original in every test. */
 export type Verdict =
@@ -17,7 +18,8 @@ interface FileRun {
   readonly durationMs: number;
 }
 
-const unchangedTimeoutMs = 300_000;
+/** This only ends a file that hangs. Slow files take minutes on a busy machine. */
+const unchangedTimeoutMs = 1_200_000;
 /** A mutant that makes a test file this slow has caused an endless loop or wait, and counts as found. */
 const mutantTimeoutMs = (unchangedMs: number): number => 4 * unchangedMs + 5000;
 
@@ -44,17 +46,16 @@ export class Trial {
     });
   }
 
-  /** Runs the test files that reach `mutant`, the nearest first, until one fails. */
+  /** Runs the test files that reach `mutant`, the likeliest first, until one fails. */
   async judge(mutant: PlacedMutant): Promise<Verdict> {
     const { vitest, tests } = await (this.opened ??= this.open());
-    const path = join(this.root, mutant.file);
-    const nearness = (test: TestSpecification): number => commonLength(test.moduleId, path);
+    const files = tests.map((test) => ({ test, path: relative(this.root, test.moduleId) }));
     let outcome: "survived" | "unreached" = "unreached";
-    for (const test of [...tests].sort((a, b) => nearness(b) - nearness(a))) {
+    for (const { test, path } of inOrderFor(mutant.file, files)) {
       const unchanged = await this.runUnchanged(vitest, test);
       if (unchanged.failure !== undefined || !unchanged.reached.has(this.mutants.indexOf(mutant))) continue;
       const { failure } = await this.run(vitest, test, mutant, mutantTimeoutMs(unchanged.durationMs));
-      if (failure !== undefined) return { outcome: "found", by: `${relative(this.root, test.moduleId)}: ${failure}` };
+      if (failure !== undefined) return { outcome: "found", by: `${path}: ${failure}` };
       outcome = "survived";
     }
     return { outcome };
@@ -65,7 +66,7 @@ export class Trial {
   }
 
   private async open(): Promise<{ vitest: Vitest; tests: TestSpecification[] }> {
-    delete process.env["QUORATE_LONG_TESTS"];
+    process.env["QUORATE_LONG_TESTS"] = "true";
     delete process.env["NODE_EXTRA_CA_CERTS"];
     Object.assign(process.env, { QUORATE_PROBES: this.probesPath, NODE_ENV: "test", VITEST: "true" });
     const related = this.mutants.map(({ file }) => join(this.root, file));
@@ -145,10 +146,4 @@ export class Trial {
       // It has ended in the meantime.
     }
   }
-}
-
-function commonLength(a: string, b: string): number {
-  let length = 0;
-  while (length < a.length && a[length] === b[length]) length += 1;
-  return length;
 }

@@ -1,11 +1,13 @@
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { runInNewContext } from "node:vm";
 import { transform } from "esbuild";
 import { expect, test } from "vitest";
-import { areas, filesOf } from "../../scripts/mutants/areas.ts";
+import { areas, distantTests, filesOf } from "../../scripts/mutants/areas.ts";
 import { draw, findAgain, shareOf } from "../../scripts/mutants/draw.ts";
 import { mutantsOf, withMutant, withProbes } from "../../scripts/mutants/mutations.ts";
 import { type Result, shares } from "../../scripts/mutants/report.ts";
+import { inOrderFor } from "../../scripts/mutants/test-order.ts";
 
 const root = join(import.meta.dirname, "../..");
 
@@ -13,6 +15,17 @@ test.each(Object.values(areas).flat())("mutants are drawn from at least one prod
   const files = filesOf(root, entry);
   expect(files).not.toEqual([]);
   expect(files.filter((file) => /\.test\.ts$|\/testing\//.test(file))).toEqual([]);
+});
+
+test.each(Object.entries(distantTests))("the code in %s and its distant tests exist", (entry, tests) => {
+  expect(filesOf(root, entry)).not.toEqual([]);
+  expect(tests.filter((file) => !existsSync(join(root, file)))).toEqual([]);
+});
+
+test("a trial runs the tests next to a mutant, then its distant tests, then all others by nearness", () => {
+  const names = ["member/src/lifecycle/verdicts", "sim/src/stories/stories", "member/src/stop", "cli/src/io"];
+  const tests = names.map((name) => ({ path: `packages/${name}.test.ts` }));
+  expect(inOrderFor("packages/member/src/lifecycle/init.ts", [...tests].reverse())).toEqual(tests);
 });
 
 const sample = `
