@@ -1,4 +1,5 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { scaled } from "../../../tests/support/scale.ts";
 import { IntegerMap } from "./integer-map.ts";
 import { SeededRandom } from "./random.ts";
 
@@ -26,12 +27,24 @@ test("an IntegerMap has the same entries as a Map after random changes", () => {
   expect(sorted(map.values())).toEqual(sorted(model.values()));
 });
 
-test("an IntegerMap with a secret stays fast if somebody chooses keys that belong to the same slot without it", () => {
-  const map = new IntegerMap<{ key: number }>(123_456_789);
+test("an IntegerMap with a secret spreads keys that belong to the same slot without it", () => {
+  const [count, bits] = scaled([1000, 12], [16_000, 16]);
   const keys: number[] = [];
-  for (let key = 1; keys.length < 16_000; key += 2) if (Math.imul(key, 0x9e3779b1) >>> 16 === 4242) keys.push(key);
-  for (const key of keys) map.set(key, { key });
-  // Without the secret, this would take minutes.
-  for (let round = 0; round < 200; round++) for (const key of keys) if (map.get(key)?.key !== key) throw new Error();
-  expect(map.size).toBe(keys.length);
+  for (let key = 1; keys.length < count; key += 2)
+    if (Math.imul(key, 0x9e3779b1) >>> (32 - bits) === 2424) keys.push(key);
+  /** A deletion hashes each entry up to the next free slot. So it shows how many slots a search can visit. */
+  const hashesPerDeletion = (secret: number): number => {
+    const map = new IntegerMap<{ key: number }>(secret);
+    for (const key of keys) map.set(key, { key });
+    expect(keys.filter((key) => map.get(key)?.key !== key)).toEqual([]);
+    expect(map.size).toBe(count);
+    const deleted = keys.slice(0, 10);
+    const hash = vi.spyOn(Math, "imul");
+    for (const key of deleted) map.delete(key);
+    const hashes = hash.mock.calls.length;
+    hash.mockRestore();
+    return hashes / deleted.length;
+  };
+  expect(hashesPerDeletion(0)).toBeGreaterThan(count / 2);
+  expect(hashesPerDeletion(123_456_789)).toBeLessThan(50);
 });

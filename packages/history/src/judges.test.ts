@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { scaled, seeds } from "../../../tests/support/scale.ts";
 import { checkHistory } from "./check.ts";
 import { execute } from "./execute.ts";
 import { breakages, breakHistory } from "./generate/break-history.ts";
@@ -56,9 +57,10 @@ function options(seed: number, operations: number): GenerateOptions {
 describe("the two judges", () => {
   test("agree with an exhaustive search on tiny histories, correct and broken ones", () => {
     const verdicts = { linearizable: 0, "not-linearizable": 0 };
-    const seeds = fc.integer({ min: 1, max: 2 ** 31 });
+    const numRuns = scaled(300, 1500);
+    const anySeed = fc.integer({ min: 1, max: 2 ** 31 });
     fc.assert(
-      fc.property(seeds, fc.integer({ min: 2, max: 6 }), fc.constantFrom(...breakages), (seed, length, breakage) => {
+      fc.property(anySeed, fc.integer({ min: 2, max: 6 }), fc.constantFrom(...breakages), (seed, length, breakage) => {
         const whole = generateHistory(options(seed, length));
         for (const history of [whole, breakHistory(whole, breakage, seed)]) {
           if (history === undefined) continue;
@@ -68,15 +70,15 @@ describe("the two judges", () => {
           expect(checkHistory(history, { judge: "search" }).outcome).toBe(expected);
         }
       }),
-      { numRuns: 1500 },
+      { numRuns },
     );
-    expect(verdicts.linearizable).toBeGreaterThan(500);
-    expect(verdicts["not-linearizable"]).toBeGreaterThan(300);
+    expect(verdicts.linearizable).toBeGreaterThan(numRuns / 3);
+    expect(verdicts["not-linearizable"]).toBeGreaterThan(numRuns / 5);
   });
 
   test("agree on longer histories, accept all correct ones, and reject most broken ones of each kind", () => {
     const found = new Map(breakages.map((breakage) => [breakage, { broken: 0, tried: 0 }]));
-    for (let seed = 1; seed <= 1700; seed++) {
+    for (const seed of seeds(340, 1700)) {
       const history = generateHistory(options(seed, 10 + (seed % 60)));
       expect(checkHistory(history), `seed ${seed}`).toEqual({ outcome: "linearizable" });
       const breakage = breakages[seed % breakages.length] as (typeof breakages)[number];
@@ -94,23 +96,20 @@ describe("the two judges", () => {
     }
   });
 
-  test("check 100,000 operations of 16 clients within a minute", () => {
-    const history = generateHistory({
-      seed: 1,
-      operations: 100_000,
-      clients: 16,
-      unknownPercent: 1,
-      keys: 50,
-      past: true,
-      leases: false,
-    });
-    const times = (["revision", "search"] as const).map((judge) => {
-      const started = performance.now();
-      expect(checkHistory(history, { judge })).toEqual({ outcome: "linearizable" });
-      return performance.now() - started;
-    });
-    const [byRevision, bySearch] = times.map((time) => `${(time / 1000).toFixed(1)} s`);
-    console.log(`100,000 operations: ${byRevision} by revision, ${bySearch} by search`);
-    expect(times.reduce((sum, time) => sum + time, 0)).toBeLessThan(60_000);
-  }, 120_000);
+  test.each(["revision", "search"] as const)(
+    "the judge by %s needs at most five steps for each operation of 16 clients",
+    (judge) => {
+      const operations = scaled(3000, 100_000);
+      const history = generateHistory({
+        seed: 1,
+        operations,
+        clients: 16,
+        unknownPercent: 1,
+        keys: 50,
+        past: true,
+        leases: false,
+      });
+      expect(checkHistory(history, { judge, stepsMax: 5 * operations })).toEqual({ outcome: "linearizable" });
+    },
+  );
 });

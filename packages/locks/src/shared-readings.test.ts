@@ -1,21 +1,25 @@
-import { newScheduler, utf8Encode } from "@quorate/base";
+import { hashedTextMax, newScheduler, utf8Encode } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import type { Member } from "@quorate/member";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { scaled } from "../../../tests/support/scale.ts";
 import { SharedReadings } from "./shared-readings.ts";
 
-test("thousands of queues with names above 16 KiB and of the same length do not slow down each other", async () => {
+test("queues with names above 16 KiB and of the same length are read, and their names are not keys of a map", async () => {
   const clock = new VirtualClock();
   const member = { scheduler: newScheduler(clock), whenLinearizable: () => Promise.resolve() };
   const readings = new SharedReadings<undefined, number>(member as Member, function* (prefix) {
     yield;
     return () => prefix.length;
   });
-  // In a map, each search for one of these names would take 10 ms.
-  const names = Array.from({ length: 4000 }, (_, i) => utf8Encode(`${"n".repeat(17_000)}${1000 + i}/`));
+  // V8 hashes only the length of such a text, so a map would compare it with all the others.
+  const set = vi.spyOn(Map.prototype, "set");
+  onTestFinished(() => set.mockRestore());
+  const names = Array.from({ length: scaled(20, 4000) }, (_, i) => utf8Encode(`${"n".repeat(17_000)}${1000 + i}/`));
   const lengths = Promise.all(names.map((name) => readings.ask(name, undefined)));
   await clock.advance(1000);
   expect(new Set(await lengths)).toEqual(new Set([17_005]));
+  expect(set.mock.calls.filter(([text]) => typeof text === "string" && text.length > hashedTextMax).length).toBe(0);
 });
 
 test("a queue is read only after the member has caught up, later questions share the next reading, and other queues do not wait", async () => {

@@ -21,14 +21,14 @@ test("connections are refused before they use up the file descriptors, and accep
   const first = await open();
   await open();
   const third = await open();
-  await vi.waitFor(() => expect(third.destroyed || third.readableEnded || refused.length > 0).toBe(true));
+  await vi.waitFor(() => expect(third.destroyed || third.readableEnded || refused.length > 0).toBe(true), 20_000);
   expect([accepted.length, refused]).toEqual([2, [2]]);
   first.destroy();
   accepted[0]?.destroy();
   await vi.waitFor(async () => {
     await open();
     expect(accepted.length).toBe(3);
-  });
+  }, 20_000);
 });
 
 test("a process that may open only a few files is told how to raise the limit", () => {

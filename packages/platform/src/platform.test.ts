@@ -296,7 +296,9 @@ describe("the clock", () => {
     const clock = new NodeClock();
     const first = clock.nowMs();
     expect(clock.nowMs()).toBeGreaterThanOrEqual(first);
-    expect(Math.abs(clock.wallMs() - Date.now())).toBeLessThan(1000);
+    const [beforeMs, wallMs, afterMs] = [Date.now(), clock.wallMs(), Date.now()];
+    expect(wallMs).toBeGreaterThanOrEqual(beforeMs);
+    expect(wallMs).toBeLessThanOrEqual(afterMs);
   });
 
   test("a timer fires once, not before its time and not inside startTimer, and a cancelled timer never fires", () => {

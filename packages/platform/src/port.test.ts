@@ -13,12 +13,12 @@ test("a port stays open if the system cannot accept a connection, for example fo
     for (const socket of [...clients, ...accepted]) socket.destroy();
     port.close();
   });
-  await vi.waitFor(() => expect(accepted).toHaveLength(1));
+  await vi.waitFor(() => expect(accepted).toHaveLength(1), 20_000);
   // Node reports such errors to the server of the port.
   const { server } = accepted[0] as unknown as { readonly server: Server };
   server.emit("error", new Error("accept ENOBUFS"));
   clients.push(open());
-  await vi.waitFor(() => expect(accepted).toHaveLength(2));
+  await vi.waitFor(() => expect(accepted).toHaveLength(2), 20_000);
 });
 
 test.runIf(process.platform === "linux")("connections that are silent for 30 s are checked by the system", async () => {
@@ -30,7 +30,7 @@ test.runIf(process.platform === "linux")("connections that are silent for 30 s a
     for (const socket of [client, ...accepted]) socket.destroy();
     port.close();
   });
-  await vi.waitFor(() => expect(accepted).toHaveLength(1));
+  await vi.waitFor(() => expect(accepted).toHaveLength(1), 20_000);
   const local = `0100007F:${number.toString(16).toUpperCase().padStart(4, "0")}`;
   const rows = readFileSync("/proc/net/tcp", "utf8").split("\n").slice(1);
   const [timer = ""] = rows

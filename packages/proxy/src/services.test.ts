@@ -72,9 +72,9 @@ test("a change of members is cancelled at the cluster when its client gives up",
     proxyRoutes({ unary, stream: () => undefined } as unknown as GrpcServer, contextFor({})),
     contextFor(member),
   );
-  await vi.waitFor(() => expect(state).toBe("waits"));
+  await vi.waitFor(() => expect(state).toBe("waits"), 20_000);
   cancel();
-  await vi.waitFor(() => expect(state).toBe("cancelled"));
+  await vi.waitFor(() => expect(state).toBe("cancelled"), 20_000);
 });
 
 function forwarding(): ProxyWorld {

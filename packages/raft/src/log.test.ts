@@ -1,6 +1,7 @@
 import { emptyBytes } from "@quorate/base";
 import fc from "fast-check";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
+import { scaled } from "../../../tests/support/scale.ts";
 import { type Entry, EntryType, messageEntriesMax, newEntry } from "./index.ts";
 import { RaftLog } from "./log.ts";
 import { confOf } from "./testing/node.ts";
@@ -62,7 +63,7 @@ describe("log matching (§3.5)", () => {
     expect(log.findConflictByTerm(0, 3)).toEqual({ index: 0, term: 0 });
   });
 
-  test("the search for a matching entry gives the same result as a look at each entry, and is fast in long logs", () => {
+  test("the search for a matching entry gives the same result as a look at each entry, and reads few entries", () => {
     const sorted = fc
       .array(fc.integer({ min: 1, max: 9 }), { maxLength: 30 })
       .map((terms) => terms.sort((a, b) => a - b));
@@ -74,10 +75,12 @@ describe("log matching (§3.5)", () => {
         expect(log.findConflictByTerm(index, term)).toEqual({ index: at, term: log.term(at) ?? 0 });
       }),
     );
-    const long = logOf(new Array(200_000).fill(2));
-    const startedMs = performance.now();
-    for (let i = 0; i < 5000; i++) long.findConflictByTerm(200_000, 1);
-    expect(performance.now() - startedMs).toBeLessThan(500);
+    const length = scaled(2000, 200_000);
+    const long = logOf(new Array(length).fill(2));
+    const reads = vi.spyOn(long, "term");
+    long.findConflictByTerm(length, 1);
+    expect(reads).toHaveBeenCalled();
+    expect(reads.mock.calls.length).toBeLessThan(2 * Math.log2(length));
   });
 
   test("only entries of the leader's own term are committed by a majority (§3.6.2)", () => {

@@ -1,5 +1,6 @@
 import { emptyBytes, SeededRandom, silentLogger } from "@quorate/base";
 import { expect, test } from "vitest";
+import { scaled } from "../../../tests/support/scale.ts";
 import { EntryType, MessageType, newEntry, newMessage, RawNode } from "./index.ts";
 import { confOf, member } from "./testing/node.ts";
 
@@ -30,7 +31,7 @@ test("very many batches can become durable together, as after the installation o
       applied: 0,
     },
   );
-  const count = 200_000;
+  const count = scaled(5000, 200_000);
   const tokens: number[] = [];
   for (let index = 1; index <= count; index++) {
     const append = newMessage(MessageType.app, member(2), member(1), 1);
@@ -40,6 +41,18 @@ test("very many batches can become durable together, as after the installation o
     node.step(append);
     tokens.push(node.ready().token);
   }
-  for (const token of tokens) node.onAppended(token);
+  // `shift` moves the rest of a long array, which would be quadratic work here. A spy of vitest calls `shift` itself.
+  const { shift } = Array.prototype;
+  let moved = 0;
+  Array.prototype.shift = function (this: unknown[]): unknown {
+    moved += this.length;
+    return shift.call(this);
+  };
+  try {
+    for (const token of tokens) node.onAppended(token);
+  } finally {
+    Array.prototype.shift = shift;
+  }
+  expect(moved).toBeLessThan(10 * count);
   expect(node.lastIndex).toBe(count);
-}, 8000);
+});

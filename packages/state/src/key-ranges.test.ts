@@ -1,9 +1,12 @@
 import { newDeleteRangeRequest, newPutRequest, newRequestOp, newTxnRequest, type RequestOp } from "@quorate/api";
 import { utf8Encode, runAtOnce } from "@quorate/base";
 import fc from "fast-check";
-import { expect, test, vi } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
+import { scaled } from "../../../tests/support/scale.ts";
 import { KeyRanges } from "./key-ranges.ts";
 import { checkTxn } from "./kv-checks.ts";
+
+afterEach(() => vi.restoreAllMocks());
 
 const letter = fc.constantFrom("a", "b", "c", "d", "e", "f", "g", "h");
 const range = fc.record({ from: letter, to: letter });
@@ -20,11 +23,31 @@ test("a key is in a set of ranges exactly if one of them contains it", () => {
       both.addAll(ranges);
       expect(both.has(key)).toBe(expected);
     }),
-    { numRuns: 2000 },
+    { numRuns: scaled(500, 2000) },
   );
 });
 
-test("148,000 puts and deletions of one transaction are checked without comparing each with each", () => {
+test("adding and searching a key range reads a logarithmic number of other ranges", () => {
+  const count = scaled(4000, 74_000);
+  const key = (n: number): string => String(n).padStart(8, "0");
+  const ranges = new KeyRanges();
+  let reads = 0;
+  for (let n = 0; n < count; n++) {
+    const counted = {
+      get from(): string {
+        reads += 1;
+        return key(n);
+      },
+      to: `${key(n)}\0`,
+    };
+    ranges.add([counted]);
+  }
+  for (let n = 0; n < count; n++) expect(ranges.has(`${key(n)}x`)).toBe(false);
+  expect(reads / count).toBeLessThan(Math.log2(count) ** 2);
+});
+
+test("thousands of puts and deletions of one transaction are checked with one search for each put and level", () => {
+  const width = scaled(12, 42);
   const key = (n: number): Uint8Array => utf8Encode(String(n).padStart(8, "0"));
   let next = 0;
   const put = (): RequestOp => ({ ...newRequestOp(), requestPut: { ...newPutRequest(), key: key(next++) } });
@@ -34,14 +57,14 @@ test("148,000 puts and deletions of one transaction are checked without comparin
   });
   const level = (depth: number, leaf: () => RequestOp): RequestOp => {
     if (depth === 0) return leaf();
-    const success = Array.from({ length: 42 }, () => level(depth - 1, leaf));
+    const success = Array.from({ length: width }, () => level(depth - 1, leaf));
     return { ...newRequestOp(), requestTxn: { ...newTxnRequest(), success } };
   };
   const success = [level(3, del), level(3, put)];
-  const startedMs = performance.now();
+  const searches = vi.spyOn(KeyRanges.prototype, "has");
   expect(runAtOnce(checkTxn({ ...newTxnRequest(), success }, 128))).toBeUndefined();
-  // Comparing each put with each deletion takes more than a minute.
-  expect(performance.now() - startedMs).toBeLessThan(10_000);
+  expect(searches.mock.calls.length).toBeGreaterThanOrEqual(width ** 3);
+  expect(searches.mock.calls.length).toBeLessThanOrEqual(4 * width ** 3);
 });
 
 test("deletions below many levels of transactions are not copied at each level", () => {

@@ -1,16 +1,19 @@
 import { runAtOnce, utf8Encode } from "@quorate/base";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { scaled } from "../../../tests/support/scale.ts";
 import { decodeV2Store, decodeV2StoreInParts } from "./v2-store.ts";
 
-test("a snapshot with millions of tiny objects is decoded quickly (X15)", () => {
+test("a snapshot with very many tiny objects is decoded without parsing them (X15)", () => {
   const id = '"1":{"Children":{"raftAttributes":{"Value":"{\\"peerURLs\\":[\\"http://a:1\\"]}"}}}';
-  const objects = `[${"{},".repeat(5_000_000)}{}]`;
+  const objects = `[${"{},".repeat(scaled(100_000, 5_000_000))}{}]`;
   const data = utf8Encode(
     `{"Root":{"Path":"/","Children":{"1":{"Children":${objects}},"0":{"Children":{"members":{"Children":{${id}}}}}}}}`,
   );
-  const startedMs = performance.now();
+  const parse = vi.spyOn(JSON, "parse");
+  onTestFinished(() => parse.mockRestore());
   expect(decodeV2Store(data)?.members).toMatchObject([{ id: 1n, peerUrls: ["http://a:1"] }]);
-  expect(performance.now() - startedMs).toBeLessThan(1000);
+  expect(parse).toHaveBeenCalled();
+  expect(parse.mock.calls.reduce((sum, [text]) => sum + text.length, 0)).toBeLessThan(1000);
   const large = utf8Encode(`{"Root":{"Children":{"0":{"Children":{"members":{"Children":{"1":${objects}}}}}}}}`);
   const limits = { membersMax: 10, namesMax: 100, nodeBytesMax: 128 * 1024 };
   expect(() => runAtOnce(decodeV2StoreInParts(large, limits))).toThrow("too large");

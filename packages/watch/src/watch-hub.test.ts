@@ -1,6 +1,7 @@
-import { DiskError, SeededRandom, utf8Encode } from "@quorate/base";
+import { DiskError, hashedTextMax, SeededRandom, utf8Encode } from "@quorate/base";
 import { largestMapIn, VisitedEntries } from "@quorate/base/testing";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { scaled, seeds } from "../../../tests/support/scale.ts";
 import { type Watcher, WatchHub, type WatchSpec } from "./index.ts";
 import { createWatcher, type Op, TestClient, type ReceivedEvent, WatchWorld } from "./testing/watch-world.ts";
 
@@ -78,16 +79,19 @@ describe("watchers", () => {
     expect(client.events.get(id)).toHaveLength(1);
   });
 
-  test("thousands of watched keys above 16 KiB and of the same length do not slow down changes", () => {
+  test("watched keys above 16 KiB and of the same length get their events, and are not keys of a map", () => {
     const world = new WatchWorld();
     const client = new TestClient(world.hub);
     const key = (i: number): string => `${"k".repeat(17_000)}${1000 + i}`;
-    const count = 4000;
+    const count = scaled(20, 4000);
+    // V8 hashes only the length of such a text, so a map would compare it with all the others.
+    const set = vi.spyOn(Map.prototype, "set");
+    onTestFinished(() => set.mockRestore());
     const ids = Array.from({ length: count }, (_, i) => createWatcher(world, client, { key: bytes(key(i)) }).id);
-    // In a map, each search for one of these keys would take 14 ms.
     for (let i = 0; i < count; i++) world.apply({ put: key(i) });
     world.settle();
     expect(ids.filter((id) => client.events.get(id)?.length !== 1)).toEqual([]);
+    expect(set.mock.calls.filter(([text]) => typeof text === "string" && text.length > hashedTextMax).length).toBe(0);
   });
 
   test("very many watchers of one client are stored in small maps, also if the client chooses similar keys", () => {
@@ -331,17 +335,18 @@ test("a watcher gets the changes that a snapshot contains before those that foll
   expect(client.events.get(id)).toEqual(world.history);
 });
 
-test("the history of a key with 60,000 revisions and their previous values is read in reasonable time", () => {
+test("the previous values in the long history of a key are found with a few reads of the index each", () => {
+  const count = scaled(3000, 60_000);
   const world = new WatchWorld();
-  for (let i = 0; i < 60_000; i++) world.apply({ put: "a" });
+  for (let i = 0; i < count; i++) world.apply({ put: "a" });
   const client = new TestClient(world.hub);
   const { id } = createWatcher(world, client, { key: bytes("a"), startRevision: 2, withPrevious: true });
-  const startedMs = performance.now();
+  const reads = vi.spyOn(world.store.index.records, "main");
   world.settle();
   const batches = client.batches.get(id) ?? [];
-  expect(batches.reduce((sum, { batch }) => sum + batch.count, 0)).toBe(60_000);
-  // Searching each previous value from the newest revision on takes more than ten seconds.
-  expect(performance.now() - startedMs).toBeLessThan(5000);
+  expect(batches.reduce((sum, { batch }) => sum + batch.count, 0)).toBe(count);
+  // A search from the newest revision on would read half of the history for each previous value.
+  expect(reads.mock.calls.length).toBeLessThan(10 * count);
 });
 
 test("the history of long keys and large values is read without keeping them, and has their previous values", () => {
@@ -475,7 +480,7 @@ function expected(world: WatchWorld, spec: WatchSpec, from: number): ReceivedEve
 }
 
 describe("random transactions, compactions, snapshots, slow clients and cancellations", () => {
-  test.each(Array.from({ length: Number(process.env["WATCH_SEEDS"] ?? 20) }, (_, i) => i + 1))(
+  test.each(seeds(4, 20))(
     "watchers get each event once, in order and in whole revisions, after random operations with seed %i",
     (seed) => {
       const random = new SeededRandom(seed);

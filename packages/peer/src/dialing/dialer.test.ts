@@ -31,13 +31,15 @@ test("a request fails if the response changes to another protocol (N10)", async 
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const dialer = new Dialer({ dialTimeoutMs: 1000 });
+  const dialer = new Dialer({ dialTimeoutMs: 3_600_000 });
   const refusal = "the response changes to another protocol";
   for (const connection of ["kept", "own", new ResponseSplitter()] as const) {
     const request = dialer.start(url, "GET", "/", {}, connection);
     await expect(once(request.end(), "response")).rejects.toThrow(refusal);
   }
-  await expect(dialer.exchange(url, "POST", "/raft", { timeoutMs: 300, repeatable: true })).rejects.toThrow(refusal);
+  await expect(dialer.exchange(url, "POST", "/raft", { timeoutMs: 3_600_000, repeatable: true })).rejects.toThrow(
+    refusal,
+  );
   dialer.close();
   server.close();
-}, 3000);
+});

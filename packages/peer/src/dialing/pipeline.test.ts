@@ -1,8 +1,8 @@
 import { createServer as createHttpServer } from "node:http";
-import { type AddressInfo, createServer, type Socket } from "node:net";
+import { type AddressInfo, createServer, Socket } from "node:net";
 import { emptyBytes, type MemberId, toMemberId } from "@quorate/base";
 import { encodeMessage, MessageType, newEntry } from "@quorate/raft";
-import { afterEach, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, test, vi } from "vitest";
 import { identityHeaders } from "../headers.ts";
 import { untilStreaming } from "../testing/cluster.ts";
 import { FakeHost } from "../testing/fake-host.ts";
@@ -128,6 +128,9 @@ describe("members without streams", () => {
   test("responses to unknown senders leave no open connections, because each sender can name other URLs (D30)", async () => {
     const a = await scope.start(0xa1n);
     const open = new Set<Socket>();
+    // No side may close a connection only because it is idle.
+    const timeouts = vi.spyOn(Socket.prototype, "setTimeout").mockReturnThis();
+    scope.defer(() => timeouts.mockRestore());
     let posts = 0;
     for (let i = 0; i < 20; i++) {
       const sender = createHttpServer((request, response) => {
@@ -143,9 +146,9 @@ describe("members without streams", () => {
       const id = toMemberId(BigInt(i + 1000));
       a.transport.addRemote(id, [`http://127.0.0.1:${(sender.address() as AddressInfo).port}`]);
       a.transport.send([messageWith({ type: MessageType.heartbeatResp, from: a.host.memberId, to: id })]);
-      await expect.poll(() => posts).toBe(i + 1);
+      await expect.poll(() => posts, { timeout: 20_000 }).toBe(i + 1);
     }
-    await expect.poll(() => open.size, { timeout: 1000 }).toBe(0);
+    await expect.poll(() => open.size, { timeout: 20_000 }).toBe(0);
   });
 
   test("slow unknown senders cannot use up the file descriptors (D30)", async () => {

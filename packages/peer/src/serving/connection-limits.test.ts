@@ -12,6 +12,10 @@ import { StartedMembers } from "../testing/started-members.ts";
 const scope = new StartedMembers();
 afterEach(() => scope.close());
 
+const hourMs = 3_600_000;
+/** With these limits, only the rule under test can close a connection before the test has failed. */
+const patient = { readTimeoutMs: hourMs, writeTimeoutMs: hourMs, idleTimeoutMs: hourMs, slowBodyMs: hourMs };
+
 async function open(member: TestMember): Promise<Socket> {
   const socket = connect(Number(new URL(member.url).port), "127.0.0.1");
   socket.on("error", () => undefined);
@@ -44,7 +48,7 @@ function membersStatus(member: TestMember): Promise<number> {
 }
 
 test("a connection is closed if it sends the headers of its request one byte at a time (N12, X25)", async () => {
-  const member = await scope.start(0xa1n, { limits: { idleTimeoutMs: 400 } });
+  const member = await scope.start(0xa1n, { limits: { ...patient, idleTimeoutMs: 400 } });
   const first = await open(member);
   first.resume().write("GET /members HTTP/1.1\r\nHost: a\r\nX: ");
   repeat(first, "a", 50);
@@ -53,20 +57,20 @@ test("a connection is closed if it sends the headers of its request one byte at 
   expect(String((await once(second, "data"))[0])).toContain("200 OK");
   repeat(second, "a", 50);
   await Promise.all([closed(first), closed(second)]);
-}, 5_000);
+});
 
 test("silent connections do not keep out other members (X25)", async () => {
-  const member = await scope.start(0xa1n, { limits: { connectionsMax: 4 } });
+  const member = await scope.start(0xa1n, { limits: { ...patient, connectionsMax: 4 } });
   const silent: Socket[] = [];
   for (let i = 0; i < 6; i++) silent.push((await open(member)).resume());
   await Promise.all([closed(silent[0] as Socket), closed(silent[1] as Socket)]);
   expect(await membersStatus(member)).toBe(200);
   await closed(silent[2] as Socket);
   expect(silent.map(({ destroyed }) => destroyed)).toEqual([true, true, true, false, false, false]);
-}, 5_000);
+});
 
 test("connections that post one byte at a time do not keep out other members, and fast uploads continue (X25, N12)", async () => {
-  const member = await scope.start(0xa1n, { limits: { connectionsMax: 5 } });
+  const member = await scope.start(0xa1n, { limits: { ...patient, connectionsMax: 5 } });
   const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testCluster)}\r\nX-Server-From: b2\r\n`;
   const posting = async (bytes: number): Promise<Socket> => {
     const socket = (await open(member)).resume();
@@ -80,20 +84,20 @@ test("connections that post one byte at a time do not keep out other members, an
   for (let i = 0; i < 3; i++) expect(await membersStatus(member)).toBe(200);
   expect(slow.some(({ destroyed }) => destroyed)).toBe(true);
   expect(fast.destroyed).toBe(false);
-}, 5_000);
+});
 
 test("a stream that is requested together with something else does not keep its connection for ever (X25)", async () => {
-  const member = await scope.start(0xa1n);
+  const member = await scope.start(0xa1n, { limits: patient });
   member.transport.addPeer(toMemberId(0xb2n), ["http://127.0.0.1:1"]);
   const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testCluster)}\r\nX-Server-From: b2\r\n`;
   const socket = (await open(member)).resume();
   const stream = `GET /raft/stream/message/b2 HTTP/1.1\r\nHost: a\r\n${identity}X-Raft-To: a1\r\n\r\n`;
   socket.write(`GET /raft/probing HTTP/1.1\r\nHost: a\r\n\r\n${stream}`);
   await closed(socket);
-}, 5_000);
+});
 
 test("connections that wait for a response do not keep out other members (X25)", async () => {
-  const member = await scope.start(0xa1n, { limits: { connectionsMax: 4 } });
+  const member = await scope.start(0xa1n, { limits: { ...patient, connectionsMax: 4 } });
   member.host.hashKv = () => new Promise(() => undefined);
   const ask = async (): Promise<Socket> => {
     const socket = (await open(member)).resume();
@@ -106,20 +110,20 @@ test("connections that wait for a response do not keep out other members (X25)",
   expect(await membersStatus(member)).toBe(200);
   await closed(waiting[0] as Socket);
   expect(waiting.slice(1).some(({ destroyed }) => destroyed)).toBe(false);
-}, 5_000);
+});
 
 test("a connection is closed if its client does not read the responses (N12)", async () => {
-  const member = await scope.start(0xa1n, { limits: { slowBodyMs: 300, bodyBytesPerSecondMin: 2 ** 28 } });
+  const member = await scope.start(0xa1n, { limits: { ...patient, slowBodyMs: 300, bodyBytesPerSecondMin: 2 ** 28 } });
   member.host.urls = ["x".repeat(16 * 1024 * 1024)];
   const socket = await open(member);
   socket.pause().write("GET /members HTTP/1.1\r\nHost: a\r\n\r\n");
   // Without reading, a client notices the end only when it writes.
   repeat(socket, "\r\n", 50);
   await closed(socket);
-}, 5_000);
+});
 
 test("if posted messages need too much memory, the largest one is refused, and small ones pass (N15)", async () => {
-  const member = await scope.start(0xa1n, { limits: { postBytesMax: 3_000_000 } });
+  const member = await scope.start(0xa1n, { limits: { ...patient, postBytesMax: 3_000_000 } });
   const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testCluster)}\r\nX-Server-From: b2\r\n`;
   const post = async (announced: number, sent: Uint8Array): Promise<Socket> => {
     const socket = await open(member);
@@ -136,10 +140,10 @@ test("if posted messages need too much memory, the largest one is refused, and s
   expect(await answerTo(await post(4_000_000, new Uint8Array(3_100_000)))).toBe("400");
   expect(large.destroyed).toBe(false);
   expect(member.host.received).toHaveLength(1);
-}, 5_000);
+});
 
 test("a posted message or snapshot that arrives too slowly is refused (N12)", async () => {
-  const limits = { slowBodyMs: 300, bodyBytesPerSecondMin: 1000 };
+  const limits = { ...patient, slowBodyMs: 300, bodyBytesPerSecondMin: 1000 };
   const member = await scope.start(0xa1n, { limits });
   const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testCluster)}\r\nX-Server-From: b2\r\n`;
   for (const path of ["/raft", "/raft/snapshot"]) {
@@ -149,10 +153,10 @@ test("a posted message or snapshot that arrives too slowly is refused (N12)", as
     expect(String((await once(socket, "data"))[0])).toContain("HTTP/1.1 400 ");
     socket.destroy();
   }
-}, 5_000);
+});
 
 test("a client that sends many requests without waiting for the responses is disconnected (X15)", async () => {
-  const member = await scope.start(0xa1n);
+  const member = await scope.start(0xa1n, { limits: patient });
   let answered = 0;
   member.host.hashKv = async () => {
     answered += 1;
@@ -164,20 +168,20 @@ test("a client that sends many requests without waiting for the responses is dis
   await closed(socket);
   expect(answered).toBeLessThan(10);
   expect(await membersStatus(member)).toBe(200);
-}, 5_000);
+});
 
 test("a posted message in chunks of one byte is refused before it needs much memory (X15)", async () => {
-  const member = await scope.start(0xa1n);
+  const member = await scope.start(0xa1n, { limits: patient });
   const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testCluster)}\r\nX-Server-From: b2\r\n`;
   const socket = await open(member);
   socket.resume().write(`POST /raft HTTP/1.1\r\nHost: a\r\n${identity}Transfer-Encoding: chunked\r\n\r\n`);
   socket.write("1\r\nx\r\n".repeat(100_000));
   await closed(socket);
   expect(member.host.received).toEqual([]);
-}, 5_000);
+});
 
 test("if unread responses about leases need too much memory, the oldest one is aborted (N12)", async () => {
-  const member = await scope.start(0xa1n, { limits: { leaseAnswerBytesMax: 40_000_000 } });
+  const member = await scope.start(0xa1n, { limits: { ...patient, leaseAnswerBytesMax: 40_000_000 } });
   member.host.leases = () => Promise.resolve({ status: 200, body: new Uint8Array(16_000_000) });
   const ask = async (): Promise<Socket> => {
     const socket = await open(member);
@@ -195,4 +199,4 @@ test("if unread responses about leases need too much memory, the oldest one is a
   for (const socket of silent) repeat(socket, "\r\n", 50);
   await isReset;
   expect(silent[1]?.destroyed).toBe(false);
-}, 4_000);
+});

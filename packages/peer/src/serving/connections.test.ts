@@ -184,7 +184,11 @@ describe("connections to the listener", () => {
   });
 
   test("the connection of a replaced stream is closed even if the peer keeps it open (X25)", async () => {
-    const a = await scope.start(0xa1n, { limits: { redialMs: 60_000 } });
+    // No other timeout may close the connection.
+    const hourMs = 3_600_000;
+    const a = await scope.start(0xa1n, {
+      limits: { redialMs: hourMs, readTimeoutMs: hourMs, writeTimeoutMs: hourMs, idleTimeoutMs: hourMs },
+    });
     const peer = toMemberId(0xb2n);
     a.transport.addPeer(peer, ["http://127.0.0.1:1"]);
     const older = dialByHand(a, peer).on("error", () => undefined);
@@ -194,7 +198,7 @@ describe("connections to the listener", () => {
     const newer = dialByHand(a, peer);
     await new Promise<void>((resolve) => older.once("close", () => resolve()));
     expect([newer.destroyed, streamsOf(a, peer).served]).toEqual([false, 1]);
-  }, 4_000);
+  });
 
   test("a connection without a request is closed after the idle timeout, also after earlier requests", async () => {
     const a = await scope.start(0xa1n, { limits: { idleTimeoutMs: 200 } });

@@ -383,12 +383,14 @@ describe("other requests on the peer listener", () => {
   });
 
   test("the path for probes returns the time", async () => {
+    const askedMs = Date.now();
     const reply = await ask("GET", "/raft/probing");
     expect(reply.status).toBe(200);
     expect(reply.headers["x-etcd-cluster-id"]).toBeUndefined();
     const { OK, Now } = JSON.parse(reply.body) as { OK: boolean; Now: string };
     expect(OK).toBe(true);
-    expect(Math.abs(Date.parse(Now) - Date.now())).toBeLessThan(5_000);
+    expect(Date.parse(Now)).toBeGreaterThanOrEqual(askedMs);
+    expect(Date.parse(Now)).toBeLessThanOrEqual(Date.now());
   });
 
   test("versions and members are returned in etcd's format", async () => {
