@@ -42,7 +42,11 @@ export async function fuzz(options: FuzzOptions, print: Print): Promise<FuzzResu
     const memory = new MemoryWatch();
     const branchesBefore = fuzzer.coverage.branches;
     const startedMs = cpuMs();
-    await fuzzer.run(performance.now() + options.minutes * 60_000, (input) => corpus.add(input));
+    const endMs = performance.now() + options.minutes * 60_000;
+    await fuzzer.run(
+      () => performance.now() >= endMs,
+      (input) => corpus.add(input),
+    );
     const { executions, coverage, inputs, findings } = fuzzer;
     const cpuSeconds = (cpuMs() - startedMs) / 1000;
     coverages.push(coverage);

@@ -27,9 +27,20 @@ export function cpuMs(): number {
   return (user + system) / 1000;
 }
 
+export interface AttemptOptions {
+  /** Whether a slow input is a finding. That depends on the machine, so tests turn it off. Default: true. */
+  readonly limitsTime?: boolean;
+}
+
 /** Runs one input. Returns undefined if all is well. */
-export async function attempt(target: Target, input: Uint8Array): Promise<Failure | undefined> {
-  const msMax = fixedMs + (input.length * (target.microsecondsPerByte ?? 3)) / 1000;
+export async function attempt(
+  target: Target,
+  input: Uint8Array,
+  { limitsTime = true }: AttemptOptions = {},
+): Promise<Failure | undefined> {
+  const msMax = limitsTime
+    ? fixedMs + (input.length * (target.microsecondsPerByte ?? 3)) / 1000
+    : Number.POSITIVE_INFINITY;
   const bytesMax = fixedBytes + input.length * memoryPerByte;
   let leastMs = Number.POSITIVE_INFINITY;
   let leastBytes = Number.POSITIVE_INFINITY;

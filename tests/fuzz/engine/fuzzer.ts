@@ -1,6 +1,6 @@
 import { setImmediate } from "node:timers/promises";
 import { SeededRandom } from "@quorate/base";
-import { attempt, type Failure } from "./attempt.ts";
+import { type AttemptOptions, attempt, type Failure } from "./attempt.ts";
 import { Coverage } from "./coverage.ts";
 import { hashOf } from "./cuts.ts";
 import { lengthened, type Material, mutated, toBytes } from "./mutate.ts";
@@ -32,8 +32,10 @@ export class Fuzzer {
   executions = 0;
   readonly #random: SeededRandom;
   readonly #material: Material;
+  readonly #options: AttemptOptions;
 
-  constructor(target: Target, seed: number) {
+  constructor(target: Target, seed: number, options: AttemptOptions = {}) {
+    this.#options = options;
     this.target = target;
     this.#random = new SeededRandom(seed ^ hashOf(toBytes(target.name)));
     const words = (target.words ?? []).map(toBytes);
@@ -44,7 +46,7 @@ export class Fuzzer {
   async take(input: Uint8Array): Promise<boolean> {
     this.executions += 1;
     this.coverage.start();
-    const failure = await attempt(this.target, input);
+    const failure = await attempt(this.target, input, this.#options);
     if (failure !== undefined) {
       if (!this.findings.has(failure.place)) this.findings.set(failure.place, { ...failure, input });
       return false;
@@ -63,9 +65,9 @@ export class Fuzzer {
     if (this.inputs.length === 0) this.inputs.push(new Uint8Array(0));
   }
 
-  /** Runs changed inputs until `endMs`. `onNew` gets those that reach new code. */
-  async run(endMs: number, onNew: (input: Uint8Array) => void = () => undefined): Promise<void> {
-    while (performance.now() < endMs && this.findings.size < findingsMax) {
+  /** Runs changed inputs until `isOver`, which gets their number so far. `onNew` gets those that reach new code. */
+  async run(isOver: (count: number) => boolean, onNew: (input: Uint8Array) => void = () => undefined): Promise<void> {
+    for (let count = 0; !isOver(count) && this.findings.size < findingsMax; count++) {
       const input = this.#next();
       if (await this.take(input)) onNew(input);
       if (this.executions % inputsPerTurn === 0) await setImmediate();
