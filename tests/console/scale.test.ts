@@ -1,11 +1,14 @@
-/** The console with a million keys, and with thousands of changes per second. */
+/** The console with very many keys, and with thousands of changes per second. */
 import { readFileSync } from "node:fs";
 import { newPutRequest, newRequestOp } from "@quorate/api";
 import { expect, test } from "vitest";
-import { waitFor } from "../support/index.ts";
+import { scaled, waitFor } from "../support/index.ts";
 import { card, goTo, hasBrowser, open, press, see, startCluster, startConsole } from "./support.ts";
 
-test.runIf(hasBrowser)("the page follows a million keys while they are written", { timeout: 600_000 }, async () => {
+const keyCount = scaled(30_000, 1_000_000);
+const pages = scaled(3, 10);
+
+test.runIf(hasBrowser)("the page follows very many keys while they are written", { timeout: 600_000 }, async () => {
   const { cluster, etcd } = await startCluster({ program: "quorate", members: 1 });
   const { url, program } = await startConsole(cluster);
   const [live, browsing] = [await open(url), await open(url)];
@@ -15,7 +18,7 @@ test.runIf(hasBrowser)("the page follows a million keys while they are written",
   const startedMs = performance.now();
   let written = 0;
   const write = async (): Promise<void> => {
-    while (written < 1_000_000) {
+    while (written < keyCount) {
       const keys = Array.from({ length: 100 }, () => Buffer.from(`many/${1_000_000 + written++}`));
       await etcd.client.txn({
         success: keys.map((key) => ({ ...newRequestOp(), requestPut: { ...newPutRequest(), key } })),
@@ -25,8 +28,11 @@ test.runIf(hasBrowser)("the page follows a million keys while they are written",
   let slowestMs = 0;
   const browse = async (): Promise<void> => {
     await press(card(browsing, "Keys"), "many/");
-    for (let page = 1; page <= 10; page++) {
-      await waitFor("more keys", () => written >= page * 90_000, { timeoutMs: 300_000, intervalMs: 200 });
+    for (let page = 1; page <= pages; page++) {
+      await waitFor("more keys", () => written >= (0.9 * keyCount * page) / pages, {
+        timeoutMs: 300_000,
+        intervalMs: 200,
+      });
       const beforeMs = performance.now();
       await press(browsing, "Next →");
       await see(card(browsing, "Keys"), String(1_000_000 + 100 * page));
@@ -34,8 +40,8 @@ test.runIf(hasBrowser)("the page follows a million keys while they are written",
     }
   };
   await Promise.all([write(), write(), write(), write(), browse()]);
-  const perSecond = 1e9 / (performance.now() - startedMs);
-  await see(card(live, "Live changes"), "many/1999999");
+  const perSecond = (1000 * keyCount) / (performance.now() - startedMs);
+  await see(card(live, "Live changes"), `many/${1_000_000 + keyCount - 1}`);
 
   const consoleMb = Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${program.pid}/status`, "utf8"))?.[1]) / 1000;
   const pageMb = (await live.evaluate<number>("performance.memory.usedJSHeapSize")) / 1e6;

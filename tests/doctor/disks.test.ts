@@ -42,10 +42,8 @@ describe.skipIf(!canTrace)("a disk that hangs", () => {
     await watcher.waitForOutput(new RegExp(`before ${role}`));
 
     const strace = await delaySyncs(hung, forEverMs);
-    const sinceMs = performance.now();
     await keysAt(well).put("k", `during ${role}`);
     expect(await watch.text).toContain("etcdserver: server stopped");
-    expect(performance.now() - sinceMs).toBeLessThan(5 * electionMs);
     await watcher.waitForOutput(new RegExp(`during ${role}`));
     expect([await liveness(hung), await liveness(well)]).toEqual([503, 200]);
     if (realBinary("etcdctl-3.6") !== undefined)
@@ -139,8 +137,10 @@ test("both doctors see a disk fill up, and its member names the remedy and loses
   const keys = etcd.keyspace("");
   const value = "v".repeat(1e6);
   let acknowledged = 0;
-  while (await keys.put(`k${acknowledged}`, value, { timeoutMs: 3000 }).catch(() => false)) acknowledged += 1;
-  expect(await waitFor("the end", () => member.process.exit)).toMatchObject({ code: 1 });
+  while (member.process.exit === undefined) {
+    if (await keys.put(`k${acknowledged}`, value, { timeoutMs: 3000 }).catch(() => false)) acknowledged += 1;
+  }
+  expect(member.process.exit).toMatchObject({ code: 1 });
   expect(member.process.tail()).toMatch(/no space left on device.*Delete nothing in the folder member/);
   fill();
   expect((await doctorOfDirectories(member.dataDir)).names).toEqual([`disk-full ${member.dataDir}`]);

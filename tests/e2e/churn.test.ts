@@ -1,12 +1,24 @@
 import { rmSync } from "node:fs";
 import { afterEach, describe, expect, test } from "vitest";
-import { ctl, ctlOk, pause, realBinary, Scope, ServerCluster, type ServerMember, waitFor } from "../support/index.ts";
+import {
+  ctl,
+  ctlOk,
+  pause,
+  realBinary,
+  scaled,
+  Scope,
+  ServerCluster,
+  type ServerMember,
+  waitFor,
+} from "../support/index.ts";
 import { KvClient } from "./support/kv-client.ts";
 import { idOf, listedBy, onceHealthy, startAsPrinted } from "./support/members.ts";
 import { Writers } from "./support/writers.ts";
 
 const scope = new Scope();
 afterEach(() => scope.close());
+
+const writerPauseMs = scaled(50, 0);
 
 async function storedAt(member: ServerMember, prefix: string): Promise<Map<string, string>> {
   const client = new KvClient(member.clientUrl);
@@ -27,7 +39,7 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("membership changes und
     const old = [...cluster.members];
     const fresh: ServerMember[] = [];
     for (const _ of old) fresh.push(await cluster.join());
-    const writers = new Writers(cluster.endpoints, "churn/");
+    const writers = new Writers(cluster.endpoints, "churn/", 8, writerPauseMs);
     scope.defer(() => writers.stop());
     for (const [i, leaving] of old.entries()) {
       const joining = fresh[i] as ServerMember;
@@ -58,10 +70,10 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("membership changes und
     timeout: 120_000,
   }, async () => {
     const cluster = await ServerCluster.start(scope, { program: "quorate", flags: ["--strict-reconfig-check=false"] });
-    const writers = new Writers(cluster.endpoints, "amid/");
+    const writers = new Writers(cluster.endpoints, "amid/", 8, writerPauseMs);
     scope.defer(() => writers.stop());
     await waitFor("the first writes", () => writers.count > 100);
-    for (const [round, delayMs] of [0, 10, 25, 40].entries()) {
+    for (const [round, delayMs] of scaled([10, 40], [0, 10, 25, 40]).entries()) {
       const leader = await cluster.leader();
       const contact = cluster.members.find((member) => member !== leader) as ServerMember;
       const kind = round % 2 === 0 ? [] : ["--learner"];

@@ -49,7 +49,8 @@ function callsTo(member: ServerMember): { watch(): Promise<string>; read(): Prom
 
 describe.skipIf(realBinary("etcdctl-3.4") === undefined)("calls that require a leader", () => {
   test("after the leader is killed, followers refuse no call with hasleader, unless the quorum is lost", async () => {
-    const cluster = await ServerCluster.start(scope, { program });
+    // Followers hold calls for two election timeouts, which must be enough for an election on a busy machine.
+    const cluster = await ServerCluster.start(scope, { program, flags: ["--election-timeout=3000"] });
     const leader = await cluster.leader();
     const followers = cluster.members.filter((member) => member !== leader);
     const clients = followers.map(callsTo);
@@ -57,8 +58,9 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("calls that require a l
 
     const calls: Promise<string>[] = [];
     const killed = leader.kill();
-    for (const endMs = performance.now() + 500; performance.now() < endMs; await pause(3)) {
+    for (let round = 0; round < 100; round++) {
       for (const client of clients) calls.push(client.watch(), client.read());
+      await pause(3);
     }
     await killed;
     expect(new Set(await Promise.all(calls))).toEqual(new Set(["ok"]));
@@ -66,7 +68,7 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("calls that require a l
     const next = await cluster.leader();
     const last = clients[followers.findIndex((member) => member !== next)] as ReturnType<typeof callsTo>;
     await next.kill();
-    await waitFor("a refusal", async () => (await last.read()) === "etcdserver: no leader", { timeoutMs: 10_000 });
+    await waitFor("a refusal", async () => (await last.read()) === "etcdserver: no leader", { timeoutMs: 60_000 });
     expect(await last.watch()).toBe("etcdserver: no leader");
   });
 });

@@ -1,5 +1,15 @@
+/** `npm run bench -- --bounds --only failover` limits how long these faults and stops take. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { ctlOk, realBinary, Scope, ServerCluster, type ServerMember, statuses, waitFor } from "../support/index.ts";
+import {
+  ctlOk,
+  realBinary,
+  scaled,
+  Scope,
+  ServerCluster,
+  type ServerMember,
+  statuses,
+  waitFor,
+} from "../support/index.ts";
 import { KvClient } from "./support/kv-client.ts";
 import { Writers } from "./support/writers.ts";
 
@@ -31,26 +41,26 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("three members under lo
   let cluster: ServerCluster;
   let writers: Writers | undefined;
   beforeAll(async () => {
-    cluster = await ServerCluster.start(scope, { program: "quorate" });
+    // A busy machine must not cause an election, because a test counts the terms.
+    cluster = await ServerCluster.start(scope, { program: "quorate", flags: ["--election-timeout=3000"] });
   });
   afterAll(() => writers?.stop());
 
   /** Starts writers and waits for the first writes. */
   async function load(prefix: string): Promise<Writers> {
-    writers = new Writers(cluster.endpoints, prefix);
+    writers = new Writers(cluster.endpoints, prefix, 8, scaled(10, 0));
     const { acknowledged } = writers;
     await waitFor("the first writes", () => acknowledged.length > 200);
     return writers;
   }
 
-  test("after the leader is killed, writes continue within 3 s, none is lost, and the member can return", async () => {
+  test("after the leader is killed, an election starts early, no write is lost, and the member can return", async () => {
     const leader = await cluster.leader();
     const running = await load("kill/");
-    const killedMs = performance.now();
     await leader.kill();
     const before = running.count;
     await waitFor("writes to continue", () => running.count > before + 200);
-    expect(running.longestGapMs(killedMs)).toBeLessThan(3_000);
+    expect(cluster.members.map(({ process }) => process.output).join()).toContain("starting an election early");
 
     leader.start();
     await leader.ready();
@@ -77,11 +87,9 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("three members under lo
     expect(new Set(await hashes(cluster.endpoints)).size).toBe(1);
   });
 
-  test("members that all get SIGTERM at once stop within 1.2 s, because they do not wait for a new leader", async () => {
-    const startedMs = performance.now();
+  test("members that all get SIGTERM at once end with the signal, and can start again", async () => {
     const exits = await Promise.all(cluster.members.map((member) => member.stop()));
     expect(exits).toEqual(cluster.members.map(() => ({ code: null, signal: "SIGTERM" })));
-    expect(performance.now() - startedMs).toBeLessThan(1_200);
     cluster.startAll();
     await cluster.ready();
   });
@@ -90,12 +98,9 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("three members under lo
     const leader = await cluster.leader();
     const [before] = await statuses({ endpoints: [leader.clientUrl] });
     const running = await load("term/");
-    const stoppedMs = performance.now();
     expect(await leader.stop()).toEqual({ code: null, signal: "SIGTERM" });
     const count = running.count;
     await waitFor("writes to continue", () => running.count > count + 200);
-    // Less than the shortest election timeout, so no follower had to detect a missing leader.
-    expect(running.longestGapMs(stoppedMs)).toBeLessThan(1_000);
     await running.stop();
     const messages = leader.process.logLines().map(({ msg }) => msg);
     expect(messages).toContain("received signal; shutting down");

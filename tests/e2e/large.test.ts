@@ -1,3 +1,4 @@
+/** `npm run bench -- --bounds --only large` limits the turns of the event loop during the same requests. */
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import {
@@ -5,36 +6,20 @@ import {
   ctlOk,
   pause,
   realBinary,
-  repositoryRoot,
+  scaled,
   Scope,
   ServerCluster,
   type ServerMember,
   statuses,
-  waitFor,
 } from "../support/index.ts";
 import { bytes, KvClient } from "./support/kv-client.ts";
 
-/** Use a smaller number for a quick run. */
-const keyCount = Number(process.env["QUORATE_E2E_KEYS"] ?? 1_000_000);
-/** The longest turn of the event loop that is allowed. */
-const turnMsMax = 50;
+const keyCount = scaled(20_000, 1_000_000);
 const keysPerWrite = 128;
 const writersMax = 16;
 
 const scope = new Scope();
 afterAll(() => scope.close());
-
-/** Returns the longest turn of a member's event loop since the last call. */
-async function longestTurnMs(member: ServerMember): Promise<number> {
-  const pattern = /longest turn: ([\d.]+) ms/g;
-  const before = [...member.process.output.matchAll(pattern)].length;
-  member.process.signal("SIGUSR2");
-  const all = await waitFor("the longest turn", () => {
-    const lines = [...member.process.output.matchAll(pattern)];
-    return lines.length > before ? lines : undefined;
-  });
-  return Number(all.at(-1)?.[1]);
-}
 
 describe.skipIf(realBinary("etcdctl-3.4") === undefined)("large responses and values", () => {
   let cluster: ServerCluster;
@@ -42,28 +27,14 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("large responses and va
   const termsNow = async (): Promise<number[]> =>
     (await statuses({ endpoints: cluster.endpoints })).map(({ term }) => term);
 
-  async function longestTurnsDuring(action: () => Promise<void>): Promise<Record<string, number>> {
-    for (const member of cluster.members) await longestTurnMs(member);
-    await action();
-    const turns: Record<string, number> = {};
-    for (const member of cluster.members) turns[member.name] = await longestTurnMs(member);
-    return turns;
-  }
-
-  function expectShort(turns: Record<string, number>): void {
-    for (const [name, ms] of Object.entries(turns)) {
-      expect(ms, `${name}: ${JSON.stringify(turns)}`).toBeLessThan(turnMsMax);
-    }
-  }
-
   beforeAll(async () => {
-    const probe = join(repositoryRoot, "tests/e2e/support/turn-probe.mjs");
-    cluster = await ServerCluster.start(scope, { program: "quorate", nodeOptions: ["--import", `file://${probe}`] });
+    // A busy machine must not cause an election.
+    cluster = await ServerCluster.start(scope, { program: "quorate", flags: ["--election-timeout=5000"] });
     await cluster.leader();
     terms = await termsNow();
   });
 
-  test(`writing ${keyCount} keys never blocks the event loop for ${turnMsMax} ms`, { timeout: 240_000 }, async () => {
+  test(`writing ${keyCount} keys causes no election`, { timeout: 240_000 }, async () => {
     const client = new KvClient((cluster.members[0] as ServerMember).clientUrl);
     const value = bytes("v".repeat(64));
     const writes = Math.ceil(keyCount / keysPerWrite);
@@ -78,63 +49,51 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("large responses and va
         await client.putAll(puts, 20_000);
       }
     };
-    const turns = await longestTurnsDuring(async () => {
-      await Promise.all(Array.from({ length: writersMax }, write));
-    });
+    await Promise.all(Array.from({ length: writersMax }, write));
     client.close();
-    expectShort(turns);
     expect(await termsNow()).toEqual(terms);
   });
 
-  test("reading a million keys in one response never blocks the event loop, on the leader and on a follower", {
+  test("the leader and a follower return very many keys in one response, without an election", {
     timeout: 240_000,
   }, async () => {
     const leader = await cluster.leader();
     const follower = cluster.members.find((member) => member !== leader) as ServerMember;
     for (const { clientUrl } of [leader, follower]) {
-      const turns = await longestTurnsDuring(async () => {
-        const args = ["get", "--prefix", "many/", "--keys-only=false", "-w", "fields", "--command-timeout=60s"];
-        // A shell counts the rows, so that this process does not need memory for half a gigabyte of text.
-        const counted = await ctl([...args], {
-          endpoints: [clientUrl],
-          program: await rowCounter(),
-          timeoutMs: 100_000,
-        });
-        expect(counted.stdout.trim()).toBe(String(keyCount));
+      const args = ["get", "--prefix", "many/", "--keys-only=false", "-w", "fields", "--command-timeout=60s"];
+      // A shell counts the rows, so that this process does not need memory for half a gigabyte of text.
+      const counted = await ctl([...args], {
+        endpoints: [clientUrl],
+        program: await rowCounter(),
+        timeoutMs: 100_000,
       });
-      expectShort(turns);
+      expect(counted.stdout.trim()).toBe(String(keyCount));
     }
     expect(await termsNow()).toEqual(terms);
   });
 
-  test("counting a million keys and reading pages of them never blocks the event loop", async () => {
+  test("each page of a range with very many keys has their count", async () => {
     const client = new KvClient((cluster.members[1] as ServerMember).clientUrl);
     const range = { key: bytes("many/"), rangeEnd: bytes("many0") };
-    const turns = await longestTurnsDuring(async () => {
-      for (let i = 0; i < 200; i++) {
-        const page = await client.range({ ...range, limit: 10 });
-        expect(page).toMatchObject({ count: keyCount, more: true });
-        expect(page.kvs).toHaveLength(10);
-      }
-      expect(await client.range({ ...range, countOnly: true })).toMatchObject({ count: keyCount, kvs: [] });
-    });
+    for (let i = 0; i < scaled(5, 200); i++) {
+      const page = await client.range({ ...range, limit: 10 });
+      expect(page).toMatchObject({ count: keyCount, more: true });
+      expect(page.kvs).toHaveLength(10);
+    }
+    expect(await client.range({ ...range, countOnly: true })).toMatchObject({ count: keyCount, kvs: [] });
     client.close();
-    expectShort(turns);
   });
 
-  test("writing, replicating and reading values of 1.5 MB never blocks the event loop (P08)", async () => {
+  test("writing, replicating and reading values of 1.5 MB causes no election (P08)", async () => {
     const value = "x".repeat(1_500_000);
     const endpoints = cluster.endpoints;
-    const turns = await longestTurnsDuring(async () => {
-      for (const [i, endpoint] of endpoints.entries()) {
-        await ctlOk(["put", `large${i}`], { endpoints: [endpoint], input: value });
-      }
-      for (const endpoint of endpoints) {
-        const read = await ctlOk(["get", "large0", "--print-value-only"], { endpoints: [endpoint] });
-        expect(read.length).toBe(value.length + 1);
-      }
-    });
-    expectShort(turns);
+    for (const [i, endpoint] of endpoints.entries()) {
+      await ctlOk(["put", `large${i}`], { endpoints: [endpoint], input: value });
+    }
+    for (const endpoint of endpoints) {
+      const read = await ctlOk(["get", "large0", "--print-value-only"], { endpoints: [endpoint] });
+      expect(read.length).toBe(value.length + 1);
+    }
     const tooLarge = await ctl(["put", "larger"], { endpoints, input: "x".repeat(1_600_000) });
     expect(tooLarge.stderr).toContain("etcdserver: request is too large");
     await pause(200);

@@ -5,7 +5,7 @@ import { largestLimits } from "@quorate/base";
 import { Client } from "@quorate/client";
 import { afterEach, expect, test } from "vitest";
 import { memoryOf } from "../bench/memory.ts";
-import { Scope, ServerCluster, type ServerMember, startFront } from "../support/index.ts";
+import { scaled, Scope, ServerCluster, type ServerMember, startFront } from "../support/index.ts";
 import { clientOf } from "./support/operations.ts";
 
 let scope = new Scope();
@@ -24,7 +24,7 @@ async function accounts(member: ServerMember, kind: "limit" | "used"): Promise<M
 }
 
 test.skipIf(!existsSync("/proc/self/status"))(
-  "40,000 puts of 16 kB succeed within --memory-limit 384MiB, and each account has its gauges",
+  "puts of more than 384 MiB succeed within --memory-limit 384MiB, and each account has its gauges",
   { timeout: 180_000 },
   async () => {
     const cluster = await ServerCluster.start(scope, {
@@ -38,7 +38,7 @@ test.skipIf(!existsSync("/proc/self/status"))(
     let sent = 0;
     let peak = 0;
     const write = async (): Promise<void> => {
-      while (sent < 40_000) {
+      while (sent < scaled(26_000, 40_000)) {
         if (sent % 100 === 0) peak = Math.max(peak, memoryOf(member.process.pid).anonMegabytes);
         await client.put({ key: Buffer.from(`key ${sent++}`), value }, { timeoutMs: 30_000 });
       }

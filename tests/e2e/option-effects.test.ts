@@ -124,7 +124,9 @@ describe("connections of clients", () => {
     scope.defer(() => void silent.destroy());
     const settingsAndAcknowledgement = Buffer.from("000000040000000000" + "000000040100000000", "hex");
     silent.resume().write(Buffer.concat([Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), settingsAndAcknowledgement]));
-    await waitFor("the end of the silent connection", () => (silent.closed ? true : undefined), { timeoutMs: 8000 });
+    // The other connection gets a ping each second, so the pings count the member's own time. The default timeout is 20 s.
+    await waitFor("the end of the silent connection", () => silent.closed || pings > 8, { timeoutMs: 60_000 });
+    expect(silent.closed).toBe(true);
     await waitFor("three pings", () => (pings >= 3 ? true : undefined));
     expect(answering.closed).toBe(false);
   });

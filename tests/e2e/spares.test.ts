@@ -147,9 +147,10 @@ test(
           await (await fetch(`${clientUrl}/metrics`)).text(),
         )?.[1],
       );
+    // The lag begins after this moment, however slow the machine is.
+    const sinceMs = performance.now();
     await expect.poll(() => lagAt(m1), patience).toBe(0);
     await m3.kill();
-    const sinceMs = performance.now();
     await put("last");
     await expect.poll(() => lagAt(m1), patience).toBeGreaterThan(1);
     expect(await lagAt(m1)).toBeLessThan((performance.now() - sinceMs) / 1000 + 0.5);

@@ -322,7 +322,7 @@ describe("the start of a server", () => {
       expect((await answer("/readyz?exclude=linearizable_read"))[0]).toBe(200);
       expect((await answer("/metrics"))[1]).toMatch(/^etcd_server_has_leader 0$/m);
       expect((await answer("/version"))[0]).toBe(404);
-      expect(await alone.stop(3_000)).toEqual({ code: null, signal: "SIGTERM" });
+      expect(await alone.stop()).toEqual({ code: null, signal: "SIGTERM" });
     }
   });
 

@@ -57,8 +57,8 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("SIGTERM", () => {
 
   // etcd waits for some of these clients until its request timeout.
   test("a member that gets SIGTERM does not wait for watches, for unread events or for silent clients", async () => {
-    // With this flag, calls would get 25 s.
-    const flags = ["--election-timeout=10000"];
+    // With this flag, calls would get 105 s.
+    const flags = ["--election-timeout=50000"];
     const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1, flags });
     const member = cluster.members[0] as ServerMember;
     const watch = encodeWatchRequest({ createRequest: { ...newWatchCreateRequest(), key: bytes("k") } });
@@ -69,7 +69,7 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("SIGTERM", () => {
     onTestFinished(() => void silent.destroy());
     silent.write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0");
     await once(silent, "readable", { signal: AbortSignal.timeout(20_000) });
-    expect(await member.stop(5000)).toEqual({ code: null, signal: "SIGTERM" });
+    expect(await member.stop(30_000)).toEqual({ code: null, signal: "SIGTERM" });
     expect(member.process.output).toContain("closed etcd server");
   });
 });

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { type ClientHttp2Session, connect } from "node:http2";
 import { encodeRangeRequest, newRangeRequest } from "@quorate/api";
 import { afterEach, expect, test } from "vitest";
-import { pause, Scope, ServerCluster, type ServerMember } from "../support/index.ts";
+import { pause, scaled, Scope, ServerCluster, type ServerMember } from "../support/index.ts";
 import { bytes, KvClient } from "./support/kv-client.ts";
 
 const scope = new Scope();
@@ -52,12 +52,12 @@ test("thirty clients that do not read responses of 75 MB use limited memory, and
     scope.defer(() => {
       for (const session of stalled) session.destroy();
     });
-    for (let i = 0; i < 20; i++) {
+    for (let i = 0; i < scaled(5, 20); i++) {
       await client.put("small", String(i));
       expect((await client.range({ key: bytes("small") })).kvs).toHaveLength(1);
       await pause(100);
     }
-    expect((await client.range(everything, 20_000)).kvs).toHaveLength(values);
+    expect((await client.range(everything, 60_000)).kvs).toHaveLength(values);
     for (const session of stalled) session.destroy();
   }
   const moreMib = memoryMib(member, "VmHWM") - beforeMib;

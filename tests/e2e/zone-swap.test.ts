@@ -1,7 +1,7 @@
-/** m1, m2 and m3 stand in three zones, and m4 replaces m3 in its zone. In each phase, each zone fails in turn. */
+/** m1, m2 and m3 stand in three zones, and m4 replaces m3 in its zone. In each phase, a zone fails. */
 import { connect } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
-import { ownBinary, runProgram, Scope, type ServerMember, waitFor } from "../support/index.ts";
+import { ownBinary, runProgram, scaled, Scope, type ServerMember, waitFor } from "../support/index.ts";
 import { accepted } from "./support/advice.ts";
 import { clientOf, expectMembers, startZones } from "./support/operations.ts";
 import { KvClient } from "./support/kv-client.ts";
@@ -38,8 +38,10 @@ async function untilJoint() {
   return { m1, m2, m3, m4, client, enter };
 }
 
-const cases = ["waiting", "catching up", "joint", "final"].flatMap((phase) =>
-  ["a", "b", "c"].map((zone) => [phase, zone] as const),
+/** The zones that fail at the small scale. The joint phase has two majorities, so it loses a staying and the changing zone. */
+const zonesOfPhases = { waiting: ["a"], "catching up": ["c"], joint: ["b", "c"], final: ["a"] };
+const cases = Object.entries(zonesOfPhases).flatMap(([phase, zones]) =>
+  scaled(zones, ["a", "b", "c"]).map((zone) => [phase, zone] as const),
 );
 
 describe("the zone swap", () => {
@@ -49,7 +51,7 @@ describe("the zone swap", () => {
       [m1, m2, m3, m4].map(({ clientUrl }) => clientUrl),
       "w/",
       4,
-      5,
+      scaled(40, 5),
     );
     scope.defer(() => writers.stop());
     if (phase === "catching up")
@@ -62,7 +64,7 @@ describe("the zone swap", () => {
     );
     await Promise.all(victims.map((one) => one.kill()));
     const before = writers.count;
-    await waitFor("writes without the zone", () => writers.count > before + 50 || undefined, { timeoutMs: 15_000 });
+    await waitFor("writes without the zone", () => writers.count > before + 50 || undefined, { timeoutMs: 60_000 });
 
     for (const victim of victims) victim.start();
     if (!m4.started) m4.startJoining([m1.clientUrl, m2.clientUrl], "--zone=c");

@@ -1,7 +1,7 @@
 /** What a program sees when members, networks and its own thread fail. */
 import { AbortError, CompactedError, isOutcomeUnknown, SessionLostError } from "@quorate/client";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { freePort, pause, waitFor } from "../support/index.ts";
+import { freePort, pause, scaled, waitFor } from "../support/index.ts";
 import { block, clientOfTest, clusterOfTest, errorOf, take, valuesOf, whenAborted } from "./support.ts";
 
 test("reads, watches, sessions and locks notice nothing of a rolling restart", async () => {
@@ -9,7 +9,7 @@ test("reads, watches, sessions and locks notice nothing of a rolling restart", a
   const etcd = cluster.client();
   const keys = etcd.keyspace("k/");
   const watch = keys.watch();
-  const session = await etcd.session({ ttlSeconds: 5 });
+  const session = await etcd.session({ ttlSeconds: 30 });
   const lock = await session.lock("l");
   for (const [at, member] of [...cluster.members, ...cluster.members].entries()) {
     await Promise.all([member.kill(), ...Array.from({ length: 20 }, () => keys.get("a"))]);
@@ -19,6 +19,14 @@ test("reads, watches, sessions and locks notice nothing of a rolling restart", a
   expect((await take(watch, 6)).flatMap(({ changes }) => changes)).toMatchObject(
     [0, 1, 2, 3, 4, 5].map((at) => ({ value: String(at) })),
   );
+  // The lease can outlast the restarts, so only a rising TTL shows that the session still renews it.
+  let lastTtl = Number.POSITIVE_INFINITY;
+  const hasRisen = async (): Promise<boolean> => {
+    const before = lastTtl;
+    lastTtl = (await etcd.client.leaseTimeToLive(session.leaseId)).ttl;
+    return lastTtl > before;
+  };
+  await waitFor("a renewal", hasRisen, { timeoutMs: 40_000, intervalMs: 200 });
   expect([lock.signal.aborted, (await etcd.txn({ if: [lock.held] })).succeeded]).toEqual([false, true]);
 });
 
@@ -26,7 +34,7 @@ test.each(["pause", "partition"] as const)("reads and sessions move on when thei
   const cluster = await clusterOfTest({ members: 3, seed: { a: "1" } });
   const leader = await cluster.leader();
   const etcd = cluster.client({ endpoints: [leader.endpoint, ...cluster.endpoints] });
-  const session = await etcd.session({ ttlSeconds: 5 });
+  const session = await etcd.session({ ttlSeconds: 8 });
   const keys = etcd.keyspace("");
   const watch = keys.watch({ key: "b" });
   await watch.ready;
@@ -37,7 +45,7 @@ test.each(["pause", "partition"] as const)("reads and sessions move on when thei
   await keys.get("a");
   await keys.put("b", "2");
   expect(await take(watch)).toMatchObject([{ changes: [{ value: "2" }] }]);
-  await pause(5000);
+  await pause(8000);
   expect(session.signal.aborted).toBe(false);
 });
 
@@ -160,9 +168,9 @@ test("a lock that is released or given up during an outage is free after it", as
   const cluster = await clusterOfTest();
   const etcd = cluster.client({ timeoutMs: 300 });
   // The short timeout is only for the calls during the outage.
-  const options = { ttlSeconds: 60, timeoutMs: 5000 };
+  const options = { ttlSeconds: 60, timeoutMs: 30_000 };
   const [holder, waiter] = [await etcd.session(options), await etcd.session(options)];
-  const lock = await holder.lock("l");
+  const lock = await holder.lock("l", { timeoutMs: 30_000 });
   const stop = new AbortController();
   const waiting = errorOf(waiter.lock("l", { signal: stop.signal }));
   await waitFor("the waiter", async () => (await etcd.keyspace("l/").count()) === 2);
@@ -172,7 +180,7 @@ test("a lock that is released or given up during an outage is free after it", as
   expect(await waiting).toBeInstanceOf(AbortError);
   await cluster.members[0]?.restart();
   await waitFor("both keys to go", async () => (await etcd.keyspace("l/").count()) === 0);
-  expect(await holder.tryLock("l", { timeoutMs: 5000 })).toBeDefined();
+  expect(await holder.tryLock("l", { timeoutMs: 30_000 })).toBeDefined();
 });
 
 test("after a compaction during an outage, a watch throws, and a follower reports the difference", async () => {
@@ -256,20 +264,19 @@ test("lead never runs its work twice at once, also if the work is slow to stop",
 
 test("a call with a user ends at its own deadline while the login hangs, and close does not wait for a paused member", async () => {
   const cluster = await clusterOfTest({ auth: true });
-  const [etcd, used] = [cluster.client({ timeoutMs: 60_000 }), cluster.client()];
-  await used.session();
+  // If the call waited for its client's timeout, or the close for the lease, the test would not end.
+  const [etcd, used] = [cluster.client({ timeoutMs: 3_600_000 }), cluster.client()];
+  await used.session({ ttlSeconds: 3600 });
   await cluster.members[0]?.pause();
-  const startedMs = performance.now();
   await expect(etcd.keyspace("").get("a", { timeoutMs: 200 })).rejects.toThrow("context deadline exceeded");
   await Promise.all([etcd.close(), used.close()]);
-  expect(performance.now() - startedMs).toBeLessThan(8000);
 });
 
 test("after a lost response, tryLock still takes a free lock each time", async () => {
   const cluster = await clusterOfTest();
   const session = await cluster.client().session();
   await cluster.loseAnswer();
-  for (let round = 0; round < 100; round++) {
+  for (let round = 0; round < scaled(20, 100); round++) {
     const lock = await session.tryLock("l");
     expect(lock, `round ${round}`).toBeDefined();
     await lock?.close();
@@ -306,7 +313,7 @@ test("an error handler that rejects causes a warning", async () => {
     .client()
     .keyspace("")
     .follow({ onError: () => Promise.reject(thrown) }).ready;
-  await vi.waitFor(() => expect(warn).toHaveBeenCalledWith(thrown));
+  await vi.waitFor(() => expect(warn).toHaveBeenCalledWith(thrown), 20_000);
 });
 
 test("a transaction without operations does not compare the old state of a member that is cut off", async () => {

@@ -5,6 +5,7 @@ import { Writers } from "../e2e/support/writers.ts";
 import { assignZones, expectAgreement, quickElections, swapProgram } from "../interop/etcd/mixed-states.ts";
 import { allKeys, haveCtl, putMany, shortLog, transferLeadership } from "../interop/etcd/support.ts";
 import {
+  scaled,
   Scope,
   ServerCluster,
   type ServerMember,
@@ -30,7 +31,7 @@ async function roll(
 ): Promise<void> {
   for (const member of order) {
     const prefix = `load/${String(performance.now())}/`;
-    const writers = new Writers(cluster.endpoints, prefix, 3, 5);
+    const writers = new Writers(cluster.endpoints, prefix, 3, scaled(25, 5));
     try {
       await waitFor("writes before the restart", () => writers.count > 10);
       await swapProgram(member, program, end);

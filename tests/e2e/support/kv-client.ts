@@ -36,7 +36,7 @@ export class KvClient {
     this.#client = new Client(clientUrl.replace(/^http:\/\//, ""), credentials.createInsecure(), channelOptions);
   }
 
-  call<T>(path: string, request: Uint8Array, decode: (raw: Buffer) => T, timeoutMs = 5_000): Promise<T> {
+  call<T>(path: string, request: Uint8Array, decode: (raw: Buffer) => T, timeoutMs = 20_000): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#client.makeUnaryRequest(
         path,

@@ -2,11 +2,19 @@
  * Four kinds of clients use one lock: Go's `concurrency` package, `etcdctl lock`, the Lock service, and `session.lock`.
  * Meanwhile, members are killed, paused and disconnected. No two clients may hold the lock at once.
  *
- * LOCK_FAULTS_SECONDS sets the duration. QUORATE_PROGRAM=etcd-3.6 tests real etcd instead of Quorate.
+ * QUORATE_PROGRAM=etcd-3.6 tests real etcd instead of Quorate.
  */
 import { Client } from "@quorate/client";
 import { afterEach, expect, test } from "vitest";
-import { PeerNetwork, pause, realBinary, Scope, ServerCluster, type ServerMember } from "../../support/index.ts";
+import {
+  pause,
+  PeerNetwork,
+  realBinary,
+  scaled,
+  Scope,
+  ServerCluster,
+  type ServerMember,
+} from "../../support/index.ts";
 import {
   type Contest,
   EtcdctlHolder,
@@ -21,12 +29,13 @@ const scope = new Scope();
 afterEach(() => scope.close());
 
 const program = process.env["QUORATE_PROGRAM"] ?? "quorate";
-const seconds = Number(process.env["LOCK_FAULTS_SECONDS"] ?? 25);
+/** The three kinds of faults take turns. */
+const faultCount = scaled(3, 5);
 /** Longer than an election, and longer than the leases. */
 const faultMs = 4_000;
 const calmMs = 2_000;
 
-async function makeFaults(cluster: ServerCluster, network: PeerNetwork, untilMs: number): Promise<string[]> {
+async function makeFaults(cluster: ServerCluster, network: PeerNetwork): Promise<string[]> {
   const faults: Readonly<Record<string, (member: ServerMember) => Promise<void>>> = {
     killed: async (member) => {
       await member.kill();
@@ -45,7 +54,7 @@ async function makeFaults(cluster: ServerCluster, network: PeerNetwork, untilMs:
     },
   };
   const done: string[] = [];
-  for (let i = 0; performance.now() < untilMs; i++) {
+  for (let i = 0; i < faultCount; i++) {
     const [name, fault] = Object.entries(faults)[i % 3] as [string, (member: ServerMember) => Promise<void>];
     await fault(await cluster.leader());
     done.push(`the leader was ${name}`);
@@ -90,7 +99,7 @@ async function replay(client: Client, { lock, journals }: Contest): Promise<Held
 
 test.skipIf(realBinary("lock-client") === undefined || realBinary("etcdctl-3.6") === undefined)(
   "four kinds of clients never hold a lock at the same time, also if the leader fails",
-  { timeout: (seconds + 120) * 1000 },
+  { timeout: 240_000 },
   async () => {
     const cluster = await ServerCluster.create(scope, { program });
     const network = await PeerNetwork.between(scope, cluster);
@@ -103,7 +112,7 @@ test.skipIf(realBinary("lock-client") === undefined || realBinary("etcdctl-3.6")
       holdWithGo(scope, contest);
       holders.push(new EtcdctlHolder(contest), new ServiceHolder(contest), new LibraryHolder(contest));
     }
-    const faults = await makeFaults(cluster, network, performance.now() + seconds * 1000);
+    const faults = await makeFaults(cluster, network);
     await cluster.ready();
     const client = new Client({ endpoints, timeoutMs: 30_000 });
     scope.defer(() => client.close());

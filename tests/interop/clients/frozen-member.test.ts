@@ -7,10 +7,11 @@ import {
   pause,
   realBinary,
   runProgram,
+  scaled,
   Scope,
   ServerCluster,
-  type ServerMember,
   serverCommand,
+  type ServerMember,
   startFront,
   waitFor,
 } from "../../support/index.ts";
@@ -41,7 +42,9 @@ function open(options: ConstructorParameters<typeof Client>[0]): Client {
   return client;
 }
 
-describe.each(["quorate", "etcd-3.6"].filter((program) => serverCommand(program) !== undefined))("%s", (program) => {
+const servers = scaled(["quorate"], ["quorate", "etcd-3.6"]);
+
+describe.each(servers.filter((program) => serverCommand(program) !== undefined))("%s", (program) => {
   test("a read at a follower succeeds while the leader is frozen, also with quoratectl", async () => {
     const { leader, follower } = await start(program);
     const client = open({ endpoints: [follower.clientUrl], timeoutMs: 20_000 });
@@ -77,7 +80,9 @@ describe.each(["quorate", "etcd-3.6"].filter((program) => serverCommand(program)
 
   test("a proxy logs the members that it learns, and its watches continue when its only endpoint freezes", async () => {
     const { leader, follower, other } = await start(program);
-    const proxy = await startFront(scope, { program: "grpc-proxy", endpoints: [follower.clientUrl] });
+    // Pings must not be the way in which the proxy notices the frozen member.
+    const flags = ["--dial-keepalive-time=1h", "--dial-keepalive-timeout=1h"];
+    const proxy = await startFront(scope, { program: "grpc-proxy", endpoints: [follower.clientUrl], flags });
     await waitFor("the log line", () => proxy.process.output.includes("using the members of the cluster"));
     expect(proxy.process.logLines().find(({ msg }) => msg === "using the members of the cluster")).toMatchObject({
       endpoints: [leader, follower, other].map(({ clientUrl }) => clientUrl).sort(),
@@ -87,11 +92,8 @@ describe.each(["quorate", "etcd-3.6"].filter((program) => serverCommand(program)
     await writer.put({ key });
     await watch.next();
     freeze(follower);
-    const startedMs = performance.now();
     const { header } = await writer.put({ key });
     expect((await watch.next()).value?.events).toMatchObject([{ kv: { modRevision: header?.revision } }]);
-    // Pings would need 30 s.
-    expect(performance.now() - startedMs).toBeLessThan(12_000);
     const health = async (): Promise<number> => (await fetch(`http://${proxy.address}/health`)).status;
     expect(await health()).toBe(200);
     freeze(leader);
@@ -112,7 +114,9 @@ test.skipIf(realBinary("etcd-3.6") === undefined || realBinary("etcdctl-3.6") ==
     const onMembers = (addresses: readonly string[]): void => {
       members = addresses.length;
     };
-    const client = open({ endpoints, user: { name: "root", password: "pw" }, timeoutMs: 10_000, onMembers });
+    // Pings must not be the way in which the client notices the frozen member.
+    const limits = { timeoutMs: 60_000, keepaliveTimeMs: 3_600_000 };
+    const client = open({ endpoints, user: { name: "root", password: "pw" }, ...limits, onMembers });
     await client.put({ key });
     await waitFor("the member list", async () => (await client.range({ key })).count === 1 && members === 3);
     freeze(follower);

@@ -1,32 +1,32 @@
 /**
- * A thousand watches of etcd's Go client, while members are killed at random. WATCH_KILLS_SECONDS sets the duration.
+ * A thousand watches of etcd's Go client, while members are killed at random.
  * QUORATE_PROGRAM=etcd-3.6 tests real etcd instead of Quorate.
  */
+import { SeededRandom } from "@quorate/base";
 import { afterEach, expect, test } from "vitest";
 import { KvClient } from "../../e2e/support/kv-client.ts";
 import { Writers } from "../../e2e/support/writers.ts";
-import { pause, Scope, ServerCluster, type ServerMember, waitFor } from "../../support/index.ts";
+import { pause, scaled, Scope, ServerCluster, type ServerMember, testSeed, waitFor } from "../../support/index.ts";
 import { type GoAnswer, GoWatcher, haveGoWatcher } from "./go-watcher.ts";
 
 const scope = new Scope();
 afterEach(() => scope.close());
 
 const program = process.env["QUORATE_PROGRAM"] ?? "quorate";
-const seconds = Number(process.env["WATCH_KILLS_SECONDS"] ?? 20);
+const killsPerMember = scaled(1, 4);
 /** Each range of keys has its own writer and its own watches. */
 const ranges = 10;
 const watches = 1_000;
-const writerPauseMs = 20;
+const writerPauseMs = scaled(100, 20);
 
 const rangeOf = (i: number): { key: string; rangeEnd: string } => ({ key: `k/${i}/`, rangeEnd: `k/${i}0` });
 
 /** Kills a member repeatedly. The pauses are random, so sometimes two or all members are down. */
-async function killAtRandom(member: ServerMember, untilMs: number): Promise<number> {
-  for (let kills = 0; ; kills++) {
-    await pause(1_000 + 7_000 * Math.random());
-    if (performance.now() > untilMs) return kills;
+async function killAtRandom(member: ServerMember, random: SeededRandom): Promise<void> {
+  for (let kills = 0; kills < killsPerMember; kills++) {
+    await pause(1_000 + random.below(7_000));
     await member.kill();
-    await pause(1_000 * Math.random());
+    await pause(random.below(1_000));
     member.start();
   }
 }
@@ -43,7 +43,7 @@ function summary(answers: readonly GoAnswer[]): string[] {
 
 test.skipIf(!haveGoWatcher)(
   "a thousand watches get every event once and in order while members are killed at random",
-  { timeout: (seconds + 90) * 1_000 },
+  { timeout: 240_000 },
   async () => {
     const cluster = await ServerCluster.start(scope, { program, members: 3 });
     const { endpoints } = cluster;
@@ -60,8 +60,7 @@ test.skipIf(!haveGoWatcher)(
     }
     const writers = new Writers(endpoints, "k/", ranges, writerPauseMs);
     scope.defer(() => writers.stop());
-    const untilMs = performance.now() + 1_000 * seconds;
-    const kills = await Promise.all(cluster.members.map((member) => killAtRandom(member, untilMs)));
+    await Promise.all(cluster.members.map((member, i) => killAtRandom(member, new SeededRandom(3 * testSeed + i))));
     await cluster.ready();
     await writers.stop();
 
@@ -88,6 +87,6 @@ test.skipIf(!haveGoWatcher)(
     expect(got).toHaveLength(watches);
     const expected = (history as string[]).map((text) => text.replace("1 ×", `${watches / ranges} ×`));
     expect(summary(got)).toEqual(expected);
-    console.log(`${kills.join(" + ")} kills, ${writers.count} writes, ${writers.count * (watches / ranges)} events`);
+    console.log(`${writers.count} writes, ${writers.count * (watches / ranges)} events`);
   },
 );

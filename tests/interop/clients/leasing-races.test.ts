@@ -7,15 +7,15 @@ import { Caller, Client } from "@quorate/client";
 import { NodeClock } from "@quorate/platform";
 import { Leasing, Namespace, type ProxyContext, ProxyMetrics } from "@quorate/proxy/testing";
 import { afterAll, expect, test } from "vitest";
-import { Scope, ServerCluster, waitFor } from "../../support/index.ts";
+import { scaled, Scope, ServerCluster, testSeed, waitFor } from "../../support/index.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
 
 const keys = ["a", "b", "c"].map((key) => Buffer.from(key));
 const proxiesMax = 3;
-const durationMs = 4000;
-/** A slow machine runs longer, until it has answered this number of reads from memory. */
+const requestsPerWorker = scaled(100, 400);
+/** The workers continue until the proxies have answered this number of reads from memory. */
 const fromMemoryMin = 100;
 
 /** A client whose watches are late. */
@@ -85,7 +85,7 @@ class Proxy {
 
 test("a read from memory never misses a finished write of another proxy", async () => {
   const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1 });
-  const proxies = Array.from({ length: proxiesMax }, (_, i) => new Proxy(cluster.endpoints[0] as string, i + 1));
+  const proxies = Array.from({ length: proxiesMax }, (_, i) => new Proxy(cluster.endpoints[0] as string, testSeed + i));
   const [first] = proxies as [Proxy];
   for (const key of keys) await first.put(key);
   await waitFor("a read from memory", async () => (await first.read(keys[0] as Buffer)).isFromMemory);
@@ -93,10 +93,9 @@ test("a read from memory never misses a finished write of another proxy", async 
   const newest = keys.map(() => 0);
   const wrong: string[] = [];
   let fromMemory = 0;
-  const until = performance.now() + durationMs;
   const work = async (proxy: Proxy, seed: number): Promise<void> => {
     const random = new SeededRandom(seed);
-    while (performance.now() < until || fromMemory <= fromMemoryMin) {
+    for (let sent = 0; sent < requestsPerWorker || fromMemory <= fromMemoryMin; sent++) {
       const i = random.below(keys.length);
       const key = keys[i] as Buffer;
       const before = newest[i] as number;
@@ -110,7 +109,7 @@ test("a read from memory never misses a finished write of another proxy", async 
       }
     }
   };
-  await Promise.all(proxies.flatMap((proxy, i) => [1, 2, 3, 4].map((n) => work(proxy, 10 * i + n))));
+  await Promise.all(proxies.flatMap((proxy, i) => [1, 2, 3, 4].map((n) => work(proxy, testSeed + 10 * i + n))));
   expect(wrong).toEqual([]);
   expect(fromMemory).toBeGreaterThan(fromMemoryMin);
 });

@@ -3,7 +3,17 @@ import { decodeKeyValue, newPutRequest, newRequestOp } from "@quorate/api";
 import { SeededRandom } from "@quorate/base";
 import { Client, type RequestOptions } from "@quorate/client";
 import { afterEach, expect, test } from "vitest";
-import { type Front, pause, realBinary, Scope, ServerCluster, startFront, waitFor } from "../../support/index.ts";
+import {
+  type Front,
+  pause,
+  realBinary,
+  scaled,
+  Scope,
+  ServerCluster,
+  startFront,
+  testSeed,
+  waitFor,
+} from "../../support/index.ts";
 
 const scope = new Scope();
 afterEach(() => scope.close());
@@ -62,8 +72,7 @@ test.each(programs)(
     const deletions: { k: string; revision: number }[] = [];
     const missing: { k: string; before: number; by: number }[] = [];
     const wrong: string[] = [];
-    /** A slow machine needs more time for these reads. */
-    const readsMin = 500;
+    const readsMin = scaled(500, 3000);
     let reads = 0;
 
     /** Changes a key, and returns the revision at which the cluster has done so. */
@@ -77,13 +86,13 @@ test.each(programs)(
       deletions.push({ k: k.toString(), revision });
       return revision;
     };
-    const work = async (number: number, until: number): Promise<void> => {
-      const random = new SeededRandom(number + 1);
+    const work = async (number: number): Promise<void> => {
+      const random = new SeededRandom(testSeed + number);
       const by = number % clients.length;
       const client = clients[by] as Client;
       // The proxy of etcd sometimes returns an older value. So its clients only write.
       const onlyWrites = by >= clients.length - others.length;
-      while (performance.now() < until || reads <= readsMin) {
+      while (reads <= readsMin) {
         const which = random.below(newest.length);
         const k = Buffer.from(`key${which}`);
         const before = newest[which] as number;
@@ -106,8 +115,7 @@ test.each(programs)(
         newest[which] = Math.max(newest[which] as number, modRevision);
       }
     };
-    const until = performance.now() + 3000;
-    await Promise.all(Array.from({ length: 9 }, (_, number) => work(number, until)));
+    await Promise.all(Array.from({ length: 9 }, (_, number) => work(number)));
     for (const { k, before, by } of missing) {
       if (before > 0 && !deletions.some((one) => one.k === k && one.revision >= before))
         wrong.push(`${by} ${k} is missing`);
@@ -142,11 +150,14 @@ test("a proxy with leasing that gets SIGTERM gives up its keys at once", async (
   const { clients, proxies } = setUp;
   await clients[0]?.put({ key, value: Buffer.from("one") });
   expect(await readFromMemory(setUp)).toBe("one");
+  const direct = new Client({ endpoints: setUp.cluster.endpoints });
+  scope.defer(() => direct.close());
+  const owned = { key: Buffer.from("leasing/"), rangeEnd: Buffer.from("leasing0") };
+  expect((await direct.range(owned)).count).toBe(1);
   proxies[0]?.process.signal("SIGTERM");
   expect(await proxies[0]?.process.waitForExit()).toMatchObject({ signal: "SIGTERM" });
-  const started = performance.now();
+  expect((await direct.range(owned)).count).toBe(0);
   await clients[1]?.put({ key, value: Buffer.from("two") });
-  expect(performance.now() - started).toBeLessThan(1500);
 });
 
 test("a proxy with leasing that was suspended does not return the value from before", async () => {
@@ -156,7 +167,7 @@ test("a proxy with leasing that was suspended does not return the value from bef
   expect(await readFromMemory(setUp)).toBe("one");
   proxies[0]?.process.signal("SIGSTOP");
   // This waits until the lease of the suspended proxy has ended.
-  await clients[1]?.put({ key, value: Buffer.from("two") }, { timeoutMs: 15_000 });
+  await clients[1]?.put({ key, value: Buffer.from("two") }, { timeoutMs: 60_000 });
   proxies[0]?.process.signal("SIGCONT");
   expect(await read(clients[0])).toBe("two");
 });

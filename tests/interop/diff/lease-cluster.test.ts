@@ -82,12 +82,11 @@ describe.skipIf(realVersions.length === 0 || realBinary(ctl) === undefined)(
     test("renewals through a follower keep a lease alive, and after the last one it ends on all members", async () => {
       const id = newId();
       await agreed(async (leader, follower) => {
-        await grant(leader, id, 2);
+        await grant(leader, id, 4);
         await leader.write("Put", { key: "kept", lease: id });
         const stream = renewals(follower);
-        const untilMs = performance.now() + 5000;
-        while (performance.now() < untilMs) {
-          expect((await stream.ask({ id })).ttl).toBe(2);
+        for (let renewal = 0; renewal < 12; renewal++) {
+          expect((await stream.ask({ id })).ttl).toBe(4);
           await pause(500);
         }
         for (const server of [leader, follower]) {
@@ -242,10 +241,11 @@ describe.skipIf(realVersions.length === 0 || realBinary(ctl) === undefined)(
         expect(before.ttl).toBeLessThanOrEqual(27);
         const members = [leader, follower].map(({ side }) => side.member);
         await Promise.all(members.map((member) => member.kill()));
+        const restartedMs = performance.now();
         for (const member of members) member.start();
         await Promise.all(members.map((member) => member.ready()));
         const after = await timeToLive(follower, id);
-        expect(after.ttl).toBeGreaterThanOrEqual(28);
+        expect(after.ttl).toBeGreaterThanOrEqual(30 - Math.ceil((performance.now() - restartedMs) / 1000));
         expect(after.ttl).toBeLessThanOrEqual(30);
         return [before, after].map(({ grantedTtl, keys }) => ({ grantedTtl, keys }));
       });

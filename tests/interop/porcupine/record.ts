@@ -2,7 +2,7 @@ import type { ServiceError } from "@grpc/grpc-js";
 import { SeededRandom } from "@quorate/base";
 import { type History, HistoryRecorder, type HistoryRequest, type OperationResult } from "@quorate/history";
 import { KvClient } from "../../e2e/support/kv-client.ts";
-import { pause } from "../../support/index.ts";
+import { pause, testSeed } from "../../support/index.ts";
 import { send } from "./wire.ts";
 
 /** Longer than an election. So only requests that a kill interrupts have an unknown result. */
@@ -70,7 +70,7 @@ export class RecordingClients {
   }
 
   async #work(number: number): Promise<void> {
-    const random = new SeededRandom(number + 1);
+    const random = new SeededRandom(testSeed + number);
     let at = number;
     for (let i = 0; !this.#stopped; i++) {
       const request = draw(random, `${number}:${i}`, this.#known);
