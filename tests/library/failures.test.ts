@@ -129,12 +129,14 @@ test("without a quorum, calls end at their deadline, and the session is lost bef
   let wasLost = false;
   lock.signal.addEventListener("abort", () => (wasLost = true));
   await cluster.partition(member);
-  const startedMs = performance.now();
-  expect(await errorOf(etcd.keyspace("").put("a", "", { timeoutMs: 400 }))).toMatchObject({
-    outcome: "not-applied",
-    code: "noLeader",
+  // If the deadline interrupts an attempt, the outcome is rightly unknown.
+  const error = await waitFor("a deadline between two attempts", async () => {
+    const startedMs = performance.now();
+    const thrown = await errorOf(etcd.keyspace("").put("a", "", { timeoutMs: 600 }));
+    return !isOutcomeUnknown(thrown) && { thrown, afterMs: performance.now() - startedMs };
   });
-  expect(performance.now() - startedMs).toBeGreaterThan(300);
+  expect(error.thrown).toMatchObject({ outcome: "not-applied", code: "noLeader" });
+  expect(error.afterMs).toBeGreaterThan(500);
   expect(await next).toEqual([true, true]);
   expect(session.signal.reason).toBeInstanceOf(SessionLostError);
   await cluster.heal();
