@@ -110,12 +110,12 @@ async function measureRestore(server: string, file: string, dir: string, sink: S
 }
 
 /** Half of the data is deleted before. */
-async function measureDefragmentation(client: Client, mebibytes: number, sink: Sink): Promise<void> {
+async function measureDefragmentation(server: string, client: Client, mebibytes: number, sink: Sink): Promise<void> {
   const half = keyOf((mebibytes * mebibyte) / valueBytes / 2);
   const { header } = await client.deleteRange({ key: keyOf(0), rangeEnd: half });
   await client.compact({ revision: header?.revision ?? 0, physical: true });
   let isOver = false;
-  // etcd blocks all writes meanwhile, which can take longer than its request timeout.
+  // etcd blocks all writes meanwhile, which can take longer than its request timeout. Quorate must answer each one.
   let timeouts = 0;
   const countTimeout = (error: unknown): void => {
     if (!(error instanceof KvError && error.code === "timeout")) throw error;
@@ -130,6 +130,8 @@ async function measureDefragmentation(client: Client, mebibytes: number, sink: S
   isOver = true;
   sink("puts during the defragmentation: longest, ms", (await load).at(-1) ?? 0);
   sink("puts during the defragmentation: timed out", timeouts);
+  if (timeouts > 0 && !server.startsWith("etcd"))
+    throw new Error(`${timeouts} puts timed out while ${server} defragmented`);
 }
 
 async function measure(server: string, mebibytes: number, sink: Sink): Promise<void> {
@@ -144,7 +146,7 @@ async function measure(server: string, mebibytes: number, sink: Sink): Promise<v
       await fillMebibytes(client, mebibytes);
       await measureSnapshots(member, client, file, sink);
       await measureRestore(server, file, dir, sink);
-      await measureDefragmentation(client, mebibytes, sink);
+      await measureDefragmentation(server, client, mebibytes, sink);
     });
     await cluster.stop();
   } finally {
