@@ -32,7 +32,7 @@ interface KvClient {
 }
 
 const require = createRequire(join(repositoryRoot, "package.json"));
-const built = <Module>(path: string): Promise<Module> => import(pathToFileURL(join(repositoryRoot, path)).href);
+export const built = <Module>(path: string): Promise<Module> => import(pathToFileURL(join(repositoryRoot, path)).href);
 const tasks = 50;
 const value = "v".repeat(256);
 

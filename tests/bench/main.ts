@@ -9,6 +9,7 @@ import { runAccess } from "./access.ts";
 import { runAgentBench } from "./agent.ts";
 import { checkAnswers } from "./answers.ts";
 import { runBackup } from "./backup.ts";
+import { runBounds } from "./bounds/run.ts";
 import { runCosts } from "./costs.ts";
 import { runGrowth } from "./growth.ts";
 import { runLarge } from "./large-store.ts";
@@ -32,6 +33,7 @@ import {
   isInstalled,
   type Options,
   readBackupOptions,
+  readBoundOptions,
   readCostOptions,
   readGrowthOptions,
   readLightOptions,
@@ -60,6 +62,7 @@ import { resetPeak, usageOf } from "./usage.ts";
 function otherBench(values: Values): (() => Promise<readonly object[]>) | undefined {
   if (values["sizes"] === true) return () => runSizes(readSizeOptions(values));
   if (values["turns"] === true) return () => runTurns(readTurnOptions(values));
+  if (values["bounds"] === true) return () => runBounds(readBoundOptions(values));
   if (values["backup"] === true) return () => runBackup(readBackupOptions(values));
   if (values["agent"] === true) {
     const isQuick = values["quick"] === true;

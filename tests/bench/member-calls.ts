@@ -77,9 +77,9 @@ export async function untilAnswered(
 const keysPerWrite = 128;
 const writersMax = 16;
 
-/** Writes `count` keys for range requests, with 32 bytes and values of 256 bytes, in transactions. */
-export async function fill(url: string, count: number): Promise<void> {
-  const value = Buffer.alloc(256, "v");
+/** Writes `count` keys for range requests, with 32 bytes each, in transactions. */
+export async function fill(url: string, count: number, valueBytes = 256): Promise<void> {
+  const value = Buffer.alloc(valueBytes, "v");
   let next = 0;
   await withClient(url, async (client) => {
     const write = async (): Promise<void> => {

@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { serverCommand } from "../support/index.ts";
 import type { BackupOptions } from "./backup.ts";
+import { type BoundOptions, boundParts } from "./bounds/run.ts";
 import type { CostOptions } from "./costs.ts";
 import type { ProxyOptions } from "./proxy.ts";
 import type { ReplaceOptions } from "./replace.ts";
@@ -47,6 +48,7 @@ export function readValues(): Values {
     options: {
       sizes: { type: "boolean", default: false },
       turns: { type: "boolean", default: false },
+      bounds: { type: "boolean", default: false },
       backup: { type: "boolean", default: false },
       agent: { type: "boolean", default: false },
       replace: { type: "boolean", default: false },
@@ -105,6 +107,16 @@ export function readTurnOptions(values: Values): TurnOptions {
     flags: list(textOf(values["flags"])) ?? [],
     nodeOptions: list(textOf(values["node-options"])) ?? [],
   };
+}
+
+/** Reads the options of `--bounds`. */
+export function readBoundOptions(values: Values): BoundOptions {
+  const all = Object.keys(boundParts);
+  const only = list(textOf(values["only"])) ?? all;
+  const unknown = only.find((part) => !all.includes(part));
+  if (unknown !== undefined) throw new Error(`--bounds has no part ${unknown}; choose from ${all.join(", ")}`);
+  const { rounds, keys } = readTurnOptions(values);
+  return { rounds, only, keys };
 }
 
 /** Reads the options of `--backup`. `--points` are the sizes in MiB. */

@@ -24,7 +24,8 @@ async function readLoop(member: ServerMember): Promise<LoopReading> {
   return parseLoop(await (await fetch(`${member.clientUrl}/metrics`)).text());
 }
 
-async function rangeAll({ clientUrl }: ServerMember, keys: number): Promise<void> {
+/** Reads all keys that `fill` has written in one response. */
+export async function rangeAll({ clientUrl }: ServerMember, keys: number): Promise<void> {
   await withClient(clientUrl, async (client) => {
     const { kvs } = await client.range({ key: Buffer.from(prefix), rangeEnd: Buffer.from(prefixEnd) });
     if (kvs.length !== keys) throw new Error(`the range gave ${kvs.length} keys of ${keys}`);
