@@ -4,7 +4,11 @@ import { join } from "node:path";
 
 /** Each entry is the start of a path: a folder, a file, or the start of file names. Areas may overlap. */
 export const areas: Readonly<Record<string, readonly string[]>> = {
-  operations: ["packages/api/src/planning/", "packages/member/src/operations/"],
+  operations: [
+    "packages/api/src/planning/",
+    "packages/member/src/running/operations/",
+    "packages/member/src/records/operation-",
+  ],
   restore: [
     "packages/cli/src/utl/restore",
     "packages/cli/src/utl/packed-file.ts",
@@ -38,24 +42,31 @@ export const areas: Readonly<Record<string, readonly string[]>> = {
   client: ["packages/client/src/"],
   lifecycle: [
     "packages/member/src/lifecycle/",
+    "packages/member/src/asking/",
+    "packages/member/src/running/contacts/",
     "packages/member/src/data-dir/discarding.ts",
-    "packages/member/src/data-dir/first-start.ts",
-    "packages/member/src/data-dir/recovered-cluster.ts",
     "packages/member/src/data-dir/setting-aside.ts",
-    "packages/member/src/data-dir/start-verdict.ts",
     "packages/server/src/start/",
     "packages/server/src/join/",
     "packages/server/src/joining.ts",
     "packages/cli/src/lifecycle/",
   ],
   identity: [
-    "packages/member/src/identity/",
+    "packages/member/src/running/identity/",
     "packages/member/src/data-dir/identity-file.ts",
+    "packages/member/src/running/membership/replacement.ts",
+    "packages/member/src/running/membership/joining-role.ts",
+    "packages/member/src/running/messages/answers.ts",
     "packages/peer/src/queries/identity-call.ts",
     "packages/peer/src/serving/duplicate-detector.ts",
     "packages/platform/src/file-identity.ts",
   ],
-  policy: ["packages/member/src/policy/"],
+  policy: [
+    "packages/member/src/running/policy/",
+    "packages/member/src/records/settings.ts",
+    "packages/member/src/records/spares.ts",
+    "packages/member/src/records/spreading.ts",
+  ],
   backup: ["packages/backup/src/", "packages/cli/src/backup/", "packages/server/src/start/init-backup.ts"],
   "cluster-key": [
     "packages/platform/src/cluster-key/",
@@ -71,7 +82,9 @@ export const areas: Readonly<Record<string, readonly string[]>> = {
  */
 export const distantTests: Readonly<Record<string, readonly string[]>> = {
   "packages/member/src/lifecycle/": ["packages/sim/src/stories/stories.test.ts"],
-  "packages/member/src/identity/": ["packages/sim/src/stories/stories.test.ts"],
+  "packages/member/src/asking/": ["packages/sim/src/stories/stories.test.ts"],
+  "packages/member/src/running/contacts/": ["packages/sim/src/stories/stories.test.ts"],
+  "packages/member/src/running/identity/": ["packages/sim/src/stories/stories.test.ts"],
   "packages/member/src/data-dir/": [
     "packages/member/src/first-start.test.ts",
     "packages/sim/src/stories/stories.test.ts",

@@ -1,7 +1,7 @@
 import { DiskError, utf8Encode } from "@quorate/base";
 import { type Unsynced, WatchedDisk } from "@quorate/base/testing";
 import { expect, test } from "vitest";
-import type { Member } from "./member.ts";
+import type { Member } from "./running/member.ts";
 import { Node, TestCluster } from "./testing/cluster.ts";
 
 const names = ["m1", "m2", "m3"];

@@ -27,9 +27,9 @@ export {
   storedPeerUrls,
   toBootError,
 } from "./data-dir/index.ts";
-export type { DatabaseFacts } from "./recovery/database-facts.ts";
-export { clusterIdOf, forkOf } from "./recovery/forks.ts";
-export { type DirectoryHolder, holdersOf } from "./recovery/holders.ts";
+export type { DatabaseFacts } from "./inspection/database-facts.ts";
+export { clusterIdOf, forkOf } from "./inspection/forks.ts";
+export { type DirectoryHolder, holdersOf } from "./inspection/holders.ts";
 export {
   type DirectoryInspection,
   inspectDirectory,
@@ -37,20 +37,20 @@ export {
   type LogFacts,
   partsOf,
   type Unreadable,
-} from "./recovery/inspection.ts";
-export { salvageBackup } from "./recovery/salvage.ts";
-export { ownFeatures } from "./membership/features.ts";
-export { clusterIdFor, memberIdFor } from "./requests/ids.ts";
-export { leasePaths } from "./leases/lease-paths.ts";
-export { checkedPeerUrls } from "./membership/member-data.ts";
-export { isSpare, isStandby } from "./policy/spares.ts";
-export { asRequested, isPendingVoter } from "./membership/pending-voters.ts";
-export { unreachable } from "./operations/peer-check.ts";
-export { whyUnreachable } from "./operations/reach.ts";
-export { profileOf, zoneOf } from "./membership/profiles.ts";
+} from "./inspection/inspection.ts";
+export { salvageBackup } from "./inspection/salvage.ts";
+export { ownFeatures } from "./records/features.ts";
+export { clusterIdFor, memberIdFor } from "./records/ids.ts";
+export { leasePaths } from "./asking/lease-paths.ts";
+export { checkedPeerUrls } from "./records/member-data.ts";
+export { isSpare, isStandby } from "./records/spares.ts";
+export { asRequested, isPendingVoter } from "./records/pending-voters.ts";
+export { unreachable } from "./running/membership/peer-check.ts";
+export { whyUnreachable } from "./asking/reach.ts";
+export { profileOf, zoneOf } from "./records/profiles.ts";
 export * from "./lifecycle/index.ts";
-export { Member } from "./member.ts";
-export type { StopReason } from "./stop-reason.ts";
+export { Member } from "./running/member.ts";
+export type { StopReason } from "./running/stop-reason.ts";
 export type {
   ClusterDirectory,
   IdentityAnswer,
@@ -69,6 +69,6 @@ export type {
   SameUrls,
   WaitingHost,
 } from "./options.ts";
-export type { ReadWaiter } from "./requests/reads.ts";
-export type { Waiter } from "./requests/pending-proposals.ts";
+export type { ReadWaiter } from "./running/requests/reads.ts";
+export type { Waiter } from "./running/requests/pending-proposals.ts";
 export { anonymous, type Requester } from "@quorate/state";

@@ -6,7 +6,7 @@ import { encodeV2Store, AppliedState } from "@quorate/state";
 import { Snapshotter, Wal } from "@quorate/wal";
 import { expect, test } from "vitest";
 import { tablesOf } from "./data-dir/database.ts";
-import type { Member } from "./member.ts";
+import type { Member } from "./running/member.ts";
 import { Node, TestCluster } from "./testing/cluster.ts";
 import { valueAt } from "./testing/lagging.ts";
 

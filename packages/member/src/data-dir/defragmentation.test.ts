@@ -4,7 +4,7 @@ import { DiskError, type LogFields, type Logger } from "@quorate/base";
 import { WatchedDisk } from "@quorate/base/testing";
 import { anonymous, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
-import type { Member } from "../member.ts";
+import type { Member } from "../running/member.ts";
 import { Node, TestCluster } from "../testing/cluster.ts";
 
 interface FragmentedMember {

@@ -1,4 +1,4 @@
-/** What `--force-new-cluster` checks and writes. `membership/forced-cluster.test.ts` runs the members that result. */
+/** What `--force-new-cluster` checks and writes. `running/membership/forced-cluster.test.ts` runs the members that result. */
 import { crc32cUpdate, emptyBytes, hexId, type LogFields, type MemberId, utf8Encode } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import {
@@ -13,7 +13,7 @@ import {
 import { changeContext, type MemberRecord } from "@quorate/state";
 import { expect, test } from "vitest";
 import type { IdentityAnswer } from "../options.ts";
-import { BootError } from "./bootstrap.ts";
+import { BootError } from "../lifecycle/bootstrap.ts";
 import { forceNewCluster, forgetForcedCluster } from "./forced-cluster.ts";
 import { replayMembership } from "./older-members.ts";
 

@@ -10,7 +10,7 @@ import {
   toRaftChange,
 } from "@quorate/state";
 import type { MemberOptions, MemberPorts } from "../options.ts";
-import { BootError } from "./bootstrap.ts";
+import { BootError } from "../lifecycle/bootstrap.ts";
 import { isKnownAsLost } from "./identity-file.ts";
 import type { OpenedLog } from "./log-opening.ts";
 import { replayMembership } from "./older-members.ts";

@@ -1,5 +1,11 @@
 export { Storage } from "./storage.ts";
-export { BootError, type BootstrapPlan, checkDescription, type NewCluster, newCluster } from "./bootstrap.ts";
+export {
+  BootError,
+  type BootstrapPlan,
+  checkDescription,
+  type NewCluster,
+  newCluster,
+} from "../lifecycle/bootstrap.ts";
 export {
   type BackupContent,
   inspectBackup,

@@ -2,9 +2,9 @@ import { decodeMetadata, encodeMetadata } from "@quorate/api";
 import { type ClusterId, type Disk, DiskError, equalBytes, hexId, LongStep, type MemberId } from "@quorate/base";
 import type { Entry, HardState, Snapshot } from "@quorate/raft";
 import { Snapshotter, validSnapshots, Wal, type WalOptions } from "@quorate/wal";
-import { BootError, type BootstrapPlan, findRemotes, initialLog } from "./bootstrap.ts";
-import { memberIdFor } from "../requests/ids.ts";
-import { planFirstStart } from "./first-start.ts";
+import { BootError, type BootstrapPlan, findRemotes, initialLog } from "../lifecycle/bootstrap.ts";
+import { memberIdFor } from "../records/ids.ts";
+import { planFirstStart } from "../lifecycle/first-start.ts";
 import type { MemberOptions, MemberPorts, RemoteMember } from "../options.ts";
 
 /** An open log with its content. */

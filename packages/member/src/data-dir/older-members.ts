@@ -19,7 +19,7 @@ import {
   type Tables,
   toJointChange,
 } from "@quorate/state";
-import { parseMembershipChange } from "../membership/membership-entries.ts";
+import { parseMembershipChange } from "../records/membership-entries.ts";
 
 /** A table without storage. `Membership` also keeps its members in memory, which is enough here. */
 const noTable: Table = { get: () => undefined, put: () => undefined, delete: () => undefined, range: () => undefined };

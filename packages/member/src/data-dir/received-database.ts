@@ -4,7 +4,7 @@ import { IndexBuilder, MvccStore } from "@quorate/mvcc";
 import type { Snapshot } from "@quorate/raft";
 import { AppliedState, eachRow, type MemberRecord, parseMemberJson, StateMachine, type Tables } from "@quorate/state";
 import type { Snapshotter } from "@quorate/wal";
-import { clusterFault, memberBytesMax, snapshotMembersMax } from "../membership/membership-entries.ts";
+import { clusterFault, memberBytesMax, snapshotMembersMax } from "../records/membership-entries.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
 import {
   adoptSnapshot,

@@ -26,7 +26,7 @@ import type { Snapshot } from "@quorate/raft";
 import { Alarms, AppliedState, encodeV2Store, Membership, usesAuthentication } from "@quorate/state";
 import { Snapshotter, Wal } from "@quorate/wal";
 import type { Sha256 } from "../options.ts";
-import { initialLog, type NewCluster } from "./bootstrap.ts";
+import { initialLog, type NewCluster } from "../lifecycle/bootstrap.ts";
 import { newestRevision, readOnlyTablesOf, rowsOf, tablesOf } from "./database.ts";
 import { makeDurableDirectory } from "./log-opening.ts";
 import { openOffline } from "./offline.ts";

@@ -15,7 +15,7 @@ import { StateMachine } from "@quorate/state";
 import type { Snapshotter, Wal } from "@quorate/wal";
 import type { MemberOptions, MemberPorts, RemoteMember } from "../options.ts";
 import { openWithPeers } from "../lifecycle/start-opening.ts";
-import { type BootstrapPlan, checkAttributes } from "./bootstrap.ts";
+import { type BootstrapPlan, checkAttributes } from "../lifecycle/bootstrap.ts";
 import { restoreOrClose, type Scan, type State, type StorageEvents } from "./database.ts";
 import { Defragmentation } from "./defragmentation.ts";
 import type { IdentityFile } from "./identity-file.ts";

@@ -4,7 +4,7 @@ import { type MemberId, noMember } from "@quorate/base";
 import { decodeConfChangeV2, decodeEntry, type Entry, EntryType } from "@quorate/raft";
 import { type MemberRecord, Membership, toJointChange } from "@quorate/state";
 import { readRecords, RecordType } from "@quorate/wal";
-import { parseMembershipChange } from "../membership/membership-entries.ts";
+import { parseMembershipChange } from "../records/membership-entries.ts";
 import { readOnlyTablesOf } from "./database.ts";
 import { type OfflinePorts, openOffline } from "./offline.ts";
 

@@ -4,7 +4,7 @@ import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { hasWal, logStart, readWal } from "@quorate/wal";
 import { expect, test } from "vitest";
 import { foundDirectory, storePledge } from "./founding-files.ts";
-import { clusterOf } from "./founding.ts";
+import { clusterOf } from "../asking/founding.ts";
 
 async function found(disk, { id = 1n, walDir = undefined } = {}) {
   const founders = [{ name: "m1", zone: "", peerUrls: ["http://m1:2380"], token: "t" }];

@@ -9,13 +9,13 @@
 import { encodeMetadata } from "@quorate/api";
 import { type Disk, equalBytes, type MemberId } from "@quorate/base";
 import { hasWal, listSegments, logStart, readWal, segmentName } from "@quorate/wal";
-import { BootError } from "../data-dir/bootstrap.ts";
+import { BootError } from "./bootstrap.ts";
 import { readCheckedJson, writeCheckedJson } from "../data-dir/checked-json.ts";
 import { makeDurableDirectory } from "../data-dir/log-opening.ts";
 import { createMember, type RestorePorts, unfinishedRestore } from "../data-dir/restore.ts";
-import { Fields, toJson } from "../identity/card.ts";
+import { Fields, toJson } from "../asking/card.ts";
 import type { MemberOptions } from "../options.ts";
-import { clusterOf, type Pledge, readPledge } from "./founding.ts";
+import { clusterOf, type Pledge, readPledge } from "../asking/founding.ts";
 
 const folderIn = ({ dataDir }: MemberOptions): string => `${dataDir}/founding`;
 export const receivedBackup = (options: MemberOptions): string => `${folderIn(options)}/backup`;

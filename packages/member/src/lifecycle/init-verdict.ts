@@ -1,8 +1,8 @@
 /** Decides from the reports of all machines what `quorate init` does. */
 import { toleranceOf } from "@quorate/api";
-import { votersDefault } from "../policy/settings.ts";
-import { largestOdd, spread } from "../policy/spreading.ts";
-import { type At, clustersIn, ofKind, type SeenCluster, type WaitingReport } from "./reports.ts";
+import { votersDefault } from "../records/settings.ts";
+import { largestOdd, spread } from "../records/spreading.ts";
+import { type At, clustersIn, ofKind, type SeenCluster, type WaitingReport } from "../asking/reports.ts";
 
 export type InitVerdict =
   /** `machines` are in the order in which they pledge. `voters` are some of them, sorted by name. */

@@ -1,10 +1,17 @@
 /** The side of the command in `quorate init`. `founding.ts` has the protocol. */
 import { type DiskFile, errorText, hexId, toHex } from "@quorate/base";
 import type { Sha256 } from "../options.ts";
-import { backupPath, clusterOf, type Founder, type Founding, pieceBytesMax, pieceHeadBytes } from "./founding.ts";
+import {
+  backupPath,
+  clusterOf,
+  type Founder,
+  type Founding,
+  pieceBytesMax,
+  pieceHeadBytes,
+} from "../asking/founding.ts";
 import { decideInit, type InitVerdict, mayPass } from "./init-verdict.ts";
 import { done, LifecycleError, order, type Reply, sleep, type ToolPorts } from "./orders.ts";
-import { type At, isLed, ofKind, survey, type WaitingReport } from "./reports.ts";
+import { type At, isLed, ofKind, survey, type WaitingReport } from "../asking/reports.ts";
 import { serves, whenAll } from "./serving.ts";
 import { clustersText, silenceText } from "./waiting-text.ts";
 

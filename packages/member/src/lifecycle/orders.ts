@@ -1,6 +1,6 @@
 /** The requests with which `quorate init` and `quorate recover` change a machine, and what both commands share. */
 import type { Clock, Random } from "@quorate/base";
-import { Fields, toJson } from "../identity/card.ts";
+import { Fields, toJson } from "../asking/card.ts";
 import type { ClusterDirectory } from "../options.ts";
 
 export interface ToolPorts {

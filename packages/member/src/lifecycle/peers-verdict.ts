@@ -1,8 +1,8 @@
 /** The rows of `decideStart` for `quorate start`. None of them founds a cluster that `quorate init` has not decided. */
 import type { MemberId } from "@quorate/base";
 import type { RemoteCluster } from "../options.ts";
-import { clusterOf, type Pledge } from "./founding.ts";
-import { type At, clustersIn, type Condition, isLed, ofKind, type SeenCluster } from "./reports.ts";
+import { clusterOf, type Pledge } from "../asking/founding.ts";
+import { type At, clustersIn, type Condition, isLed, ofKind, type SeenCluster } from "../asking/reports.ts";
 
 /** The facts of a machine whose directory runs no member. */
 export interface PeersFacts {

@@ -1,10 +1,10 @@
 /** The side of an empty machine in `quorate init`. `founding.ts` has the protocol. */
 import { DiskError, toHex } from "@quorate/base";
 import { diskErrorText } from "../data-dir/disk-error-text.ts";
-import { whyUnreachable } from "../operations/reach.ts";
+import { whyUnreachable } from "../asking/reach.ts";
 import type { MemberOptions, MemberPorts, PeersPort, Sha256 } from "../options.ts";
 import { receivedBackup, storedPledge, storePledge } from "./founding-files.ts";
-import { type Founding, pieceHeadBytes, type Pledge } from "./founding.ts";
+import { type Founding, pieceHeadBytes, type Pledge } from "../asking/founding.ts";
 import { done, type Reply } from "./orders.ts";
 
 /** An init that was heard within this time still runs, so no other one takes its place. */

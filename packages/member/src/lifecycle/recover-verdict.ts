@@ -1,10 +1,10 @@
 /** Decides from the reports of all machines what `quorate recover` does. `remedyFor` chooses the way. */
 import { ranked, remedyFor, withoutMissing } from "@quorate/api";
 import { compareIds, type MemberId, noMember } from "@quorate/base";
-import { relationOf } from "../identity/lineage.ts";
+import { relationOf } from "../asking/lineage.ts";
 import type { RemoteMember } from "../options.ts";
-import { type CardHolder, cardHolder } from "../recovery/card-holders.ts";
-import { type At, type MemberReport, ofKind, type WaitingReport } from "./reports.ts";
+import { type CardHolder, cardHolder } from "../asking/card-holders.ts";
+import { type At, type MemberReport, ofKind, type WaitingReport } from "../asking/reports.ts";
 
 export type Survivor = At<MemberReport>;
 

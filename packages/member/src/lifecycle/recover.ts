@@ -13,7 +13,7 @@ import { memberText } from "@quorate/api";
 import { compareIds } from "@quorate/base";
 import { LifecycleError, order, type Reply, sleep, type ToolPorts } from "./orders.ts";
 import { decideRecovery, type RecoverVerdict, type RecoveryPlan, type Survivor } from "./recover-verdict.ts";
-import { type At, ofKind, survey } from "./reports.ts";
+import { type At, ofKind, survey } from "../asking/reports.ts";
 import { serves, whenAll } from "./serving.ts";
 import { silenceText } from "./waiting-text.ts";
 

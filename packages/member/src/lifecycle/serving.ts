@@ -1,6 +1,6 @@
 /** Waits until a founded or recovered cluster serves. */
 import { type ToolPorts, sleep } from "./orders.ts";
-import { askReport, type At, isLed, type Report } from "./reports.ts";
+import { askReport, type At, isLed, type Report } from "../asking/reports.ts";
 
 const pollMs = 100;
 

@@ -1,14 +1,14 @@
 /** Opens the directory of `quorate start`. If it runs no member, the machine first waits for its place in a cluster. */
 import { type Disk, DiskError, invariant } from "@quorate/base";
 import { hasWal } from "@quorate/wal";
-import { BootError, type BootstrapPlan } from "../data-dir/bootstrap.ts";
-import { planWithPeers } from "../data-dir/first-start.ts";
+import { BootError, type BootstrapPlan } from "./bootstrap.ts";
+import { planWithPeers } from "./first-start.ts";
 import { makeDurableDirectory } from "../data-dir/log-opening.ts";
 import { isDamage, toBootError } from "../data-dir/opening.ts";
 import { unfinishedRestore } from "../data-dir/restore.ts";
 import { setAside } from "../data-dir/setting-aside.ts";
 import type { MemberOptions, MemberPorts, PeersPort } from "../options.ts";
-import { readEndedMark } from "./ended-mark.ts";
+import { readEndedMark } from "../data-dir/ended-mark.ts";
 import { forgetPledge, foundDirectory, isHalfFounded } from "./founding-files.ts";
 import { DirectoryChanged, type IdleDirectory, WaitingMachine, type WatchedDirectory } from "./waiting-machine.ts";
 

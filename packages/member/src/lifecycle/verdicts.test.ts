@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { decideOnContact } from "./contact-verdict.ts";
-import { clusterOf } from "./founding.ts";
+import { decideOnContact } from "../running/contacts/contact-verdict.ts";
+import { clusterOf } from "../asking/founding.ts";
 import { decideInit, mayPass } from "./init-verdict.ts";
 import { decideWithPeers } from "./peers-verdict.ts";
 import { decideRecovery } from "./recover-verdict.ts";

@@ -1,15 +1,15 @@
 /** A machine with `quorate start` that runs no member. It answers on its peer port, and collects the facts for its start. */
 import { hexId } from "@quorate/base";
 import { whyNotAside } from "../data-dir/setting-aside.ts";
-import { Fields, readCard, toJson } from "../identity/card.ts";
-import type { Applicant } from "../identity/rejoin-messages.ts";
+import { Fields, readCard, toJson } from "../asking/card.ts";
+import type { Applicant } from "../asking/rejoin-messages.ts";
 import type { LeaseAnswer, MemberOptions, MemberPorts, PeersPort, WaitingHost } from "../options.ts";
-import type { EndedMark } from "./ended-mark.ts";
-import { readPledge } from "./founding.ts";
+import type { EndedMark } from "../data-dir/ended-mark.ts";
+import { readPledge } from "../asking/founding.ts";
 import { type Reply, sleep } from "./orders.ts";
 import type { PeersFacts } from "./peers-verdict.ts";
 import { Pledges } from "./pledges.ts";
-import { type At, callersMax, type Condition, survey, type WaitingReport } from "./reports.ts";
+import { type At, callersMax, type Condition, survey, type WaitingReport } from "../asking/reports.ts";
 
 export interface IdleDirectory extends Partial<EndedMark> {
   readonly condition: Condition;

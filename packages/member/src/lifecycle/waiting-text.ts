@@ -3,7 +3,7 @@ import { shellCommand } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { MemberOptions } from "../options.ts";
 import type { Need } from "./peers-verdict.ts";
-import { type At, ofKind, type SeenCluster } from "./reports.ts";
+import { type At, ofKind, type SeenCluster } from "../asking/reports.ts";
 
 export const clustersText = (clusters: readonly SeenCluster[]): string =>
   clusters.map(({ clusterId, urls }) => `${hexId(clusterId)} at ${urls.join(", ")}`).join(", and ");

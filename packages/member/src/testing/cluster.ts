@@ -12,9 +12,9 @@ import {
 import { MemoryDisk, type Unsynced, VirtualClock } from "@quorate/base/testing";
 import { decodeMessage, encodeMessage, type Message } from "@quorate/raft";
 import { anonymous, type Outcome, RequestKind } from "@quorate/state";
-import { ownFeatures } from "../membership/features.ts";
-import { Member } from "../member.ts";
-import type { StopReason } from "../stop-reason.ts";
+import { ownFeatures } from "../records/features.ts";
+import { Member } from "../running/member.ts";
+import type { StopReason } from "../running/stop-reason.ts";
 import type { ClusterDirectory, MemberOptions, OutgoingDatabase, PeerLink, RemoteCluster } from "../options.ts";
 import { Storage } from "../data-dir/storage.ts";
 

@@ -1,6 +1,6 @@
 import { type MemberId, newScheduler, noMember, silentLogger } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
-import type { MemberContext } from "../context.ts";
+import type { MemberContext } from "../running/context.ts";
 
 /** The fields of a context that a test needs. Their values may be partial too. */
 export type ContextFields = Partial<Omit<MemberContext, "options" | "membership" | "node" | "link" | "storage">> & {

@@ -11,8 +11,8 @@ import {
 import { decodeKeyValue, type KeyValue } from "@quorate/mvcc";
 import { NodeClock, NodeDisk } from "@quorate/platform";
 import { type Scope, waitFor } from "../../../../tests/support/index.ts";
-import { Member } from "../member.ts";
-import type { StopReason } from "../stop-reason.ts";
+import { Member } from "../running/member.ts";
+import type { StopReason } from "../running/stop-reason.ts";
 import type { ClusterDirectory, MemberOptions, MemberPorts, PeerLink } from "../options.ts";
 import { Storage } from "../data-dir/storage.ts";
 

@@ -15,14 +15,14 @@ import {
   type Tables,
   toJointChange,
 } from "@quorate/state";
-import type { MemberContext } from "../context.ts";
-import type { Readiness } from "../membership/readiness.ts";
-import { type DecisionParts, Decisions } from "../operations/decisions.ts";
-import { OperationDriver } from "../operations/driver.ts";
-import { LeaderLog } from "../operations/leader-log.ts";
-import { findOperation } from "../operations/store.ts";
+import type { MemberContext } from "../running/context.ts";
+import type { Readiness } from "../running/membership/readiness.ts";
+import { type DecisionParts, Decisions } from "../running/operations/decisions.ts";
+import { OperationDriver } from "../running/operations/driver.ts";
+import { LeaderLog } from "../running/operations/leader-log.ts";
+import { findOperation } from "../records/operation-store.ts";
 import type { ClusterDirectory } from "../options.ts";
-import { RequestIds } from "../requests/ids.ts";
+import { RequestIds } from "../records/ids.ts";
 import { partialContext } from "./context.ts";
 
 const urlOf = (name: string): string => `http://${name}:2380`;

@@ -1,0 +1,66 @@
+/**
+ * How `quorate init` founds one cluster, also if it is interrupted or runs twice (ADR 14). It is a two-phase commit:
+ *
+ * ```
+ *   empty ── pledge ─▶ pledged ── found, or it sees that cluster ─▶ decided ── the directory is written ─▶ member
+ *                       ▲  │
+ *                       └──┘ the pledge of another init, which has seen this one
+ * ```
+ *
+ * The first founder by name decides first, and a later init replaces its pledge first. So an init that replaces a pledge
+ * has made sure that the old one is never decided. Machines that get no vote pledge too, but then join as spares.
+ */
+import { hexId } from "@quorate/base";
+import { type NewCluster, newCluster } from "../lifecycle/bootstrap.ts";
+import type { Fields } from "./card.ts";
+
+export interface Founder {
+  readonly name: string;
+  readonly zone: string;
+  readonly peerUrls: readonly string[];
+  /** Names its process, so that the others can check that they reach it. */
+  readonly token: string;
+}
+
+export interface Founding {
+  /** Random. All IDs derive from it. */
+  readonly id: bigint;
+  /** Sorted by name. */
+  readonly founders: readonly Founder[];
+  readonly spares: readonly Founder[];
+  /** The size of the backup, and the number by which its revision rises. */
+  readonly backup: { readonly bytes: number; readonly bump: number } | undefined;
+}
+
+export interface Pledge extends Founding {
+  readonly isDecided: boolean;
+}
+
+export const clusterOf = ({ id, founders }: Founding): NewCluster =>
+  newCluster(new Map(founders.map(({ name, peerUrls }) => [name, peerUrls])), `init-${hexId(id)}`);
+
+const readFounder = (f: Fields): Founder => ({
+  name: f.text("name"),
+  zone: f.text("zone"),
+  peerUrls: f.texts("peerUrls"),
+  token: f.text("token"),
+});
+
+export const readPledge = (f: Fields): Pledge => ({
+  id: f.id("id"),
+  founders: f.objects("founders", readFounder),
+  spares: f.objects("spares", readFounder),
+  backup: f.optional("backup", (one) => ({ bytes: one.count("bytes"), bump: one.count("bump") })),
+  isDecided: f.flag("isDecided"),
+});
+
+/**
+ * A backup travels in pieces, each in one post to this path:
+ *
+ * ```
+ *   ID of the founding (8 bytes) │ position in the file (8 bytes) │ bytes
+ * ```
+ */
+export const backupPath = "/quorate/backup";
+export const pieceHeadBytes = 16;
+export const pieceBytesMax: number = 1024 * 1024;

@@ -1,0 +1,167 @@
+/** What a machine says about itself on its peer port. `quorate start`, `init` and `recover` decide by these reports. */
+import { type MemberId, noMember } from "@quorate/base";
+import { type Card, Fields, readCard, toJson } from "./card.ts";
+import { type Applicant, type Finding, readFinding, readMembers } from "./rejoin-messages.ts";
+import type { ClusterDirectory, RemoteCluster, RemoteMember } from "../options.ts";
+import { type Pledge, readPledge } from "./founding.ts";
+
+/** Why a machine runs no member. `ended`: its member was removed, or its history was given up. */
+export const conditions = ["empty", "damaged", "ended"] as const;
+export type Condition = (typeof conditions)[number];
+
+export interface WaitingReport {
+  readonly kind: "waiting";
+  /** Names its process. */
+  readonly token: string;
+  readonly name: string;
+  readonly zone: string;
+  readonly isStandby: boolean;
+  readonly peerUrls: readonly string[];
+  /** Its `--peers`, as peer URLs. */
+  readonly contacts: readonly string[];
+  readonly condition: Condition;
+  readonly pledge: Pledge | undefined;
+}
+
+export interface MemberReport {
+  readonly kind: "member";
+  readonly card: Card;
+  readonly members: readonly RemoteMember[];
+  /** Members that it has met, but that its log does not name yet. */
+  readonly callers: readonly MemberId[];
+  /** The members to which it has a connection. */
+  readonly connected: readonly MemberId[];
+  /** A quorum has just confirmed its state. False unless the question asks for that. */
+  readonly isConfirmed: boolean;
+  readonly isPendingVoter: boolean;
+  /** The member from which a running `quorate recover` continues, or 0. */
+  readonly recoversFrom: MemberId;
+  /** What it knows about the applicant in the question. */
+  readonly finding: Finding | undefined;
+}
+
+export type Report =
+  | WaitingReport
+  | MemberReport
+  /** A member of etcd or of an earlier release, which tells only its members. */
+  | ({ readonly kind: "foreign" } & RemoteCluster)
+  | { readonly kind: "silent"; readonly why: string };
+
+/** A report, with the URL that was asked. */
+export type At<One extends Report = Report> = One & { readonly url: string };
+
+export interface Question {
+  readonly applicant?: Applicant;
+  /** The peer URLs of the asking member, so that the other one can ask back. */
+  readonly from?: readonly string[];
+  /** A member with a leader first lets a quorum confirm it. */
+  readonly confirm?: boolean;
+}
+
+/** Time for an answer that needs no quorum. */
+const answerMs = 1000;
+/** A machine remembers this many URLs in addition to its contacts. */
+export const callersMax = 16;
+/** A member waits this long for its quorum. */
+export const confirmMs = 500;
+
+function readReport(f: Fields): WaitingReport | MemberReport {
+  if (f.text("kind") === "member") {
+    return {
+      kind: "member",
+      card: f.object("card", readCard),
+      members: readMembers(f),
+      callers: f.ids("callers"),
+      connected: f.ids("connected"),
+      isConfirmed: f.flag("isConfirmed"),
+      isPendingVoter: f.flag("isPendingVoter"),
+      recoversFrom: f.id("recoversFrom"),
+      finding: f.optional("finding", readFinding),
+    };
+  }
+  return {
+    kind: "waiting",
+    token: f.text("token"),
+    name: f.text("name"),
+    zone: f.text("zone"),
+    isStandby: f.flag("isStandby"),
+    peerUrls: f.texts("peerUrls"),
+    contacts: f.texts("contacts"),
+    condition: f.choice("condition", conditions),
+    pledge: f.optional("pledge", readPledge),
+  };
+}
+
+const noPeerPort = "this is no peer port; a member has it above its client port, by default at 2380";
+
+/** Asks the machine at a peer URL. Never rejects. */
+export async function askReport(directory: ClusterDirectory, url: string, report: Question = {}): Promise<At> {
+  const timeoutMs = answerMs + (report.confirm === true ? confirmMs : 0);
+  const answer = await directory.identity([url], toJson({ report }), timeoutMs);
+  if (answer.kind === "closed") return { url, kind: "silent", why: "connection refused" };
+  if (answer.kind === "answer")
+    return { url, ...(Fields.parse(answer.body, readReport) ?? { kind: "silent", why: "it is starting or stopping" }) };
+  // An earlier release has the path, but takes the question for a malformed one.
+  if (answer.kind === "silent" && answer.error !== "status 400") return { url, kind: "silent", why: answer.error };
+  const cluster = await directory.members([url], answerMs).catch(() => undefined);
+  return cluster === undefined ? { url, kind: "silent", why: noPeerPort } : { url, kind: "foreign", ...cluster };
+}
+
+function urlsIn(report: Report): readonly string[] {
+  if (report.kind === "silent") return [];
+  if (report.kind !== "waiting") return report.members.flatMap(({ peerUrls }) => peerUrls);
+  return [...report.contacts, ...(report.pledge?.founders.flatMap(({ peerUrls }) => peerUrls) ?? [])];
+}
+
+const processOf = (one: At): string =>
+  one.kind === "waiting" ? one.token : one.kind === "member" ? one.card.badge : one.url;
+
+/**
+ * Asks the contacts, and all machines that they name. A list of contacts may be short or out of date.
+ *
+ * @returns one report for each process that answers, and one for each silent URL. Those of the contacts are first.
+ */
+export async function survey(
+  directory: ClusterDirectory,
+  contacts: readonly string[],
+  question: Question = {},
+): Promise<At[]> {
+  const asked = new Map<string, Promise<At>>();
+  const ask = async (url: string): Promise<At> => {
+    const report = await askReport(directory, url, question);
+    add(urlsIn(report));
+    return report;
+  };
+  const add = (urls: readonly string[]): void => {
+    for (const url of urls) if (!asked.has(url)) asked.set(url, ask(url));
+  };
+  add(contacts);
+  const reports: At[] = [];
+  // The map grows meanwhile.
+  for (const report of asked.values()) reports.push(await report);
+  return reports.filter((one, at) => reports.findIndex((other) => processOf(other) === processOf(one)) === at);
+}
+
+export const ofKind = <Kind extends Report["kind"]>(
+  reports: readonly At[],
+  kind: Kind,
+): Extract<At, { kind: Kind }>[] => reports.filter((one): one is Extract<At, { kind: Kind }> => one.kind === kind);
+
+/** The members of one cluster that have answered. */
+export interface SeenCluster {
+  readonly clusterId: bigint;
+  readonly urls: readonly string[];
+}
+
+export function clustersIn(reports: readonly At[]): SeenCluster[] {
+  const urls = new Map<bigint, string[]>();
+  for (const one of [...ofKind(reports, "member"), ...ofKind(reports, "foreign")]) {
+    const { clusterId } = one.kind === "member" ? one.card : one;
+    urls.set(clusterId, [...(urls.get(clusterId) ?? []), one.url]);
+  }
+  return [...urls].map(([clusterId, some]) => ({ clusterId, urls: some }));
+}
+
+/** A learner never forgets its leader, so the connection counts too. */
+export const isLed = ({ card, connected }: MemberReport): boolean =>
+  card.lead !== noMember && (card.lead === card.id || connected.includes(card.lead));

@@ -1,0 +1,395 @@
+import {
+  errorText,
+  findFastest,
+  type Clock,
+  type ClusterId,
+  compareIds,
+  hexId,
+  type MemberId,
+  type Timer,
+  toClusterId,
+} from "@quorate/base";
+import { ConfChangeType, EntryType, type Entry, encodeConfChange, type HardState, newEntry } from "@quorate/raft";
+import { changeContext, compareMinor, type MemberRecord, parseVersion, understands } from "@quorate/state";
+import { Fields, toJson } from "../asking/card.ts";
+import { clusterIdFor, memberIdFor } from "../records/ids.ts";
+import { areAttributesTooLong, arePeerUrlsTooLong } from "../records/member-data.ts";
+import { sleep } from "./orders.ts";
+import type { ClusterDirectory, MemberOptions, MemberPorts, RemoteCluster, RemoteMember } from "../options.ts";
+
+/** The member cannot start with these flags or files. `message` is one line that names the flag, file or member. */
+export class BootError extends Error {
+  override readonly name = "BootError";
+}
+
+/** How a member without a log starts: as part of a new cluster, or joining an existing one. */
+export type BootstrapPlan =
+  | {
+      readonly kind: "new";
+      readonly memberId: MemberId;
+      readonly clusterId: ClusterId;
+      /** All members of the new cluster, by ascending id. */
+      readonly members: readonly MemberRecord[];
+    }
+  | {
+      readonly kind: "join";
+      readonly memberId: MemberId;
+      readonly clusterId: ClusterId;
+      readonly remotes: readonly RemoteMember[];
+    };
+
+const minVersion = { major: 3, minor: 0, patch: 0 };
+/** A leader waits some seconds for silent members before it decides the version of a new cluster. */
+const versionWaitMs = 15_000;
+const versionRetryMs = 500;
+const urlComparisonText = (urls: readonly string[]): string => urls.join(",");
+
+/** The `--initial-cluster` text that etcd prints: sorted `name=url` pairs. */
+function clusterText(cluster: ReadonlyMap<string, readonly string[]>): string {
+  const pairs: string[] = [];
+  for (const [name, urls] of cluster) for (const url of urls) pairs.push(`${name}=${url}`);
+  return pairs.sort().join(",");
+}
+
+/** @throws BootError if other members would refuse the name and the client URLs that this member publishes. */
+export function checkAttributes({ name, advertiseClientUrls }: MemberOptions): void {
+  if (!areAttributesTooLong({ name, clientUrls: advertiseClientUrls })) return;
+  throw new BootError("--name and --advertise-client-urls have more than 16 KiB together; make them shorter");
+}
+
+/** The options that describe a new cluster and one of its members. */
+type ClusterDescription = Pick<MemberOptions, "initialCluster" | "name" | "advertisePeerUrls">;
+
+/**
+ * Checks that the member belongs to the cluster, with the URLs that it advertises.
+ *
+ * @throws BootError
+ */
+export async function checkDescription(
+  options: ClusterDescription,
+  directory: Pick<ClusterDirectory, "sameUrls">,
+): Promise<void> {
+  checkConfiguration(options);
+  await checkAdvertised(options, directory);
+}
+
+function checkConfiguration({ initialCluster, name }: ClusterDescription): void {
+  if (initialCluster.size === 0) throw new BootError("initial cluster unset and no discovery URL found");
+  if (!initialCluster.has(name)) {
+    throw new BootError(
+      `couldn't find local name "${name}" in the initial cluster configuration (--name, --initial-cluster)`,
+    );
+  }
+  const seen = new Set<string>();
+  for (const urls of initialCluster.values()) {
+    if (arePeerUrlsTooLong(urls)) {
+      throw new BootError("a member in --initial-cluster has more than 100 URLs or 16 KiB; give it fewer URLs");
+    }
+    for (const url of urls) {
+      if (seen.has(url)) {
+        throw new BootError(`initial cluster ${clusterText(initialCluster)} has duplicate url (--initial-cluster)`);
+      }
+      seen.add(url);
+    }
+  }
+}
+
+/** Plans the cluster that the flags describe. @throws BootError if they contradict each other. */
+export async function planNew(options: MemberOptions, ports: MemberPorts): Promise<BootstrapPlan> {
+  const { initialCluster, initialClusterToken, name } = options;
+  await checkDescription(options, ports.directory);
+  const { clusterId, members } = newCluster(initialCluster, initialClusterToken);
+  const self = members.find((member) => member.name === name);
+  if (self === undefined)
+    throw new BootError(`couldn't find local name "${name}" in the initial cluster configuration`);
+  return { kind: "new", memberId: self.id, clusterId, members };
+}
+
+/** A cluster that does not exist yet. */
+export interface NewCluster {
+  readonly clusterId: ClusterId;
+  /** By ascending ID. */
+  readonly members: readonly MemberRecord[];
+}
+
+/** Derives the IDs of a new cluster from its names, peer URLs and token, as every member of it does. */
+export function newCluster(cluster: ReadonlyMap<string, readonly string[]>, token: string): NewCluster {
+  const members = [...cluster].map(([name, urls]): MemberRecord => {
+    const peerUrls = [...urls].sort();
+    return { id: memberIdFor(peerUrls, token), peerUrls, isLearner: false, name, clientUrls: [] };
+  });
+  members.sort((a, b) => compareIds(a.id, b.id));
+  return { clusterId: clusterIdFor(members.map((member) => member.id)), members };
+}
+
+/** Checks that `--initial-cluster` and `--initial-advertise-peer-urls` contain the same URLs for this member. */
+async function checkAdvertised(
+  options: ClusterDescription,
+  directory: Pick<ClusterDirectory, "sameUrls">,
+): Promise<void> {
+  const configured = [...(options.initialCluster.get(options.name) ?? [])].sort();
+  const advertised = [...options.advertisePeerUrls].sort();
+  const result = await directory.sameUrls(advertised, configured);
+  if (result.same) return;
+  const missing = configured.filter((url) => !advertised.includes(url)).map((url) => `${options.name}=${url}`);
+  if (missing.length > 0) {
+    throw new BootError(
+      `--initial-cluster has ${missing.join(",")} but missing from --initial-advertise-peer-urls=` +
+        `${urlComparisonText(advertised)} (${result.reason})`,
+    );
+  }
+  const extra = advertised.filter((url) => !configured.includes(url));
+  throw new BootError(
+    `--initial-advertise-peer-urls has ${urlComparisonText(extra)} but missing from --initial-cluster=` +
+      `${clusterText(options.initialCluster)} (${result.reason})`,
+  );
+}
+
+/** Lets `member status` say why this member does not run, and ends the wait of copies for it. */
+export async function tellOfEmptyStart(
+  { clusterId, members }: RemoteCluster,
+  id: MemberId,
+  ports: MemberPorts,
+): Promise<void> {
+  const request = toJson({ emptyStart: { clusterId, id } });
+  const others = members.filter((member) => member.id !== id);
+  await Promise.all(others.map(({ peerUrls }) => ports.directory.identity(peerUrls, request, 1000)));
+}
+
+/** A member list that matches `--initial-cluster`. `self` is this member in the list. */
+interface FoundCluster {
+  readonly remote: RemoteCluster;
+  readonly self: RemoteMember;
+}
+
+/** Requests the member list of one member. @throws BootError if it does not match `--initial-cluster`. */
+async function askMember(urls: readonly string[], options: MemberOptions, ports: MemberPorts): Promise<FoundCluster> {
+  const remote = await ports.directory.members(urls, 10_000);
+  if (remote.members.length === 0) throw new Error("failed to get raft cluster member(s) from the given URLs");
+  // The list of a member's first start is outdated by the time that it loses its data.
+  const former = remote.members.find(
+    ({ name, peerUrls, clientUrls }) =>
+      name === options.name && clientUrls.length > 0 && peerUrls.join() === options.advertisePeerUrls.join(),
+  );
+  return { remote, self: former ?? (await matchMembers(options, ports, remote)) };
+}
+
+/** After the first usable response, the other members have this time to answer. */
+const otherResponsesMs = 1_000;
+
+/**
+ * Requests the member list from all members at the same time, and returns one that matches `--initial-cluster`.
+ *
+ * A member that lags behind may not know about this new member yet. It may even need the new member's vote to learn
+ * about it. So one matching list is enough.
+ */
+async function findCluster(options: MemberOptions, ports: MemberPorts): Promise<FoundCluster> {
+  const others = [...options.initialCluster].flatMap(([name, urls]) =>
+    name === options.name ? [] : [[...urls].sort()],
+  );
+  others.sort(([a = ""], [b = ""]) => (a < b ? -1 : 1));
+  const found: FoundCluster[] = [];
+  const requests = others.map(async (urls) => {
+    found.push(await askMember(urls, options, ports));
+  });
+  try {
+    await Promise.any(requests);
+  } catch (error) {
+    throw notFoundError(error instanceof AggregateError ? error.errors : [error]);
+  }
+  await settledWithin(requests, otherResponsesMs, ports.clock);
+  return mostLikely(found);
+}
+
+/**
+ * Returns the member list to use. Members that lag behind can still report a removed member with the same URLs. So this
+ * chooses the ID that most lists contain. Of equally frequent ones, it chooses one that has not started. Then it prefers a
+ * list in which the member with this ID has started.
+ */
+function mostLikely(found: readonly FoundCluster[]): FoundCluster {
+  const withSameId = ({ self }: FoundCluster): FoundCluster[] => found.filter((other) => other.self.id === self.id);
+  let best = found[0] as FoundCluster;
+  for (const one of found) {
+    const more = withSameId(one).length - withSameId(best).length;
+    if (more > 0 || (more === 0 && isStarted(best))) best = one;
+  }
+  return withSameId(best).find(isStarted) ?? best;
+}
+
+const isStarted = ({ self }: FoundCluster): boolean => self.name !== "";
+
+/** Resolves when all `promises` are settled, but after `ms` at the latest. */
+async function settledWithin(promises: readonly Promise<unknown>[], ms: number, clock: Clock): Promise<void> {
+  let timer: Timer | undefined;
+  const late = new Promise<void>((resolve) => {
+    timer = clock.startTimer(ms, resolve);
+  });
+  await Promise.race([Promise.allSettled(promises), late]);
+  timer?.cancel();
+}
+
+/** Returns the most useful of the errors: a list that does not match explains more than an unreachable member. */
+function notFoundError(errors: readonly unknown[]): BootError {
+  const mismatch = errors.find((one) => one instanceof BootError);
+  if (mismatch !== undefined) return mismatch;
+  const [cause = "--initial-cluster contains no other member"] = errors;
+  return new BootError(`cannot fetch cluster info from peer urls: ${errorText(cause)} (--initial-cluster)`, { cause });
+}
+
+/**
+ * Returns the other members for one that was restarted before it had received any entry, so that its log does not name
+ * them. Without them, it could only get posts, which are checked more strictly.
+ */
+export async function findRemotes(
+  options: MemberOptions,
+  ports: MemberPorts,
+  memberId: MemberId,
+): Promise<readonly RemoteMember[]> {
+  try {
+    if (ports.joiner !== undefined) return (await ports.joiner.members()).filter(({ id }) => id !== memberId);
+    if (ports.peers !== undefined) {
+      const lists = (await ports.peers.contacts()).map(async (url) => {
+        const { members } = await ports.directory.members([url], 1000);
+        if (!members.some(({ id }) => id === memberId)) throw new Error(`${url} does not know this member`);
+        return members.filter(({ id }) => id !== memberId);
+      });
+      return await Promise.any(lists);
+    }
+    const { remote, self } = await findCluster(options, ports);
+    return self.id === memberId ? remote.members.filter(({ id }) => id !== memberId) : [];
+  } catch (error) {
+    ports.logger.log("warn", "cannot find the other members; waiting for their messages", { error: errorText(error) });
+    return [];
+  }
+}
+
+/** Finds the place that `member add` has prepared. @throws BootError if the flags do not match the cluster. */
+export async function planJoin(options: MemberOptions, ports: MemberPorts): Promise<BootstrapPlan> {
+  checkConfiguration(options);
+  const endMs = ports.clock.nowMs() + versionWaitMs;
+  do {
+    const plan = await tryJoin(options, ports);
+    if (plan !== undefined) return plan;
+    await sleep(ports.clock, versionRetryMs);
+  } while (ports.clock.nowMs() < endMs);
+  throw new BootError(
+    "incompatible with current running cluster: no other member returned the cluster version; " +
+      "a new cluster has none until it has a leader",
+  );
+}
+
+/** Returns undefined while no member knows the cluster version. Their member lists may then be outdated too. */
+async function tryJoin(options: MemberOptions, ports: MemberPorts): Promise<BootstrapPlan | undefined> {
+  const { remote, self } = await findCluster(options, ports);
+  // The first members of a cluster have their names before they start.
+  const isAwaited = self.clientUrls.length === 0 && self.id === memberIdFor(self.peerUrls, options.initialClusterToken);
+  if (isStarted({ remote, self }) && !isAwaited) {
+    await tellOfEmptyStart(remote, self.id, ports);
+    throw new BootError(
+      `member ${hexId(self.id)} already started in this cluster; its data is lost: --data-dir has no log; ` +
+        `start with --rejoin, or remove it with 'member remove ${hexId(self.id)}' and add it again`,
+    );
+  }
+  if (!(await hasClusterVersion(options, ports, remote, self.id))) return undefined;
+  const learners = remote.members.filter((member) => member.isLearner).length;
+  if (learners > options.learnersMax && !(await hasSameLearnersMax(options, ports, remote, self.id))) {
+    throw new BootError(`the cluster has ${learners} learners, more than --max-learners=${options.learnersMax}`);
+  }
+  return {
+    kind: "join",
+    memberId: self.id,
+    clusterId: toClusterId(remote.clusterId),
+    remotes: remote.members.filter((member) => member.id !== self.id),
+  };
+}
+
+/** An operation adds learners above the limit. That does no harm to a member with the limit of the others. */
+async function hasSameLearnersMax(
+  options: MemberOptions,
+  ports: MemberPorts,
+  remote: RemoteCluster,
+  self: MemberId,
+): Promise<boolean> {
+  const others = remote.members.filter(({ id }) => id !== self);
+  const answers = await Promise.all(
+    others.map(({ peerUrls }) => ports.directory.identity(peerUrls, toJson({ limits: {} }), 1000)),
+  );
+  return answers.some(
+    (answer) =>
+      answer.kind === "answer" && Fields.parse(answer.body, (f) => f.count("learnersMax")) === options.learnersMax,
+  );
+}
+
+/** Finds the entry of `--initial-cluster` for each member of the cluster. Returns the member that is this one. */
+async function matchMembers(options: MemberOptions, ports: MemberPorts, remote: RemoteCluster): Promise<RemoteMember> {
+  const failure = (reason: string): BootError =>
+    new BootError(`error validating peerURLs ${clusterText(options.initialCluster)}: ${reason} (--initial-cluster)`);
+  if (remote.members.length !== options.initialCluster.size) {
+    throw failure(
+      `member count is unequal: the cluster has ${remote.members.length}, --initial-cluster has ${options.initialCluster.size}`,
+    );
+  }
+  let self: RemoteMember | undefined;
+  const unmatched = new Map(options.initialCluster);
+  for (const member of remote.members) {
+    let reason = "";
+    // Equal texts need no lookup, so the name of a dead member delays nothing.
+    const equal = [...unmatched].find(([, urls]) => urls.toSorted().join() === member.peerUrls.toSorted().join());
+    const [match] =
+      equal ??
+      (await findFastest([...unmatched], async ([, urls]) => {
+        const result = await ports.directory.sameUrls(urls, member.peerUrls);
+        if (!result.same) reason = result.reason;
+        return result.same;
+      })) ??
+      [];
+    if (match === undefined) {
+      throw failure(
+        `PeerURLs: no match found for existing member (${hexId(member.id)}, [${member.peerUrls.join(" ")}]), ` +
+          `last resolver error (${reason})`,
+      );
+    }
+    unmatched.delete(match);
+    if (match === options.name) self = member;
+  }
+  if (self === undefined) throw failure(`no member of the cluster has the URLs of "${options.name}"`);
+  return self;
+}
+
+/** @throws BootError if this member cannot run with that version. */
+async function hasClusterVersion(
+  options: MemberOptions,
+  ports: MemberPorts,
+  remote: RemoteCluster,
+  self: MemberId,
+): Promise<boolean> {
+  let known = 0;
+  const others = remote.members.filter(({ id }) => id !== self);
+  for (const versions of await Promise.all(others.map(({ peerUrls }) => ports.directory.versions(peerUrls, 5000)))) {
+    const cluster = versions === undefined ? undefined : parseVersion(versions.cluster);
+    if (cluster === undefined) continue;
+    known += 1;
+    if (compareMinor(cluster, minVersion) < 0 || !understands(cluster)) {
+      throw new BootError(
+        `incompatible with current running cluster: it runs ${versions?.cluster}, this member is ${options.serverVersion}`,
+      );
+    }
+  }
+  return known > 0;
+}
+
+/** Returns the first entries of a new cluster's log and their hard state. They are identical on all members. */
+export function initialLog(members: readonly MemberRecord[]): {
+  readonly entries: Entry[];
+  readonly hardState: HardState;
+} {
+  const entries = members.map((member, i) =>
+    newEntry(
+      EntryType.confChange,
+      1,
+      i + 1,
+      encodeConfChange({ id: 0n, type: ConfChangeType.addNode, nodeId: member.id, context: changeContext(member) }),
+    ),
+  );
+  return { entries, hardState: { term: 1, vote: 0n as MemberId, commit: entries.length } };
+}

@@ -1,0 +1,74 @@
+/**
+ * The entries with which `quorate recover` continues a cluster from this member:
+ *
+ * ```
+ *   … old entries │ jump │ removals of the lost │ the other surviving voters become pending voters
+ * ```
+ *
+ * So this member elects itself at once, and does not wait until the others have received the raised database. They keep
+ * their IDs, and get their votes back when they have caught up. If a trusted copy completes the quorum, there is only the jump.
+ * If no voter has survived, the standbys become pending voters too.
+ */
+import { hexId, type MemberId, noMember } from "@quorate/base";
+import { type MemberRecord, memberKey, type OwnRow, pendingKind, type StateMachine } from "@quorate/state";
+import { forcedKey, replacingKey } from "../records/row-keys.ts";
+import { zoneOf } from "../records/profiles.ts";
+import type { MemberPorts, Recovery } from "../options.ts";
+import { settingsOf } from "../records/settings.ts";
+import { isStandby, pinRow } from "../records/spares.ts";
+import { largestOdd, spread } from "../records/spreading.ts";
+import { BootError } from "./bootstrap.ts";
+import { appendCommitted, changesFor, finalMembership, jointEntry } from "../data-dir/forced-cluster.ts";
+import type { OpenedLog } from "../data-dir/log-opening.ts";
+import { jumpEntry } from "../data-dir/revision-jump.ts";
+
+/** Returns the standbys that vote next to `self`, so that the site which is left has an odd number of voters. */
+function votingStandbys(machine: StateMachine, self: MemberRecord, others: readonly MemberRecord[]): MemberId[] {
+  if ([self, ...others].some(({ isLearner }) => !isLearner)) return [];
+  const placed = ({ id }: MemberRecord): { id: MemberId; zone: string } => ({ id, zone: zoneOf(machine, id) });
+  const standbys = others.filter(({ id }) => isStandby(machine, id)).map(placed);
+  const count = largestOdd(Math.min(settingsOf(machine.own).voters, 1 + standbys.length));
+  return spread([placed(self)], standbys, count - 1).map(({ id }) => id);
+}
+
+/** @returns the log with the new entries, which are durable. */
+export async function recoverLog(
+  { kept, term }: Recovery,
+  { clock, logger }: MemberPorts,
+  opened: OpenedLog,
+  machine: StateMachine,
+): Promise<OpenedLog> {
+  const members = finalMembership(opened, machine);
+  const self = members.get(opened.memberId);
+  if (self === undefined) throw new BootError("quorate recover: the log of this member ends with its own removal");
+  const others = kept === undefined ? [] : members.list().filter(({ id }) => id !== self.id);
+  const lost = others.filter(({ id }) => kept?.includes(id) !== true);
+  const surviving = others.filter((one) => !lost.includes(one));
+  const demoted = surviving.flatMap(({ id, isLearner }) => (isLearner ? [] : id));
+  const standbys = votingStandbys(machine, self, surviving);
+  const index = 1 + (opened.entries.at(-1)?.index ?? opened.snapshot?.metadata.index ?? 0);
+  const rows: OwnRow[] = [
+    // The new history begins here, also if nobody is removed.
+    { key: forcedKey(noMember), value: String(index) },
+    ...[...demoted, ...standbys].map((id) => ({ key: memberKey(pendingKind, id), value: "voter" })),
+    // Without its voters, the cluster also needs the spares that an operator has demoted.
+    ...(self.isLearner ? surviving.map(({ id }) => pinRow(id, "")) : []),
+    // A machine with --rejoin finds its place again.
+    ...lost.flatMap((one) => (one.isLearner ? [] : { key: replacingKey(one), value: "voter" })),
+  ];
+  const demotion = [
+    jointEntry({ kind: "enter", promoted: [], demoted, removed: [] }),
+    jointEntry({ kind: "leave", isForced: false }),
+  ];
+  const changes = [
+    jumpEntry(clock.wallMs(), rows),
+    ...(kept === undefined ? [] : changesFor(self, lost, members.joint !== undefined)),
+    ...(demoted.length === 0 ? [] : demotion),
+  ];
+  const recovered = await appendCommitted(opened, changes, term);
+  logger.log("warn", "quorate recover: the cluster continues from this member", {
+    "last-index": index - 1,
+    "removed-members": lost.map(({ id }) => hexId(id)),
+  });
+  return recovered;
+}

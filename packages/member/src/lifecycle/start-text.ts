@@ -1,0 +1,48 @@
+/** Tells an operator why an empty directory waits or does not start. */
+import { shellWord } from "@quorate/api";
+import { hexId } from "@quorate/base";
+import type { MemberOptions } from "../options.ts";
+import { startMemoryPath } from "../data-dir/start-memory.ts";
+import type { Contact, Obstacle } from "./start-verdict.ts";
+
+function joinCommand({ name }: MemberOptions, { cluster }: Contact): string {
+  const [url = "CLIENT_URL"] = cluster?.members.flatMap(({ clientUrls }) => clientUrls) ?? [];
+  return `\`quorate join ${shellWord(url)} --name ${shellWord(name)}\``;
+}
+
+export function obstacleText(options: MemberOptions, obstacle: Obstacle): string {
+  if (obstacle.kind === "no-place") {
+    return "--rejoin: the cluster has no member with this name or peer URL; add one with 'quoratectl member add'";
+  }
+  const { contact } = obstacle;
+  const other = `the member at ${contact.urls.join(",")}`;
+  switch (obstacle.kind) {
+    case "added":
+      return `a running cluster waits for this member: 'member add' gave it the ID ${hexId(obstacle.id)}; start with --initial-cluster-state=existing`;
+    case "lost":
+      return contact.finding === undefined
+        ? `member ${hexId(obstacle.id)} has already been bootstrapped: it is part of the running cluster, but --data-dir ` +
+            "has no log; if its data is lost, start with --rejoin, or remove it with 'member remove' and add it again"
+        : "the cluster knows another disk for this member, but has no quorum; start its other members, and if they are " +
+            "lost for good, run 'quoratectl doctor' for the way back";
+    case "other-token":
+      return (
+        `${other} still runs a cluster with another --initial-cluster-token, in which this machine was member ` +
+        `${hexId(obstacle.id)}. To build a new, empty cluster, stop all members of the old one, and start them with the new ` +
+        "token and empty directories. This member then goes on by itself. If you want no new cluster, this member has lost " +
+        "its data: see docs/operations/lost-disk.md"
+      );
+    case "other-cluster":
+      return (
+        `${other} in --initial-cluster has the data of another cluster, so this empty member founds no second one. A longer ` +
+        `--initial-cluster adds no members. To add this member to that cluster, run ${joinCommand(options, contact)} with ` +
+        "its other flags, but without those that begin with --initial-cluster. If the URL is wrong, correct the list"
+      );
+    case "silent-witness":
+      return (
+        `${other} had the data of a cluster at an earlier start, and does not answer now. This empty member founds no second ` +
+        "cluster. Start that member; this one can then enter its cluster with --rejoin or 'quorate join'. If that data is " +
+        `gone for good and you want a new, empty cluster, remove ${startMemoryPath(options.dataDir)}`
+      );
+  }
+}

@@ -1,0 +1,135 @@
+/** Decides what a member without a log does. A member with a log starts as the one that its log names. */
+import { invariant, type MemberId } from "@quorate/base";
+import type { Finding } from "../asking/rejoin-messages.ts";
+import { decideWithPeers, type PeersAction, type PeersFacts } from "./peers-verdict.ts";
+import type { RemoteCluster, RemoteMember } from "../options.ts";
+import { noMemory, type StartMemory } from "../data-dir/start-memory.ts";
+
+export type Urls = readonly string[];
+
+/** Another member in the start line, or one that an earlier start has met. */
+export interface Contact {
+  readonly urls: Urls;
+  /** Its list of members. Undefined if it has not answered. */
+  readonly cluster: RemoteCluster | undefined;
+  /** What it knows about this member. Only `--rejoin` asks, and only Quorate answers. */
+  readonly finding: Finding | undefined;
+  /** It says that its start line has the token of this one. Its IDs do not show that once all first members are replaced. */
+  readonly hasSameToken?: boolean;
+}
+
+export interface StartFacts {
+  /** `join`: the command `quorate join`. The others are values of `--initial-cluster-state`. */
+  readonly line: "new" | "existing" | "join";
+  /** `declined`: a leader has just confirmed that its cluster has no place for this member. */
+  readonly rejoin: "off" | "on" | "declined";
+  readonly peerUrls: Urls;
+  /** The IDs that the start line would found. */
+  readonly founding: { readonly clusterId: bigint; readonly self: MemberId; readonly ids: readonly MemberId[] };
+  readonly contacts: readonly Contact[];
+  readonly memory: StartMemory;
+}
+
+/** Why an empty directory founds nothing. */
+export type Obstacle =
+  /** The contact's cluster has this member: as one that has run, as one from `member add`, or under another token. */
+  | { readonly kind: "lost" | "added" | "other-token"; readonly contact: Contact; readonly id: MemberId }
+  /** The contact has data of a cluster without this member. */
+  | { readonly kind: "other-cluster"; readonly contact: Contact }
+  /** The contact was an obstacle, and does not answer now. */
+  | { readonly kind: "silent-witness"; readonly contact: Contact }
+  /** This member has lost its data, and the cluster has removed it since. */
+  | { readonly kind: "no-place" };
+
+export type StartAction =
+  /** If the memory says that its data is lost, it takes no part in Raft until all other members have shown that they are empty too. */
+  | { readonly kind: "found" }
+  /** Takes the place that `member add` has prepared. */
+  | { readonly kind: "take-place" }
+  /** Asks the cluster for a new place. */
+  | { readonly kind: "apply" }
+  | PeersAction
+  | { readonly kind: "wait" | "refuse"; readonly obstacle: Obstacle };
+
+export interface StartVerdict {
+  readonly action: StartAction;
+  readonly memory: StartMemory;
+}
+
+export const hasRun = ({ clientUrls }: RemoteMember): boolean => clientUrls.length > 0;
+
+/** A member that is joining has no list yet. */
+const hasAnswered = ({ cluster }: Contact): boolean => (cluster?.members.length ?? 0) > 0;
+
+function obstacleAt(contact: Contact, { founding, peerUrls, memory }: StartFacts): Obstacle | undefined {
+  const { cluster, finding, urls } = contact;
+  if (finding?.state === "lost") return { kind: "lost", contact, id: finding.id };
+  if (cluster === undefined || !hasAnswered(contact)) {
+    return memory.witnesses.some((one) => one.join() === urls.join()) ? { kind: "silent-witness", contact } : undefined;
+  }
+  // After `member add`, a member has the same URLs, but another ID.
+  const self = cluster.members.find(
+    (one) => one.id === founding.self || one.peerUrls.some((url) => peerUrls.includes(url)),
+  );
+  const isOwnCluster = cluster.clusterId === founding.clusterId;
+  if (self !== undefined && hasRun(self)) {
+    const hasSameToken =
+      isOwnCluster || contact.hasSameToken === true || cluster.members.some(({ id }) => founding.ids.includes(id));
+    return { kind: hasSameToken ? "lost" : "other-token", contact, id: self.id };
+  }
+  if (self?.name === "" && self.id !== founding.self) return { kind: "added", contact, id: self.id };
+  return !isOwnCluster && cluster.members.some(hasRun) ? { kind: "other-cluster", contact } : undefined;
+}
+
+/** Returns the contact that decides about `--rejoin`. One that knows this member comes first, and then a leader. */
+function deciderOf(contacts: readonly Contact[]): Contact | undefined {
+  const led = contacts.filter(({ finding }) => finding?.hasLeader === true);
+  const knowing = led.filter(({ finding }) => finding?.state !== "absent");
+  const best = knowing.length > 0 ? knowing : led;
+  return best.find(({ finding }) => finding?.isLeader) ?? best[0];
+}
+
+function actionOf(facts: StartFacts, obstacles: readonly Obstacle[], { hasLostData }: StartMemory): StartAction {
+  const { line, rejoin, contacts, founding } = facts;
+  const first = (kind: Obstacle["kind"]): Obstacle | undefined => obstacles.find((one) => one.kind === kind);
+  if (line === "join") return { kind: "apply" };
+  const decider = rejoin === "on" ? deciderOf(contacts) : undefined;
+  if (decider !== undefined) return { kind: "ask-leader", urls: decider.urls };
+  const replaceable = obstacles.find((one) => one.kind === "lost" && one.contact.finding !== undefined);
+  if (replaceable !== undefined) return { kind: "wait", obstacle: replaceable };
+  if (rejoin === "declined" && hasLostData) return { kind: "refuse", obstacle: { kind: "no-place" } };
+  const silent = first("silent-witness");
+  const known = first("added") ?? first("lost");
+  if (rejoin === "on" && silent !== undefined && known === undefined) return { kind: "wait", obstacle: silent };
+  if (line === "existing") return { kind: "take-place" };
+  if (known !== undefined) return { kind: "refuse", obstacle: known };
+  // If the cluster of the start line has run, this member founds nothing. It is only late.
+  const isLate = contacts.some(
+    ({ cluster }) => cluster?.clusterId === founding.clusterId && cluster.members.some(hasRun),
+  );
+  if (isLate) return { kind: "found" };
+  const old = first("other-token");
+  if (old !== undefined) return { kind: "wait", obstacle: old };
+  const obstacle = first("other-cluster") ?? silent;
+  if (obstacle !== undefined) return { kind: "refuse", obstacle };
+  invariant(obstacles.length === 0, "an empty directory founds a cluster despite an obstacle");
+  return { kind: "found" };
+}
+
+/** Tells whether the verdict depends on the answers of the contacts. */
+export const needsAnswers = ({ line, rejoin }: Pick<StartFacts, "line" | "rejoin">): boolean =>
+  line === "new" || (line === "existing" && rejoin !== "off");
+
+/** `docs/giving-way.md` has these rules as a table. */
+export function decideStart(facts: StartFacts | PeersFacts): StartVerdict {
+  // That line founds nothing, so it has nothing to remember.
+  if (facts.line === "start") return { action: decideWithPeers(facts), memory: noMemory };
+  const obstacles = facts.contacts.flatMap((contact) => obstacleAt(contact, facts) ?? []);
+  // With a new token, the operator asks for a new cluster. So the old one counts only while it answers.
+  const witnesses = obstacles.flatMap((one) =>
+    one.kind === "no-place" || one.kind === "other-token" ? [] : [one.contact.urls],
+  );
+  const memory = { witnesses, hasLostData: facts.memory.hasLostData || obstacles.some(({ kind }) => kind === "lost") };
+  const action = actionOf(facts, obstacles, memory);
+  return { action, memory: action.kind === "found" ? { ...memory, witnesses: [] } : memory };
+}

@@ -1,0 +1,59 @@
+/**
+ * The rows that tell the policy which members it may move (ADR 15):
+ *
+ * ```
+ * spare/<id>     it has joined as a spare, or has lost its vote. Other learners were added as learners, and stay so
+ * pinned/<id>    "voter" or "learner": the role that an operator has chosen
+ * pinned-term    the term of a leader that an operator has chosen
+ * ```
+ */
+import { actionOf, type MemberEdit } from "@quorate/api";
+import type { MemberId } from "@quorate/base";
+import { memberKey, type OwnRow, spareKind, type StateMachine } from "@quorate/state";
+import { isPendingVoter } from "./pending-voters.ts";
+import { profileOf } from "./profiles.ts";
+import type { Reserve } from "../options.ts";
+import { settingsOf } from "./settings.ts";
+
+type Machine = Pick<StateMachine, "membership" | "own">;
+
+export const pinnedTermKey = "pinned-term";
+const pinnedKey = (id: MemberId): string => memberKey("pinned", id);
+
+/** @param role empty gives the member back to the policy. */
+export const pinRow = (id: MemberId, role: "voter" | "learner" | ""): OwnRow => ({ key: pinnedKey(id), value: role });
+
+export function isPinned({ membership, own }: Machine, id: MemberId): boolean {
+  return own.get(pinnedKey(id)) === (membership.get(id)?.isLearner === true ? "learner" : "voter");
+}
+
+/** Tells whether a member with this start line is a spare or a standby, and so serves clients without a vote. */
+export function isSpareWith(machine: Machine, id: MemberId, reserve: Reserve | undefined): boolean {
+  if (reserve === undefined || machine.membership.get(id)?.isLearner !== true || isPendingVoter(machine, id))
+    return false;
+  return reserve === "standby" || machine.own.get(memberKey(spareKind, id)) !== undefined;
+}
+
+/** The same by the start line that the member has published. Until then, the way in which it has joined counts. */
+export function isSpare(machine: Machine, id: MemberId): boolean {
+  const member = machine.membership.get(id);
+  if (member?.isLearner !== true) return false;
+  return isSpareWith(machine, id, member.name === "" ? "spare" : profileOf(machine, id)?.reserve);
+}
+
+export const isStandby = (machine: Machine, id: MemberId): boolean => profileOf(machine, id)?.reserve === "standby";
+
+/**
+ * Returns the rows that keep the policy from undoing an operator's edits.
+ *
+ * @param votersBefore voters that only bring this number down to the setting `voters` become ordinary spares.
+ */
+export function pinsAfter(machine: Machine, edits: readonly MemberEdit[], votersBefore: number): OwnRow[] {
+  const votersAfter = machine.membership.confState().voters.length;
+  const followsSetting = votersAfter < votersBefore && votersAfter >= settingsOf(machine.own).voters;
+  return edits.flatMap((edit) => {
+    const action = actionOf(edit);
+    if (action === "demote") return pinRow(edit.id, followsSetting ? "" : "learner");
+    return action === "add" || action === "promote" ? pinRow(edit.id, "voter") : [];
+  });
+}

@@ -1,0 +1,120 @@
+/**
+ * A member with `quorate start` keeps asking its contacts, because its stored members may be out of date.
+ * It learns where they have moved, or that the cluster has gone on without it.
+ */
+import { hexId, type MemberId, noMember, RepeatFilter } from "@quorate/base";
+import type { MemberContext } from "../context.ts";
+import type { GivingWay } from "../identity/conflict-handler.ts";
+import type { AddressChange } from "../membership/address-change.ts";
+import type { PeersPort } from "../../options.ts";
+import { decideOnContact } from "./contact-verdict.ts";
+import { askReport, type At, callersMax } from "../../asking/reports.ts";
+
+/** With a leader, a member asks at this interval, and only the contacts that are no members. */
+const calmMs = 10_000;
+
+export class ContactWatch {
+  readonly #context: MemberContext;
+  readonly #peers: PeersPort;
+  readonly #addresses: Pick<AddressChange, "list">;
+  readonly #onStop: (reason: GivingWay) => void;
+  readonly #repeats: RepeatFilter;
+  /** For each member, the last process whose address was checked. */
+  readonly #checked: Map<MemberId, string> = new Map();
+  /** The URLs of those that have asked since the last round. `--peers` may not have them. */
+  #callers: readonly string[] = [];
+  #sinceMs: number = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    context: MemberContext,
+    peers: PeersPort,
+    addresses: Pick<AddressChange, "list">,
+    onStop: (reason: GivingWay) => void,
+  ) {
+    this.#context = context;
+    this.#peers = peers;
+    this.#addresses = addresses;
+    this.#onStop = onStop;
+    this.#repeats = new RepeatFilter(() => context.clock.nowMs());
+    addresses.list(context.options.name, context.options.advertisePeerUrls);
+  }
+
+  get #isLed(): boolean {
+    const { lead, link, localId } = this.#context;
+    return lead !== noMember && (lead === localId || link.activeSince(lead) > 0);
+  }
+
+  onAsked(from: readonly string[]): void {
+    this.#callers = [...new Set([...this.#callers, ...from])].slice(-callersMax);
+  }
+
+  onTick(): void {
+    const { clock, options } = this.#context;
+    this.#listMoves();
+    if (clock.nowMs() - this.#sinceMs < (this.#isLed ? calmMs : options.electionMs)) return;
+    this.#sinceMs = Number.POSITIVE_INFINITY;
+    this.#ask().catch((error: unknown) => this.#context.fail(error));
+  }
+
+  async #ask(): Promise<void> {
+    const { clock, directory, membership, options, storage } = this.#context;
+    const stored = [...membership.list(), ...storage.remotes].flatMap(({ peerUrls }) => peerUrls);
+    const listed = await this.#peers.contacts();
+    const contacts = [...new Set([...listed, ...this.#callers])];
+    this.#callers = [];
+    // A question in return asks for no further one.
+    const questionFor = (url: string) => ({
+      confirm: true,
+      from: listed.includes(url) ? options.advertisePeerUrls : [],
+    });
+    const urls = this.#isLed ? contacts.filter((url) => !stored.includes(url)) : [...new Set([...contacts, ...stored])];
+    await Promise.all(urls.map(async (url) => this.#take(await askReport(directory, url, questionFor(url)))));
+    this.#sinceMs = clock.nowMs();
+  }
+
+  /** The card of a member tells where it is now. */
+  #listMoves(): void {
+    const { identity, membership } = this.#context;
+    for (const { id, name, peerUrls } of membership.list()) {
+      const { card, hasConflict } = identity.peer(id);
+      if (card === undefined || hasConflict || name === "" || this.#checked.get(id) === card.badge) continue;
+      // This also ends the search at an address that the member has left again.
+      if (card.peerUrls.join() !== peerUrls.join() || this.#checked.has(id)) this.#addresses.list(name, card.peerUrls);
+      this.#checked.set(id, card.badge);
+    }
+  }
+
+  async #take(contact: At): Promise<void> {
+    const { identity, logger, membership, options } = this.#context;
+    const own = await identity.card();
+    if (own === undefined || contact.kind !== "member") return;
+    const { card, url } = contact;
+    switch (decideOnContact({ own, hasLeader: this.#isLed, contact, hasRemovedIt: membership.isRemoved(card.id) })) {
+      case "none":
+        return;
+      case "greet":
+        // Another process of this member may run where the contact expects it.
+        this.onAsked(contact.members.find(({ id }) => id === own.id)?.peerUrls ?? []);
+        if (identity.peer(card.id).card?.badge !== card.badge) await identity.greet([url], options.electionMs, card.id);
+        return;
+      case "ended":
+        return this.#onStop({
+          kind: "conflict",
+          message: `${card.name} has a quorum without this member`,
+          isFinal: true,
+        });
+      case "twin": {
+        const message = `This member also runs at ${url}, with a copy of this data directory. Stop one of the two for good.`;
+        return this.#onStop({ kind: "conflict", message, isFinal: false });
+      }
+      case "warn":
+        if (!this.#repeats.passes(url)) return;
+        logger.log("error", "a contact serves another cluster or history", {
+          url,
+          "remote-cluster-id": hexId(card.clusterId),
+          advice:
+            "if --peers is right, stop the side that you do not want, and move its data directories away; its machines then join the other side",
+        });
+    }
+  }
+}

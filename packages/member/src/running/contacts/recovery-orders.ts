@@ -1,0 +1,106 @@
+/** The side of a member in `quorate recover`. `recover.ts` has the protocol. */
+import { type LogIndex, type MemberId, noMember, type Term } from "@quorate/base";
+import type { MemberContext } from "../context.ts";
+import type { Fields } from "../../asking/card.ts";
+import type { GivingWay } from "../identity/conflict-handler.ts";
+import type { Recovery } from "../../options.ts";
+import type { Requests } from "../requests/requests.ts";
+import { done, type Reply, sleep } from "../../lifecycle/orders.ts";
+import { confirmMs } from "../../asking/reports.ts";
+
+/** The member as the plan has seen it, and the main facts of that plan. */
+export interface Seen {
+  readonly badge: string;
+  readonly lastTerm: Term;
+  readonly lastIndex: LogIndex;
+  readonly from: MemberId;
+  readonly missing: readonly MemberId[];
+}
+
+export const readSeen = (f: Fields): Seen => ({
+  badge: f.text("badge"),
+  lastTerm: f.count("lastTerm"),
+  lastIndex: f.count("lastIndex"),
+  from: f.id("from"),
+  missing: f.ids("missing"),
+});
+
+export const readRecovery = (f: Fields): Recovery => ({
+  kept: f.has("kept") ? f.ids("kept") : undefined,
+  term: f.count("term"),
+});
+
+const overtaken = (why: string): Reply => ({ kind: "overtaken", why });
+
+export class RecoveryOrders {
+  readonly #context: MemberContext;
+  readonly #requests: Pick<Requests, "whenLinearizable">;
+  readonly #onStop: (reason: GivingWay) => void;
+  #hold: { readonly from: MemberId; readonly commit: LogIndex } | undefined;
+  #isRestarting = false;
+
+  constructor(
+    context: MemberContext,
+    requests: Pick<Requests, "whenLinearizable">,
+    onStop: (reason: GivingWay) => void,
+  ) {
+    this.#context = context;
+    this.#requests = requests;
+    this.#onStop = onStop;
+  }
+
+  /** See `MemberReport`. It ends when the cluster commits an entry. */
+  get recoversFrom(): MemberId {
+    return this.#hold?.commit === this.#context.node.commit ? this.#hold.from : noMember;
+  }
+
+  /** The members that have a connection, and were heard lately. A paused one keeps its connection for a while. */
+  get connected(): MemberId[] {
+    const { clock, identity, link, membership, options } = this.#context;
+    const isHeard = (id: MemberId): boolean => clock.nowMs() - identity.peer(id).heardMs < options.electionMs;
+    return membership.list().flatMap(({ id }) => (link.activeSince(id) > 0 && isHeard(id) ? id : []));
+  }
+
+  /** Tells whether a quorum confirms the state of this member now. */
+  async isConfirmed(): Promise<boolean> {
+    const { clock, lead, link, localId } = this.#context;
+    if (lead !== localId && link.activeSince(lead) === 0) return false;
+    const read = this.#requests.whenLinearizable().then(
+      () => true,
+      () => false,
+    );
+    return await Promise.race([read, sleep(clock, confirmMs).then(() => false)]);
+  }
+
+  #whyChanged({ badge, lastTerm, lastIndex, missing }: Seen): string | undefined {
+    const { identity, node } = this.#context;
+    if (badge !== identity.badge || this.#isRestarting) return "it has restarted since the plan was made";
+    // A leader without a quorum still appends the writes of its clients, so a longer log proves nothing.
+    if ((node.termAt(node.lastIndex) ?? 0) !== lastTerm || node.commit > lastIndex)
+      return "the cluster has gone on since the plan was made";
+    const isBack = (id: MemberId): boolean => missing.includes(id) && !identity.peer(id).hasConflict;
+    return this.connected.some(isBack) ? "a missing member is back" : undefined;
+  }
+
+  /** @param replaces `recoversFrom` as the plan has seen it. */
+  hold(seen: Seen, replaces: MemberId): Reply {
+    const why = this.#whyChanged(seen);
+    if (why !== undefined) return overtaken(why);
+    if (![noMember, replaces, seen.from].includes(this.recoversFrom))
+      return overtaken("another quorate recover is running");
+    this.#hold = { from: seen.from, commit: this.#context.node.commit };
+    return done;
+  }
+
+  /** Restarts the member. @param recovery undefined if it only trusts its copy. */
+  recover(seen: Seen, recovery: Recovery | undefined): Reply {
+    const why = this.#whyChanged(seen);
+    if (why !== undefined) return overtaken(why);
+    if (this.recoversFrom !== seen.from) return overtaken("another quorate recover is running");
+    this.#isRestarting = true;
+    const what = recovery === undefined ? "trusts its copy" : "continues the cluster";
+    this.#context.logger.log("warn", `quorate recover: this member restarts, and ${what}`);
+    this.#onStop({ kind: "rejoin", once: { trustCopy: true, isRecovering: true, ...(recovery && { recovery }) } });
+    return done;
+  }
+}

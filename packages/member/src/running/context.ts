@@ -1,0 +1,73 @@
+import { type Clock, type ClusterId, type Logger, type MemberId, noMember, type Scheduler } from "@quorate/base";
+import type { RawNode } from "@quorate/raft";
+import type { Membership } from "@quorate/state";
+import type { CoreContext } from "./core-context.ts";
+import type { Storage } from "../data-dir/index.ts";
+import { GuardedLink } from "./identity/guarded-link.ts";
+import { Identity, type IdentityListener } from "./identity/identity.ts";
+import type { RequestIds } from "../records/ids.ts";
+import type { ClusterDirectory, MemberObserver, MemberOptions, MemberPorts, PeerLink } from "../options.ts";
+
+/** What all parts of one member share. */
+export interface MemberContext extends CoreContext {
+  readonly identity: Identity;
+}
+
+/** Arguments of `RunningContext`. */
+interface ContextSetup {
+  readonly options: MemberOptions;
+  readonly ports: MemberPorts;
+  readonly storage: Storage;
+  readonly link: PeerLink;
+  readonly node: RawNode;
+  readonly ids: RequestIds;
+  readonly requestTimeoutMs: number;
+}
+
+/** The context of a running member. The loop sets `lead` and `schedule`. */
+export class RunningContext implements MemberContext {
+  readonly localId: MemberId;
+  readonly clusterId: ClusterId;
+  readonly options: MemberOptions;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly logger: Logger;
+  readonly directory: ClusterDirectory;
+  readonly observer: MemberObserver | undefined;
+  readonly link: PeerLink;
+  readonly storage: Storage;
+  readonly node: RawNode;
+  readonly ids: RequestIds;
+  readonly requestTimeoutMs: number;
+  readonly identity: Identity;
+  readonly fail: (error: unknown) => void;
+  lead: MemberId = noMember;
+  schedule: () => void = () => undefined;
+
+  constructor(
+    { options, ports, storage, link, node, ids, requestTimeoutMs }: ContextSetup,
+    fail: (error: unknown) => void,
+    listener: IdentityListener,
+  ) {
+    this.localId = storage.memberId;
+    this.clusterId = storage.clusterId;
+    this.options = options;
+    this.clock = ports.clock;
+    this.scheduler = ports.scheduler;
+    this.logger = ports.logger;
+    this.directory = ports.directory;
+    this.observer = ports.observer;
+    const guarded = new GuardedLink(link);
+    this.link = guarded;
+    this.storage = storage;
+    this.node = node;
+    this.ids = ids;
+    this.requestTimeoutMs = requestTimeoutMs;
+    this.fail = fail;
+    this.identity = new Identity(this, guarded, ports.random, listener);
+  }
+
+  get membership(): Membership {
+    return this.storage.machine.membership;
+  }
+}

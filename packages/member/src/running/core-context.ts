@@ -1,0 +1,32 @@
+import type { Clock, ClusterId, Logger, MemberId, Scheduler } from "@quorate/base";
+import type { RawNode } from "@quorate/raft";
+import type { Membership } from "@quorate/state";
+import type { Storage } from "../data-dir/index.ts";
+import type { RequestIds } from "../records/ids.ts";
+import type { ClusterDirectory, MemberObserver, MemberOptions, PeerLink } from "../options.ts";
+
+/** The `MemberContext` without the identity. The identity is created from this. */
+export interface CoreContext {
+  readonly localId: MemberId;
+  readonly clusterId: ClusterId;
+  readonly options: MemberOptions;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly logger: Logger;
+  readonly directory: ClusterDirectory;
+  readonly observer: MemberObserver | undefined;
+  readonly link: PeerLink;
+  readonly storage: Storage;
+  readonly node: RawNode;
+  readonly ids: RequestIds;
+  /** 5 s plus twice the election timeout. */
+  readonly requestTimeoutMs: number;
+  /** The members of the cluster, as applied here. */
+  readonly membership: Membership;
+  /** The current leader, or `noMember`. The loop updates it. */
+  readonly lead: MemberId;
+  /** Requests a turn of the loop. */
+  schedule(): void;
+  /** Stops the member after an error that makes it unsafe to continue. */
+  fail(error: unknown): void;
+}

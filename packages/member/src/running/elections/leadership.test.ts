@@ -1,0 +1,150 @@
+import { KvError } from "@quorate/api";
+import type { MemberId } from "@quorate/base";
+import { VirtualClock } from "@quorate/base/testing";
+import type { MemberRecord } from "@quorate/state";
+import { describe, expect, test } from "vitest";
+import { Leadership } from "./leadership.ts";
+import { partialContext } from "../../testing/context.ts";
+
+const local = 1n as MemberId;
+const other = 2n as MemberId;
+
+/** Returns a leader of two members and its log messages. The test decides when another member becomes leader. */
+function leader(members: readonly MemberId[] = [local, other]) {
+  const clock = new VirtualClock();
+  const messages: string[] = [];
+  const transfers: MemberId[] = [];
+  const world = { otherActiveSinceMs: 1, lead: local };
+  const records = members.map(
+    (id): MemberRecord => ({ id, name: `${id}`, peerUrls: [], clientUrls: [], isLearner: false }),
+  );
+  const context = partialContext({
+    clock,
+    logger: { log: (_level: string, message: string) => messages.push(message) },
+    node: { transferLeader: (target: MemberId) => transfers.push(target) },
+    link: { activeSince: () => world.otherActiveSinceMs },
+    localId: local,
+    options: { electionMs: 1_000 },
+    membership: { list: () => records, get: (id: MemberId) => records.find((record) => record.id === id) },
+    get lead() {
+      return world.lead;
+    },
+  });
+  return { clock, messages, transfers, world, leadership: new Leadership(context) };
+}
+
+/** Returns the duration of a handover in virtual milliseconds. */
+async function duration(clock: VirtualClock, handOver: Promise<void>): Promise<number> {
+  let done = false;
+  const onEnd = (): void => {
+    done = true;
+  };
+  handOver.then(onEnd, onEnd);
+  await clock.until(() => done, 10_000);
+  return clock.nowMs();
+}
+
+describe("stopping a leader", () => {
+  test("a stopping leader waits until its successor is elected, and then 100 ms for proposals that still arrive", async () => {
+    const { clock, messages, transfers, leadership } = leader();
+    const handOver = leadership.handOver();
+    await clock.advance(200);
+    leadership.onLeadChanged(other);
+    expect(await duration(clock, handOver)).toBe(300);
+    expect(transfers).toEqual([other]);
+    expect(messages).toContain("leadership transfer finished");
+  });
+
+  test("a stopping leader stops waiting for its successor about one election timeout after the transfer started", async () => {
+    const { clock, messages, leadership } = leader();
+    expect(await duration(clock, leadership.handOver())).toBeLessThanOrEqual(1_600);
+    expect(messages).toContain("leadership transfer failed");
+  });
+
+  test("a stopping leader does not wait for a successor that has stopped too", async () => {
+    const { clock, messages, world, leadership } = leader();
+    const handOver = leadership.handOver();
+    await clock.advance(100);
+    world.otherActiveSinceMs = 0;
+    expect(await duration(clock, handOver)).toBeLessThan(200);
+    expect(messages).toContain("leadership transfer failed");
+  });
+
+  test("a stopping leader does not hand over if it was removed or is the only member", async () => {
+    for (const members of [[other], [local]]) {
+      const { clock, transfers, leadership } = leader(members);
+      expect(await duration(clock, leadership.handOver())).toBeLessThan(50);
+      expect(transfers).toEqual([]);
+    }
+  });
+});
+
+describe("leadership transfers while a member stops", () => {
+  test("a stopping member fails current and later requests to move the leader", async () => {
+    const { clock, leadership } = leader();
+    const moving = leadership.moveTo(other);
+    const outcome = expect(moving).rejects.toMatchObject({ code: "stopped" });
+    await clock.advance(10_000);
+    leadership.stop(new KvError("stopped"));
+    await outcome;
+    await expect(leadership.moveTo(other)).rejects.toMatchObject({ code: "stopped" });
+  });
+
+  test("a handover ends without an error when the member stops meanwhile", async () => {
+    const { clock, messages, leadership } = leader();
+    const handOver = leadership.handOver();
+    await clock.advance(100);
+    leadership.stop(new KvError("stopped"));
+    expect(await duration(clock, handOver)).toBeLessThan(200);
+    expect(messages).toContain("leadership transfer failed");
+  });
+});
+
+describe("a leader with a slow disk", () => {
+  /** Returns the leader of voters 1 to 3 and learner 4. `matches` are the last matching entries of these members. */
+  function slowLeader(matches: readonly number[], active: readonly bigint[] = [2n, 3n, 4n]) {
+    const transfers: MemberId[] = [];
+    const clock = new VirtualClock();
+    const status = {
+      leadTransferee: 0n,
+      config: { voters: [1n, 2n, 3n] },
+      progress: matches.map((match, i) => ({ id: BigInt(i + 1), match })),
+    };
+    const context = partialContext({
+      clock,
+      node: { status: () => status, transferLeader: (target: MemberId) => transfers.push(target) },
+      link: { activeSince: (id: MemberId) => (active.includes(id) ? 1 : 0) },
+      localId: local,
+      lead: local,
+      options: { electionMs: 1_000 },
+    });
+    return { clock, transfers, leadership: new Leadership(context) };
+  }
+
+  test("a leader with a slow disk hands over to the voter with the most entries on disk, once per election timeout (D23)", async () => {
+    const { clock, transfers, leadership } = slowLeader([5, 7, 9, 11]);
+    leadership.onTick(1_000);
+    expect(transfers).toEqual([]);
+    leadership.onTick(1_001);
+    leadership.onTick(1_100);
+    expect(transfers).toEqual([3n]);
+    await clock.advance(1_000);
+    leadership.onTick(2_100);
+    // The third member did not take over, perhaps because it is installing a snapshot.
+    expect(transfers).toEqual([3n, 2n]);
+    await clock.advance(1_000);
+    leadership.onTick(3_200);
+    expect(transfers).toEqual([3n, 2n, 3n]);
+  });
+
+  test("a leader with a slow disk stays leader if no connected voter has more entries on disk", () => {
+    for (const { matches, active } of [
+      { matches: [5, 5, 5, 11], active: [2n, 3n, 4n] },
+      { matches: [5, 4, 9, 5], active: [2n, 4n] },
+    ]) {
+      const { transfers, leadership } = slowLeader(matches, active);
+      leadership.onTick(60_000);
+      expect(transfers).toEqual([]);
+    }
+  });
+});

@@ -1,0 +1,76 @@
+/**
+ * A member that never published may start again with an empty directory. Tools retry failed joins that way. It may have
+ * voted with its first disk, so it needs a floor like a copy: from a member with a quorum, or from the other voters.
+ */
+import { hexId, type MemberId, noMember } from "@quorate/base";
+import type { CoreContext } from "../core-context.ts";
+import type { Floor } from "../../data-dir/identity-file.ts";
+import type { PeerState } from "./peer-state.ts";
+import { type Card, Fields, isEmpty, readPosition, toJson } from "../../asking/card.ts";
+import { CopyWait } from "./copy-wait.ts";
+import type { Handshakes } from "./handshakes.ts";
+import { hasPublished, type OwnCard } from "./own-card.ts";
+import type { OwnFence } from "./own-fence.ts";
+
+/** Answers the request of a new disk. Call this after a linearizable read. Undefined if the member has published. */
+export function confirmNewDisk({ membership, node, storage }: CoreContext, id: MemberId): Floor | undefined {
+  if (membership.get(id) === undefined || hasPublished(storage.machine, id)) return undefined;
+  return { term: node.term, log: { term: node.termAt(node.commit) ?? 0, index: node.commit } };
+}
+
+/** Asks for the confirmation while this member is fenced with an empty directory. */
+export class Adoption {
+  readonly #context: CoreContext;
+  readonly #handshakes: Handshakes;
+  readonly #own: OwnCard;
+  readonly #fence: OwnFence;
+  #isAsking = false;
+
+  constructor(context: CoreContext, handshakes: Handshakes, own: OwnCard, fence: OwnFence) {
+    this.#context = context;
+    this.#handshakes = handshakes;
+    this.#own = own;
+    this.#fence = fence;
+  }
+
+  review(): void {
+    if (this.#isAsking || this.#context.storage.identity.record.loss?.isFenced !== true) return;
+    const own = this.#own.for();
+    if (!isEmpty(own)) return;
+    const peers = this.#handshakes.all().filter(({ isReachable, conflict }) => isReachable && !conflict?.forkedAt);
+    const helpers = peers.filter(({ card }) => card?.lead !== noMember && card?.about?.isPublished === false);
+    const helper = helpers.find(({ id, card }) => card?.lead === id) ?? helpers[0];
+    if (helper !== undefined) {
+      this.#isAsking = true;
+      this.#ask(helper, own).catch((error: unknown) => this.#context.fail(error));
+      return;
+    }
+    // Without a leader, all other voters together can say the same.
+    const reports = new CopyWait(own.id, 0n);
+    for (const { card } of peers)
+      if (card?.about?.badge === own.badge && !card.about.isPublished) reports.onReport(card);
+    const floor = reports.reportedFloor(own);
+    if (floor === undefined || reports.awaited(own, new Set()).length > 0) return;
+    this.#adopt(floor, "the other voters report that this member has never published");
+  }
+
+  async #ask({ id }: PeerState, own: Card): Promise<void> {
+    const { directory, requestTimeoutMs } = this.#context;
+    const request = toJson({ newDisk: { clusterId: own.clusterId, id: own.id } });
+    const answer = await directory.identity(this.#handshakes.urlsOf(id), request, requestTimeoutMs);
+    const floor = Fields.parse(answer.kind === "answer" ? answer.body : "", (fields) =>
+      fields.object("floor", (f): Floor => ({ term: f.count("term"), log: f.object("log", readPosition) })),
+    );
+    this.#isAsking = false;
+    if (floor === undefined || !this.#handshakes.isRunning) return;
+    this.#adopt(floor, `member ${hexId(id)} has a quorum, and confirms that this member has never published`);
+  }
+
+  #adopt(floor: Floor, reason: string): void {
+    const { disk } = this.#context.storage.identity.record;
+    const known = this.#handshakes.all().map(({ card }) => card?.about?.disk?.generation ?? 0);
+    // Members that are down may know a later generation than the reachable ones, but not one after this index.
+    const generation = 1 + Math.max(disk.generation, floor.log.index, ...known);
+    this.#fence.lift(floor, reason, { disk: { ...disk, generation }, loss: undefined });
+  }
+}

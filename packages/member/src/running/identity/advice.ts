@@ -1,0 +1,185 @@
+/** What a member tells its operator about other disks and histories. No advice destroys the last copy of a write. */
+import { forceFlags, isCopyReason, lastResortText, recoverCommand, remedyFor, withoutMissing } from "@quorate/api";
+import { hexId, type LogIndex, type MemberId, utf8Decode } from "@quorate/base";
+import { decodeKeyValue, revisionBound } from "@quorate/mvcc";
+import type { CoreContext } from "../core-context.ts";
+import { rowsOf } from "../../data-dir/database.ts";
+import { cardHolder } from "../../asking/card-holders.ts";
+import { type Card, isBlank, isEmpty } from "../../asking/card.ts";
+import type { Conflict } from "./conflict.ts";
+import { lastCommonRevision } from "../../asking/lineage.ts";
+import type { PeerState } from "./peer-state.ts";
+
+/** A member with which this one is in conflict. */
+export interface Opponent {
+  readonly card: Card;
+  readonly conflict: Conflict;
+}
+
+const shown = { keys: 10, keyBytes: 100, rows: 1000 } as const;
+
+const labelOf = (id: MemberId, name: string): string => (name === "" ? hexId(id) : `${name} (${hexId(id)})`);
+
+export const labelsOf = ({ membership }: CoreContext, ids: readonly MemberId[]): string =>
+  ids.map((id) => labelOf(id, membership.get(id)?.name ?? "")).join(", ");
+
+export const namesOf = (opponents: readonly Opponent[]): string =>
+  opponents.map(({ card }) => labelOf(card.id, card.name)).join(", ");
+
+function keysAfter({ storage }: CoreContext, revision: number): string {
+  const keys = new Set<string>();
+  const rows = rowsOf(storage.backend).range(
+    revisionBound(revision + 1),
+    revisionBound(Number.MAX_SAFE_INTEGER),
+    (_key, row) => {
+      keys.add(JSON.stringify(utf8Decode(decodeKeyValue(row).key.subarray(0, shown.keyBytes))));
+      return keys.size <= shown.keys;
+    },
+    shown.rows,
+  );
+  const more = keys.size > shown.keys || rows >= shown.rows ? " and more" : "";
+  return keys.size === 0 ? "" : ` (keys ${[...keys].slice(0, shown.keys).join(", ")}${more})`;
+}
+
+/** Says which writes of this member the history of `other` lacks. */
+export function ownWrites(context: CoreContext, own: Card, other: Card, forkedAt: LogIndex | undefined): string {
+  const { dataDir } = context.options;
+  if (isEmpty(own)) return `--data-dir ${dataDir} holds no write.`;
+  const common = forkedAt === undefined || forkedAt <= 1 ? 0 : lastCommonRevision(own, other, forkedAt);
+  const unapplied = own.lastIndex - Math.max(own.applied, (forkedAt ?? 1) - 1);
+  const tail = unapplied > 0 ? ` Its log has ${unapplied} later entries, which may have been acknowledged too.` : "";
+  if (own.revision <= Math.max(common, 1)) return `This member has applied no write that the other side lacks.${tail}`;
+  const which =
+    common === 0
+      ? `The other side may lack any write of this member up to revision ${own.revision}`
+      : `The other side lacks the writes of the revisions ${common + 1} to ${own.revision}`;
+  return (
+    `${which}${keysAfter(context, common)}. --data-dir ${dataDir} may be their last copy, so keep it. ` +
+    `'quorateutl salvage' makes a backup of it.${tail}`
+  );
+}
+
+const ownRecover = ({ options: { advertisePeerUrls, accessFlags = [] } }: CoreContext): string | undefined =>
+  recoverCommand({ peerUrls: advertisePeerUrls, accessFlags });
+
+/** How a member gets back into the cluster of the others. */
+function wayBack({ options }: CoreContext, own: Card): string {
+  const walDir = options.walDir === undefined ? "" : " and --wal-dir";
+  if (options.contacts !== undefined) return `move --data-dir${walDir} away, and start this member again`;
+  const first = isEmpty(own) ? "" : `move --data-dir${walDir} away, and `;
+  const flags = options.initialCluster.size > 1 ? "--rejoin" : "--rejoin and an --initial-cluster with all members";
+  return `${first}start this member with ${flags}`;
+}
+
+/** Tells whether the remedy for two histories goes on with the data of `card`, because only that one has writes. */
+function prevails(card: Card, other: Card): boolean {
+  const remedy = withoutMissing(remedyFor([cardHolder(other, 0), cardHolder(card, 1)]));
+  return "replace" in remedy && remedy.replace.every((replaced) => replaced.card !== card);
+}
+
+function causeOf(own: Card, { card, conflict }: Opponent): string {
+  if (conflict.isOtherCluster) return "another cluster with the same member IDs";
+  if (conflict.isOtherDiskLost) return "another history, on a new disk: it was wiped or restored from a backup";
+  if (isBlank(own) || isBlank(card)) return "another history: all members of a restored cluster need the same backup";
+  return "another history: the logs have forked, as after the rollback of a disk";
+}
+
+/** Says why the side that goes on does not count a member. */
+export function goingOnText({ membership, options }: CoreContext, own: Card, opponents: readonly Opponent[]): string {
+  const [{ card, conflict }] = opponents as [Opponent];
+  const names = namesOf(opponents);
+  const keep = `It may hold the last copy of writes up to its revision ${card.revision}, so keep its data directory.`;
+  const [next, again] =
+    options.contacts === undefined ? ["Keep it stopped.", "with --rejoin"] : ["It gives way by itself.", "again"];
+  if (membership.isRemoved(card.id))
+    return `${names} was removed, and has called from the old cluster. ${next} ${keep}`;
+  if (isEmpty(card)) {
+    const what = conflict.isOtherDiskLost
+      ? "has lost its data, and runs with an empty directory"
+      : "has an empty directory of another cluster";
+    return `${names} ${what}. It is fenced: its votes do not count. Start it with its old data directory, or with --rejoin.`;
+  }
+  const back = prevails(card, own)
+    ? "This cluster holds no write, so stop its members, and go on with that data; 'quorateutl doctor' prints the steps."
+    : `To bring it into this cluster, move its directory away, and start it ${again}.`;
+  if (!conflict.isOwnDiskLost)
+    return `${names} belongs to ${causeOf(own, { card, conflict })}. It is fenced. ${keep} ${back}`;
+  return (
+    `${names} belongs to an earlier history: this cluster has started again from empty or restored directories. It goes ` +
+    `on, because it has a quorum. ${names} is fenced. ${keep} ${back}`
+  );
+}
+
+/** Says what is wrong between this member and `opponents`, and what to do. */
+export function conflictText(context: CoreContext, own: Card, opponents: readonly Opponent[]): string {
+  const [{ card, conflict }] = opponents as [Opponent];
+  const names = namesOf(opponents);
+  const back = wayBack(context, own);
+  const writes = (): string => ownWrites(context, own, card, conflict.forkedAt);
+  if (conflict.isForcedOut) {
+    return (
+      `${names} has removed this member and goes on as a new cluster, as after 'quorate recover' or --force-new-cluster. ${writes()} ` +
+      "To join that cluster, move --data-dir away, run 'quoratectl member add' there, and start with the flags that it prints."
+    );
+  }
+  if (conflict.isOwnDiskLost) {
+    const now = isEmpty(own)
+      ? ""
+      : isBlank(own)
+        ? " This directory is a restored backup, and a backup cannot repair one member."
+        : conflict.isRelated
+          ? ""
+          : " This directory has started another history.";
+    const again = context.storage.identity.record.loss?.isFenced === true ? `once with ${forceFlags}` : "again";
+    const other = isEmpty(own)
+      ? ""
+      : ` If this directory is the one to keep, stop ${names} for good, and start ${again}.`;
+    return (
+      `The data of this member is lost: ${names} knew another disk for it.${now} ` +
+      `${isEmpty(own) ? "" : `${writes()} `}If the old data directory still exists, start with that one. Otherwise ${back}.${other}`
+    );
+  }
+  if (isEmpty(card)) return goingOnText(context, own, opponents);
+  const cause = causeOf(own, opponents[0] as Opponent);
+  const other = prevails(own, card)
+    ? "The other side holds no write."
+    : `To go on with the data of the other side, ${back}.`;
+  const recover = context.options.contacts === undefined ? undefined : ownRecover(context);
+  const how = recover === undefined ? ` once with ${forceFlags}, and add new members` : `, and run \`${recover}\``;
+  return `${names} belongs to ${cause}. ${writes()} ${other} To go on with this data, stop the other side, start this member${how}.`;
+}
+
+/** What this member knows about itself and the others. */
+export interface Sight {
+  readonly own: Card;
+  readonly peers: readonly Pick<PeerState, "card" | "conflict" | "isReachable" | "isForeign">[];
+}
+
+/** Says what to do if the members that do not answer are lost. */
+function lastResortIn(context: CoreContext, { own, peers }: Sight): string {
+  const others = peers.flatMap(({ card, conflict, isReachable }) =>
+    card === undefined || !isReachable ? [] : cardHolder(card, Number(conflict?.forkedAt !== undefined)),
+  );
+  const remedy = remedyFor([cardHolder(own, 0), ...others]);
+  // The cards do not show for which learners a single voter waits.
+  if (remedy.kind === "start" && isCopyReason(own.fence ?? "")) return "restart this member once with --trust-copy";
+  const recover = peers.some(({ isForeign }) => isForeign) ? undefined : ownRecover(context);
+  return lastResortText(remedy, ({ card }) => labelOf(card.id, card.name), recover);
+}
+
+/** Says who a cluster without a quorum waits for. */
+export function waitingText(context: CoreContext, missing: readonly MemberId[], sight: Sight): string {
+  const last = lastResortIn(context, sight);
+  if (missing.length === 0) return `There is no quorum of intact members. If their data is lost for good, ${last}.`;
+  return `There is no quorum; waiting for ${labelsOf(context, missing)}. If they are lost for good, ${last}.`;
+}
+
+/** Says what ends the wait of a copy. */
+export const copyWaitText = (context: CoreContext, sight: Sight): string =>
+  "start these members, because they may hold writes that this copy lacks; if you know that the copy is complete, " +
+  `start this member once with --trust-copy; if they are lost for good, ${lastResortIn(context, sight)}`;
+
+/** Says what to do about a member that votes for nobody, because no voter has the log that it needs. */
+export const belowFloorText = (context: CoreContext, sight: Sight): string =>
+  `start the missing voters; if they are lost for good, ${lastResortIn(context, sight)}; ` +
+  "if you accept the loss of these entries, start this member once with --trust-copy";

@@ -1,0 +1,203 @@
+import { hexId, type MemberId, noMember } from "@quorate/base";
+import type { CoreContext } from "../core-context.ts";
+import { holdsClientWrite } from "../../data-dir/discarding.ts";
+import { type Loss, publishedDisk } from "../../data-dir/identity-file.ts";
+import type { MemberOptions } from "../../options.ts";
+import { conflictText, goingOnText, waitingText } from "./advice.ts";
+import { type Card, toJson } from "../../asking/card.ts";
+import { type Action, decideGivingWay, hasGivenUp, isInTheWay, type Rival, type Situation } from "./giving-way.ts";
+import { inTheWayText, movedText, replacedText, stopText } from "./giving-way-text.ts";
+import type { Handshakes } from "./handshakes.ts";
+import type { OwnCard } from "./own-card.ts";
+import type { PeerState } from "./peer-state.ts";
+
+/** Why a member gives way to another disk or history. */
+export type GivingWay =
+  /**
+   * `isFinal`: the member was removed, so a supervisor must not start it again. `isGivenUp`: an operator has continued its
+   * cluster from another log.
+   */
+  | { readonly kind: "conflict"; readonly message: string; readonly isFinal: boolean; readonly isGivenUp?: boolean }
+  /** The process starts the member again, for example as a new one. `once` applies to that start only. */
+  | { readonly kind: "rejoin"; readonly once?: Partial<MemberOptions> };
+
+export interface ConflictListener {
+  /** See `RejoinWatch`. */
+  mayHaveSuccessor(): boolean;
+  /** The record says from now on that the data of this member is lost. */
+  onLost(): void;
+  onStop(reason: GivingWay): void;
+}
+
+/** A warning is repeated after this time. */
+const repeatMs = 30_000;
+const contactsMax = 8;
+
+/** Collects the facts for `decideGivingWay`, and carries out its verdict. It stores what it has learned, and deletes nothing. */
+export class ConflictHandler {
+  readonly #context: CoreContext;
+  readonly #handshakes: Handshakes;
+  readonly #own: OwnCard;
+  readonly #listener: ConflictListener;
+  readonly #warned: Map<string, number> = new Map();
+  /** The member tells its peers of a rival, and then stops. */
+  #isLeaving = false;
+
+  constructor(context: CoreContext, handshakes: Handshakes, own: OwnCard, listener: ConflictListener) {
+    this.#context = context;
+    this.#handshakes = handshakes;
+    this.#own = own;
+    this.#listener = listener;
+  }
+
+  /** Call this with each card that shows a conflict, or a successor of this directory. */
+  review(): void {
+    if (this.#isLeaving || !this.#handshakes.isRunning) return;
+    const situation = this.#situation();
+    const { action, fencedBy } = decideGivingWay(situation);
+    if (fencedBy !== undefined) this.#remember(fencedBy.card, { isFenced: true });
+    switch (action.kind) {
+      case "stay":
+        return this.#warnOfRivals(situation);
+      case "rejoin":
+        return this.rejoin(action.rival.card.peerUrls);
+      case "moved":
+        return this.#end(movedText(situation.own, action.witness), false);
+      case "replaced":
+        return this.#end(replacedText(this.#context, action.witness), true);
+      case "stop":
+        return this.#stop(situation, action);
+    }
+  }
+
+  #rivals(peers: readonly PeerState[]): Rival[] {
+    const contacts = this.#context.storage.identity.record.loss?.contacts ?? [];
+    return peers.flatMap((peer) => {
+      const { card, conflict } = peer;
+      if (card === undefined || conflict === undefined) return [];
+      const hasWon = contacts.some((urls) => urls.join() === card.peerUrls.join());
+      return { card, conflict, known: this.#own.knowledgeOf(peer), hasWon };
+    });
+  }
+
+  #situation(): Situation {
+    const { lead, link, localId, membership } = this.#context;
+    const own = this.#own.for();
+    const reachable = this.#handshakes.all().filter(({ isReachable }) => isReachable);
+    const rivals = this.#rivals(reachable);
+    return {
+      own,
+      storedUrls: membership.get(localId)?.peerUrls ?? [],
+      voters: own.voters.length > 0 ? own.voters : [localId, ...this.#handshakes.urls.keys()],
+      removed: rivals.flatMap(({ card, conflict }) =>
+        conflict.hasCommonPast ? card.voters.filter((id) => membership.isRemoved(id)) : [],
+      ),
+      // A learner never forgets its leader by itself.
+      hasLeader: lead === localId || link.activeSince(lead) > 0,
+      mayRejoin: this.#mayRejoin(),
+      mayHaveSuccessor: this.#listener.mayHaveSuccessor(),
+      allies: reachable.flatMap(({ card, conflict }) => (conflict === undefined ? (card ?? []) : [])),
+      rivals,
+    };
+  }
+
+  /** Ends this start, so that the next one replaces this member. @param peerUrls of a member of a cluster with a quorum. */
+  rejoin(peerUrls: readonly string[]): void {
+    if (!this.#handshakes.isRunning || !this.#mayRejoin()) return;
+    this.#remember({ peerUrls }, { isDiscarded: true });
+    this.#context.logger.log("warn", "--rejoin: the cluster does not know this directory; replacing this member", {
+      "remote-peer-urls": peerUrls,
+    });
+    this.#listener.onStop({ kind: "rejoin" });
+  }
+
+  #mayRejoin(): boolean {
+    const { node, options, storage } = this.#context;
+    const unapplied = node.entriesAfter(Math.max(storage.machine.appliedState.index, node.firstIndex - 1));
+    return options.rejoin === true && node.pendingSnapshotIndex === 0 && !holdsClientWrite(storage.machine, unapplied);
+  }
+
+  #remember({ peerUrls }: Pick<Card, "peerUrls">, changes: Partial<Loss>): void {
+    const { identity } = this.#context.storage;
+    const before = identity.record.loss ?? { contacts: [], isFenced: false, isDiscarded: false };
+    const isKnown = peerUrls.length === 0 || before.contacts.some((urls) => urls.join() === peerUrls.join());
+    const contacts = isKnown ? before.contacts : [peerUrls, ...before.contacts].slice(0, contactsMax);
+    const loss = { ...before, contacts, ...changes };
+    if (JSON.stringify(loss) === JSON.stringify(identity.record.loss)) return;
+    identity.save({ loss }).catch((error: unknown) => this.#context.fail(error));
+    if (loss.isFenced) this.#listener.onLost();
+  }
+
+  onTick(): void {
+    const { localId, storage } = this.#context;
+    const { disk, loss } = storage.identity.record;
+    const published = publishedDisk(storage.machine, localId);
+    // Members that did not know the old disk have sent the log with its publication.
+    if (published !== undefined && published.name !== disk.name && published.generation >= disk.generation) {
+      if (loss?.isFenced !== true) this.#remember({ peerUrls: [] }, { isFenced: true });
+    }
+    const hasConflict = this.#handshakes.all().some(({ conflict }) => conflict !== undefined);
+    if (loss?.isFenced === true || hasConflict) this.review();
+  }
+
+  #warnOfRivals({ own, voters, rivals, hasLeader: isLed }: Situation): void {
+    const { localId, storage } = this.#context;
+    const isFenced = storage.identity.record.loss?.isFenced === true;
+    // A member that has stopped decides nothing, but is still worth a warning.
+    const known = this.#rivals(this.#handshakes.all());
+    const missing = voters.filter((id) => id !== localId && this.#isMissing(id));
+    const hasLeader = isLed || rivals.some(({ card }) => isFenced && card.lead !== noMember);
+    const waiting = hasLeader ? "" : ` ${waitingText(this.#context, missing, { own, peers: this.#handshakes.all() })}`;
+    for (const opponent of known) {
+      const { disk, id } = opponent.card;
+      const message = opponent.conflict.isOwnDiskLost
+        ? "another member knows another disk for this member"
+        : "fenced a member with another disk or history";
+      this.#warn(`${disk.name} ${hasLeader} ${missing.length}`, message, id, () => {
+        if (opponent.conflict.isOtherCluster && isInTheWay(own, opponent)) return inTheWayText(this.#context, opponent);
+        return `${(!isLed || isFenced ? conflictText : goingOnText)(this.#context, own, [opponent])}${waiting}`;
+      });
+    }
+    if (!isFenced || known.length > 0) return;
+    this.#warn("fenced", "this member is fenced, because the cluster knew another disk for it", localId, () => {
+      return `Its data is lost. Start it with its old data directory, or move --data-dir away and start with --rejoin.${waiting}`;
+    });
+  }
+
+  #isMissing(id: MemberId): boolean {
+    const peer = this.#handshakes.find(id);
+    return peer === undefined || !(peer.isReachable || (peer.isForeign && this.#context.link.activeSince(id) > 0));
+  }
+
+  #warn(key: string, message: string, id: MemberId, advice: () => string): void {
+    const { clock, logger } = this.#context;
+    const nowMs = clock.nowMs();
+    for (const [other, atMs] of this.#warned) if (nowMs - atMs >= repeatMs) this.#warned.delete(other);
+    if (this.#warned.has(key)) return;
+    this.#warned.set(key, nowMs);
+    logger.log("warn", message, { "member-id": hexId(id), advice: advice() });
+  }
+
+  #end(message: string, isFinal: boolean): void {
+    this.#listener.onStop({ kind: "conflict", message, isFinal });
+  }
+
+  #stop({ own, allies, hasLeader }: Situation, action: Extract<Action, { kind: "stop" }>): void {
+    const { clusterId, directory, options } = this.#context;
+    const [{ card }] = action.rivals;
+    const isContest = action.rule === "claimed" || action.rule === "outranked";
+    // The next start asks the rival before it serves.
+    if (isContest) this.#remember(card, {});
+    const message = stopText(this.#context, own, action);
+    const [isFinal, isGivenUp] = [action.rule === "removed", action.rivals.some(hasGivenUp)];
+    const stop = (): void => this.#listener.onStop({ kind: "conflict", message, isFinal, isGivenUp });
+    if (!isContest || !hasLeader || own.voters.length < 3) return stop();
+    // The other members have a quorum without this one, and the rival may not call them.
+    this.#isLeaving = true;
+    const request = toJson({ rival: { clusterId, urls: card.peerUrls } });
+    const told = allies.map(({ id }) =>
+      directory.identity(this.#handshakes.urlsOf(id), request, 2 * options.heartbeatMs),
+    );
+    Promise.all(told).then(stop, (error: unknown) => this.#context.fail(error));
+  }
+}

@@ -1,0 +1,98 @@
+import { emptyBytes, equalBytes, type MemberId } from "@quorate/base";
+import { EntryType, type Message, MessageType, newEntry, newMessage } from "@quorate/raft";
+import type { Floor } from "../../data-dir/identity-file.ts";
+import { type Card, isEmpty } from "../../asking/card.ts";
+import { higherFloor, isBehind, noFloor } from "./vote-floor.ts";
+
+/**
+ * The wait of a directory that may be an older copy. It may have forgotten votes and acknowledgements, so it takes no part
+ * in Raft until it knows a floor that covers them all. There are two ways:
+ *
+ * - A leader answers a read index that this member has requested. A quorum without this member has then confirmed the
+ *   leader, because this member answers no heartbeats. Leaders of etcd can do this too.
+ * - Enough voters have reported their terms and logs since the start.
+ */
+export class CopyWait {
+  readonly #localId: MemberId;
+  readonly #readContext: Uint8Array;
+  readonly #reports: Map<MemberId, Card> = new Map();
+
+  /** @param nonce tells the answer to this wait from earlier ones. */
+  constructor(localId: MemberId, nonce: bigint) {
+    this.#localId = localId;
+    // etcd expects eight bytes.
+    this.#readContext = new Uint8Array(8);
+    new DataView(this.#readContext.buffer).setBigUint64(0, nonce);
+  }
+
+  /** Returns a read index request for the sender of a message. Only a current leader can answer it. */
+  requestFor({ from }: Message): Message {
+    const request = newMessage(MessageType.readIndex, from, this.#localId, 0);
+    request.entries = [newEntry(EntryType.normal, 0, 0, this.#readContext)];
+    return request;
+  }
+
+  /** Returns the floor if `message` answers this request. A leader answers only after a commit in its own term. */
+  floorOf({ type, entries, term, index }: Message): Floor | undefined {
+    const isAnswer =
+      type === MessageType.readIndexResp && equalBytes(entries[0]?.data ?? emptyBytes, this.#readContext);
+    return isAnswer ? { term, log: { term, index } } : undefined;
+  }
+
+  /** Takes a card that was written after this member's start. */
+  onReport(card: Card): void {
+    this.#reports.set(card.id, card);
+  }
+
+  /**
+   * Returns the voters whose reports are missing. Empty if there are enough.
+   *
+   * @param excused members that cannot report, and count as if they had.
+   * @param lost members whose machine has shown that their data is gone. They are not awaited if the rest is a quorum.
+   */
+  awaited(own: Card, excused: ReadonlySet<MemberId>, lost: readonly MemberId[] = []): MemberId[] {
+    // The copy's own list of voters may be old too.
+    const cards = [own, ...this.#reports.values()];
+    const newest = cards.reduce((a, b) => (b.applied > a.applied ? b : a));
+    const longest = cards.reduce((a, b) => (isBehind(endOf(a), endOf(b)) ? b : a));
+    const isJoint = newest.isJoint || longest.isJoint;
+    const lists = [newest.voters, longest.laterVoters];
+    const unneeded = (voters: readonly MemberId[]): ReadonlySet<MemberId> =>
+      voters.filter((id) => lost.includes(id)).length * 2 < voters.length ? new Set([...excused, ...lost]) : excused;
+    return [...new Set(lists.flatMap((voters) => this.#missing(voters, unneeded(voters), isJoint)))];
+  }
+
+  /**
+   * With an even number of voters, reports from half of them are enough, because each quorum contains one of them.
+   * Copies and empty directories do not count for that half. With an odd number, and in a joint configuration, all
+   * other voters must report.
+   * Otherwise an unreachable leader could complete a quorum with an acknowledgement that this member has forgotten.
+   * The wait also ends if a majority runs, because that majority elects a leader.
+   */
+  #missing(voters: readonly MemberId[], excused: ReadonlySet<MemberId>, isJoint: boolean): MemberId[] {
+    const others = voters.filter((id) => id !== this.#localId);
+    const cards = others.flatMap((id) => this.#reports.get(id) ?? []);
+    const sure = cards.filter((card) => card.fence === undefined && !isEmpty(card));
+    if (!isJoint && voters.length % 2 === 0 && sure.length >= voters.length / 2) return [];
+    return others.filter((id) => !this.#reports.has(id) && !excused.has(id));
+  }
+
+  hasReported(id: MemberId): boolean {
+    return this.#reports.has(id);
+  }
+
+  /** Returns the floor that the reports give. Undefined while this member knows no voter at all. */
+  reportedFloor(own: Card): Floor | undefined {
+    const cards = [...this.#reports.values()];
+    if ([own, ...cards].every(({ voters }) => voters.length === 0)) return undefined;
+    const voters = new Set([own, ...cards].flatMap((card) => [...card.voters, ...card.laterVoters]));
+    // A learner cannot be elected, so only its committed entries may be required.
+    const floors = cards.map(({ id, term, reach, commit, commitTerm }) => ({
+      term,
+      log: voters.has(id) ? reach : { term: commitTerm, index: commit },
+    }));
+    return floors.reduce(higherFloor, noFloor);
+  }
+}
+
+const endOf = ({ lastTerm, lastIndex }: Card): Floor["log"] => ({ term: lastTerm, index: lastIndex });

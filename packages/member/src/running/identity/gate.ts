@@ -1,0 +1,140 @@
+import { hexId, LogLimit, type MemberId, noMember, type Term } from "@quorate/base";
+import { entryMemory, type Message, MessageType } from "@quorate/raft";
+import type { CoreContext } from "../core-context.ts";
+import type { PeerState } from "./peer-state.ts";
+import { memberOfBadge } from "../../asking/card.ts";
+import type { Handshakes } from "./handshakes.ts";
+
+/** What happens to a message. A held one is offered again later, or dropped. */
+export type Passage = "pass" | "hold" | "drop";
+
+/** A message that waits for a card. */
+export interface HeldMessage {
+  readonly message: Message;
+  /** Offers the message to the gate again. */
+  retry(): void;
+  drop(): void;
+}
+
+/** Raft repeats lost messages. They are held only so that a first contact delays no election. */
+const heldMax = { count: 1024, bytes: 16 * 1024 * 1024 } as const;
+
+export const isFromLeader = ({ type }: Message): boolean =>
+  type === MessageType.app ||
+  type === MessageType.heartbeat ||
+  type === MessageType.snap ||
+  type === MessageType.readIndexResp ||
+  type === MessageType.timeoutNow;
+
+/**
+ * Lets only those Raft messages pass whose sender has the known disk and this member's history.
+ *
+ * A fork can arise between two processes that have already met, if a third member was rolled back. But it needs a new
+ * leader. So a member compares the logs again before it follows a leader in a new term.
+ */
+export class Gate {
+  readonly #context: CoreContext;
+  readonly #handshakes: Handshakes;
+  readonly #onConflict: (peer: PeerState) => void;
+  readonly #log: LogLimit;
+  #held: HeldMessage[] = [];
+  #heldBytes = 0;
+  #heldSinceMs = 0;
+  #followed: { readonly term: Term; readonly id: MemberId } = { term: 0, id: noMember };
+
+  constructor(context: CoreContext, handshakes: Handshakes, onConflict: (peer: PeerState) => void) {
+    this.#context = context;
+    this.#handshakes = handshakes;
+    this.#onConflict = onConflict;
+    this.#log = new LogLimit(context.logger, context.clock);
+  }
+
+  /** @param badge of the connection. Undefined for etcd and earlier releases, which cannot be checked. */
+  check(message: Message, badge: string | undefined): Passage {
+    const peer = badge === undefined ? this.#handshakes.find(message.from) : this.#handshakes.withBadge(badge);
+    // Without a badge, the message is not from the process of the card.
+    if (peer !== undefined && (badge !== undefined || peer.card === undefined)) peer.wasHeard = true;
+    if (badge === undefined) return "pass";
+    if (peer === undefined) {
+      this.#handshakes.want(memberOfBadge(badge) ?? noMember);
+      return "hold";
+    }
+    if (peer.conflict !== undefined) return "drop";
+    if (!peer.isStored) return "hold";
+    return message.term > peer.followedTerm ? this.#checkTerm(message, peer) : "pass";
+  }
+
+  #checkTerm(message: Message, peer: PeerState): Passage {
+    const { term } = message;
+    const { node } = this.#context;
+    const cardTerm = peer.card?.term ?? 0;
+    if (!isFromLeader(message)) {
+      if (message.type === MessageType.vote && cardTerm < term) this.#onCandidate(message, peer);
+      return "pass";
+    }
+    // Raft only tells the sender of the newer term.
+    if (term < node.term) return "pass";
+    if (cardTerm > term) return "drop";
+    if (cardTerm < term) {
+      this.#handshakes.want(peer.id);
+      return "hold";
+    }
+    this.#handshakes.judge(peer, true);
+    if (peer.conflict !== undefined) {
+      this.#onConflict(peer);
+      return "drop";
+    }
+    if (this.#hasOtherLeader(peer, term)) return "drop";
+    peer.followedTerm = term;
+    this.#followed = { term, id: peer.id };
+    return "pass";
+  }
+
+  /** A card of the candidate's present log is enough. Otherwise a new one arrives while the vote is being synced. */
+  #onCandidate({ term, index, logTerm }: Message, peer: PeerState): void {
+    const { card } = peer;
+    if (card?.lastIndex === index && card.lastTerm === logTerm) peer.card = { ...card, term, lead: noMember };
+    else this.#handshakes.want(peer.id);
+  }
+
+  /** Tells whether the term had another leader. Their logs do not differ yet, but they will. */
+  #hasOtherLeader(peer: PeerState, term: Term): boolean {
+    const { node } = this.#context;
+    const followedOther = this.#followed.term === term && this.#followed.id !== peer.id;
+    const hasMore = node.termAt(node.lastIndex) === term && node.lastIndex > (peer.card?.lastIndex ?? 0);
+    if (!followedOther && !hasMore) return false;
+    // Its card may only be old.
+    this.#handshakes.want(peer.id);
+    if (followedOther) this.#log.log("warn", "ignored a second leader of one term", { term, from: hexId(peer.id) });
+    return true;
+  }
+
+  hold(held: HeldMessage): void {
+    const bytes = entryMemory(held.message.entries);
+    if (this.#held.length >= heldMax.count || this.#heldBytes > heldMax.bytes) return held.drop();
+    if (this.#heldSinceMs === 0) this.#heldSinceMs = this.#context.clock.nowMs();
+    this.#held.push(held);
+    this.#heldBytes += bytes;
+  }
+
+  #takeHeld(): HeldMessage[] {
+    const held = this.#held;
+    this.#held = [];
+    this.#heldBytes = 0;
+    return held;
+  }
+
+  /** Offers the held messages again, in their order. */
+  release(): void {
+    for (const held of this.#takeHeld()) held.retry();
+    if (this.#held.length === 0) this.#heldSinceMs = 0;
+  }
+
+  /** Drops the held messages if they have waited for long. */
+  onTick(): void {
+    const { clock, options } = this.#context;
+    if (this.#held.length === 0 || clock.nowMs() - this.#heldSinceMs < 2 * options.electionMs) return;
+    this.#heldSinceMs = 0;
+    for (const held of this.#takeHeld()) held.drop();
+  }
+}

@@ -1,0 +1,196 @@
+/** Decides who gives way when this member meets another disk or history. `docs/giving-way.md` explains the rules. */
+import { invariant, type MemberId, noMember } from "@quorate/base";
+import { supersedes } from "../../data-dir/identity-file.ts";
+import { type Card, isAlone, isBlank, isEmpty, type Knowledge } from "../../asking/card.ts";
+import type { Conflict } from "./conflict.ts";
+
+/** A reachable member with which this one is in conflict. */
+export interface Rival {
+  readonly card: Card;
+  readonly conflict: Conflict;
+  /** What this member knows about it. */
+  readonly known: Pick<Knowledge, "standing" | "claim">;
+  /** This directory has given way to it before. */
+  readonly hasWon: boolean;
+}
+
+export interface Situation {
+  readonly own: Card;
+  /** The peer URLs that the own directory records for this member. */
+  readonly storedUrls: readonly string[];
+  /** For a member that has applied nothing yet, these are all members that it calls. */
+  readonly voters: readonly MemberId[];
+  /** The voters of the rivals that this member's history has removed. They stop when they meet it. */
+  readonly removed: readonly MemberId[];
+  readonly hasLeader: boolean;
+  /** It has `--rejoin`, and its directory holds no write of a client. */
+  readonly mayRejoin: boolean;
+  /** See `RejoinWatch`. */
+  readonly mayHaveSuccessor: boolean;
+  /** The reachable members of its own history. */
+  readonly allies: readonly Card[];
+  readonly rivals: readonly Rival[];
+}
+
+export type StopRule = "removed" | "claimed" | "outranked" | "outnumbered";
+
+export type Action =
+  /** The member serves if it has a quorum, and waits otherwise. */
+  | { readonly kind: "stay" }
+  | { readonly kind: "rejoin"; readonly rival: Rival }
+  | { readonly kind: "stop"; readonly rule: StopRule; readonly rivals: readonly [Rival, ...Rival[]] }
+  /** In its own history, a copy at other URLs has taken its place, or another member has. */
+  | { readonly kind: "moved" | "replaced"; readonly witness: Card };
+
+export interface Verdict {
+  readonly action: Action;
+  /** This rival has shown that the directory must take no part in Raft, also after a restart. */
+  readonly fencedBy: Rival | undefined;
+}
+
+/** Tells whether an operator has asked for this history: by a restore, or by a forced start, since it parted from the other. */
+const isIntended = ({ foundedAt }: Card, { forkedAt = 1 }: Conflict): boolean => foundedAt >= forkedAt;
+
+/** Tells whether the rival was forced or recovered since it parted from the own history. */
+export const hasGivenUp = ({ card, conflict }: Pick<Rival, "card" | "conflict">): boolean =>
+  conflict.hasCommonPast && conflict.forkedAt !== undefined && card.foundedAt > 1 && isIntended(card, conflict);
+
+/** A restored backup may be an attempt to repair one member. It counts as a cluster from its first own write on. */
+function isSettled(card: Card, conflict: Conflict): boolean {
+  const restoredRevision = card.spans.find(({ term }) => term > 1)?.revision ?? card.revision;
+  return isIntended(card, conflict) && (card.foundedAt > 1 || card.revision > restoredRevision);
+}
+
+function rankOf(card: Card, conflict: Conflict): number[] {
+  const revision = isIntended(card, conflict) && !isSettled(card, conflict) ? 1 : card.revision;
+  // The last one only breaks a tie.
+  const mark = card.spans.findLast(({ markIndex }) => markIndex > 0)?.mark ?? 0;
+  return [Number(card.hasWrites), Number(isSettled(card, conflict)), revision, card.voters.length, mark];
+}
+
+/** Tells whether the rival's history ranks above the own one. The rival gets the opposite result. */
+export function isOutranked(own: Card, { card, conflict }: Pick<Rival, "card" | "conflict">): boolean {
+  const [ours, theirs] = [rankOf(own, conflict), rankOf(card, conflict)];
+  const at = ours.findIndex((value, i) => value !== theirs[i]);
+  return (theirs[at] ?? 0) > (ours[at] ?? 0);
+}
+
+/** A learner never forgets its leader, so only a voter proves a quorum. */
+function hasQuorum({ card }: Rival, { removed, own }: Situation): boolean {
+  const staying = card.voters.filter((id) => id !== own.id && !removed.includes(id));
+  return card.lead !== noMember && card.voters.includes(card.id) && staying.length * 2 > card.voters.length;
+}
+
+/** Tells whether two histories are versions of one cluster. Otherwise they have only used the same address. */
+const areAkin = (own: Card, { card, conflict }: Rival): boolean =>
+  !conflict.isOtherCluster || card.about?.standing === "member" || card.voters.some((id) => own.voters.includes(id));
+
+/** Tells whether a rival that this member's history never contained counts this member as one of its own that has run. */
+function isClaimedBy(own: Card, { card, conflict, known, hasWon }: Rival): boolean {
+  // The rival may be an older copy by now, which has forgotten its claim. A blank log is of a member that is joining.
+  const hasClaimed = hasWon && card.hasWrites && !own.hasWrites && !isBlank(own);
+  // A member that is joining has its ID from a quorum. An older cluster that had its name and URL does not matter.
+  const isMeant = card.about?.claim === "started" && (card.about.standing === "member" || own.voters.includes(own.id));
+  return (
+    (isMeant || hasClaimed) &&
+    known.standing === "unknown" &&
+    (conflict.isOwnDiskLost || conflict.forkedAt !== undefined)
+  );
+}
+
+/** Tells whether this member is too weak to resist a rival that counts it as its own, or as removed. */
+function yieldsTo(rival: Rival, situation: Situation): boolean {
+  const { own, allies } = situation;
+  if (!own.hasWrites) return !allies.some(({ hasWrites }) => hasWrites);
+  if (isAlone(own)) return hasQuorum(rival, situation) || isOutranked(own, rival);
+  return areAkin(own, rival) && hasQuorum(rival, situation) && isOutranked(own, rival);
+}
+
+/** Tells whether both sides could take writes, and this one must end. */
+function losesContest(rival: Rival, situation: Situation): boolean {
+  const { own, hasLeader } = situation;
+  const { card, conflict, known, hasWon } = rival;
+  if (conflict.forkedAt === undefined || (known.standing === "removed" && conflict.hasCommonPast)) return false;
+  // That one stops by the rule about claims.
+  if (isAlone(card) && known.claim === "started" && card.about?.standing === "unknown") return false;
+  const awaitsRival = known.claim === "awaited" && card.about?.claim === "none";
+  const isAwaited = card.about?.claim === "awaited" && isAlone(own);
+  // The only voter needs nobody for a write, so it does not wait until the rival has its quorum.
+  const isUrgent =
+    ((hasLeader || awaitsRival) && hasQuorum(rival, situation)) || hasWon || (isAwaited && card.hasWrites);
+  return (areAkin(own, rival) || isAwaited || awaitsRival) && isUrgent && isOutranked(own, rival);
+}
+
+/** An empty directory is no history. A member that never published may yet be accepted with its new disk. */
+function isDecidedAgainst(own: Card, { card, conflict }: Rival): boolean {
+  if (isEmpty(card)) return false;
+  return (
+    !isEmpty(own) || card.about?.isPublished === true || (conflict.forkedAt !== undefined && !conflict.isOtherCluster)
+  );
+}
+
+function offersPlace(own: Card, rival: Rival): boolean {
+  const { card, conflict } = rival;
+  const isLost = conflict.isOwnDiskLost && card.about?.isPublished === true;
+  const isMisplaced =
+    isEmpty(own) && !conflict.isOtherCluster && conflict.forkedAt !== undefined && !conflict.isForcedOut;
+  return card.lead !== noMember && (isLost || isMisplaced || isClaimedBy(own, rival));
+}
+
+function knowsOfMove({ about }: Card, { own, storedUrls }: Situation): boolean {
+  if (about === undefined || about.peerUrls.length === 0 || !supersedes(about.disk, own.disk)) return false;
+  return !about.peerUrls.some((url) => own.peerUrls.includes(url) || storedUrls.includes(url));
+}
+
+function stopFor(rule: StopRule, [first, ...more]: readonly Rival[]): Action | undefined {
+  return first && { kind: "stop", rule, rivals: [first, ...more] };
+}
+
+function actionOf(situation: Situation): Action {
+  const { own, voters, hasLeader, mayRejoin, mayHaveSuccessor, allies, rivals } = situation;
+  const witness = allies.find((card) => knowsOfMove(card, situation));
+  if (witness !== undefined) return { kind: "moved", witness };
+  // Other members learn of their removal from the voters that they know.
+  const remover = isAlone(own) ? allies.find(({ about }) => about?.standing === "removed") : undefined;
+  if (remover !== undefined) return { kind: "replaced", witness: remover };
+  const host = mayRejoin ? rivals.find((rival) => offersPlace(own, rival)) : undefined;
+  if (host !== undefined) return { kind: "rejoin", rival: host };
+  const removers = rivals.filter(
+    (rival) => rival.conflict.isForcedOut && (rival.conflict.hasCommonPast || yieldsTo(rival, situation)),
+  );
+  const removal = stopFor("removed", mayHaveSuccessor ? [] : removers);
+  if (removal !== undefined) return removal;
+  if (mayRejoin && isEmpty(own)) return { kind: "stay" };
+  const against = rivals.filter((rival) => voters.includes(rival.card.id) && isDecidedAgainst(own, rival));
+  return (
+    stopFor(
+      "claimed",
+      rivals.filter((rival) => isClaimedBy(own, rival) && yieldsTo(rival, situation)),
+    ) ??
+    stopFor("outnumbered", !hasLeader && against.length * 2 > voters.length ? against : []) ??
+    stopFor("outranked", isEmpty(own) ? [] : rivals.filter((rival) => losesContest(rival, situation))) ?? {
+      kind: "stay",
+    }
+  );
+}
+
+/** Tells whether an empty founder would found a second cluster next to the data of a member in its list. */
+export const isInTheWay = (own: Card, { card, conflict, known }: Rival): boolean =>
+  isEmpty(own) && known.claim === "awaited" && !isEmpty(card) && conflict.forkedAt !== undefined;
+
+function isFencedBy(rival: Rival, { own, allies }: Situation, action: Action): boolean {
+  const { conflict } = rival;
+  const isSameLog = conflict.isRelated && !conflict.isOtherDiskLost;
+  if (conflict.isOwnDiskLost && !conflict.isOtherCluster && (isEmpty(own) || isSameLog)) return true;
+  if (isEmpty(own) && isClaimedBy(own, rival) && areAkin(own, rival)) return true;
+  if (isInTheWay(own, rival) && allies.every(isBlank)) return true;
+  // Such a directory would serve again as soon as the rival is down.
+  const hasLost = action.kind === "stop" && action.rivals.includes(rival) && areAkin(own, rival);
+  return hasLost && !isIntended(own, conflict) && (!own.hasWrites || (isAlone(own) && action.rule === "claimed"));
+}
+
+export function decideGivingWay(situation: Situation): Verdict {
+  invariant(!situation.mayRejoin || !situation.own.hasWrites, "--rejoin would discard a write");
+  const action = actionOf(situation);
+  return { action, fencedBy: situation.rivals.find((rival) => isFencedBy(rival, situation, action)) };
+}

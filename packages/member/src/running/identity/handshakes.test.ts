@@ -1,0 +1,11 @@
+import { expect, test } from "vitest";
+import { TestCluster } from "../../testing/cluster.ts";
+
+test("members that need longer than an election timeout for a new connection still exchange their cards", async () => {
+  const cluster = await TestCluster.start(2);
+  cluster.kill("m2");
+  cluster.connectMs = 2500;
+  const restarted = await cluster.boot("m2");
+  await cluster.clock.advance(30_000);
+  expect(restarted.publisher.isPublished).toBe(true);
+});

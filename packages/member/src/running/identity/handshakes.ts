@@ -1,0 +1,253 @@
+import { hexId, type MemberId, noMember } from "@quorate/base";
+import type { CoreContext } from "../core-context.ts";
+import { supersedes } from "../../data-dir/identity-file.ts";
+import type { IdentityAnswer, PeerLink } from "../../options.ts";
+import { PeerState } from "./peer-state.ts";
+import { type Card, Fields, readCard, toJson } from "../../asking/card.ts";
+import { conflictOf } from "./conflict.ts";
+import { knownDisk, type OwnCard, peersWith } from "./own-card.ts";
+
+/** The result of a call at the peer URLs of a member. */
+export type Greeting = { readonly kind: "card"; readonly card: Card } | Exclude<IdentityAnswer, { kind: "answer" }>;
+
+/** A member that is missing, silent or fenced is asked again after this number of heartbeat intervals. */
+const repeatHeartbeats = 2;
+const quietHeartbeats = 3;
+/** Without this limit, a held message of an ended process would cause a new request after each answer. */
+const asksPerTickMax = 4;
+/**
+ * A member that accepts the connection but is slow gets more time for the next request, up to this number of election
+ * timeouts. Otherwise busy machines spend all their time on TLS handshakes that the other side has given up.
+ */
+const patienceElectionsMax = 8;
+/** A process that is not in the list of members is forgotten after this time without a message. */
+const strangerMs = 60_000;
+
+export interface HandshakeListener {
+  /** A card has arrived. A report is one that was written after this member's start. */
+  onCard(peer: PeerState, card: Card, report: "no" | "first" | "later"): void;
+  /** Messages that wait may be able to pass. */
+  onProgress(): void;
+}
+
+/** Exchanges cards with the other members. It does so when something is unknown, and is idle in a healthy cluster. */
+export class Handshakes {
+  readonly #context: CoreContext;
+  readonly #link: PeerLink;
+  readonly #own: OwnCard;
+  readonly #listener: HandshakeListener;
+  readonly #peers: Map<MemberId, PeerState> = new Map();
+  readonly #byBadge: Map<string, PeerState> = new Map();
+  /** The URLs that the transport uses. */
+  readonly urls: Map<MemberId, readonly string[]> = new Map();
+  isRunning = false;
+
+  /** @param link the transport, which does not know of fences. */
+  constructor(context: CoreContext, link: PeerLink, own: OwnCard, listener: HandshakeListener) {
+    this.#context = context;
+    this.#link = link;
+    this.#own = own;
+    this.#listener = listener;
+  }
+
+  find(id: MemberId): PeerState | undefined {
+    return this.#peers.get(id);
+  }
+
+  withBadge(badge: string): PeerState | undefined {
+    return this.#byBadge.get(badge);
+  }
+
+  all(): PeerState[] {
+    return [...this.#peers.values()];
+  }
+
+  #get(id: MemberId): PeerState {
+    const peer = this.#peers.get(id) ?? new PeerState(id);
+    this.#peers.set(id, peer);
+    return peer;
+  }
+
+  onTick(): void {
+    const { clock, membership } = this.#context;
+    const nowMs = clock.nowMs();
+    this.#noteAcknowledgements();
+    for (const id of this.urls.keys()) this.#get(id);
+    for (const peer of this.#peers.values()) {
+      if (peer.wasHeard) peer.heardMs = nowMs;
+      peer.wasHeard = false;
+      const isPutOff = peer.wants > asksPerTickMax;
+      peer.wants = 0;
+      if (!this.urls.has(peer.id) && (membership.isRemoved(peer.id) || nowMs - peer.heardMs > strangerMs)) {
+        this.#byBadge.delete(peer.badge);
+        this.#peers.delete(peer.id);
+      } else if (peer.asking === "no" && (isPutOff || this.#isDue(peer, nowMs))) this.want(peer.id);
+    }
+  }
+
+  #noteAcknowledgements(): void {
+    const { node } = this.#context;
+    if (node.role !== "leader") return;
+    for (const { id, match } of node.status().progress) {
+      const peer = this.#peers.get(id);
+      if (peer !== undefined) peer.acknowledged = Math.max(peer.acknowledged, Math.min(match, node.commit));
+    }
+  }
+
+  #isDue(peer: PeerState, nowMs: number): boolean {
+    const { lead, localId, options } = this.#context;
+    if (nowMs - peer.askedMs < repeatHeartbeats * options.heartbeatMs) return false;
+    const sinceMs = this.#link.activeSince(peer.id);
+    if (!this.urls.has(peer.id)) return peer.isFenced;
+    if (sinceMs === 0 || peer.answeredMs < sinceMs || peer.isFenced) return true;
+    // It may hold the messages of this member, because it lacks its card and cannot call it.
+    const isQuiet = nowMs - peer.heardMs >= quietHeartbeats * options.heartbeatMs;
+    return !peer.isForeign && isQuiet && (lead === noMember || lead === localId);
+  }
+
+  /** Requests a new card of a member, in the background. */
+  want(id: MemberId): void {
+    if (!this.isRunning || (!this.urls.has(id) && this.find(id)?.card === undefined)) return;
+    const peer = this.#get(id);
+    if (peer.asking !== "no") {
+      peer.asking = "again";
+      return;
+    }
+    if (++peer.wants > asksPerTickMax) return;
+    peer.asking = "yes";
+    const { clock, options } = this.#context;
+    const askedMs = clock.nowMs();
+    peer.askedMs = askedMs;
+    this.ask(id, Math.min(patienceElectionsMax * options.electionMs, Math.max(options.electionMs, 3 * peer.tookMs)))
+      .then((greeting) => {
+        peer.tookMs = greeting.kind === "silent" && !greeting.isOpen ? 0 : clock.nowMs() - askedMs;
+        const isRepeated = peer.asking === "again" && greeting.kind === "card";
+        peer.asking = "no";
+        if (isRepeated) this.want(id);
+      })
+      .catch((error: unknown) => this.#context.fail(error));
+  }
+
+  /** Exchanges cards with a member. The result has the card of another one if that is at its URLs now. */
+  async ask(id: MemberId, timeoutMs: number): Promise<Greeting> {
+    const peer = this.#get(id);
+    const askedMs = this.#context.clock.nowMs();
+    const greeting = await this.greet(this.urlsOf(id), timeoutMs, id);
+    const isItself = greeting.kind === "card" && greeting.card.id === id;
+    // A newer process may have called in the meantime.
+    if (!isItself && askedMs >= (peer.startsMs.at(-1) ?? 0)) {
+      peer.isReachable = false;
+      if (greeting.kind === "foreign") this.#onForeign(peer);
+    }
+    peer.wasTried = true;
+    // The process there has ignored this card, because it was meant for another ID.
+    if (greeting.kind === "card" && !isItself && !this.urls.has(greeting.card.id) && this.urls.has(id))
+      this.want(greeting.card.id);
+    if (this.isRunning) this.#listener.onProgress();
+    return greeting;
+  }
+
+  urlsOf(id: MemberId): readonly string[] {
+    return this.urls.get(id) ?? this.find(id)?.card?.peerUrls ?? [];
+  }
+
+  #onForeign(peer: PeerState): void {
+    // A member that has moved calls from elsewhere, and another program may have its old URL.
+    const { clock, options } = this.#context;
+    if (peer.card !== undefined && clock.nowMs() - peer.heardMs < quietHeartbeats * options.heartbeatMs) return;
+    this.#byBadge.delete(peer.badge);
+    peer.endProcess();
+    peer.isForeign = true;
+    peer.hasStartedEmpty = false;
+    peer.answeredMs = clock.nowMs();
+  }
+
+  /** Exchanges cards with the process at `urls`. @param id the member that is expected there. */
+  async greet(urls: readonly string[], timeoutMs: number, id?: MemberId): Promise<Greeting> {
+    const { clock, directory } = this.#context;
+    const askedMs = clock.nowMs();
+    const own = this.#own.for(id === undefined ? undefined : this.#get(id));
+    const answer = await directory.identity(urls, toJson({ card: own }), timeoutMs);
+    if (answer.kind !== "answer") return answer;
+    const card = Fields.parse(answer.body, (fields) => fields.object("card", readCard));
+    if (card === undefined) return { kind: "silent", error: "the response has no card", isOpen: true };
+    this.#take(card, askedMs);
+    return { kind: "card", card };
+  }
+
+  /** Takes the card of a caller, and returns the own one. */
+  answer(card: Card): Card {
+    this.#take(card, undefined);
+    return this.#own.for(this.find(card.id) ?? new PeerState(card.id));
+  }
+
+  /** Judges the newest card of a member again. @param leads it has sent a message of a leader in the card's term. */
+  judge(peer: PeerState, leads = false): void {
+    const { card } = peer;
+    if (card !== undefined) peer.conflict = conflictOf(this.#own.for(peer), leads ? { ...card, lead: card.id } : card);
+  }
+
+  #take(card: Card, askedMs: number | undefined): void {
+    const { clock, localId, node } = this.#context;
+    if (!this.isRunning || card.id === localId || card.about?.id !== localId) return;
+    const peer = this.#get(card.id);
+    if (!peer.isCurrent(card, askedMs) || peer.isFormerMachine(card)) return;
+    const nowMs = clock.nowMs();
+    if (card.badge !== peer.badge) {
+      this.#noteAcknowledgements();
+      // The new process may have an older log than the last one acknowledged.
+      node.forgetProgress(card.id);
+      // It serves clients only after it has heard its leader.
+      node.hurryHeartbeat();
+      this.#context.schedule();
+      this.#byBadge.delete(peer.badge);
+      peer.endProcess(nowMs);
+      this.#byBadge.set(card.badge, peer);
+      // A call from the time when its machine was off ends only by its timeout. The next one must not wait for that.
+      if (askedMs === undefined) peer.asking = "no";
+    }
+    const newest = peer.card !== undefined && peer.card.serial > card.serial ? peer.card : card;
+    peer.card = newest;
+    peer.isForeign = false;
+    peer.hasStartedEmpty = false;
+    peer.isReachable = true;
+    peer.heardMs = nowMs;
+    peer.answeredMs = nowMs;
+    this.judge(peer);
+    if (peer.conflict === undefined) this.#store(peer, newest);
+    const isReport = askedMs !== undefined || card.about.badge === this.#own.badge;
+    const isFirstReport = isReport && !peer.hasReported && peer.conflict === undefined;
+    peer.hasReported ||= isFirstReport;
+    peer.wasTried ||= isReport;
+    // Nothing else asks a member that has joined since this directory was copied.
+    if (!isReport && !peer.wasTried && !this.urls.has(card.id)) this.want(card.id);
+    this.#listener.onCard(peer, newest, isFirstReport ? "first" : isReport ? "later" : "no");
+    this.#listener.onProgress();
+  }
+
+  /** Makes the disk of a member durable here. Only then its messages count. */
+  #store(peer: PeerState, card: Card): void {
+    const { storage, membership } = this.#context;
+    const stored = storage.identity.record.peers[hexId(card.id)];
+    if (membership.isRemoved(card.id)) return;
+    if (supersedes(knownDisk(this.#context, card.id), card.disk)) {
+      // A fenced copy sends only the request that ends its fence.
+      peer.isStored = card.fence !== undefined;
+      return;
+    }
+    const isKnown =
+      stored?.name === card.disk.name && stored.generation === card.disk.generation && !supersedes(card.disk, stored);
+    if (isKnown && peer.isStored) return;
+    if (!isKnown) peer.acknowledged = 0;
+    // A write that is still running may contain this disk.
+    const durable = isKnown
+      ? storage.identity.settled()
+      : storage.identity.save({ peers: peersWith(this.#context, card) });
+    durable
+      .then(() => {
+        peer.isStored ||= peer.badge === card.badge;
+        if (this.isRunning) this.#listener.onProgress();
+      })
+      .catch((error: unknown) => this.#context.fail(error));
+  }
+}

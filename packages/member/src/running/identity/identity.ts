@@ -1,0 +1,317 @@
+import { type LogIndex, type MemberId, noMember, type Random, type Term, type Timer } from "@quorate/base";
+import type { Message } from "@quorate/raft";
+import type { CoreContext } from "../core-context.ts";
+import { publishedDisk, supersedes } from "../../data-dir/identity-file.ts";
+import { IdentityRenewal } from "./identity-renewal.ts";
+import type { PeerState } from "./peer-state.ts";
+import { Adoption } from "./adoption.ts";
+import { labelsOf } from "./advice.ts";
+import { type Card, isEmpty } from "../../asking/card.ts";
+import { Gate, type HeldMessage, type Passage } from "./gate.ts";
+import type { GuardedLink } from "./guarded-link.ts";
+import { type Greeting, Handshakes } from "./handshakes.ts";
+import { hasPublished, laterMembers, OwnCard } from "./own-card.ts";
+import { OwnFence } from "./own-fence.ts";
+import { RejoinWatch } from "./rejoin-watch.ts";
+import { type GivingWay, ConflictHandler } from "./conflict-handler.ts";
+
+/** What this member knows about the disk and the process of another one. */
+export interface PeerFacts {
+  /** `foreign`: etcd or an earlier release. `fenced`: another disk or history, or a copy that is not safe yet. */
+  readonly standing: "unknown" | "foreign" | "trusted" | "fenced";
+  readonly reason: string | undefined;
+  /** Whether it has another disk or history. Unlike the wait of a copy, this does not end by itself. */
+  readonly hasConflict: boolean;
+  readonly card: Card | undefined;
+  /** The last message or card, by `Clock.nowMs`. 0 if there was none. */
+  readonly heardMs: number;
+  /** When its last processes were met, oldest first. */
+  readonly startsMs: readonly number[];
+}
+
+export interface IdentityListener {
+  /** This member may vote now. */
+  onMayVote(): void;
+  onGivingWay(reason: GivingWay): void;
+}
+
+function reasonOf({ card, conflict, hasStartedEmpty }: PeerState): string | undefined {
+  if (hasStartedEmpty) return "its data is lost: it has tried to start with an empty data directory";
+  if (card === undefined || conflict === undefined) return card?.fence;
+  if (conflict.isOtherDiskLost && (isEmpty(card) || conflict.isRelated)) {
+    return "its data is lost: the cluster knows another disk for it";
+  }
+  if (conflict.isOwnDiskLost) return "it knows another disk for this member";
+  return conflict.isOtherCluster ? "it runs another cluster" : "it belongs to another history";
+}
+
+/**
+ * The identity of disks and histories (ADR 12). It stands between the transport and Raft.
+ *
+ * ```
+ *   applying ── the entries that were committed at the start are applied ─▶ asking
+ *   asking ──── each member has answered or failed to, or an election timeout has passed ─▶ running
+ * ```
+ *
+ * Until then, messages are held. A directory that has never run does not wait for answers.
+ */
+export class Identity {
+  readonly #context: CoreContext;
+  readonly #link: GuardedLink;
+  readonly #listener: IdentityListener;
+  readonly #own: OwnCard;
+  readonly #handshakes: Handshakes;
+  readonly #gate: Gate;
+  readonly #fence: OwnFence;
+  readonly #conflicts: ConflictHandler;
+  readonly #adoption: Adoption;
+  readonly #rejoinWatch: RejoinWatch;
+  readonly #renewal: IdentityRenewal;
+  readonly #startCommit: LogIndex;
+  readonly #wasBlank: boolean;
+  #phase: "applying" | "asking" | "running" | "stopped" = "applying";
+  /** Number of former contacts of another cluster that have not answered yet. */
+  #contactsLeft = 0;
+  #timer: Timer | undefined;
+  #onApplied: () => void = () => undefined;
+  readonly #applied: Promise<void> = new Promise((resolve) => {
+    this.#onApplied = resolve;
+  });
+
+  constructor(context: CoreContext, link: GuardedLink, random: Random, listener: IdentityListener) {
+    const { node } = context;
+    this.#context = context;
+    this.#link = link;
+    this.#listener = listener;
+    this.#startCommit = node.commit;
+    this.#wasBlank = (node.termAt(node.lastIndex) ?? 0) <= 1;
+    const own = new OwnCard(context, random.u64(), () => this.fence);
+    const handshakes = new Handshakes(context, link.transport, own, {
+      onCard: (peer, card, report) => this.#onCard(peer, card, report),
+      onProgress: () => this.#onProgress(),
+    });
+    link.handshakes = handshakes;
+    this.#own = own;
+    this.#handshakes = handshakes;
+    this.#gate = new Gate(context, handshakes, (peer) => this.#onConflict(peer));
+    this.#fence = new OwnFence(context, { link: link.transport, handshakes, own, random }, () => this.#onLifted());
+    this.#conflicts = new ConflictHandler(context, handshakes, own, {
+      mayHaveSuccessor: () => this.mayHaveSuccessor,
+      onLost: () => this.#fence.onLost(),
+      onStop: (reason) => listener.onGivingWay(reason),
+    });
+    this.#renewal = new IdentityRenewal(context);
+    this.#adoption = new Adoption(context, handshakes, own, this.#fence);
+    this.#rejoinWatch = new RejoinWatch(context, handshakes, (contact) => this.#conflicts.rejoin(contact));
+  }
+
+  /** Names this process on each of its Raft connections. */
+  get badge(): string {
+    return this.#own.badge;
+  }
+
+  /** Why this member neither votes nor acknowledges now. */
+  get fence(): string | undefined {
+    return this.#fence.reason;
+  }
+
+  /** Number of times that this process was fenced. */
+  get fencedCount(): number {
+    return this.#fence.count;
+  }
+
+  /** Whether a report of this member's removal must wait, because `--rejoin` may find a successor at its address. */
+  get mayHaveSuccessor(): boolean {
+    return this.#rejoinWatch.mayHaveSuccessor;
+  }
+
+  get mayVote(): boolean {
+    return this.#phase === "running" && !this.#fence.isUp;
+  }
+
+  /** Raft asks this before each vote and pre-vote, also for itself. */
+  allowsVote(term: Term, lastIndex: LogIndex, lastTerm: Term): boolean {
+    return this.#phase === "running" && this.#fence.allowsVote(term, { term: lastTerm, index: lastIndex });
+  }
+
+  /** Tells whether a voter is known to have no chance in the first election after a start. */
+  isBehind(id: MemberId): boolean {
+    const card = id === this.#context.localId ? this.#own.for() : this.#handshakes.find(id)?.card;
+    return card !== undefined && !this.#fence.allowsLog({ term: card.lastTerm, index: card.lastIndex });
+  }
+
+  peer(id: MemberId): PeerFacts {
+    const peer = this.#handshakes.find(id);
+    if (peer === undefined)
+      return { standing: "unknown", reason: undefined, hasConflict: false, card: undefined, heardMs: 0, startsMs: [] };
+    const { card, startsMs } = peer;
+    const standing = peer.isFenced ? "fenced" : card !== undefined ? "trusted" : peer.isForeign ? "foreign" : "unknown";
+    const heardMs = peer.wasHeard ? this.#context.clock.nowMs() : peer.heardMs;
+    return {
+      standing,
+      reason: reasonOf(peer),
+      hasConflict: peer.conflict !== undefined || peer.hasStartedEmpty,
+      card,
+      heardMs,
+      startsMs,
+    };
+  }
+
+  /** Exchanges cards with a member over a new connection. Another member may answer at its URLs. */
+  async ask(id: MemberId, timeoutMs: number): Promise<Greeting> {
+    await this.#applied;
+    return await this.#handshakes.ask(id, timeoutMs);
+  }
+
+  /** Exchanges cards with the process at `urls` over a new connection. @param id the member that is there. */
+  async greet(urls: readonly string[], timeoutMs: number, id?: MemberId): Promise<Greeting> {
+    await this.#applied;
+    return await this.#handshakes.greet(urls, timeoutMs, id);
+  }
+
+  /** Returns the own card. Undefined if this member has stopped before. */
+  async card(): Promise<Card | undefined> {
+    await this.#applied;
+    return this.#phase === "stopped" ? undefined : this.#own.for();
+  }
+
+  /** Takes the card of a caller, and returns the own one. Undefined if this member has stopped before. */
+  async answer(card: Card): Promise<Card | undefined> {
+    await this.#applied;
+    return this.#phase === "stopped" ? undefined : this.#handshakes.answer(card);
+  }
+
+  /** Decides about a message of another member. @param badge of its connection. */
+  check(message: Message, badge: string | undefined): Passage {
+    if (this.#phase === "applying") return "hold";
+    // The reports of the others decide which leader may be followed.
+    if (this.#phase === "asking" && !this.#fence.isUp) return "hold";
+    const passage = this.#gate.check(message, badge);
+    if (passage !== "pass" || !this.#fence.isUp) return passage;
+    this.#fence.onMessage(message);
+    return "drop";
+  }
+
+  hold(held: HeldMessage): void {
+    this.#gate.hold(held);
+  }
+
+  /** Call this at the start, and whenever entries were applied. */
+  onApplied(index: LogIndex): void {
+    if (this.#phase !== "applying" || index < this.#startCommit) return;
+    const { clock, options, storage } = this.#context;
+    this.#phase = "asking";
+    this.#handshakes.isRunning = true;
+    this.#onApplied();
+    this.#fence.start();
+    for (const id of this.#handshakes.urls.keys()) this.#handshakes.want(id);
+    for (const urls of storage.identity.record.loss?.contacts ?? []) this.#askContact(urls);
+    this.#timer = clock.startTimer(options.electionMs, () => this.#run());
+    this.#onProgress();
+  }
+
+  /** A cluster that has stopped this member before does so again before it serves. */
+  #askContact(urls: readonly string[]): void {
+    this.#contactsLeft += 1;
+    this.#handshakes
+      .greet(urls, this.#context.options.electionMs)
+      .then(() => {
+        this.#contactsLeft -= 1;
+        this.#onProgress();
+      })
+      .catch((error: unknown) => this.#context.fail(error));
+  }
+
+  #onProgress(): void {
+    if (this.#phase === "stopped") return;
+    const conflicting = this.#handshakes.all().filter(({ conflict }) => conflict !== undefined);
+    this.#link.blocked = new Set(conflicting.map(({ id }) => id));
+    if (this.#phase === "asking" && this.#contactsLeft === 0 && this.#hasAsked()) this.#run();
+    this.#fence.review();
+    this.#gate.release();
+  }
+
+  #hasAsked(): boolean {
+    const { localId, membership, storage } = this.#context;
+    const isTried = (id: MemberId): boolean => id === localId || this.#handshakes.find(id)?.wasTried === true;
+    // A learner that has run may be a voter by now, if this directory is old.
+    const asked = membership.list().filter(({ id, isLearner }) => !isLearner || hasPublished(storage.machine, id));
+    // The only voter cannot call the members that have joined since, so it waits for their calls.
+    const callers = asked.length === 1 ? laterMembers(this.#context) : [];
+    return this.#wasBlank || [...asked.map(({ id }) => id), ...callers].every(isTried);
+  }
+
+  #run(): void {
+    if (this.#phase !== "asking") return;
+    this.#phase = "running";
+    this.#timer?.cancel();
+    this.#gate.release();
+    if (this.mayVote) this.#listener.onMayVote();
+  }
+
+  #onLifted(): void {
+    // The others count this member again when they have its new card.
+    for (const id of this.#handshakes.urls.keys()) this.#handshakes.want(id);
+    if (this.mayVote) this.#listener.onMayVote();
+    this.#context.schedule();
+  }
+
+  #onCard(peer: PeerState, card: Card, report: "no" | "first" | "later"): void {
+    if (peer.conflict !== undefined) return this.#onConflict(peer);
+    this.#fence.onKnownDisk(card.about?.disk);
+    const isSuperseded = supersedes(card.about?.disk, this.#context.storage.identity.record.disk);
+    if (isSuperseded || card.about?.standing === "removed") this.#conflicts.review();
+    if (report !== "no") this.#fence.onReport(card, report === "first", this.#wasBlank);
+  }
+
+  #onConflict(peer: PeerState): void {
+    this.#link.blocked = new Set([...this.#link.blocked, peer.id]);
+    this.#conflicts.review();
+  }
+
+  /** Called when a process has refused to start as the member `id`, because its directory is empty. */
+  onEmptyStart(id: MemberId): void {
+    const peer = this.#handshakes.find(id);
+    // Otherwise the member runs, and the process was a second one.
+    if (peer === undefined || peer.hasStartedEmpty || this.#link.transport.activeSince(id) > 0) return;
+    peer.hasStartedEmpty = true;
+    this.#context.logger.log("warn", "a member has lost its data, and has refused to start", {
+      member: labelsOf(this.#context, [id]),
+      advice: "start it with its old data directory, or with --rejoin while the other members have a quorum",
+    });
+  }
+
+  onLeadChanged(lead: MemberId): void {
+    if (lead !== noMember) this.#fence.onLeader();
+  }
+
+  /** Called when all ports of a member are closed. */
+  onGone(id: MemberId): void {
+    const { lead, localId } = this.#context;
+    this.#fence.onGone(id);
+    if (this.#phase === "running") this.#renewal.review();
+    // The voters with lower IDs campaign first. Their cards arrive before that.
+    if (id === lead)
+      for (const other of this.#handshakes.urls.keys())
+        if (other !== id && other < localId) this.#handshakes.want(other);
+  }
+
+  onTick(): void {
+    this.#gate.onTick();
+    if (this.#phase === "applying") return;
+    this.#handshakes.onTick();
+    this.#renewal.review();
+    this.#fence.onKnownDisk(publishedDisk(this.#context.storage.machine, this.#context.localId));
+    this.#fence.review();
+    this.#adoption.review();
+    this.#rejoinWatch.onTick();
+    this.#conflicts.onTick();
+  }
+
+  stop(): void {
+    this.#phase = "stopped";
+    this.#handshakes.isRunning = false;
+    this.#timer?.cancel();
+    this.#onApplied();
+  }
+}

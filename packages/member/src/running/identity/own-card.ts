@@ -1,0 +1,157 @@
+import { hexId, type LogIndex, type MemberId, parseHexId } from "@quorate/base";
+import { ConfChangeType, decodeConfChangeV2, type Entry, EntryType } from "@quorate/raft";
+import { Lineage, type StateMachine } from "@quorate/state";
+import type { CoreContext } from "../core-context.ts";
+import { holdsClientWrite } from "../../data-dir/discarding.ts";
+import { type Incarnation, publishedDisk, supersedes } from "../../data-dir/identity-file.ts";
+import { ownFeatures } from "../../records/features.ts";
+import { parseConfChange } from "../../records/membership-entries.ts";
+import type { Card, Knowledge } from "../../asking/card.ts";
+import { forcedKey, forcedPrefix } from "../../records/row-keys.ts";
+import { isBehind } from "./vote-floor.ts";
+
+/** See `Card.foundedAt`. */
+function foundedAt({ own }: StateMachine): LogIndex {
+  const [first] = own.lineage.spans;
+  const forced = own.rows().filter(({ key }) => key.startsWith(forcedPrefix));
+  return Math.max(Number(first?.term === 1 && first.mark !== 0), ...forced.map(({ value }) => Number(value)));
+}
+
+/** Tells whether a member has published. The first members of a cluster have their names from the start. */
+export const hasPublished = (machine: StateMachine, id: MemberId): boolean =>
+  (machine.membership.get(id)?.clientUrls.length ?? 0) > 0 || publishedDisk(machine, id) !== undefined;
+
+/** What this process remembers about the receiver of a card. */
+export interface Receiver {
+  readonly id: MemberId;
+  readonly badge: string;
+  readonly acknowledged: LogIndex;
+  readonly card: Pick<Card, "name" | "peerUrls"> | undefined;
+}
+
+/** Returns the disk of a member: the published one, unless this member has met a later one. */
+export function knownDisk({ storage }: CoreContext, id: MemberId): Incarnation | undefined {
+  const met = storage.identity.record.peers[hexId(id)];
+  const published = publishedDisk(storage.machine, id);
+  if (met === undefined || published === undefined) return met ?? published;
+  return met.generation > published.generation || supersedes(met, published) ? met : published;
+}
+
+/** Returns the members that this directory has met, but that its log does not name. They have joined after a copy was made. */
+export function laterMembers({ membership, storage }: CoreContext): MemberId[] {
+  const met = Object.keys(storage.identity.record.peers).map((hex) => parseHexId(hex) as MemberId);
+  return met.filter((id) => membership.get(id) === undefined && !membership.isRemoved(id));
+}
+
+/** Returns the stored disks with one more. Those of removed members are dropped. */
+export function peersWith(context: CoreContext, { id, disk }: Card): Record<string, Incarnation> {
+  const kept = Object.entries(context.storage.identity.record.peers).filter(
+    ([hex]) => !context.membership.isRemoved(parseHexId(hex) as MemberId),
+  );
+  return { ...Object.fromEntries(kept), [hexId(id)]: disk };
+}
+
+function votersAfter(voters: readonly MemberId[], entries: readonly Entry[]): MemberId[] {
+  const later = new Set(voters);
+  for (const { type, data } of entries) {
+    if (type === EntryType.confChangeV2) {
+      const { changes } = decodeConfChangeV2(data);
+      for (const change of changes) if (change.type === ConfChangeType.addNode) later.add(change.nodeId);
+    }
+    if (type !== EntryType.confChange || data.length === 0) continue;
+    const change = parseConfChange(data);
+    if (change.type === ConfChangeType.addNode) later.add(change.nodeId);
+    else if (change.type === ConfChangeType.removeNode) later.delete(change.nodeId);
+  }
+  return [...later];
+}
+
+/** Writes the cards of this member. */
+export class OwnCard {
+  readonly badge: string;
+  readonly #context: CoreContext;
+  readonly #fence: () => string | undefined;
+  #serial = 0;
+
+  constructor(context: CoreContext, nonce: bigint, fence: () => string | undefined) {
+    this.#context = context;
+    this.#fence = fence;
+    this.badge = `${hexId(context.localId)}.${hexId(nonce)}`;
+  }
+
+  for(receiver?: Receiver): Card {
+    const { clusterId, localId, node, options, storage } = this.#context;
+    const { machine } = storage;
+    const { disk, floor } = storage.identity.record;
+    const applied = machine.appliedState.index;
+    const lineage = new Lineage(machine.own.lineage.spans);
+    const base = node.firstIndex - 1;
+    // A snapshot may wait for its installation.
+    lineage.skipTo(base, node.termAt(base) ?? 0);
+    const entries = node.entriesAfter(Math.max(applied, base));
+    for (const entry of entries) lineage.add(entry, 0);
+    const last = { index: node.lastIndex, term: node.termAt(node.lastIndex) ?? 0 };
+    const voters = machine.membership.list().flatMap(({ id, isLearner }) => (isLearner ? [] : id));
+    this.#serial += 1;
+    return {
+      badge: this.badge,
+      serial: this.#serial,
+      clusterId,
+      id: localId,
+      name: options.name,
+      zone: options.zone ?? "",
+      peerUrls: options.advertisePeerUrls,
+      disk,
+      isPublished: hasPublished(machine, localId),
+      isConfirmed: publishedDisk(machine, localId)?.name === disk.name,
+      term: node.term,
+      lead: node.lead,
+      commit: node.commit,
+      commitTerm: node.termAt(node.commit) ?? 0,
+      applied,
+      lastIndex: last.index,
+      lastTerm: last.term,
+      revision: machine.store.revision,
+      hasWrites: holdsClientWrite(machine, []),
+      foundedAt: foundedAt(machine),
+      reach: floor !== undefined && isBehind(last, floor.log) ? floor.log : last,
+      spans: lineage.spans,
+      voters,
+      laterVoters: votersAfter(voters, entries),
+      isJoint: machine.membership.joint !== undefined || entries.some(({ type }) => type === EntryType.confChangeV2),
+      features: ownFeatures,
+      fence: this.#fence(),
+      about: receiver === undefined ? undefined : this.knowledgeOf(receiver),
+    };
+  }
+
+  #claimOn({ id, card }: Receiver): Knowledge["claim"] {
+    const { membership, storage } = this.#context;
+    // A URL alone may be a typo, and many clusters use the same names.
+    const member =
+      membership.get(id) ??
+      membership
+        .list()
+        .find(({ name, peerUrls }) => name === card?.name && peerUrls.some((url) => card.peerUrls.includes(url)));
+    if (member === undefined) return "none";
+    if (hasPublished(storage.machine, member.id)) return "started";
+    return member.name === "" ? "none" : "awaited";
+  }
+
+  knowledgeOf(receiver: Receiver): Knowledge {
+    const { id, badge, acknowledged } = receiver;
+    const { membership, storage } = this.#context;
+    return {
+      id,
+      standing: membership.isRemoved(id) ? "removed" : membership.get(id) === undefined ? "unknown" : "member",
+      claim: this.#claimOn(receiver),
+      peerUrls: membership.get(id)?.peerUrls ?? [],
+      badge,
+      disk: membership.isRemoved(id) ? undefined : knownDisk(this.#context, id),
+      isPublished: hasPublished(storage.machine, id),
+      isAwaitedFounder: (membership.get(id)?.name ?? "") !== "" && !hasPublished(storage.machine, id),
+      forcedAt: Number(storage.machine.own.get(forcedKey(id)) ?? 0),
+      acknowledged,
+    };
+  }
+}

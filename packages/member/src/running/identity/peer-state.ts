@@ -1,0 +1,83 @@
+import type { LogIndex, MemberId, Term } from "@quorate/base";
+import { supersedes } from "../../data-dir/identity-file.ts";
+import type { Card } from "../../asking/card.ts";
+import type { Conflict } from "./conflict.ts";
+
+/** Number of earlier processes that are remembered. */
+const processesKept = 16;
+
+/** What this process knows about another member. */
+export class PeerState {
+  readonly id: MemberId;
+  /** The newest card of its current process. */
+  card: Card | undefined;
+  conflict: Conflict | undefined;
+  /** It runs etcd or an earlier release, which have no cards. */
+  isForeign = false;
+  /** Its last start was refused, because its data directory is empty. */
+  hasStartedEmpty = false;
+  /** Whether its disk is known durably, so that its messages may count. */
+  isStored = false;
+  /** Whether the last exchange of cards has succeeded. */
+  isReachable = false;
+  /** Whether it has answered or failed to since this member's start. */
+  wasTried = false;
+  /** Whether it has sent a card that it wrote after this member's start. */
+  hasReported = false;
+  /** The last term in which its log was found fit to follow. */
+  followedTerm: Term = 0;
+  /** See `Knowledge`. */
+  acknowledged: LogIndex = 0;
+  /** Set for each message. The next tick converts it to `heardMs`, which is cheaper than the clock. */
+  wasHeard = false;
+  heardMs = 0;
+  answeredMs: number = Number.NEGATIVE_INFINITY;
+  askedMs: number = Number.NEGATIVE_INFINITY;
+  /** The duration of the last request for its card. 0 if its machine was not reached. */
+  tookMs = 0;
+  asking: "no" | "yes" | "again" = "no";
+  /** How often its card was wanted since the last tick, while no request was running. */
+  wants = 0;
+  /** When its processes were met, oldest first. */
+  readonly startsMs: number[] = [];
+  readonly #earlierBadges: string[] = [];
+
+  constructor(id: MemberId) {
+    this.id = id;
+  }
+
+  get badge(): string {
+    return this.card?.badge ?? "";
+  }
+
+  /** Tells whether Raft must not count it now. */
+  get isFenced(): boolean {
+    return this.hasStartedEmpty || this.conflict !== undefined || this.card?.fence !== undefined;
+  }
+
+  /**
+   * Tells whether a card is from its current or a later process. Cards can overtake each other.
+   *
+   * @param askedMs when this member requested the card. Undefined if the other member has sent it by itself.
+   */
+  isCurrent({ badge }: Card, askedMs: number | undefined): boolean {
+    if (badge === this.badge) return true;
+    if (askedMs === undefined) return !this.#earlierBadges.includes(badge);
+    return this.card === undefined || askedMs >= (this.startsMs.at(-1) ?? 0);
+  }
+
+  /** Tells whether a card is from the machine that this member has left, while it runs on the new one. */
+  isFormerMachine({ disk, peerUrls }: Card): boolean {
+    return this.isReachable && supersedes(this.card?.disk, disk) && peerUrls.join() !== this.card?.peerUrls.join();
+  }
+
+  /** Forgets the current process. @param nowMs set if a new one with a card follows. */
+  endProcess(nowMs?: number): void {
+    if (this.card !== undefined && this.#earlierBadges.push(this.badge) > processesKept) this.#earlierBadges.shift();
+    if (nowMs !== undefined && this.startsMs.push(nowMs) > processesKept) this.startsMs.shift();
+    this.card = undefined;
+    this.conflict = undefined;
+    this.isStored = false;
+    this.followedTerm = 0;
+  }
+}

@@ -1,0 +1,67 @@
+import type { CoreContext } from "../core-context.ts";
+import { holdsClientWrite } from "../../data-dir/discarding.ts";
+import { memberIdFor } from "../../records/ids.ts";
+import type { Handshakes } from "./handshakes.ts";
+import { askFinding } from "../../asking/rejoin-messages.ts";
+
+const pauseMs = 500;
+
+/**
+ * With `--rejoin`, an empty directory keeps asking who it is until it has a leader. If nobody answered at its start, it has
+ * taken its ID from the flags. But after a replacement or a `member add`, the cluster has another ID at its address.
+ */
+export class RejoinWatch {
+  readonly #context: CoreContext;
+  readonly #handshakes: Handshakes;
+  readonly #onMisplaced: (contact: readonly string[]) => void;
+  readonly #isFounder: boolean;
+  #askAtMs = 0;
+  #isAbsent = false;
+
+  constructor(context: CoreContext, handshakes: Handshakes, onMisplaced: (contact: readonly string[]) => void) {
+    this.#context = context;
+    this.#handshakes = handshakes;
+    this.#onMisplaced = onMisplaced;
+    const { advertisePeerUrls, initialClusterToken } = context.options;
+    this.#isFounder = context.localId === memberIdFor(advertisePeerUrls, initialClusterToken);
+  }
+
+  get #isWatching(): boolean {
+    const { node, options, storage } = this.#context;
+    const isEmpty = (node.termAt(node.lastIndex) ?? 0) <= 1 && !holdsClientWrite(storage.machine, []);
+    // A member that has joined got its ID from the cluster.
+    return options.rejoin === true && isEmpty && this.#isFounder;
+  }
+
+  /** Whether the removal of this member's ID may only mean that a successor has its address. */
+  get mayHaveSuccessor(): boolean {
+    return this.#isWatching && !this.#isAbsent;
+  }
+
+  onTick(): void {
+    const { clock } = this.#context;
+    if (!this.#isWatching || clock.nowMs() < this.#askAtMs) return;
+    this.#askAtMs = Number.POSITIVE_INFINITY;
+    this.#ask().catch((error: unknown) => this.#context.fail(error));
+  }
+
+  async #ask(): Promise<void> {
+    const { clock, clusterId, directory, localId, options } = this.#context;
+    const others = [...options.initialCluster].filter(([name]) => name !== options.name);
+    const applicant = { name: options.name, peerUrls: options.advertisePeerUrls };
+    const answers = await Promise.all(others.map(([, urls]) => askFinding(directory, urls, applicant)));
+    const findings = answers.map((answer) => (answer === "closed" ? undefined : answer));
+    this.#askAtMs = clock.nowMs() + pauseMs;
+    const states = findings.flatMap((finding) => finding?.state ?? []);
+    this.#isAbsent =
+      states.length === 0
+        ? this.#handshakes.all().some(({ isForeign }) => isForeign)
+        : states.every((state) => state === "absent");
+    const at = findings.findIndex((finding) => {
+      if (finding === undefined || !finding.hasLeader || finding.state === "absent") return false;
+      return finding.id !== localId || finding.clusterId !== clusterId;
+    });
+    const contact = others[at]?.[1];
+    if (contact !== undefined && this.#isWatching) this.#onMisplaced(contact);
+  }
+}

@@ -1,0 +1,61 @@
+import type { MemberId, Term } from "@quorate/base";
+import type { Floor, Position } from "../../data-dir/identity-file.ts";
+import type { Card } from "../../asking/card.ts";
+
+/** Tells whether a log that ends at `a` is less up to date than one that ends at `b` (§5.4.1). */
+export const isBehind = (a: Position, b: Position): boolean =>
+  a.term < b.term || (a.term === b.term && a.index < b.index);
+
+/** Returns the floor that satisfies both. */
+export const higherFloor = (a: Floor, b: Floor): Floor => ({
+  term: Math.max(a.term, b.term),
+  log: isBehind(a.log, b.log) ? b.log : a.log,
+});
+
+export const noFloor: Floor = { term: 0, log: { term: 0, index: 0 } };
+
+/**
+ * The votes that a member does not give after its start. Its disk may have been rolled back without a trace, so it gives
+ * no vote that contradicts what the other members report.
+ *
+ * Their terms and committed entries count for ever: that never keeps a legitimate candidate from winning. The end of a
+ * voter's log counts only for a while, in which this voter can win itself. Otherwise its death would block the others.
+ */
+export class VoteFloor {
+  #lasting: Floor;
+  readonly #logs: Map<MemberId, { readonly log: Position; readonly untilMs: number }> = new Map();
+
+  constructor(stored: Floor | undefined) {
+    this.#lasting = stored ?? noFloor;
+  }
+
+  get term(): Term {
+    return this.#lasting.term;
+  }
+
+  raise(floor: Floor): void {
+    this.#lasting = higherFloor(this.#lasting, floor);
+  }
+
+  /** Takes the first card of a member. @param untilMs how long the end of its log counts. */
+  onReport(card: Card, untilMs: number): void {
+    this.raise({ term: card.term, log: { term: card.commitTerm, index: card.commit } });
+    if (card.voters.includes(card.id)) this.#logs.set(card.id, { log: card.reach, untilMs });
+  }
+
+  /** Called when the process of a member has ended. */
+  onGone(id: MemberId): void {
+    this.#logs.delete(id);
+  }
+
+  /** Called when this member has a leader. */
+  onLeader(): void {
+    this.#logs.clear();
+  }
+
+  /** Tells whether this member may vote for a log that ends at `log`, as far as logs are concerned. */
+  allowsLog(log: Position, nowMs: number): boolean {
+    if (isBehind(log, this.#lasting.log)) return false;
+    return [...this.#logs.values()].every((known) => nowMs >= known.untilMs || !isBehind(log, known.log));
+  }
+}

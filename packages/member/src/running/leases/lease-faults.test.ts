@@ -1,0 +1,53 @@
+import { encodeLeaseGrantRequest, encodeLeaseRevokeRequest } from "@quorate/api";
+import { type LeaseId, toLeaseId } from "@quorate/base";
+import { anonymous, type Outcome, RequestKind } from "@quorate/state";
+import { expect, test } from "vitest";
+import type { Member } from "../member.ts";
+import { TestCluster } from "../../testing/cluster.ts";
+
+const propose = (member: Member, kind: number, body: Uint8Array): Promise<Outcome> =>
+  new Promise((resolve, reject) => member.propose(kind, body, { settle: resolve, fail: reject }, anonymous));
+
+const grant = (member: Member, id: LeaseId, ttl: number): Promise<Outcome> =>
+  propose(member, RequestKind.leaseGrant, encodeLeaseGrantRequest({ id, ttl }));
+
+const leaseIds = (count: number): LeaseId[] => Array.from({ length: count }, (_, i) => toLeaseId(BigInt(i + 1)));
+
+function leaderOf(cluster: TestCluster): Member {
+  const leader = cluster.leader();
+  if (leader === undefined) throw new Error("there is no leader");
+  return leader;
+}
+
+test("a new leader with 100,000 leases ends none of them before its full time (T08)", async () => {
+  const cluster = await TestCluster.start(3);
+  const ids = leaseIds(100_000);
+  // Directly in the state of each member: 100,000 entries would take much longer.
+  for (const { machine } of cluster.up()) for (const id of ids) machine.leases.grant(id, 10);
+  await cluster.clock.advance(9000);
+  cluster.kill(cluster.nameOf(leaderOf(cluster)));
+  await cluster.clock.until(() => cluster.leader()?.lessor.isPrimary === true);
+  const leader = leaderOf(cluster);
+  await cluster.clock.advance(9500);
+  expect(cluster.up().map(({ machine }) => machine.leases.size)).toEqual([100_000, 100_000]);
+  expect(await cluster.settle(leader.leases.keepAlive(toLeaseId(100_000n)))).toBe(10);
+  await cluster.clock.until(() => leader.machine.leases.size < 100_000, 3000);
+});
+
+test("renewals through any member find a lease that was just granted, and do not undo its revocation (T11)", async () => {
+  const cluster = await TestCluster.start(3);
+  const members = cluster.up();
+  /** Returns the new time to live from each member. 0 means that the lease does not exist. */
+  const renewals = (id: LeaseId): Promise<number[]> => Promise.all(members.map(({ leases }) => leases.keepAlive(id)));
+  const live = async (id: LeaseId, member: Member): Promise<void> => {
+    const [, early] = await Promise.all([grant(member, id, 60), renewals(id)]);
+    expect(await renewals(id)).toEqual([60, 60, 60]);
+    const revocation = propose(member, RequestKind.leaseRevoke, encodeLeaseRevokeRequest({ id }));
+    const [, late] = await Promise.all([revocation, renewals(id)]);
+    for (const answer of [...early, ...late]) expect([60, 0]).toContain(answer);
+    expect(await renewals(id)).toEqual([0, 0, 0]);
+  };
+  await cluster.settle(Promise.all(leaseIds(30).map((id, i) => live(id, members[i % 3] as Member))));
+  await cluster.clock.advance(1000);
+  expect(members.map(({ machine }) => machine.leases.size)).toEqual([0, 0, 0]);
+});

@@ -1,0 +1,236 @@
+import {
+  ctlAdvice,
+  decodeLeaseKeepAliveRequest,
+  decodeLeaseKeepAliveResponse,
+  encodeLeaseKeepAliveRequest,
+  encodeLeaseKeepAliveResponse,
+  encodeLeaseLeasesResponse,
+  encodeLeaseTimeToLiveResponse,
+  KvError,
+  leasepb,
+  ProtoError,
+} from "@quorate/api";
+import {
+  hexId,
+  inGroups,
+  type LeaseId,
+  type MemberId,
+  noMember,
+  PartMeter,
+  SharedRuns,
+  type Signal,
+  type Steps,
+} from "@quorate/base";
+import { keyWork } from "@quorate/mvcc";
+import type { MemberRecord, StateMachine } from "@quorate/state";
+import type { MemberContext } from "../context.ts";
+import { lacksLeases, leasePaths } from "../../asking/lease-paths.ts";
+import { decodeTimeToLive, encodeTimeToLive, type LeaseTimeToLive, unknownLease } from "./lease-time-to-live.ts";
+import type { Lessor } from "./lessor.ts";
+import type { LeaseAnswer } from "../../options.ts";
+import type { Requests } from "../requests/requests.ts";
+import { Retries } from "../requests/retries.ts";
+
+const leaderWithoutLeases = (leader: MemberRecord, localId: MemberId): string =>
+  "The leader runs the release f625f28 of Quorate, which neither renews nor ends leases. Upgrade it, or run " +
+  `${ctlAdvice(leader.clientUrls.slice(0, 1), "move-leader", hexId(localId))}.`;
+
+/** Maximum number of lists of keys that other members wait for. */
+const listsMax = 1000;
+
+/** Number of keys between two looks at the clock. */
+const keysPerPart = 1000;
+
+/**
+ * Encodes the keys of a lease as parts of a response. Keys that are deleted meanwhile may be missing.
+ *
+ * @throws KvError if there is no such lease.
+ */
+function* encodeKeys(id: LeaseId, leases: StateMachine["leases"]): Steps<Uint8Array[]> {
+  if (!leases.has(id)) throw new KvError("leaseNotFound");
+  const meter = new PartMeter(keysPerPart);
+  const encoded: Uint8Array[] = [];
+  let keys: Uint8Array[] = [];
+  for (const slot of leases.slotsOf(id)) {
+    const key = leases.keyAt(slot, id);
+    if (key === undefined) continue;
+    keys.push(key);
+    if (!meter.add(keyWork(key))) continue;
+    encoded.push(encodeLeaseTimeToLiveResponse({ keys }));
+    keys = [];
+    yield;
+  }
+  encoded.push(encodeLeaseTimeToLiveResponse({ keys }));
+  return encoded;
+}
+
+/**
+ * Renews leases, and returns their remaining time. Only the leader knows this time. Other members send the request to
+ * its peer URLs, as in etcd.
+ */
+export class LeaseRequests {
+  readonly #context: MemberContext;
+  readonly #lessor: Lessor;
+  readonly #requests: Pick<Requests, "isServing" | "whenLinearizable">;
+  readonly #retries: Retries;
+  /** Number of lists of keys that other members wait for. */
+  #lists = 0;
+  /** The end of the last list of keys. One is built at a time, because it can be as large as all keys together. */
+  #lastList: Promise<void> = Promise.resolve();
+  /**
+   * The lists for clients. Clients can request lists and cancel these requests much faster than the lists are built, so
+   * equal requests share one.
+   */
+  readonly #keys: SharedRuns<readonly Uint8Array[]>;
+  readonly #leases: SharedRuns<readonly Uint8Array[]>;
+
+  constructor(context: MemberContext, lessor: Lessor, requests: Pick<Requests, "isServing" | "whenLinearizable">) {
+    this.#context = context;
+    this.#lessor = lessor;
+    this.#requests = requests;
+    const canSucceed = (): boolean => context.lead !== noMember || lessor.isPrimary || !requests.isServing;
+    this.#retries = new Retries(context.scheduler, canSucceed);
+    this.#keys = new SharedRuns(context.scheduler);
+    this.#leases = new SharedRuns(context.scheduler);
+  }
+
+  /**
+   * Renews a lease, so that its full time starts again.
+   *
+   * @returns the time in seconds, or 0 if the lease is unknown or has ended.
+   */
+  async keepAlive(id: LeaseId, signal?: Signal): Promise<number> {
+    const renewLocally = async (): Promise<number> => await this.#lessor.renew(id);
+    const readTtl = (answer: Uint8Array): number => decodeLeaseKeepAliveResponse(answer).ttl;
+    return (
+      (await this.#runAtLeader(renewLocally, leasePaths.renew, encodeLeaseKeepAliveRequest({ id }), readTtl, signal)) ??
+      0
+    );
+  }
+
+  async timeToLive(id: LeaseId, withKeys: boolean, signal?: Signal): Promise<LeaseTimeToLive> {
+    const request = leasepb.encodeLeaseInternalRequest({ leaseTimeToLiveRequest: { id, keys: false } });
+    const locally = async (): Promise<LeaseTimeToLive> => await this.#localTimeToLive(id, false);
+    const remaining = await this.#runAtLeader(locally, leasePaths.timeToLive, request, decodeTimeToLive, signal);
+    if (remaining === undefined || !withKeys) return remaining ?? unknownLease;
+    // All members know the keys, so the leader need not send them. But another member may lag.
+    if (!this.#lessor.isPrimary) {
+      await this.#requests.whenLinearizable();
+    }
+    try {
+      return { ...remaining, encodedKeys: await this.#keys.ask(`#${id}`, () => this.#keysOf(id)) };
+    } catch (error) {
+      if (error instanceof KvError && error.code === "leaseNotFound") return unknownLease;
+      throw error;
+    }
+  }
+
+  /** Returns the IDs of all leases as parts of a `LeaseLeasesResponse`. On the leader, they are sorted by their end. */
+  list(): Promise<readonly Uint8Array[]> {
+    return this.#leases.ask("", () => this.#allLeases());
+  }
+
+  async #allLeases(): Promise<readonly Uint8Array[]> {
+    const { scheduler } = this.#context;
+    const ids = await scheduler.clients.run(this.#lessor.list());
+    const encode = (some: readonly LeaseId[]): Uint8Array =>
+      encodeLeaseLeasesResponse({ leases: some.map((id) => ({ id })) });
+    return await scheduler.clients.run(inGroups(ids, encode));
+  }
+
+  async #localTimeToLive(id: LeaseId, withKeys: boolean): Promise<LeaseTimeToLive> {
+    const remaining = await this.#lessor.timeToLive(id);
+    return { ...remaining, encodedKeys: withKeys ? await this.#keysOf(id) : [] };
+  }
+
+  /** Rejects with `leaseNotFound` if this member does not know the lease. */
+  #keysOf(id: LeaseId): Promise<Uint8Array[]> {
+    const { scheduler, storage } = this.#context;
+    const list = this.#lastList.then(() => scheduler.clients.run(encodeKeys(id, storage.machine.leases)));
+    this.#lastList = list.then(
+      () => undefined,
+      () => undefined,
+    );
+    return list;
+  }
+
+  /**
+   * Runs `locally` if this member is the leader. Otherwise sends the request to the leader. Tries again until the
+   * request times out.
+   *
+   * @returns undefined if the lease is unknown.
+   */
+  async #runAtLeader<T>(
+    locally: () => Promise<T>,
+    path: string,
+    request: Uint8Array,
+    read: (answer: Uint8Array) => T,
+    signal: Signal | undefined,
+  ): Promise<T | undefined> {
+    const { clock, requestTimeoutMs, directory } = this.#context;
+    const lessor = this.#lessor;
+    const endMs = clock.nowMs() + requestTimeoutMs;
+    let details: { readonly explanation?: string } = {};
+    for (;;) {
+      if (!this.#requests.isServing) throw new KvError("stopped");
+      if (lessor.isPrimary) {
+        try {
+          return await locally();
+        } catch (error) {
+          if (!(error instanceof KvError)) throw error;
+          if (error.code === "leaseNotFound") return undefined;
+          // Another member has become leader meanwhile, so ask that one.
+          if (error.code !== "notPrimaryLessor" || lessor.isPrimary) throw error;
+        }
+      }
+      const leader = this.#context.membership.get(this.#context.lead);
+      if (leader !== undefined && leader.id !== this.#context.localId) {
+        const leftMs = Math.max(1, endMs - clock.nowMs());
+        const answer = await directory.lease(leader.peerUrls, path, request, leftMs).catch(() => undefined);
+        if (answer?.status === 200 && typeof answer.body !== "string") return read(answer.body);
+        // A client that heard "unknown lease" would give up a lease that still has its keys.
+        if (answer !== undefined && lacksLeases(answer)) {
+          details = { explanation: leaderWithoutLeases(leader, this.#context.localId) };
+        } else if (answer?.status === 404) return undefined;
+      }
+      if (clock.nowMs() >= endMs) throw new KvError(this.#context.lead === noMember ? "noLeader" : "timeout", details);
+      await this.#retries.next(endMs, signal);
+      if (signal?.aborted === true) throw new KvError("noLeader");
+    }
+  }
+
+  /** Answers the request of another member, as the leader. HTTP statuses and texts are those of etcd. */
+  async answer(path: string, body: Uint8Array): Promise<LeaseAnswer> {
+    if (path !== leasePaths.renew && path !== leasePaths.timeToLive) {
+      return { status: 400, body: `unknown request path ${JSON.stringify(path)}` };
+    }
+    const renews = path === leasePaths.renew;
+    try {
+      return { status: 200, body: renews ? await this.#answerRenewal(body) : await this.#answerTimeToLive(body) };
+    } catch (error) {
+      if (error instanceof ProtoError) return { status: 400, body: "error unmarshalling request" };
+      if (!(error instanceof KvError)) throw error;
+      if (error.code === "leaseNotFound") return { status: 404, body: "lease not found" };
+      if (error.code === "notPrimaryLessor") return { status: renews ? 400 : 500, body: error.message };
+      return { status: 408, body: "waiting for node to catch up its applied index has timed out" };
+    }
+  }
+
+  async #answerRenewal(body: Uint8Array): Promise<Uint8Array> {
+    const { id } = decodeLeaseKeepAliveRequest(body);
+    return encodeLeaseKeepAliveResponse({ id, ttl: await this.#lessor.renew(id) });
+  }
+
+  async #answerTimeToLive(body: Uint8Array): Promise<Uint8Array> {
+    const request = leasepb.decodeLeaseInternalRequest(body).leaseTimeToLiveRequest;
+    const id = request?.id ?? (0n as LeaseId);
+    if (request?.keys !== true) return encodeTimeToLive(id, await this.#localTimeToLive(id, false));
+    if (this.#lists >= listsMax) throw new KvError("tooManyRequests");
+    this.#lists += 1;
+    try {
+      return encodeTimeToLive(id, await this.#localTimeToLive(id, true));
+    } finally {
+      this.#lists -= 1;
+    }
+  }
+}

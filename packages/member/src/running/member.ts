@@ -1,0 +1,462 @@
+import { KvError } from "@quorate/api";
+import {
+  type Clock,
+  type ClusterId,
+  type DatabaseSink,
+  type LeaseId,
+  type LogIndex,
+  type MemberId,
+  MemoryAccount,
+  type MemorySizes,
+  type Scheduler,
+  type Term,
+  type Timer,
+  toLeaseId,
+} from "@quorate/base";
+import type { Message, MessageChannel, Status } from "@quorate/raft";
+import { memberJson, type Outcome, reportedVersion, type Requester, type StateMachine } from "@quorate/state";
+import { WatchHub } from "@quorate/watch";
+import type { AttributePublisher } from "./membership/attribute-publisher.ts";
+import type { MembershipChanges } from "./membership/changes.ts";
+import type { CommitTimes } from "./membership/commit-times.ts";
+import { isPendingVoter, listedForPeers } from "../records/pending-voters.ts";
+import type { Storage } from "../data-dir/index.ts";
+import type { EarlyElection } from "./elections/early-election.ts";
+import type { FeatureCheck } from "./requests/feature-check.ts";
+import { answerIdentityCall } from "./messages/answers.ts";
+import type { Identity } from "./identity/identity.ts";
+import type { Leadership } from "./elections/leadership.ts";
+import { IncomingMessages, type Refusal } from "./messages/incoming-messages.ts";
+import type { LeaseRequests } from "./leases/lease-requests.ts";
+import type { Lessor } from "./leases/lessor.ts";
+import type { Operations } from "./operations/operations.ts";
+import { checkPeer } from "./membership/peer-check.ts";
+import type { MemberOptions, MemberPorts, PeerLink } from "../options.ts";
+import { MemberParts } from "./parts.ts";
+import type { ClusterSettings } from "./policy/cluster-settings.ts";
+import type { Policy } from "./policy/policy.ts";
+import { isSpareWith } from "../records/spares.ts";
+import type { Waiter } from "./requests/pending-proposals.ts";
+import type { ReadWaiter } from "./requests/reads.ts";
+import { stayingUp, type StopReason } from "./stop-reason.ts";
+
+/** One member of a cluster, without network code: Raft, log, state, and changes of members. */
+export class Member {
+  readonly id: MemberId;
+  readonly clusterId: ClusterId;
+  readonly options: MemberOptions;
+  readonly changes: MembershipChanges;
+  readonly operations: Operations;
+  readonly policy: Pick<Policy, "status">;
+  readonly settings: ClusterSettings;
+  readonly commitTimes: Pick<CommitTimes, "after">;
+  /** Publishes this member's name and client URLs. */
+  readonly publisher: AttributePublisher;
+  /** Finds out whether all members support a kind of entry. */
+  readonly features: FeatureCheck;
+  /** Knows the disks and histories of the members. */
+  readonly identity: Identity;
+  readonly leadership: Leadership;
+  readonly earlyElection: Pick<EarlyElection, "isRunning" | "whenOver">;
+  /** Revokes and renews leases while this member is the leader. */
+  readonly lessor: Lessor;
+  /** Renews leases and returns their remaining time. Forwards these requests to the leader. */
+  readonly leases: LeaseRequests;
+  /** Sends changes of keys to watchers. */
+  readonly watches: WatchHub;
+  /** The memory of large responses to transactions. The service that sends them counts it. */
+  readonly txnResponses: MemoryAccount;
+  /** 5 s plus twice the election timeout. */
+  readonly requestTimeoutMs: number;
+  readonly #storage: Storage;
+  readonly #parts: MemberParts;
+  readonly #incoming: IncomingMessages;
+  /** Called after a removal, when this member stops serving clients. It still runs until the others know about it. */
+  onRetired: (() => void) | undefined;
+  /** Called before a removal by a joint change. The member stays until the result resolves, or for an election timeout. */
+  onLeaving: (() => Promise<void>) | undefined;
+  /** Called at each heartbeat interval while the member runs. */
+  onTick: (() => void) | undefined;
+  readonly #onStop: (reason: StopReason) => void;
+  #ticker: Timer | undefined;
+  #stopped = false;
+
+  /**
+   * @param storage must be open. The member closes it.
+   * @param onStop called once if the member stops by itself. The caller must still call `stop`.
+   */
+  constructor(
+    options: MemberOptions,
+    ports: MemberPorts,
+    storage: Storage,
+    link: PeerLink,
+    onStop: (reason: StopReason) => void,
+  ) {
+    this.options = options;
+    this.id = storage.memberId;
+    this.clusterId = storage.clusterId;
+    this.#storage = storage;
+    this.#onStop = ports.peers === undefined ? onStop : stayingUp(options, ports, storage, onStop);
+    this.txnResponses = new MemoryAccount(options.memory.txnResponses);
+    this.watches = new WatchHub(storage.changes, ports.clock, (error) => this.#fatal(error), options.memory);
+    const parts = new MemberParts(options, ports, storage, link, {
+      onRetired: () => this.#retire(),
+      onLeaving: async () => await this.onLeaving?.(),
+      onDone: (known) => this.#stopItself({ kind: "removed", known }),
+      onFatal: (error) => this.#fatal(error),
+      onGivingWay: (reason) => this.#stopItself(reason),
+    });
+    this.#parts = parts;
+    this.#incoming = new IncomingMessages(parts, storage, options);
+    this.requestTimeoutMs = parts.context.requestTimeoutMs;
+    this.changes = parts.changeRequests;
+    this.operations = parts.operations;
+    this.policy = parts.policy;
+    this.settings = parts.settings;
+    this.commitTimes = parts.readiness.commits;
+    this.identity = parts.context.identity;
+    this.publisher = parts.publisher;
+    this.features = parts.requests.features;
+    this.leadership = parts.leadership;
+    this.earlyElection = parts.earlyElection;
+    this.lessor = parts.lessor;
+    this.leases = parts.leases;
+  }
+
+  /** Starts the member. The transport must already accept messages. */
+  start(): void {
+    const { applier, clusterVersion, downgrade, firstElection, loop, peers, publisher, selfRemoval } = this.#parts;
+    const { events } = this.#storage;
+    // While the member stops or installs a snapshot, nothing continues a partly applied entry. Then commits must not wait
+    // for its end.
+    const isApplying = (): boolean => !this.#stopped && !loop.isInstalling;
+    events.isInEntry = () => applier.isInEntry && isApplying();
+    events.onBeforeCommit = () => applier.finishEntry();
+    events.onFailure = (error) => this.#fatal(error);
+    events.onCommitted = () => loop.schedule();
+    peers.start(this.#storage.remotes);
+    this.identity.onApplied(applier.applied);
+    if (this.machine.membership.isRemoved(this.id)) {
+      // The other members may still need the vote and the commit index of this member.
+      selfRemoval.begin(true);
+      this.#retire();
+    } else {
+      firstElection.campaignIfOnlyVoter();
+      if (this.options.initialElectionTickAdvance) firstElection.start();
+      publisher.start();
+      clusterVersion.start();
+      downgrade.start();
+      this.#storage.startCompaction();
+    }
+    this.#tickLater();
+    loop.schedule();
+  }
+
+  get machine(): StateMachine {
+    return this.#storage.machine;
+  }
+
+  /** The version of etcd that this member reports, for example `3.6.14`. */
+  get version(): string {
+    return reportedVersion(this.options.serverVersion, this.machine.membership.clusterVersion);
+  }
+
+  get storage(): Storage {
+    return this.#storage;
+  }
+
+  get clock(): Clock {
+    return this.#parts.context.clock;
+  }
+
+  get scheduler(): Scheduler {
+    return this.#parts.context.scheduler;
+  }
+
+  get lead(): MemberId {
+    return this.#parts.context.lead;
+  }
+
+  get isLeader(): boolean {
+    return this.lead === this.id;
+  }
+
+  get isLearner(): boolean {
+    return this.machine.membership.get(this.id)?.isLearner === true;
+  }
+
+  /** A spare or a standby is a learner that serves clients like a follower. */
+  get isSpare(): boolean {
+    return isSpareWith(this.machine, this.id, this.options.reserve);
+  }
+
+  get isPendingVoter(): boolean {
+    return isPendingVoter(this.machine, this.id);
+  }
+
+  /** Resolves when this member has published its attributes, and has its vote if it was added as a voter. */
+  async whenReady(): Promise<void> {
+    await this.publisher.whenPublished();
+    await this.#parts.promoter.whenNotPending();
+  }
+
+  get applied(): LogIndex {
+    return this.#parts.applier.applied;
+  }
+
+  get appliedTerm(): Term {
+    return this.#parts.applier.appliedTerm;
+  }
+
+  get lastIndex(): LogIndex {
+    return this.#parts.context.node.lastIndex;
+  }
+
+  /** The term of the last entry of the log. */
+  get lastTerm(): number {
+    const { node } = this.#parts.context;
+    return node.termAt(node.lastIndex) ?? 0;
+  }
+
+  get committed(): LogIndex {
+    return this.#parts.context.node.commit;
+  }
+
+  get term(): Term {
+    return this.#parts.context.node.term;
+  }
+
+  raftStatus(): Status {
+    return this.#parts.context.node.status();
+  }
+
+  /** Counters for `/metrics`. */
+  counters(): {
+    readonly leaderChanges: number;
+    readonly proposalsFailed: number;
+    readonly lateHeartbeats: number;
+    readonly proposalsPending: number;
+    readonly readIndexesFailed: number;
+    readonly readIndexesSlow: number;
+    readonly snapshotsInstalling: number;
+  } {
+    return {
+      leaderChanges: this.#parts.leaders.leaderChanges,
+      proposalsFailed: this.#parts.requests.errors.count,
+      lateHeartbeats: this.#parts.leaders.lateHeartbeats,
+      proposalsPending: this.#parts.requests.proposals.queuedCount + this.#parts.requests.proposals.waitingCount,
+      readIndexesFailed: this.#parts.requests.reads.failed,
+      readIndexesSlow: this.#parts.requests.reads.slow,
+      snapshotsInstalling: this.#parts.loop.isInstalling ? 1 : 0,
+    };
+  }
+
+  /** Returns the bytes that the accounts of the member use. */
+  memoryUsed(): Partial<MemorySizes> {
+    const { context, loop, requests } = this.#parts;
+    return {
+      watches: this.watches.memory.bytes,
+      watchEvents: this.watches.eventBytes,
+      txnResponses: this.txnResponses.bytes,
+      proposals: requests.proposals.bytes,
+      forwardedProposals: loop.forwarded.memory.bytes,
+      log: context.node.logBytes,
+      ...this.#incoming.memoryUsed(),
+      ...this.#storage.backend.memoryUsed(),
+    };
+  }
+
+  #tickLater(): void {
+    const { changes, context, leaders, leadership, lessor, loop, requests, snapshots, writer } = this.#parts;
+    // Ticks that are missed because of a long turn are not repeated. They could cause an unnecessary election.
+    this.#ticker = context.clock.startTimer(this.options.heartbeatMs, () => {
+      if (this.#stopped) return;
+      this.identity.onTick();
+      if (this.#stopped) return;
+      leaders.onTick();
+      loop.tick();
+      requests.expire();
+      changes.proposeNext();
+      this.#parts.readiness.onTick();
+      this.#parts.promoter.onTick();
+      this.#parts.driver.advance();
+      this.#parts.policy.onTick();
+      if (this.isSpare) leaders.forgetSilentLeader();
+      this.#parts.addressChange.onTick(this.publisher.isPublished);
+      this.#parts.startLine.onTick(this.publisher.isPublished);
+      if (this.publisher.isPublished) {
+        this.#parts.ownState.onTick();
+        this.#parts.space.onTick();
+      }
+      lessor.tick();
+      snapshots.onTick();
+      leadership.onTick(writer.syncingForMs);
+      this.onTick?.();
+      this.#tickLater();
+    });
+  }
+
+  /** See `Requests.propose`. */
+  propose(kind: number, body: Uint8Array, waiter: Waiter<Outcome>, who: Requester, onlyTerm?: Term): void {
+    this.#parts.requests.propose(kind, body, waiter, who, onlyTerm);
+  }
+
+  /** The same as a promise. Rejects with `KvError` if the request is refused, also when it is applied. */
+  whenProposed(kind: number, body: Uint8Array, who: Requester): Promise<Outcome> {
+    return new Promise((resolve, fail) => {
+      const settle = (outcome: Outcome): void =>
+        outcome.kind === "refused" ? fail(new KvError(outcome.code)) : resolve(outcome);
+      this.propose(kind, body, { settle, fail }, who);
+    });
+  }
+
+  /** Waits until this member has applied all entries that were committed at the time of the call. */
+  linearizable(waiter: ReadWaiter): void {
+    this.#parts.requests.linearizable(waiter);
+  }
+
+  whenLinearizable(): Promise<void> {
+    return new Promise((ready, fail) => this.linearizable({ ready, fail }));
+  }
+
+  /** Returns an ascending ID for a new lease. It is positive, and unique unless clients choose their own IDs. */
+  newLeaseId(): LeaseId {
+    const { ids } = this.#parts.context;
+    return toLeaseId(BigInt.asUintN(63, ids.whole(ids.nextSerial())));
+  }
+
+  /**
+   * Handles a Raft message from another member. Ignores removed members.
+   *
+   * @param channel posted messages are checked more strictly, because anybody can send them.
+   * @param badge of the sender's connection. Undefined for etcd and earlier releases.
+   * @returns why the message was refused. Undefined if it was accepted or ignored.
+   */
+  step(message: Message, channel: MessageChannel = "streamed", badge?: string): Refusal {
+    return this.#incoming.step(message, channel, badge);
+  }
+
+  /** The same, but a large message is checked in several turns. Only then the result is a promise. */
+  receive(message: Message, channel: MessageChannel, badge?: string): Refusal | Promise<Refusal> {
+    return this.#incoming.receive(message, channel, badge);
+  }
+
+  /** Rejects with a `KvError` unless the running members reach a machine that answers with `token`. */
+  checkPeer(urls: readonly string[], token: string): Promise<void> {
+    return checkPeer(this.#parts.context, urls, token);
+  }
+
+  /** Answers `/quorate/identity`. Undefined if the request is malformed. */
+  answerIdentity(body: string): Promise<string | undefined> {
+    return answerIdentityCall(this.#parts, body);
+  }
+
+  /** Lets committed entries wait while the responses to earlier ones need much memory. */
+  holdEntries(areHeld: boolean): void {
+    if (areHeld) this.#parts.applier.pause();
+    else {
+      this.#parts.applier.resume();
+      this.#parts.loop.schedule();
+    }
+  }
+
+  reportUnreachable(id: MemberId): void {
+    if (this.#stopped) return;
+    this.#parts.context.node.reportUnreachable(id);
+    this.#parts.loop.schedule();
+  }
+
+  /** Called when all ports of the member `id` are closed, so that its process has probably ended. */
+  reportGone(id: MemberId): void {
+    if (this.#stopped) return;
+    this.identity.onGone(id);
+    this.#parts.earlyElection.onGone(id);
+  }
+
+  reportSnapshot(id: MemberId, ok: boolean): void {
+    if (this.#stopped) return;
+    this.#parts.snapshots.onSent(id, ok);
+    this.#parts.context.node.reportSnapshot(id, ok);
+    this.#parts.loop.schedule();
+  }
+
+  /** The body of `GET /members`. */
+  membersJson(): string {
+    const members = listedForPeers(this.machine);
+    return `${members.length === 0 ? "null" : `[${members.map(memberJson).join(",")}]`}\n`;
+  }
+
+  /**
+   * Called when another member reports that this one was removed. If other voters confirm this, it stops as after its own
+   * removal entry.
+   */
+  reportRemoved(): void {
+    if (!this.identity.mayHaveSuccessor) this.#parts.selfRemoval.onReported();
+  }
+
+  #fatal(error: unknown): void {
+    this.#stopItself({ kind: "fatal", error });
+  }
+
+  #stopItself(reason: StopReason): void {
+    if (this.#stopped) return;
+    this.#halt();
+    this.#onStop(reason);
+  }
+
+  #halt(): void {
+    this.#stopped = true;
+    this.identity.stop();
+    this.#parts.selfRemoval.stop();
+    this.#parts.loop.stop();
+    this.#ticker?.cancel();
+    this.watches.stop();
+    this.#parts.firstElection.stop();
+    this.#parts.earlyElection.stop();
+    this.#endService();
+  }
+
+  #retire(): void {
+    this.#endService();
+    this.onRetired?.();
+  }
+
+  /** Fails all current and later requests of clients. */
+  #endService(): void {
+    const stopped = new KvError("stopped");
+    this.publisher.stop();
+    this.#parts.clusterVersion.stop();
+    this.#parts.downgrade.stop();
+    this.lessor.demote();
+    this.#parts.requests.stop(stopped);
+    this.#parts.changes.stop(stopped);
+    this.#parts.promoter.stop();
+    this.#parts.driver.stop();
+    this.#parts.addressChange.stop();
+    this.leadership.stop(stopped);
+  }
+
+  /** Checks the internal counters of queues and caches. For tests and simulation. */
+  verify(): void {
+    this.#parts.requests.proposals.verify();
+    this.#storage.verify();
+  }
+
+  /** Stops at once without closing files, like a killed process. */
+  abandon(): void {
+    if (!this.#stopped) this.#halt();
+  }
+
+  /** Stops, commits the applied entries to the database, and closes the storage. Idempotent. */
+  async stop(): Promise<void> {
+    if (!this.#stopped) this.#halt();
+    await this.#parts.loop.settled();
+    await this.#parts.snapshots.settled();
+    await this.#storage.close();
+  }
+
+  /** Returns the file for a received database. Write it before the message with the snapshot is handled. */
+  receiveDatabase(index: LogIndex): DatabaseSink {
+    return this.#parts.snapshots.receive(index);
+  }
+}

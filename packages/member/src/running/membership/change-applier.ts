@@ -1,0 +1,90 @@
+import type { KvErrorCode } from "@quorate/api";
+import { emptyBytes, hexId, type LogFields, LogLimit, parseHexId } from "@quorate/base";
+import { ConfChangeType, decodeConfChangeV2, type Entry, EntryType } from "@quorate/raft";
+import { marksIn, type MembershipEffect, type StateMachine, toJointChange } from "@quorate/state";
+import type { MemberContext } from "../context.ts";
+import { forcedKey } from "../../records/row-keys.ts";
+import { recordChange, recordedMembers } from "../../records/operation-history.ts";
+import { isSpare, pinRow } from "../../records/spares.ts";
+import type { ChangeQueue } from "./change-queue.ts";
+import { parseConfChange, toMembershipChange } from "../../records/membership-entries.ts";
+
+/** Applies committed changes of members to Raft and to the state together. */
+export class ChangeApplier {
+  readonly #context: MemberContext;
+  /** Clients can cause any number of refused changes of members. */
+  readonly #rejections: LogLimit;
+  readonly #waiters: Pick<ChangeQueue, "take">;
+
+  constructor(context: MemberContext, waiters: Pick<ChangeQueue, "take">) {
+    this.#context = context;
+    this.#waiters = waiters;
+    this.#rejections = new LogLimit(context.logger, context.clock);
+  }
+
+  apply(machine: StateMachine, entry: Entry): MembershipEffect[] {
+    return entry.type === EntryType.confChange ? this.#applySingle(machine, entry) : this.#applyJoint(machine, entry);
+  }
+
+  #applySingle(machine: StateMachine, entry: Entry): MembershipEffect[] {
+    const change = parseConfChange(entry.data);
+    const parsed = toMembershipChange(entry.index, change);
+    const { node } = this.#context;
+    const impossible = node.confChangeFault(change);
+    const refused: KvErrorCode | undefined =
+      machine.membership.validate(parsed) ?? (impossible === undefined ? undefined : "unhealthy");
+    if (refused !== undefined) {
+      this.#reject(machine, entry, { "node-id": hexId(change.nodeId), reason: impossible ?? refused });
+      this.#waiters.take(change.id)?.settle({ refused });
+      return [];
+    }
+    const before = recordedMembers(machine);
+    const wasSpare = isSpare(machine, change.nodeId);
+    const effect = machine.applyMembership(entry.index, entry.term, parsed, node.applyConfChange(change));
+    this.#waiters.take(change.id)?.settle({ refused: undefined });
+    if (effect === undefined) return [];
+    // Only `quorate recover` and `--force-new-cluster` remove members without the ID of a request, in etcd too.
+    const isForced = effect.kind === "removed" && change.id === 0n;
+    if (isForced) machine.own.put(forcedKey(effect.id), String(entry.index), entry.index);
+    const marks = isForced ? { by: "recover or --force-new-cluster" } : marksIn(change.context);
+    if (effect.kind === "promoted" && wasSpare && marks.isStep !== true) {
+      const { key, value } = pinRow(change.nodeId, "voter");
+      machine.own.put(key, value, entry.index);
+    }
+    // The entries of term 1 found the cluster.
+    if (entry.term > 1 && marks.isStep !== true) recordChange(machine, entry.index, { effect, marks, before });
+    return [effect];
+  }
+
+  #applyJoint(machine: StateMachine, entry: Entry): MembershipEffect[] {
+    const { node } = this.#context;
+    const ofRaft = decodeConfChangeV2(entry.data);
+    const change = toJointChange(ofRaft);
+    const impossible = node.confChangeFault(ofRaft);
+    if (change === undefined || impossible !== undefined || !machine.membership.allowsJoint(change)) {
+      this.#reject(machine, entry, { reason: impossible ?? "it does not fit the members" });
+      return [];
+    }
+    const { votersOutgoing } = machine.membership.confState();
+    node.applyConfChange(ofRaft);
+    if (change.kind === "leave" && change.isForced) {
+      for (const nodeId of votersOutgoing) {
+        node.applyConfChange({ id: 0n, type: ConfChangeType.addNode, nodeId, context: emptyBytes });
+      }
+    }
+    const before = recordedMembers(machine);
+    const effects = machine.applyJoint(entry.index, entry.term, change);
+    if (change.kind === "learner" && change.request !== undefined) {
+      const marks = change.request;
+      this.#waiters.take(parseHexId(String(marks.requestId)) ?? 0n)?.settle({ refused: undefined });
+      for (const effect of effects) recordChange(machine, entry.index, { effect, marks, before });
+    }
+    return effects;
+  }
+
+  /** Advances the state without the change of members in `entry`. */
+  #reject(machine: StateMachine, entry: Entry, fields: LogFields): void {
+    this.#rejections.log("warn", "rejected a membership change", { index: entry.index, ...fields });
+    machine.applyMembership(entry.index, entry.term, undefined, this.#context.node.applyConfChange("none"));
+  }
+}

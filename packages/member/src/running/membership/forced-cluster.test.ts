@@ -1,0 +1,89 @@
+import type { MemberId } from "@quorate/base";
+import { ConfChangeType, EntryType, encodeConfChange, newEntry } from "@quorate/raft";
+import { changeContext } from "@quorate/state";
+import { logStart, Wal } from "@quorate/wal";
+import { expect, test } from "vitest";
+import { Node, TestCluster } from "../../testing/cluster.ts";
+import { valueAt } from "../../testing/lagging.ts";
+
+test("a forced new cluster accepts another member if a torn write had lost the term of the last entry (D03)", async () => {
+  const old = await TestCluster.start(3);
+  const before = old.node("m1").running;
+  await old.settle(old.put(before, "k", "v"));
+  await old.clock.advance(1000);
+  const { disk } = old.node("m1");
+  await old.settle(before.stop());
+  // The power cut keeps the first entry of a new leader, but not the hard state after it.
+  const { wal, hardState, entries } = await Wal.open(disk, "/data/member/wal", logStart);
+  wal.append(undefined, [newEntry(EntryType.normal, hardState.term + 1, entries.length + 1, new Uint8Array(0))]);
+  await wal.close();
+
+  const forced = new TestCluster({ overrides: { forceNewCluster: true } });
+  forced.nodes.set("m1", new Node("m1", disk));
+  const alone = await forced.boot("m1");
+  await forced.clock.until(() => alone.isLeader);
+  await forced.settle(alone.stop());
+
+  const cluster = new TestCluster();
+  cluster.nodes.set("m1", new Node("m1", disk));
+  const member = await cluster.boot("m1");
+  await cluster.clock.until(() => member.isLeader);
+  cluster.nodes.set("m4", new Node("m4"));
+  await cluster.settle(member.changes.add([cluster.node("m4").url], false));
+  const added = await cluster.boot("m4", "existing");
+  await cluster.clock.until(() => valueAt(added, "k") === "v");
+  await cluster.settle(cluster.put(member, "k", "2"));
+  expect(valueAt(member, "k")).toBe("2");
+});
+
+test.each([
+  ["addition", ConfChangeType.addNode],
+  ["addition of a learner", ConfChangeType.addLearnerNode],
+  ["removal", ConfChangeType.removeNode],
+])("a forced new cluster has a leader and one member if its log ends with an uncommitted %s", async (_what, type) => {
+  const old = await TestCluster.start(3);
+  await old.clock.advance(1000);
+  const { disk, running } = old.node("m1");
+  const nodeId = type === ConfChangeType.removeNode ? old.node("m2").running.id : (4n as MemberId);
+  await old.settle(running.stop());
+  const isLearner = type === ConfChangeType.addLearnerNode;
+  const context = changeContext({ id: nodeId, peerUrls: ["http://m4:2380"], isLearner, name: "", clientUrls: [] });
+  const change = encodeConfChange({ id: 1n, type, nodeId, context });
+  const { wal, hardState, entries } = await Wal.open(disk, "/data/member/wal", logStart);
+  wal.append(undefined, [newEntry(EntryType.confChange, hardState.term, entries.length + 1, change)]);
+  await wal.close();
+
+  for (const forceNewCluster of [true, false]) {
+    const cluster = new TestCluster({ overrides: { forceNewCluster } });
+    cluster.nodes.set("m1", new Node("m1", disk));
+    const member = await cluster.boot("m1");
+    await cluster.clock.advance(5000);
+    expect(member.machine.membership.list().map(({ id }) => id)).toEqual([member.id]);
+    await cluster.settle(cluster.put(member, "k", "v"));
+    await cluster.settle(member.stop());
+  }
+});
+
+test("a forced new cluster does not remove members that were added later, if the flag is still set", async () => {
+  const old = await TestCluster.start(3);
+  const { disk } = old.node("m1");
+  await old.settle(old.node("m1").running.stop());
+  const cluster = new TestCluster({ overrides: { forceNewCluster: true } });
+  cluster.nodes.set("m1", new Node("m1", disk));
+  // The flag has no effect while the member is alone.
+  for (let start = 0; start < 2; start++) {
+    const alone = await cluster.boot("m1");
+    await cluster.clock.until(() => alone.isLeader);
+    if (start === 1) await cluster.settle(alone.changes.add(["http://m4:2380"], true));
+    await cluster.settle(alone.stop());
+  }
+  await expect(cluster.boot("m1")).rejects.toThrow("an earlier start had this flag");
+  const normal = new TestCluster();
+  normal.nodes.set("m1", new Node("m1", disk));
+  const member = await normal.boot("m1");
+  await normal.clock.until(() => member.isLeader);
+  await normal.settle(member.stop());
+  const again = await cluster.boot("m1");
+  await cluster.clock.until(() => again.isLeader);
+  expect(again.machine.membership.list()).toHaveLength(1);
+});

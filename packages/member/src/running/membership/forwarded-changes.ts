@@ -1,0 +1,106 @@
+import { LogLimit, type MemberId } from "@quorate/base";
+import { type ConfChange, ConfChangeType, type Entry, EntryType } from "@quorate/raft";
+import type { MemberContext } from "../context.ts";
+import type { Leadership } from "../elections/leadership.ts";
+import type { Requests } from "../requests/requests.ts";
+import { asExtraLearner } from "./additions.ts";
+import type { Refusal } from "./advice.ts";
+import type { ChangeQueue } from "./change-queue.ts";
+import { leaderRefusalRow } from "./leader-refusals.ts";
+import { parseConfChange, toMembershipChange } from "../../records/membership-entries.ts";
+import { profileOf } from "../../records/profiles.ts";
+import { checkAdd, checkPromote, checkRemove, viewOf } from "./reconfiguration.ts";
+import { checkUnchanged } from "./updates.ts";
+
+/** Checks the changes of members that other members have proposed to this leader. */
+export class ForwardedChanges {
+  readonly #context: MemberContext;
+  readonly #changes: Pick<ChangeQueue, "hasApplied">;
+  readonly #requests: Pick<Requests, "proposeOwn">;
+  readonly #leadership: Pick<Leadership, "beginSuccession">;
+  readonly #log: LogLimit;
+  /** For each sender, its last refused change. */
+  readonly #refused: Map<MemberId, { readonly id: bigint; isReporting: boolean }> = new Map();
+
+  constructor(
+    context: MemberContext,
+    changes: Pick<ChangeQueue, "hasApplied">,
+    requests: Pick<Requests, "proposeOwn">,
+    leadership: Pick<Leadership, "beginSuccession">,
+  ) {
+    this.#leadership = leadership;
+    this.#context = context;
+    this.#changes = changes;
+    this.#requests = requests;
+    this.#log = new LogLimit(context.logger, context.clock);
+  }
+
+  /**
+   * Tells whether the leader may append a proposal as it is.
+   *
+   * Its sender has checked the change, but may not know the last one yet. Two changes that are safe on their own can
+   * together take away the quorum.
+   *
+   * A sender also repeats a proposal if it does not learn its outcome in time. If both arrive, the late one could undo a
+   * newer change of URLs.
+   */
+  allows({ type, data }: Entry, sender: MemberId): boolean {
+    if (type !== EntryType.confChange) return true;
+    const change = parseConfChange(data);
+    if (this.#changes.hasApplied(change.id)) return false;
+    // The sender may have told its client already.
+    if (this.#refused.get(sender)?.id === change.id) return false;
+    const refusal = this.#check(change);
+    if (refusal === undefined) {
+      this.#handOverBefore(change);
+      return !this.#maybeAppendAsExtra(change);
+    }
+    this.#log.log("warn", "ignored a change of members that another member has proposed", {
+      reason: refusal.explanation,
+    });
+    this.#report(sender, change.id, refusal);
+    return false;
+  }
+
+  /** Only the leader writes joint entries. So it converts the addition of a learner that has no free place. */
+  #maybeAppendAsExtra(change: ConfChange): boolean {
+    const extra = asExtraLearner(this.#context, change);
+    if (extra === undefined) return false;
+    this.#context.node.proposeConfChange(extra);
+    this.#context.schedule();
+    return true;
+  }
+
+  /** A member of etcd does not move the leader before it proposes its removal. The proposal waits for the next leader. */
+  #handOverBefore({ type, nodeId }: ConfChange): void {
+    if (type === ConfChangeType.removeNode && nodeId === this.#context.localId) this.#leadership.beginSuccession();
+  }
+
+  #check(change: ConfChange): Refusal | undefined {
+    const { type, nodeId, member } = toMembershipChange(0, change);
+    const outdated = checkUnchanged(this.#context, member?.marks?.judgedFor);
+    if (type === ConfChangeType.updateNode || outdated !== undefined) return outdated;
+    if (!this.#context.options.strictReconfigCheck) return undefined;
+    // The sender has checked for how long the members are connected.
+    const view = viewOf(this.#context, Number.POSITIVE_INFINITY);
+    if (type === ConfChangeType.removeNode) return checkRemove(view, nodeId);
+    return member?.isPromote === true
+      ? checkPromote(view, nodeId)
+      : checkAdd(view, type === ConfChangeType.addLearnerNode);
+  }
+
+  /** etcd and earlier releases cannot read the report. They propose their change again. */
+  #report(sender: MemberId, id: bigint, refusal: Refusal): void {
+    const { membership, storage } = this.#context;
+    for (const other of this.#refused.keys()) if (membership.get(other) === undefined) this.#refused.delete(other);
+    if (profileOf(storage.machine, sender) === undefined || this.#refused.get(sender)?.isReporting === true) return;
+    const refused = { id, isReporting: true };
+    this.#refused.set(sender, refused);
+    this.#requests.proposeOwn([leaderRefusalRow(sender, id, refusal)]).then(
+      () => {
+        refused.isReporting = false;
+      },
+      () => this.#refused.delete(sender),
+    );
+  }
+}

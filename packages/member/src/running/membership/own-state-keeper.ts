@@ -1,0 +1,56 @@
+import { hexId } from "@quorate/base";
+import type { OwnChange, OwnRow } from "@quorate/state";
+import type { MemberContext } from "../context.ts";
+import { diskRows, publishedDisk, supersedes } from "../../data-dir/identity-file.ts";
+import type { Requests } from "../requests/requests.ts";
+import { profileRow } from "../../records/profiles.ts";
+
+/**
+ * Restores the rows of the bucket `quorate`. A member loses them when it runs as etcd, or gets a snapshot from etcd.
+ * It then publishes its own rows again, and the other members send theirs.
+ */
+export class OwnStateKeeper {
+  readonly #context: MemberContext;
+  readonly #requests: Pick<Requests, "proposeOwn">;
+  readonly #profile: OwnRow;
+  #isProposing = false;
+
+  constructor(context: MemberContext, requests: Pick<Requests, "proposeOwn">) {
+    this.#context = context;
+    this.#requests = requests;
+    this.#profile = profileRow(context.localId, context.options);
+  }
+
+  /** Returns what this member says about itself. */
+  ownChange(): OwnChange {
+    const { localId, storage } = this.#context;
+    const rows = [this.#profile, ...diskRows(localId, storage.identity.record.disk)];
+    return storage.machine.own.wantsCopy ? { rows, copyFor: hexId(localId) } : { rows };
+  }
+
+  /** Call this at each tick after this member has published its attributes. */
+  onTick(): void {
+    const { localId, membership, storage } = this.#context;
+    const { own } = storage.machine;
+    if (own.askers.size > 0 && own.askers.delete(hexId(localId))) own.onAsked();
+    const { disk } = storage.identity.record;
+    const isNewCopy = supersedes(disk, publishedDisk(storage.machine, localId) ?? disk);
+    const isComplete = !own.wantsCopy && !isNewCopy && own.get(this.#profile.key) === this.#profile.value;
+    if (this.#isProposing || (isComplete && own.askers.size === 0) || membership.get(localId) === undefined) return;
+    const askers = [...own.askers];
+    own.askers.clear();
+    const { rows, copyFor } = this.ownChange();
+    this.#isProposing = true;
+    this.#requests
+      .proposeOwn(askers.length > 0 ? [...own.rows(), ...rows] : rows, copyFor)
+      .catch(() => {
+        for (const asker of askers) own.askers.add(asker);
+      })
+      .then(
+        () => {
+          this.#isProposing = false;
+        },
+        (error: unknown) => this.#context.fail(error),
+      );
+  }
+}

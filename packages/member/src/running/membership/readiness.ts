@@ -1,0 +1,109 @@
+/** When a member is *ready*: a vote for it would not weaken the cluster. */
+import type { LogIndex, MemberId } from "@quorate/base";
+import type { MemberContext } from "../context.ts";
+import type { MemberOptions } from "../../options.ts";
+import { CommitTimes } from "./commit-times.ts";
+import { healthyAfterMs } from "./reconfiguration.ts";
+
+/** What the leader knows about a member. */
+export interface ReadyEvidence {
+  /** It has published its name. */
+  readonly isStarted: boolean;
+  /** Age of the connection. Undefined if there is none. */
+  readonly connectedMs: number | undefined;
+  /** Why it cannot be dialled, unless its port is just closed. */
+  readonly dialError?: string | undefined;
+  /** How often it has connected again. */
+  readonly reconnections: number;
+  /** `foreign`: etcd or an earlier release, whose disk has no identity. */
+  readonly standing: "unknown" | "foreign" | "trusted" | "fenced";
+  /** Committed entries that it has not stored, or not applied. */
+  readonly lagEntries: number;
+  /** Time since the first of these entries was committed. */
+  readonly lagMs: number;
+}
+
+type Timing = Pick<MemberOptions, "heartbeatMs" | "electionMs">;
+
+/** With a larger gap, a member refuses the writes of its clients. */
+const lagEntriesMax = 5000;
+const lagMsMax = ({ electionMs }: Timing): number => Math.max(1000, electionMs);
+
+/** A first connection counts soon, so that a join is fast. A member that keeps crashing must last longer each time. */
+const stableMs = (reconnections: number, { heartbeatMs }: Timing): number =>
+  Math.min(healthyAfterMs, 2 * heartbeatMs * 4 ** reconnections);
+
+/** The only reason that ends by itself, however long it takes. */
+export const catchingUp = "is catching up";
+
+/** Returns why a member is not ready, as the end of a sentence about it. Undefined if it is ready. */
+export function whyNotReady(evidence: ReadyEvidence, timing: Timing): string | undefined {
+  const { isStarted, connectedMs, dialError, reconnections, standing, lagEntries, lagMs } = evidence;
+  if (standing === "fenced") return "is fenced";
+  if (connectedMs === undefined && dialError !== undefined) return `cannot be reached (${dialError})`;
+  if (connectedMs === undefined) return isStarted ? "is not connected" : "has not started";
+  if (lagEntries > lagEntriesMax || lagMs > lagMsMax(timing)) return catchingUp;
+  if (!isStarted) return "is still starting";
+  if (connectedMs < stableMs(reconnections, timing)) return "has no stable connection yet";
+  return standing === "unknown" ? "has not shown the identity of its disk" : undefined;
+}
+
+/** Collects the evidence while this member is the leader. */
+export class Readiness {
+  readonly #context: MemberContext;
+  readonly commits: CommitTimes = new CommitTimes();
+  /** For each learner, the start of its last connection, and the number of earlier ones. */
+  readonly #connections: Map<MemberId, { readonly sinceMs: number; readonly earlier: number }> = new Map();
+
+  constructor(context: MemberContext) {
+    this.#context = context;
+  }
+
+  onTick(): void {
+    const { clock, link, membership, node } = this.#context;
+    for (const id of this.#connections.keys()) if (membership.get(id)?.isLearner !== true) this.#connections.delete(id);
+    for (const { id, isLearner } of membership.list()) {
+      const sinceMs = isLearner ? link.activeSince(id) : 0;
+      const last = this.#connections.get(id);
+      if (sinceMs === 0 || sinceMs === last?.sinceMs) continue;
+      this.#connections.set(id, { sinceMs, earlier: (last?.earlier ?? -1) + 1 });
+    }
+    this.commits.onTick(node.commit, clock.nowMs());
+  }
+
+  /**
+   * Returns why a member is not ready. Only the leader knows the progress of other members.
+   *
+   * @param applied its applied index, if it has just reported that.
+   */
+  whyNotReady(id: MemberId, applied: LogIndex = Number.POSITIVE_INFINITY): string | undefined {
+    const { clock, identity, link, localId, membership, node, options } = this.#context;
+    const reached = Math.min(applied, node.status().progress.find((progress) => progress.id === id)?.match ?? 0);
+    const sinceMs = id === localId ? Number.NEGATIVE_INFINITY : link.activeSince(id);
+    const evidence: ReadyEvidence = {
+      isStarted: (membership.get(id)?.name ?? "") !== "",
+      connectedMs: sinceMs === 0 ? undefined : clock.nowMs() - sinceMs,
+      dialError: link.dialError?.(id),
+      reconnections: this.#connections.get(id)?.earlier ?? 0,
+      standing: id === localId ? "trusted" : identity.peer(id).standing,
+      lagEntries: Math.max(0, node.commit - reached),
+      lagMs: this.#lagMs(reached),
+    };
+    return whyNotReady(evidence, options);
+  }
+
+  /** Tells whether a member counts for the quorum now. Unlike *ready*, this needs no stable connection. */
+  isHealthy(id: MemberId): boolean {
+    const { clock, identity, link, localId, node, options } = this.#context;
+    if (id === localId) return true;
+    const isHeard = clock.nowMs() - identity.peer(id).heardMs <= Math.max(1500, 1.5 * options.electionMs);
+    const match = node.status().progress.find((progress) => progress.id === id)?.match ?? 0;
+    return link.activeSince(id) > 0 && isHeard && match > 0 && this.#lagMs(match) <= lagMsMax(options);
+  }
+
+  #lagMs(reached: LogIndex): number {
+    const commit = this.commits.after(reached);
+    if (commit === undefined) return 0;
+    return commit.isEarlier ? Number.POSITIVE_INFINITY : this.#context.clock.nowMs() - commit.atMs;
+  }
+}

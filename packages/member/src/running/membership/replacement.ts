@@ -1,0 +1,204 @@
+/**
+ * The cluster's side of `--rejoin` and `quorate start`: gives a machine its place, and replaces a member whose disk is
+ * lost. `lifecycle/first-start.ts` calls it.
+ */
+import { memberText } from "@quorate/api";
+import { hexId, type MemberId, noMember } from "@quorate/base";
+import type { MemberRecord } from "@quorate/state";
+import type { MemberContext } from "../context.ts";
+import { allKnowSpares } from "./additions.ts";
+import type { MembershipChanges } from "./changes.ts";
+import { command } from "./advice.ts";
+import { viewOf } from "./reconfiguration.ts";
+import { isPendingVoter } from "../../records/pending-voters.ts";
+import { checkPeer } from "./peer-check.ts";
+import { isPinned, isSpare, pinRow } from "../../records/spares.ts";
+import type { Requests } from "../requests/requests.ts";
+import { labelsOf } from "../identity/advice.ts";
+import { decideJoiningRole, type FormerRole } from "./joining-role.ts";
+import { hasPublished } from "../identity/own-card.ts";
+import type { Applicant, Decision, Finding } from "../../asking/rejoin-messages.ts";
+import { forcedKey, replacingKey } from "../../records/row-keys.ts";
+
+/** A member that was heard within this number of heartbeat intervals may still run. */
+const quietHeartbeats = 5;
+/** An added machine keeps its name for this time without publishing it. */
+const publishMs = 60_000;
+
+export class Replacement {
+  /** Set between the removal of a member and the addition of its successor. No spare must take the place meanwhile. */
+  isReplacing = false;
+  readonly #context: MemberContext;
+  readonly #changes: MembershipChanges;
+  readonly #requests: Pick<Requests, "proposeOwn" | "whenLinearizable">;
+  /** The names of the machines that were added here, until they publish them. */
+  readonly #added: Map<string, { readonly id: MemberId; readonly atMs: number }> = new Map();
+  #isBusy = false;
+
+  constructor(
+    context: MemberContext,
+    changes: MembershipChanges,
+    requests: Pick<Requests, "proposeOwn" | "whenLinearizable">,
+  ) {
+    this.#context = context;
+    this.#changes = changes;
+    this.#requests = requests;
+  }
+
+  /** Returns the member at the URLs of the applicant, or else the only one that has run under its name. */
+  #memberOf({ name, peerUrls, start }: Applicant): MemberRecord | undefined {
+    const { membership, storage } = this.#context;
+    const members = membership.list();
+    const named = members.filter(
+      (member) => member.name === name && (start !== undefined || hasPublished(storage.machine, member.id)),
+    );
+    const atUrl = members.find((member) => member.peerUrls.some((url) => peerUrls.includes(url)));
+    return atUrl ?? (named.length === 1 ? named[0] : undefined);
+  }
+
+  /** Returns the role that an interrupted replacement has promised. */
+  #promisedRole(applicant: Applicant): string | undefined {
+    return this.#context.storage.machine.own.get(replacingKey(applicant));
+  }
+
+  #stateOf(applicant: Applicant, member: MemberRecord | undefined): Finding["state"] {
+    const { clusterId, membership, storage } = this.#context;
+    const { former } = applicant.start ?? {};
+    if (member?.peerUrls.some((url) => applicant.peerUrls.includes(url)) === true)
+      return hasPublished(storage.machine, member.id) || member.id === former?.id ? "lost" : "awaited";
+    if (member === undefined && this.#promisedRole(applicant) !== undefined) return "lost";
+    if (former !== undefined && applicant.start?.rejoinsRemoved !== true) {
+      const wasGivenUp = storage.machine.own.get(forcedKey(former.id)) !== undefined;
+      if (former.clusterId !== clusterId || (membership.isRemoved(former.id) && !wasGivenUp)) return "removed";
+    }
+    return member === undefined ? "absent" : "lost";
+  }
+
+  find(applicant: Applicant): Finding {
+    const { clusterId, lead, localId } = this.#context;
+    const member = this.#memberOf(applicant);
+    const state = this.#stateOf(applicant, member);
+    return { state, clusterId, id: member?.id ?? noMember, hasLeader: lead !== noMember, isLeader: lead === localId };
+  }
+
+  /** @throws KvError if the cluster has no quorum, or refuses a step. The applicant then asks again. */
+  async decide(applicant: Applicant): Promise<Decision> {
+    if (this.#isBusy) return { kind: "wait", reason: "another member is being replaced" };
+    this.#isBusy = true;
+    try {
+      await this.#requests.whenLinearizable();
+      const { state } = this.find(applicant);
+      const { start, peerUrls } = applicant;
+      if (state === "removed" || (state === "absent" && start === undefined)) return { kind: "absent" };
+      const old = this.#memberOf(applicant);
+      if (start !== undefined) {
+        const reason = this.#whyMistaken(applicant, old);
+        if (reason !== undefined) return { kind: "wait", reason };
+        await checkPeer(this.#context, peerUrls, start.token);
+      }
+      if (state === "lost" && old !== undefined) {
+        const obstacle = (await this.#whyRunning(old)) ?? this.#whyNoPlace(old.id);
+        if (obstacle !== undefined) return obstacle;
+        this.isReplacing = true;
+        await this.#remove(applicant, old);
+      }
+      const { id } = state === "lost" || old === undefined ? await this.#add(applicant) : old;
+      this.#added.set(applicant.name, { id, atMs: this.#context.clock.nowMs() });
+      if (this.#promisedRole(applicant) !== undefined) await this.#promise(applicant, "");
+      return { kind: "join", clusterId: this.#context.clusterId, id, members: this.#context.membership.list() };
+    } finally {
+      this.#isBusy = false;
+      this.isReplacing = false;
+    }
+  }
+
+  /** Addresses pass from machine to machine, so with `quorate start` only the name says who a machine is. */
+  #whyMistaken({ name }: Applicant, old: MemberRecord | undefined): string | undefined {
+    const { clock, membership } = this.#context;
+    if (old !== undefined && old.name !== "" && old.name !== name) {
+      const remove = command(viewOf(this.#context), "remove", old);
+      return `the peer URL of this machine belongs to ${memberText(old)}; start that member, or if it is gone, run ${remove}`;
+    }
+    for (const [other, { id, atMs }] of this.#added)
+      if (membership.get(id)?.name !== "" || clock.nowMs() - atMs > publishMs) this.#added.delete(other);
+    const namesake = this.#added.get(name)?.id;
+    return namesake === undefined || namesake === old?.id ? undefined : `another machine is joining as ${name}`;
+  }
+
+  async #whyRunning({ id, peerUrls }: MemberRecord): Promise<Decision | undefined> {
+    const { clock, identity, localId, options } = this.#context;
+    const runs = `member ${labelsOf(this.#context, [id])} still runs at ${peerUrls.join(",")}`;
+    if (id === localId) return { kind: "refused", reason: runs };
+    const askedMs = clock.nowMs();
+    const greeting = await identity.ask(id, options.electionMs);
+    const { hasConflict, heardMs } = identity.peer(id);
+    const isItself = greeting.kind === "card" && greeting.card.id === id;
+    if (greeting.kind === "foreign" || (isItself && !hasConflict)) return { kind: "refused", reason: runs };
+    // A proxy without a server closes the connection at once.
+    const isPaused = greeting.kind === "silent" && greeting.isOpen && clock.nowMs() - askedMs >= options.electionMs / 2;
+    if (isPaused) return { kind: "wait", reason: `${runs}, but does not answer; stop it` };
+    const wasHeard = !hasConflict && heardMs > 0 && clock.nowMs() - heardMs < quietHeartbeats * options.heartbeatMs;
+    return wasHeard ? { kind: "wait", reason: "the old member has just been heard" } : undefined;
+  }
+
+  #whyNoPlace(old: MemberId): Decision | undefined {
+    const { identity, membership, storage } = this.#context;
+    if (this.#changes.whyNoPending(old)?.code !== "tooManyLearners") return undefined;
+    const isComing = (id: MemberId): boolean =>
+      this.#context.link.activeSince(id) > 0 || identity.peer(id).heardMs === 0;
+    const pending = membership
+      .list()
+      .filter(({ id }) => id !== old && isPendingVoter(storage.machine, id) && isComing(id));
+    if (pending.length === 0) return undefined;
+    const names = labelsOf(
+      this.#context,
+      pending.map(({ id }) => id),
+    );
+    return { kind: "wait", reason: `member ${names} has the place of a learner until it has caught up or is removed` };
+  }
+
+  #roleOf({ id, isLearner }: MemberRecord): FormerRole {
+    const { machine } = this.#context.storage;
+    if (isSpare(machine, id)) return isPinned(machine, id) ? "demoted" : "spare";
+    return isLearner && !isPendingVoter(machine, id) ? "learner" : "voter";
+  }
+
+  async #remove(applicant: Applicant, old: MemberRecord): Promise<void> {
+    const { logger, membership } = this.#context;
+    await this.#promise(applicant, this.#roleOf(old));
+    logger.log("warn", `${applicant.start ? "" : "--rejoin: "}replacing a member whose data is lost`, {
+      "member-id": hexId(old.id),
+    });
+    try {
+      await this.#changes.remove(old.id);
+    } catch (error) {
+      // Otherwise the applicant could return after an operator has removed it.
+      if (!membership.isRemoved(old.id)) await this.#promise(applicant, "");
+      throw error;
+    }
+  }
+
+  #promise(applicant: Applicant, role: FormerRole | ""): Promise<void> {
+    return this.#requests.proposeOwn([{ key: replacingKey(applicant), value: role }]);
+  }
+
+  /** Next to members of etcd or of an earlier release, the addition can be immediate. */
+  async #add(applicant: Applicant): Promise<MemberRecord> {
+    const former = this.#promisedRole(applicant);
+    const role = decideJoiningRole({
+      former,
+      isSuccessor: this.isReplacing,
+      isUnderPolicy: applicant.start !== undefined && allKnowSpares(this.#context),
+      isStandby: applicant.isStandby === true,
+    });
+    if (role === "spare") {
+      const spare = await this.#changes.addSpare(applicant.peerUrls);
+      if (former === "demoted") await this.#requests.proposeOwn([pinRow(spare.id, "learner")]);
+      return spare;
+    }
+    const isLearner = role === "learner";
+    if (!isLearner && this.#changes.whyNoPending() === undefined)
+      return await this.#changes.addPending(applicant.peerUrls);
+    return await this.#changes.add(applicant.peerUrls, isLearner);
+  }
+}

@@ -1,0 +1,22 @@
+/** Which features the other members have, by their cards and profiles. */
+import type { MemberId } from "@quorate/base";
+import type { MemberContext } from "../context.ts";
+import type { Feature } from "../../records/features.ts";
+import { profileOf } from "../../records/profiles.ts";
+
+/** Tells whether a member has proved a feature. The proof lasts while it is down, and ends if it returns without it. */
+export function supports(context: MemberContext, id: MemberId, feature: Feature): boolean {
+  if (id === context.localId) return true;
+  const { standing, card } = context.identity.peer(id);
+  if (standing === "foreign") return false;
+  // A member that has not published yet proves the features of joint entries with its card. Older cards list no features.
+  const isJoint = feature === "operations" || feature === "extra-voters" || feature === "spares";
+  if (isJoint && card !== undefined) return card.features?.includes(feature) === true;
+  return profileOf(context.storage.machine, id)?.features.includes(feature) === true;
+}
+
+/** Tells whether a member lacks a feature. One that has never run proves its features before it receives a joint entry. */
+export function lacks(context: MemberContext, { id, name }: { id: MemberId; name: string }, feature: Feature): boolean {
+  const provesLater = name === "" && context.identity.peer(id).standing === "unknown";
+  return !provesLater && !supports(context, id, feature);
+}

@@ -1,0 +1,129 @@
+import { actionOf, isAddition, KvError } from "@quorate/api";
+import { hexId, type MemberId, noMember, RepeatFilter } from "@quorate/base";
+import type { MemberRecord } from "@quorate/state";
+import type { MemberContext } from "../context.ts";
+import { runningOperation } from "../../records/operation-store.ts";
+import { probe } from "./address-probe.ts";
+import { command, label } from "./advice.ts";
+import type { MembershipChanges } from "./changes.ts";
+import { isPendingVoter } from "../../records/pending-voters.ts";
+import { supports } from "./support.ts";
+import type { Readiness } from "./readiness.ts";
+import { healthyAfterMs, viewOf } from "./reconfiguration.ts";
+
+const promotionPollMs = 10;
+
+/** Gives pending voters their votes when they are ready. It keeps no state that another leader would need. */
+export class VoterPromoter {
+  readonly #readiness: Readiness;
+  readonly #context: MemberContext;
+  readonly #changes: Pick<MembershipChanges, "promote" | "promoteIf">;
+  readonly #repeats: RepeatFilter;
+  /** For each pending voter: since when it is known here, and the time of the next attempt. */
+  readonly #waiting: Map<MemberId, { readonly sinceMs: number; nextMs: number }> = new Map();
+  #isStopped = false;
+
+  constructor(context: MemberContext, changes: Pick<MembershipChanges, "promote" | "promoteIf">, readiness: Readiness) {
+    this.#context = context;
+    this.#changes = changes;
+    this.#repeats = new RepeatFilter(() => context.clock.nowMs());
+    this.#readiness = readiness;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /**
+   * Resolves when this member is not a pending voter, and not the only new member of an operation. Several new members may
+   * be started one after the other, so none of them waits. Never resolves if this member stops before.
+   */
+  async whenNotPending(): Promise<void> {
+    const { clock, localId, storage } = this.#context;
+    const isOnlyNewcomer = (): boolean => {
+      const edits = runningOperation(storage.machine.own)?.plan?.edits ?? [];
+      const [first, second] = edits.filter(isAddition);
+      return (
+        first?.id === localId &&
+        actionOf(first) === "add" &&
+        second === undefined &&
+        this.#context.membership.get(localId)?.isLearner === true
+      );
+    };
+    while (isPendingVoter(storage.machine, localId) || isOnlyNewcomer()) {
+      await new Promise<void>((resolve) => {
+        if (!this.#isStopped) clock.startTimer(promotionPollMs, resolve);
+      });
+    }
+  }
+
+  onTick(): void {
+    if (this.#isStopped) return;
+    const { clock, membership, storage } = this.#context;
+    for (const id of this.#waiting.keys()) if (!isPendingVoter(storage.machine, id)) this.#waiting.delete(id);
+    for (const member of membership.list()) {
+      if (!isPendingVoter(storage.machine, member.id)) continue;
+      const waiting = this.#waiting.get(member.id) ?? { sinceMs: clock.nowMs(), nextMs: 0 };
+      this.#waiting.set(member.id, waiting);
+      if (clock.nowMs() < waiting.nextMs) continue;
+      waiting.nextMs = Number.POSITIVE_INFINITY;
+      this.#attempt(member)
+        .catch((error: unknown) => {
+          if (error instanceof KvError) return `was not promoted (${error.message})`;
+          throw error;
+        })
+        .then(
+          (obstacle) => {
+            waiting.nextMs = this.#isLeader ? 0 : clock.nowMs() + this.#context.options.electionMs;
+            if (obstacle !== undefined && clock.nowMs() - waiting.sinceMs >= healthyAfterMs)
+              this.#warn(member, obstacle);
+          },
+          (error: unknown) => this.#context.fail(error),
+        );
+    }
+  }
+
+  get #isLeader(): boolean {
+    return this.#context.node.role === "leader";
+  }
+
+  /** @returns why the member is still pending, if this member should say so. */
+  async #attempt(member: MemberRecord): Promise<string | undefined> {
+    if (!this.#isLeader) return await this.#askLeader(member);
+    const { id } = member;
+    const before = this.#readiness.whyNotReady(id);
+    if (before !== undefined) return before;
+    // An open connection can belong to a frozen process, or to one that listens at another URL.
+    const answer = await probe(this.#context, id, member.peerUrls);
+    if (!answer.answers) return `does not answer at its peer URLs (${answer.why})`;
+    const obstacle = this.#readiness.whyNotReady(id, answer.card?.applied);
+    if (obstacle === undefined) await this.#changes.promoteIf(id, () => this.#readiness.whyNotReady(id));
+    return obstacle;
+  }
+
+  /** A leader that runs etcd or an earlier release does not know the mark. It promotes on request, by etcd's rule. */
+  async #askLeader(member: MemberRecord): Promise<string | undefined> {
+    const { clock, lead, link, localId, options } = this.#context;
+    if (lead === noMember || supports(this.#context, lead, "pending-voters")) {
+      return member.id === localId ? "waits for the leader, whose log says why" : undefined;
+    }
+    const sinceMs = link.activeSince(member.id === localId ? lead : member.id);
+    if (member.name === "" || sinceMs === 0 || clock.nowMs() - sinceMs < options.electionMs) return "is not connected";
+    const answer = await probe(this.#context, member.id, member.peerUrls);
+    if (!answer.answers) return `does not answer at its peer URLs (${answer.why})`;
+    if (answer.card?.fence !== undefined) return "is fenced";
+    await this.#changes.promote(member.id);
+    return undefined;
+  }
+
+  #warn(member: MemberRecord, obstacle: string): void {
+    if (this.#isStopped || !this.#repeats.passes(`${member.id} ${obstacle}`)) return;
+    const remove = command(viewOf(this.#context), "remove", member);
+    this.#context.logger.log("warn", "an added member has no vote yet", {
+      "member-id": hexId(member.id),
+      "peer-urls": [...member.peerUrls],
+      reason: `member ${label(member)} ${obstacle}`,
+      advice: `it gets its vote when it runs at these URLs and has caught up; to undo the addition, run ${remove}`,
+    });
+  }
+}

@@ -1,0 +1,136 @@
+/** Answers `POST /quorate/identity` on the peer port. A request is a JSON object with one field, which names its kind. */
+import { KvError, ProtoError } from "@quorate/api";
+import { fromHex } from "@quorate/base";
+import { ContactWatch } from "../contacts/contact-watch.ts";
+import { readRecovery, readSeen } from "../contacts/recovery-orders.ts";
+import type { MemberReport } from "../../asking/reports.ts";
+import { checkedPeerUrls } from "../../records/member-data.ts";
+import { isPendingVoter } from "../../records/pending-voters.ts";
+import { prepareToLeave } from "../operations/leaving.ts";
+import { operationCalls } from "../operations/operations.ts";
+import { whyUnreachable } from "../../asking/reach.ts";
+import type { MemberParts } from "../parts.ts";
+import { confirmNewDisk } from "../identity/adoption.ts";
+import { Fields, readCard, toJson } from "../../asking/card.ts";
+import { laterMembers } from "../identity/own-card.ts";
+import { readApplicant } from "../../asking/rejoin-messages.ts";
+
+/** Reads a request, and returns the function that answers it. */
+type Call = (request: Fields, parts: MemberParts) => () => Promise<object> | object;
+
+const calls: Readonly<Record<string, Call>> = {
+  card: (request, { context }) => {
+    const card = readCard(request);
+    return async () => ({ card: await context.identity.answer(card) });
+  },
+  newDisk: (request, { context, requests }) => {
+    const [clusterId, id] = [request.id("clusterId") as bigint, request.id("id")];
+    return async () => {
+      if (clusterId !== context.clusterId) return {};
+      await requests.whenLinearizable();
+      return { floor: confirmNewDisk(context, id) };
+    };
+  },
+  emptyStart: (request, { context }) => {
+    const [clusterId, id] = [request.id("clusterId") as bigint, request.id("id")];
+    return () => {
+      if (clusterId === context.clusterId) context.identity.onEmptyStart(id);
+      return {};
+    };
+  },
+  rival: (request, { context }) => {
+    const urls = checkedPeerUrls(request.texts("urls"));
+    const isOwn = (request.id("clusterId") as bigint) === context.clusterId;
+    return async () => {
+      if (isOwn && urls !== undefined) await context.identity.greet(urls, context.options.electionMs);
+      return {};
+    };
+  },
+  find: (request, { replacement }) => {
+    const applicant = readApplicant(request);
+    return () => replacement.find(applicant);
+  },
+  rejoin: (request, { replacement }) => {
+    const applicant = readApplicant(request);
+    return () => replacement.decide(applicant);
+  },
+  report: (request, { context, recovery, replacement, startLine }) => {
+    const [applicant, confirms] = [request.optional("applicant", readApplicant), request.flag("confirm")];
+    const from = request.has("from") ? request.texts("from") : [];
+    return async () => {
+      if (startLine instanceof ContactWatch) startLine.onAsked(from);
+      const isConfirmed = confirms && (await recovery.isConfirmed());
+      const card = await context.identity.card();
+      if (card === undefined) return {};
+      const { connected, recoversFrom } = recovery;
+      const [members, finding] = [context.membership.list(), applicant && replacement.find(applicant)];
+      return {
+        kind: "member",
+        card,
+        members,
+        callers: laterMembers(context),
+        connected,
+        isConfirmed,
+        isPendingVoter: isPendingVoter(context.storage.machine, context.localId),
+        recoversFrom,
+        finding,
+      } satisfies MemberReport;
+    };
+  },
+  hold: (request, { recovery }) => {
+    const [seen, replaces] = [readSeen(request), request.id("replaces")];
+    return () => recovery.hold(seen, replaces);
+  },
+  recover: (request, { recovery }) => {
+    const [seen, order] = [readSeen(request), request.optional("recovery", readRecovery)];
+    return () => recovery.recover(seen, order);
+  },
+  applicant:
+    (_request, { context }) =>
+    () => ({ token: context.identity.badge }),
+  operation: (request, { context, operations }) => {
+    const call = operationCalls.find((name) => name === request.text("call"));
+    const message = fromHex(request.text("request"));
+    const isOwn = (request.id("clusterId") as bigint) === context.clusterId;
+    return () => (isOwn && call !== undefined ? operations.answer(call, message) : {});
+  },
+  leave: (request, { context, listener }) => {
+    const isOwn = (request.id("clusterId") as bigint) === context.clusterId && request.id("id") === context.localId;
+    return async () => {
+      if (isOwn) await prepareToLeave(context, () => listener.onLeaving());
+      return {};
+    };
+  },
+  space: (request, { context, space }) => {
+    const isOwn = (request.id("clusterId") as bigint) === context.clusterId && request.id("id") === context.localId;
+    return async () => (isOwn ? { space: await space.report() } : {});
+  },
+  limits:
+    (_request, { context }) =>
+    () => ({ learnersMax: context.options.learnersMax }),
+  token: (request, { context }) => {
+    const isSame = request.text("token") === context.options.initialClusterToken;
+    return () => ({ isSame });
+  },
+  reach: (request, { context }) => {
+    const [urls, token] = [checkedPeerUrls(request.texts("urls")), request.text("token")];
+    const isOwn = (request.id("clusterId") as bigint) === context.clusterId;
+    return async () =>
+      isOwn && urls !== undefined ? { why: await whyUnreachable(context.directory, urls, token) } : {};
+  },
+};
+
+/** Returns the body of the response. Undefined if the request is malformed. */
+export async function answerIdentityCall(parts: MemberParts, body: string): Promise<string | undefined> {
+  const answer = Fields.parse(body, (fields) => {
+    const [kind, call] = Object.entries(calls).find(([name]) => fields.raw(name) !== undefined) ?? [];
+    return kind === undefined ? undefined : fields.object(kind, (request) => call?.(request, parts));
+  });
+  try {
+    return answer === undefined ? undefined : toJson(await answer());
+  } catch (error) {
+    if (error instanceof KvError) return toJson({ kind: "wait", reason: error.explanation ?? error.message });
+    if (error instanceof ProtoError) return undefined;
+    throw error;
+  }
+}

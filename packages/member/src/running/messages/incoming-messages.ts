@@ -1,0 +1,110 @@
+import { MemoryAccount, type MemorySizes, type Steps } from "@quorate/base";
+import { type Message, type MessageChannel, MessageType } from "@quorate/raft";
+import { type CheckContext, contentBytes, contentFault, isLongCheck, messageFault } from "./message-checks.ts";
+import type { Storage } from "../../data-dir/index.ts";
+import type { MemberParts } from "../parts.ts";
+
+/** Why a message was refused. Undefined if it was accepted or ignored. */
+export type Refusal = string | undefined;
+
+/** Checks the messages of other members, and passes them to Raft. */
+export class IncomingMessages {
+  readonly #parts: MemberParts;
+  readonly #storage: Storage;
+  readonly #limits: Pick<CheckContext, "txnOpsMax" | "requestBytesMax">;
+  /** The memory of the large messages that wait for their check in each lane. */
+  readonly #waiting: Readonly<Record<`${MessageChannel | "snapshot"}Checks`, MemoryAccount>>;
+
+  constructor(parts: MemberParts, storage: Storage, limits: Pick<CheckContext, "txnOpsMax" | "requestBytesMax">) {
+    this.#parts = parts;
+    this.#storage = storage;
+    this.#limits = limits;
+    const { streamedChecks, postedChecks } = parts.context.options.memory;
+    this.#waiting = {
+      streamedChecks: new MemoryAccount(streamedChecks),
+      postedChecks: new MemoryAccount(postedChecks / 2),
+      snapshotChecks: new MemoryAccount(postedChecks / 2),
+    };
+  }
+
+  memoryUsed(): Partial<MemorySizes> {
+    const { streamedChecks, postedChecks, snapshotChecks } = this.#waiting;
+    return { streamedChecks: streamedChecks.bytes, postedChecks: postedChecks.bytes + snapshotChecks.bytes };
+  }
+
+  /** See `Member.step`. */
+  step(message: Message, channel: MessageChannel, badge: string | undefined): Refusal {
+    return this.#step(message, channel, badge, false);
+  }
+
+  /** See `Member.receive`. */
+  receive(message: Message, channel: MessageChannel, badge: string | undefined): Refusal | Promise<Refusal> {
+    if (!isLongCheck(message, channel) || this.#isIgnored(message)) return this.#step(message, channel, badge, false);
+    const fault = messageFault(message, this.#contextFor(channel), true);
+    if (fault !== undefined) return this.#refuse(message, fault);
+    const lane = message.type === MessageType.snap ? "snapshotChecks" : (`${channel}Checks` as const);
+    const bytes = contentBytes(message);
+    if (!this.#waiting[lane].tryAdd(bytes)) return this.#refuse(message, "too many large messages arrive");
+    const checked = this.#parts.context.scheduler[lane].run(this.#checkLong(message, channel, badge));
+    return checked.finally(() => this.#waiting[lane].add(-bytes));
+  }
+
+  *#checkLong(message: Message, channel: MessageChannel, badge: string | undefined): Steps<Refusal> {
+    const fault = yield* contentFault(message, this.#contextFor(channel));
+    return fault === undefined ? this.#step(message, channel, badge, true) : this.#refuse(message, fault);
+  }
+
+  #isIgnored({ from }: Message): boolean {
+    return this.#storage.machine.membership.isRemoved(from);
+  }
+
+  #step(message: Message, channel: MessageChannel, badge: string | undefined, isContentChecked: boolean): Refusal {
+    if (this.#isIgnored(message)) return undefined;
+    const fault = messageFault(message, this.#contextFor(channel), isContentChecked);
+    if (fault !== undefined) return this.#refuse(message, fault);
+    const { context, loop } = this.#parts;
+    const passage = context.identity.check(message, badge);
+    if (passage === "hold") this.#hold(message, channel, badge);
+    else {
+      if (passage === "pass") loop.step(message);
+      this.#removeUnused(message);
+    }
+    return undefined;
+  }
+
+  #hold(message: Message, channel: MessageChannel, badge: string | undefined): void {
+    this.#parts.context.identity.hold({
+      message,
+      retry: () => void this.#step(message, channel, badge, true),
+      drop: () => this.#removeUnused(message),
+    });
+  }
+
+  #refuse(message: Message, fault: string): string {
+    this.#removeUnused(message);
+    return fault;
+  }
+
+  /** Removes the database that has arrived with a snapshot, unless Raft installs it. */
+  #removeUnused({ snapshot }: Message): void {
+    if (snapshot !== undefined) this.#parts.loop.removeUnused(snapshot.metadata.index);
+  }
+
+  #contextFor(channel: MessageChannel): CheckContext {
+    const { applier, context, snapshots } = this.#parts;
+    const { machine } = this.#storage;
+    return {
+      txnOpsMax: this.#limits.txnOpsMax,
+      requestBytesMax: this.#limits.requestBytesMax,
+      channel,
+      isLogFull: snapshots.isLogFull,
+      alarms: machine.alarms.size,
+      receivedRevision: (index) => this.#storage.receivedRevision(index),
+      revisionMin:
+        // Another database that is being installed will replace the current one.
+        this.#storage.waitingRevision(context.node.pendingSnapshotIndex) ??
+        // Each entry that is still to be applied can add a revision.
+        machine.store.revision + context.node.commit - applier.applied,
+    };
+  }
+}

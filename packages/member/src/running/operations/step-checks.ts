@@ -1,0 +1,106 @@
+/** The waits of an operation that need answers of other members. */
+import { isAddition, type MemberEdit } from "@quorate/api";
+import type { MemberId, Term } from "@quorate/base";
+import type { MemberContext } from "../context.ts";
+import { toJson } from "../../asking/card.ts";
+import { type Probe, probe } from "../membership/address-probe.ts";
+import { catchingUp, type Readiness } from "../membership/readiness.ts";
+
+/** Why an operation cannot take its next step now. */
+export interface Obstacle {
+  readonly text: string;
+  /** It ends by itself, so the time limit of the operation does not count. */
+  readonly isProgress: boolean;
+}
+
+const asking: Obstacle = { text: "the members are being asked", isProgress: false };
+/** If no voter stays, clients get this time to learn of the new ones. They read the member list every two seconds. */
+const learningMs = 3000;
+
+export class StepChecks {
+  readonly #context: MemberContext;
+  readonly #readiness: Readiness;
+  readonly #onAnswers: () => void;
+  #isAsking = false;
+  /** The answers count only while `onAnswers` runs. */
+  #answers: ReadonlyMap<MemberId, Probe> | undefined;
+  #lastObstacle: Obstacle = asking;
+  /** The joint configuration whose leaving members were told, and whether all have answered. */
+  #told: { readonly key: string; isOver: boolean } | undefined;
+  /** The joint configuration for which `learningMs` runs, and the start of that time. */
+  #noticed: { readonly key: string; readonly atMs: number } | undefined;
+
+  constructor(context: MemberContext, readiness: Readiness, onAnswers: () => void) {
+    this.#context = context;
+    this.#readiness = readiness;
+    this.#onAnswers = onAnswers;
+  }
+
+  /**
+   * Returns why these learners are not ready. An open connection can belong to a frozen process, or to one that has started
+   * as etcd since its last card. So all running members answer over new connections first.
+   */
+  whyNotReady(learners: readonly MemberEdit[]): Obstacle | undefined {
+    const obstacles = learners.flatMap((edit) => this.#obstacleOf(edit) ?? []);
+    const obstacle = obstacles.find(({ isProgress }) => !isProgress) ?? obstacles[0];
+    if (this.#answers !== undefined) this.#lastObstacle = obstacle ?? asking;
+    if (obstacle !== undefined || this.#answers !== undefined) return obstacle;
+    this.#ask(learners.map(({ id }) => id));
+    return this.#lastObstacle;
+  }
+
+  #obstacleOf(edit: MemberEdit): Obstacle | undefined {
+    const answer = this.#answers?.get(edit.id);
+    let why = this.#readiness.whyNotReady(edit.id, answer?.answers === true ? answer.card?.applied : undefined);
+    if (why === undefined && this.#answers !== undefined && answer?.answers !== true) {
+      why = `does not answer at its peer URLs (${answer?.why ?? "it was not asked"})`;
+    }
+    if (why === undefined) return undefined;
+    const at = isAddition(edit) && why === "has not started" ? ` at ${edit.peerUrls.join()}` : "";
+    return { text: `${edit.member} ${why}${at}`, isProgress: why === catchingUp };
+  }
+
+  #ask(learners: readonly MemberId[]): void {
+    if (this.#isAsking) return;
+    this.#isAsking = true;
+    const { localId, membership } = this.#context;
+    const asked = membership
+      .list()
+      .filter(({ id }) => id !== localId && (learners.includes(id) || this.#readiness.isHealthy(id)));
+    Promise.all(asked.map(async ({ id, peerUrls }) => [id, await probe(this.#context, id, peerUrls)] as const))
+      .then((answers) => {
+        this.#isAsking = false;
+        this.#answers = new Map(answers);
+        this.#onAnswers();
+        this.#answers = undefined;
+      })
+      .catch((error: unknown) => this.#context.fail(error));
+  }
+
+  /**
+   * Tells whether the members that the joint configuration removes have sent their clients away. After the removal, their
+   * open requests would get no answer. A member that is silent for an election timeout is not awaited.
+   */
+  haveClientsLeft(term: Term, leaving: readonly MemberId[]): boolean {
+    const { clock, clusterId, directory, membership, options } = this.#context;
+    const key = `${term} ${leaving.join()}`;
+    if (this.#told?.key === key) return this.#told.isOver;
+    const running = membership.list().filter(({ id }) => leaving.includes(id) && this.#readiness.isHealthy(id));
+    if (this.#noticed?.key !== key) this.#noticed = { key, atMs: clock.nowMs() };
+    const stays = membership.list().some(({ id, isLearner }) => !isLearner && membership.halfOf(id) === "");
+    if (!stays && running.length > 0 && clock.nowMs() - this.#noticed.atMs < learningMs) return false;
+    const told = { key, isOver: running.length === 0 };
+    this.#told = told;
+    if (told.isOver) return true;
+    const calls = running.map(({ id, peerUrls }) =>
+      directory.identity(peerUrls, toJson({ leave: { clusterId, id } }), Math.max(1000, options.electionMs)),
+    );
+    Promise.all(calls)
+      .then(() => {
+        told.isOver = true;
+        this.#onAnswers();
+      })
+      .catch((error: unknown) => this.#context.fail(error));
+    return false;
+  }
+}

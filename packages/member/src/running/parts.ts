@@ -1,0 +1,159 @@
+import { RawNode } from "@quorate/raft";
+import { Applier } from "./applying/applier.ts";
+import { AttributePublisher } from "./membership/attribute-publisher.ts";
+import { AddressChange } from "./membership/address-change.ts";
+import { FlagComparison } from "./membership/flag-comparison.ts";
+import { ChangeQueue } from "./membership/change-queue.ts";
+import { MembershipChanges } from "./membership/changes.ts";
+import { ClusterVersionMonitor } from "./membership/cluster-version-monitor.ts";
+import { DowngradeMonitor } from "./membership/downgrade-monitor.ts";
+import { RunningContext } from "./context.ts";
+import type { Storage } from "../data-dir/index.ts";
+import { EarlyElection } from "./elections/early-election.ts";
+import { FirstElection } from "./elections/first-election.ts";
+import { Replacement } from "./membership/replacement.ts";
+import type { GivingWay } from "./identity/conflict-handler.ts";
+import { RequestIds } from "../records/ids.ts";
+import { LeaderMonitor } from "./elections/leader-monitor.ts";
+import { Leadership } from "./elections/leadership.ts";
+import { LeaseRequests } from "./leases/lease-requests.ts";
+import { Lessor } from "./leases/lessor.ts";
+import { ContactWatch } from "./contacts/contact-watch.ts";
+import { RecoveryOrders } from "./contacts/recovery-orders.ts";
+import { LogWriter } from "./applying/log-writer.ts";
+import { Loop, type LoopParts } from "./loop/loop.ts";
+import { Decisions } from "./operations/decisions.ts";
+import { OperationDriver } from "./operations/driver.ts";
+import { LeaderLog } from "./operations/leader-log.ts";
+import { Operations } from "./operations/operations.ts";
+import type { MemberOptions, MemberPorts, PeerLink } from "../options.ts";
+import { OwnStateKeeper } from "./membership/own-state-keeper.ts";
+import { PeerUpdater } from "./membership/peer-updater.ts";
+import { ClusterSettings } from "./policy/cluster-settings.ts";
+import { Policy } from "./policy/policy.ts";
+import { ProposalErrors } from "./requests/proposal-errors.ts";
+import { raftConfig } from "./raft-config.ts";
+import { Readiness } from "./membership/readiness.ts";
+import { Requests } from "./requests/requests.ts";
+import { SelfRemoval, type SelfRemovalListener } from "./membership/self-removal.ts";
+import { VoterPromoter } from "./membership/voter-promoter.ts";
+import { Snapshots } from "./snapshots/snapshots.ts";
+import { SpaceKeeper } from "./space/space-keeper.ts";
+
+/** Callbacks of the parts to their member. */
+export interface PartsListener extends SelfRemovalListener {
+  onFatal(error: unknown): void;
+  /** The member is about to be removed. Resolves when it has no open requests of clients. */
+  onLeaving(): Promise<void>;
+  onGivingWay(reason: GivingWay): void;
+}
+
+/** Creates the parts of one member and connects them. Nothing runs until the first turn of the loop. */
+export class MemberParts implements LoopParts {
+  readonly context: RunningContext;
+  readonly requests: Requests;
+  readonly changes: ChangeQueue;
+  readonly changeRequests: MembershipChanges;
+  readonly listener: PartsListener;
+  readonly readiness: Readiness;
+  readonly promoter: VoterPromoter;
+  readonly driver: OperationDriver;
+  readonly operations: Operations;
+  readonly policy: Policy;
+  readonly settings: ClusterSettings;
+  readonly addressChange: AddressChange;
+  /** Compares the start line with the cluster. */
+  readonly startLine: FlagComparison | ContactWatch;
+  readonly recovery: RecoveryOrders;
+  readonly replacement: Replacement;
+  readonly applier: Applier;
+  readonly snapshots: Snapshots;
+  readonly space: SpaceKeeper;
+  readonly leaders: LeaderMonitor;
+  readonly leadership: Leadership;
+  readonly earlyElection: EarlyElection;
+  readonly firstElection: FirstElection;
+  readonly lessor: Lessor;
+  readonly leases: LeaseRequests;
+  readonly peers: PeerUpdater;
+  readonly ownState: OwnStateKeeper;
+  readonly publisher: AttributePublisher;
+  readonly clusterVersion: ClusterVersionMonitor;
+  readonly downgrade: DowngradeMonitor;
+  readonly selfRemoval: SelfRemoval;
+  readonly writer: LogWriter;
+  readonly loop: Loop;
+
+  constructor(options: MemberOptions, ports: MemberPorts, storage: Storage, link: PeerLink, listener: PartsListener) {
+    const config = raftConfig(options, storage.memberId, ports, {
+      snapshot: (to) => this.snapshots.forFollower(to),
+      allowsVote: (term, lastIndex, lastTerm) => this.context.identity.allowsVote(term, lastIndex, lastTerm),
+    });
+    const context = new RunningContext(
+      {
+        options,
+        ports,
+        storage,
+        link,
+        node: new RawNode(config, storage.initial),
+        ids: new RequestIds(storage.memberId, ports.clock.wallMs()),
+        requestTimeoutMs: 5000 + 2 * options.electionMs,
+      },
+      (error) => listener.onFatal(error),
+      {
+        onMayVote: () => {
+          this.firstElection.campaignIfOnlyVoter();
+          this.loop.schedule();
+        },
+        onGivingWay: (reason) => listener.onGivingWay(reason),
+      },
+    );
+    this.context = context;
+    this.listener = listener;
+    this.leadership = new Leadership(context);
+    this.readiness = new Readiness(context);
+    this.leaders = new LeaderMonitor(context);
+    this.requests = new Requests(context, new ProposalErrors(context, this.leaders), () => this.applier.applied);
+    this.changes = new ChangeQueue(context);
+    this.changeRequests = new MembershipChanges(context, this.changes, this.requests, this.leadership);
+    this.replacement = new Replacement(context, this.changeRequests, this.requests);
+    this.promoter = new VoterPromoter(context, this.changeRequests, this.readiness);
+    this.applier = new Applier(context, this);
+    this.snapshots = new Snapshots(context, this.applier, this.requests.proposals);
+    const log = new LeaderLog(context, this.applier, this.requests);
+    this.driver = new OperationDriver(context, log, this.readiness, this.leadership);
+    const { driver, readiness, replacement, snapshots } = this;
+    const decisions = new Decisions(context, { driver, log, readiness, snapshots });
+    this.operations = new Operations(context, { driver, log, decisions }, this.requests);
+    this.policy = new Policy(context, { driver, readiness, decisions, replacement });
+    this.settings = new ClusterSettings(context, this.requests, this.leadership);
+    this.earlyElection = new EarlyElection(context);
+    this.firstElection = new FirstElection(
+      context,
+      {
+        isCaughtUp: () => this.applier.applied >= context.node.commit && context.identity.mayVote,
+        isBehind: (id) => context.identity.isBehind(id),
+        tick: () => this.loop.tick(),
+      },
+      this.earlyElection,
+    );
+    this.space = new SpaceKeeper(context, ports, this.requests);
+    this.lessor = new Lessor(context, this.requests);
+    this.leases = new LeaseRequests(context, this.lessor, this.requests);
+    this.peers = new PeerUpdater(context);
+    this.addressChange = new AddressChange(context, this.changeRequests, this.peers);
+    const onStop = (reason: GivingWay): void => listener.onGivingWay(reason);
+    this.startLine =
+      ports.peers === undefined
+        ? new FlagComparison(context)
+        : new ContactWatch(context, ports.peers, this.addressChange, onStop);
+    this.recovery = new RecoveryOrders(context, this.requests, onStop);
+    this.ownState = new OwnStateKeeper(context, this.requests);
+    this.publisher = new AttributePublisher(context, this.requests, this.leadership, () => this.ownState.ownChange());
+    this.clusterVersion = new ClusterVersionMonitor(context, this.requests);
+    this.downgrade = new DowngradeMonitor(context, this.requests);
+    this.selfRemoval = new SelfRemoval(context, listener);
+    this.writer = new LogWriter(context, (token, messages) => this.loop.onDurable(token, messages));
+    this.loop = new Loop(this);
+  }
+}

@@ -1,0 +1,63 @@
+import { KvError, type Setting } from "@quorate/api";
+import type { MemberId, Signal } from "@quorate/base";
+import type { OwnRow } from "@quorate/state";
+import type { MemberContext } from "../context.ts";
+import type { Leadership } from "../elections/leadership.ts";
+import { profileOf, zoneOf } from "../../records/profiles.ts";
+import type { Requests } from "../requests/requests.ts";
+import { checkSettings, listSettings, settingRow, settingsOf } from "../../records/settings.ts";
+import { pinnedTermKey, pinRow } from "../../records/spares.ts";
+
+/** What an operator tells the policy. Any member takes these calls. They reject with a `KvError`. */
+export class ClusterSettings {
+  readonly #context: MemberContext;
+  readonly #requests: Pick<Requests, "proposeOwn" | "whenLinearizable">;
+  readonly #leadership: Pick<Leadership, "moveTo">;
+
+  constructor(
+    context: MemberContext,
+    requests: Pick<Requests, "proposeOwn" | "whenLinearizable">,
+    leadership: Pick<Leadership, "moveTo">,
+  ) {
+    this.#context = context;
+    this.#requests = requests;
+    this.#leadership = leadership;
+  }
+
+  async get(): Promise<Setting[]> {
+    await this.#requests.whenLinearizable();
+    return listSettings(this.#context.storage.machine.own);
+  }
+
+  /** Stores all or none, and returns all settings. */
+  async set(given: readonly Setting[]): Promise<Setting[]> {
+    await this.#requests.whenLinearizable();
+    const { machine } = this.#context.storage;
+    const ids = machine.membership.list().map(({ id }) => id);
+    const zones = new Set(ids.flatMap((id) => zoneOf(machine, id) || []));
+    const settings = checkSettings(given, [...zones].sort());
+    if (ids.every((id) => profileOf(machine, id)?.reserve === undefined)) {
+      const explanation =
+        "These settings apply to members that run `quorate start`, and this cluster has none. Move the members to that line first.";
+      throw new KvError("badSetting", { explanation });
+    }
+    // A setting is the operator's newer word on its subject.
+    const unpinned = ({ name }: Setting): OwnRow[] => {
+      if (name === "voters") return ids.map((id) => pinRow(id, ""));
+      return name === "leader-zone" ? [{ key: pinnedTermKey, value: "" }] : [];
+    };
+    await this.#requests.proposeOwn([...settings.map(settingRow), ...settings.flatMap(unpinned)]);
+    this.#context.logger.log("info", "changed settings of the cluster", {
+      settings: settings.map(({ name, value }) => `${name}=${value}`),
+    });
+    return listSettings(this.#context.storage.machine.own);
+  }
+
+  /** etcd's `MoveLeader`. `leader-zone` leaves this leader alone until the next election. */
+  async chooseLeader(id: MemberId, signal?: Signal): Promise<void> {
+    const { node, storage } = this.#context;
+    await this.#leadership.moveTo(id, signal);
+    if (settingsOf(storage.machine.own).leaderZone === "") return;
+    await this.#requests.proposeOwn([{ key: pinnedTermKey, value: String(node.term) }]);
+  }
+}

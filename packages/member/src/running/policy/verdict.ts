@@ -1,0 +1,185 @@
+/**
+ * Who votes, and who leads (ADR 15): one pure function from the members, their health and the settings to the next action.
+ *
+ * | action      | when                                                            | effect                     |
+ * | ----------- | --------------------------------------------------------------- | -------------------------- |
+ * | replace     | a voter is not healthy for `replace-after`                      | it swaps with a spare      |
+ * | grow        | the spares are enough for the next odd number up to `voters`    | they get votes             |
+ * | rebalance   | all voters are healthy, and other ones would survive more zones | voters swap with spares    |
+ * | move-leader | the leader is outside of `leader-zone`                          | a voter of that zone leads |
+ *
+ * The first three raise the tolerance, and the last one leaves it. So without new faults, the actions end.
+ */
+import { type LayoutMember, nameOrId, namesOf, type Tolerance, toleranceOf } from "@quorate/api";
+import { durationText, type MemberId } from "@quorate/base";
+import type { Reserve } from "../../options.ts";
+import type { Settings } from "../../records/settings.ts";
+import { largestOdd, neighboursOf, spread } from "../../records/spreading.ts";
+
+export interface PolicyMember extends LayoutMember {
+  /** Undefined if it does not run `quorate start`. */
+  readonly reserve: Reserve | undefined;
+  /** False for a learner that was added as one. */
+  readonly isSpare: boolean;
+  /** An operator has chosen its role. */
+  readonly isPinned: boolean;
+  /** It runs etcd or an earlier release. */
+  readonly isForeign: boolean;
+  /** A vote for it would not weaken the cluster. */
+  readonly isReady: boolean;
+  /** How long `isHealthy` has had its value, as this leader has seen it. */
+  readonly forMs: number;
+  /** How long it must be healthy before it takes the place of a healthy member. */
+  readonly steadyMs: number;
+}
+
+export interface PolicyFacts {
+  readonly members: readonly PolicyMember[];
+  readonly leader: MemberId;
+  /** An operator has chosen this leader. */
+  readonly isLeaderPinned: boolean;
+  readonly settings: Settings;
+}
+
+export interface PolicyAction {
+  readonly kind: "replace" | "grow" | "rebalance" | "move-leader";
+  /** They get a vote, or the leadership. */
+  readonly gaining: readonly PolicyMember[];
+  readonly losing: readonly PolicyMember[];
+  /** For the history. It can follow "because". */
+  readonly reason: string;
+  /** The time until it is due, if nothing changes. */
+  readonly inMs: number;
+}
+
+export interface PolicyVerdict {
+  readonly next: PolicyAction | undefined;
+  /** One sentence or two for each thing that the policy would do, but cannot or may not. */
+  readonly notes: readonly string[];
+}
+
+/** An action, a note, or nothing to say. */
+type Rule = (cluster: Cluster) => PolicyAction | string | undefined;
+
+interface Cluster extends PolicyFacts {
+  readonly voters: readonly PolicyMember[];
+  /** The spares that may get a vote now, the best first. */
+  readonly candidates: readonly PolicyMember[];
+}
+
+/** A pending voter keeps its place while it does not run, for this time. */
+const pendingMs = 60_000;
+
+const list = (members: readonly LayoutMember[]): string => namesOf(members).join(", ");
+const whenHealthy = (voters: readonly PolicyMember[]): Tolerance =>
+  toleranceOf([voters.map(({ zone }) => ({ zone, isHealthy: true }))]);
+const untilSteady = (members: readonly PolicyMember[]): number =>
+  Math.max(0, ...members.map(({ steadyMs, forMs }) => steadyMs - forMs));
+
+const replace: Rule = ({ voters, candidates, settings: { replaceAfterMs } }) => {
+  const ill = voters.filter(({ isHealthy, reserve }) => !isHealthy && reserve !== undefined);
+  const [longest] = ill.sort((a, b) => b.forMs - a.forMs);
+  if (longest === undefined) return undefined;
+  if (candidates.length === 0) return `No spare can take the vote of ${list(ill)}.`;
+  if (!Number.isFinite(replaceAfterMs))
+    return `No spare takes the vote of ${list(ill)}, because replace-after is never.`;
+  const losing = ill.filter((one) => one === longest || one.forMs >= replaceAfterMs).slice(0, candidates.length);
+  const gaining: PolicyMember[] = [];
+  for (const { zone } of losing) {
+    const near = candidates.find((one) => zone !== "" && one.zone === zone && !gaining.includes(one));
+    if (near !== undefined) gaining.push(near);
+  }
+  const staying = [...voters.filter((one) => !losing.includes(one)), ...gaining];
+  const others = candidates.filter((one) => !gaining.includes(one));
+  gaining.push(...spread(staying, others, losing.length - gaining.length));
+  const reason = `${list(losing)} ${losing.length === 1 ? "is" : "are"} silent for ${durationText(replaceAfterMs)}`;
+  return { kind: "replace", gaining, losing, reason, inMs: Math.max(0, replaceAfterMs - longest.forMs) };
+};
+
+const grow: Rule = ({ members, voters, candidates, settings }) => {
+  if (voters.length > settings.voters) {
+    const how = "`quoratectl member apply --demote NAME --allow-lower-tolerance` does";
+    return `The cluster has ${voters.length} voters, and the setting is voters=${settings.voters}. The policy never lowers their number; ${how}.`;
+  }
+  if (members.some(({ role, isHealthy, forMs }) => role === "pending-voter" && (isHealthy || forMs < pendingMs)))
+    return undefined;
+  const most = largestOdd(Math.min(settings.voters, voters.length + candidates.length));
+  for (let count = most; count > voters.length; count -= 2) {
+    const gaining = spread(voters, candidates, count - voters.length);
+    const after = [...voters, ...gaining];
+    // A voter that is down for a reboot must not hide that the result is lopsided.
+    const keepsZones =
+      whenHealthy(after).zones >= whenHealthy(voters).zones &&
+      toleranceOf([after]).zones >= toleranceOf([voters]).zones;
+    const reason = `the members are enough for ${count} voters`;
+    if (keepsZones) return { kind: "grow", gaining, losing: [], reason, inMs: 0 };
+  }
+  if (most > voters.length)
+    return `With ${most} voters, the cluster would survive fewer zones. Start a member in another zone.`;
+  if (candidates.length === 0 || voters.length === settings.voters) return undefined;
+  return `With one more member, the cluster grows to ${voters.length + 2} voters.`;
+};
+
+const rebalance: Rule = ({ voters, candidates, leader, settings }) => {
+  if (!Number.isFinite(settings.replaceAfterMs) || voters.some(({ isHealthy }) => !isHealthy)) return undefined;
+  // A standby has its vote from an operator.
+  const movable = voters.filter(({ reserve, isPinned }) => reserve === "spare" && !isPinned);
+  const [gaining, losing]: [PolicyMember[], PolicyMember[]] = [[], []];
+  // One swap may not be enough, as from 4 + 1 to 2 + 2 + 1.
+  for (let after = voters; whenHealthy(after).zones <= whenHealthy(voters).zones; ) {
+    const before = after;
+    const crowding = (one: PolicyMember): number => neighboursOf(one, before);
+    const [from] = movable
+      .filter((one) => !losing.includes(one))
+      .sort((a, b) => crowding(b) - crowding(a) || Number(a.id === leader) - Number(b.id === leader));
+    const free = candidates.filter((one) => !gaining.includes(one));
+    const [to] = spread(before, free, 1);
+    if (from === undefined || to === undefined || crowding(to) >= crowding(from)) return undefined;
+    losing.push(from);
+    gaining.push(to);
+    after = [...before.filter((one) => one !== from), to];
+  }
+  const reason = "the cluster then survives the loss of more zones";
+  return { kind: "rebalance", gaining, losing, reason, inMs: untilSteady(gaining) };
+};
+
+const moveLeader: Rule = ({ voters, leader, isLeaderPinned, settings: { leaderZone } }) => {
+  const inZone = voters.filter(({ zone }) => zone === leaderZone);
+  if (leaderZone === "" || inZone.some(({ id }) => id === leader)) return undefined;
+  const setting = `leader-zone is ${JSON.stringify(leaderZone)}`;
+  if (isLeaderPinned) return `${setting}, but an operator has chosen this leader. Set leader-zone again to move it.`;
+  const [heir] = inZone.filter(({ isHealthy }) => isHealthy).sort((a, b) => untilSteady([a]) - untilSteady([b]));
+  if (heir === undefined) return `${setting}, but this zone has no healthy voter.`;
+  return { kind: "move-leader", gaining: [heir], losing: [], reason: setting, inMs: untilSteady([heir]) };
+};
+
+const pinnedSpares: Rule = ({ members, settings }) => {
+  const pinned = members.filter(({ isSpare, isPinned, reserve }) => isSpare && isPinned && reserve === "spare");
+  if (pinned.length === 0) return undefined;
+  return `An operator has demoted ${list(pinned)}, so the policy gives no vote there. \`quoratectl cluster set voters=${settings.voters}\` allows it again.`;
+};
+
+export function decidePolicy(facts: PolicyFacts): PolicyVerdict {
+  const { members, settings } = facts;
+  const foreign = members.filter(({ isForeign }) => isForeign);
+  if (foreign.length > 0) {
+    const note = `The policy rests while these members run etcd or an earlier release of Quorate: ${list(foreign)}.`;
+    return { next: undefined, notes: [note] };
+  }
+  const mayLead = ({ zone }: PolicyMember): number => Number(zone !== "" && zone === settings.leaderZone);
+  const candidates = members
+    .filter((one) => one.isSpare && one.reserve === "spare" && !one.isPinned && one.isHealthy && one.isReady)
+    .sort((a, b) => mayLead(b) - mayLead(a) || b.forMs - a.forMs || (nameOrId(a) < nameOrId(b) ? -1 : 1));
+  const cluster = { ...facts, candidates, voters: members.filter(({ role }) => role === "voter") };
+  const results = [replace, grow, rebalance, moveLeader, pinnedSpares].map((rule) => rule(cluster));
+  const [next] = results.filter((result) => typeof result === "object").sort((a, b) => a.inMs - b.inMs);
+  return { next, notes: results.filter((result) => typeof result === "string") };
+}
+
+/** Returns what an action does, as a sentence without its end. */
+export function actionText({ kind, gaining, losing }: PolicyAction): string {
+  const [takes, vote] = gaining.length === 1 ? ["takes", "vote"] : ["take", "votes"];
+  if (kind === "move-leader") return `${list(gaining)} takes the leadership`;
+  if (kind === "grow") return `${list(gaining)} ${gaining.length === 1 ? "gets a vote" : "get votes"}`;
+  return `${list(gaining)} ${takes} the ${vote} of ${list(losing)}`;
+}

@@ -1,0 +1,101 @@
+import { membershippb } from "@quorate/api";
+import { InvariantError } from "@quorate/base";
+import { anonymous, type Outcome, RequestKind } from "@quorate/state";
+import { expect, test } from "vitest";
+import type { Member } from "../member.ts";
+import { type Node, TestCluster } from "../../testing/cluster.ts";
+
+const f625f28: Node["program"] = { server: "3.6.14", hasLeases: false };
+
+/** Starts three members. Returns the leader and the node of a follower. */
+async function start(): Promise<{ cluster: TestCluster; leader: Member; other: Node }> {
+  const cluster = await TestCluster.start(3, { overrides: { requestBytesMax: 20 * 1024 * 1024 } });
+  await cluster.clock.advance(100);
+  const leader = cluster.leader() as Member;
+  const other = [...cluster.nodes.values()].find(({ member }) => member !== leader) as Node;
+  return { cluster, leader, other };
+}
+
+function setDowngrade(cluster: TestCluster, member: Member, enabled: boolean): Promise<Outcome> {
+  const body = membershippb.encodeDowngradeInfoSetRequest({ enabled, ver: enabled ? "3.5.0" : "" });
+  return cluster.settle(
+    new Promise((settle, fail) => member.propose(RequestKind.downgradeInfoSet, body, { settle, fail }, anonymous)),
+  );
+}
+
+const refusal = ({ name }: Node, reason: string): object => ({
+  code: "notCapable",
+  explanation: expect.stringMatching(new RegExp(`member ${name} \\(\\w+\\) ${reason}`)) as unknown,
+});
+
+test.each([
+  ["f625f28", f625f28, "runs the release f625f28"],
+  ["etcd 3.4", { server: "3.4.23" }, "runs version 3.4.23"],
+  ["a release that announces other features", { server: "3.6.14", features: ["other"] }, "runs a release of Quorate"],
+])("a downgrade does not reach the log until a member with %s is upgraded", async (_name, program, reason) => {
+  const { cluster, leader, other } = await start();
+  const upgraded = other.program;
+  other.program = program;
+  const { committed } = leader;
+  await expect(setDowngrade(cluster, leader, true)).rejects.toMatchObject(refusal(other, reason));
+  await cluster.clock.advance(500);
+  expect(leader.committed).toBe(committed);
+  other.program = upgraded;
+  await setDowngrade(cluster, leader, true);
+  expect(leader.machine.downgrade.isEnabled).toBe(true);
+});
+
+test.each(["3.5.35", "3.6.14", "3.7.3"])(
+  "a member of version %s that announces nothing but has leases supports a downgrade",
+  async (server) => {
+    const { cluster, leader, other } = await start();
+    other.program = { server };
+    await setDowngrade(cluster, leader, true);
+    expect(leader.machine.downgrade.isEnabled).toBe(true);
+  },
+);
+
+test("an earlier answer does not count after a member has started with an older release", async () => {
+  const { cluster, leader, other } = await start();
+  await cluster.settle(leader.features.require("downgrade"));
+  other.program = f625f28;
+  await expect(setDowngrade(cluster, leader, true)).rejects.toMatchObject(refusal(other, "runs the release"));
+});
+
+test("a member that is down prevents the start of a downgrade, but not its end", async () => {
+  const { cluster, leader, other } = await start();
+  cluster.kill(other.name);
+  await expect(setDowngrade(cluster, leader, true)).rejects.toMatchObject(refusal(other, "does not answer"));
+  await cluster.boot(other.name);
+  await setDowngrade(cluster, leader, true);
+  cluster.kill(other.name);
+  await setDowngrade(cluster, leader, false);
+  expect(leader.machine.downgrade.isEnabled).toBe(false);
+});
+
+test("a learner that has not started prevents a downgrade", async () => {
+  const { cluster, leader } = await start();
+  await cluster.clock.advance(6000);
+  await cluster.settle(leader.changes.add(["http://m4:2380"], true));
+  await expect(setDowngrade(cluster, leader, true)).rejects.toMatchObject({
+    explanation: expect.stringMatching(/member \w+ does not answer/) as unknown,
+  });
+});
+
+test("a request of 10 MiB is refused next to f625f28, whose log cannot take it, and accepted while a member is down", async () => {
+  const { cluster, leader, other } = await start();
+  const put = (bytes: number): Promise<Outcome> => cluster.settle(cluster.put(leader, "k", "x".repeat(bytes)));
+  other.program = f625f28;
+  await expect(put(10 * 1024 * 1024)).rejects.toMatchObject(refusal(other, "runs the release f625f28"));
+  expect((await put(10 * 1024 * 1024 - 2048)).kind).toBe("put");
+  cluster.kill(other.name);
+  expect((await put(10 * 1024 * 1024)).kind).toBe("put");
+});
+
+test("a kind of request without a recorded feature cannot be proposed", async () => {
+  const { leader } = await start();
+  const waiter = { settle: () => undefined, fail: () => undefined };
+  for (const kind of [RequestKind.authUserGet, 4711]) {
+    expect(() => leader.propose(kind, new Uint8Array(0), waiter, anonymous)).toThrow(InvariantError);
+  }
+});

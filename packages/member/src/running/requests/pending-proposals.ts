@@ -1,0 +1,197 @@
+import { KvError } from "@quorate/api";
+import { type Clock, IntegerMap, invariant, type Lane, type Scheduler, type Term } from "@quorate/base";
+import type { RequestIds } from "../../records/ids.ts";
+
+/** Receives the outcome of a proposal. Exactly one of the methods is called, once. */
+export interface Waiter<T> {
+  settle(outcome: T): void;
+  fail(error: Error): void;
+}
+
+/** A proposal without an outcome. */
+export interface Proposal<T> {
+  readonly serial: number;
+  readonly data: Uint8Array;
+  readonly waiter: Waiter<T>;
+  /** Time at which the proposal was queued. */
+  readonly startedMs: number;
+  /** The term in which Raft accepted it. */
+  term: Term;
+  /** If not 0, only the leader of this term may append the proposal. */
+  readonly onlyTerm: Term;
+}
+
+/** Returns the error for a proposal without an outcome in time. */
+export type TimeoutReason = (startedMs: number) => KvError;
+
+/**
+ * Proposals without an outcome. All have the same time limit, so the oldest always expires first, and proposals need no
+ * timers.
+ */
+export class PendingProposals<T> {
+  readonly #clock: Clock;
+  readonly #lane: Lane;
+  readonly #ids: RequestIds;
+  readonly #timeoutMs: number;
+  readonly #waiting: IntegerMap<Proposal<T>> = new IntegerMap();
+  #queued: Proposal<T>[] = [];
+  #bytes = 0;
+  #lastProposed = 0;
+  /** Whether a queued proposal has `onlyTerm`. */
+  #hasOnlyTerm = false;
+
+  constructor({ clock, clients }: Scheduler, ids: RequestIds, timeoutMs: number) {
+    this.#clock = clock;
+    this.#lane = clients;
+    this.#ids = ids;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** Queues a proposal for the next batch. */
+  queue(serial: number, data: Uint8Array, waiter: Waiter<T>, onlyTerm: Term = 0): void {
+    this.#bytes += data.length;
+    if (onlyTerm > 0) this.#hasOnlyTerm = true;
+    this.#queued.push({ serial, data, waiter, startedMs: this.#clock.nowMs(), term: 0, onlyTerm });
+  }
+
+  /** Fails queued proposals for the leader of another term. @param term 0 if this member is not the leader. */
+  failOtherTerms(term: Term): void {
+    if (!this.#hasOnlyTerm) return;
+    const failed = this.#queued.filter(({ onlyTerm }) => onlyTerm > 0 && onlyTerm !== term);
+    this.#queued = this.#queued.filter(({ onlyTerm }) => onlyTerm === 0 || onlyTerm === term);
+    this.#hasOnlyTerm = this.#queued.some(({ onlyTerm }) => onlyTerm > 0);
+    for (const proposal of failed) this.#remove(proposal).fail(new KvError("notLeader"));
+  }
+
+  get queuedCount(): number {
+    return this.#queued.length;
+  }
+
+  /** Size of all proposals without an outcome. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  #remove(proposal: Proposal<T>): Waiter<T> {
+    this.#bytes -= proposal.data.length;
+    return proposal.waiter;
+  }
+
+  get waitingCount(): number {
+    return this.#waiting.size;
+  }
+
+  /** Returns the data of the oldest queued proposals: at most `max`, but at least one. */
+  queuedData(max: { readonly bytes: number; readonly count: number }): Uint8Array[] {
+    const some: Uint8Array[] = [];
+    let bytes = 0;
+    for (const { data } of this.#queued) {
+      bytes += data.length;
+      if ((bytes > max.bytes && some.length > 0) || some.length === max.count) break;
+      some.push(data);
+    }
+    return some;
+  }
+
+  /** Called after Raft accepted the first `count` queued proposals. They now wait until their entries are applied. */
+  markProposed(term: Term, count: number): void {
+    const proposed = count === this.#queued.length ? this.#queued : this.#queued.slice(0, count);
+    for (const proposal of proposed) {
+      proposal.term = term;
+      this.#waiting.set(proposal.serial, proposal);
+      this.#lastProposed = proposal.serial;
+    }
+    this.#queued = proposed === this.#queued ? [] : this.#queued.slice(count);
+  }
+
+  /** The serial number of the last proposal that Raft accepted, or 0. */
+  get lastProposed(): number {
+    return this.#lastProposed;
+  }
+
+  /** Returns the waiting time of the oldest queued proposal, or 0 if there is none. */
+  queuedForMs(): number {
+    const oldest = this.#queued[0];
+    return oldest === undefined ? 0 : this.#clock.nowMs() - oldest.startedMs;
+  }
+
+  /** Fails some of the proposals that Raft has accepted, the oldest first. */
+  #failWaiting(isFailed: (proposal: Proposal<T>) => boolean, error: (proposal: Proposal<T>) => KvError): void {
+    this.#fail(this.#takeWaiting(isFailed), error);
+  }
+
+  #takeWaiting(isTaken: (proposal: Proposal<T>) => boolean): Proposal<T>[] {
+    const taken = this.#waiting.values().filter(isTaken);
+    taken.sort((a, b) => a.serial - b.serial);
+    for (const { serial } of taken) this.#waiting.delete(serial);
+    return taken;
+  }
+
+  /** Fails proposals that were taken from their list. If there are very many, this takes several turns. */
+  #fail(proposals: readonly Proposal<T>[], error: (proposal: Proposal<T>) => KvError): void {
+    for (const proposal of proposals) this.#remove(proposal);
+    this.#lane.each(proposals, (proposal) => proposal.waiter.fail(error(proposal)));
+  }
+
+  /** Fails the proposals that Raft accepted before `term`. */
+  failBefore(term: Term, error: KvError): void {
+    this.#failWaiting(
+      (proposal) => proposal.term < term,
+      () => error,
+    );
+  }
+
+  /**
+   * Fails the proposals up to `serial` after a snapshot was installed. Their entries may be in the snapshot, so their
+   * outcome is unknown.
+   *
+   * @param error creates the error of each proposal.
+   */
+  failUpTo(serial: number, error: () => KvError): void {
+    this.#failWaiting((proposal) => proposal.serial <= serial, error);
+  }
+
+  /** Fails the queued proposals after Raft refused them. */
+  failQueued(error: KvError): void {
+    const failed = this.#queued;
+    this.#queued = [];
+    this.#fail(failed, () => error);
+  }
+
+  /** Returns the waiter of an entry, or undefined if another member proposed it or if it has timed out. */
+  take(origin: number, serial: number): Waiter<T> | undefined {
+    if (origin !== this.#ids.origin) return undefined;
+    const proposal = this.#waiting.get(serial);
+    if (proposal === undefined) return undefined;
+    this.#waiting.delete(serial);
+    return this.#remove(proposal);
+  }
+
+  /** Fails timed-out proposals. @param reason returns the error of proposals that Raft had accepted. */
+  expire(reason: TimeoutReason): void {
+    if (this.waitingCount === 0 && this.queuedCount === 0) return;
+    const limit = this.#clock.nowMs() - this.#timeoutMs;
+    this.#failWaiting(
+      (proposal) => proposal.startedMs <= limit,
+      (proposal) => reason(proposal.startedMs),
+    );
+    let expired = 0;
+    while (expired < this.#queued.length && (this.#queued[expired] as Proposal<T>).startedMs <= limit) expired += 1;
+    this.#fail(this.#queued.splice(0, expired), () => new KvError("contextDeadlineExceeded"));
+  }
+
+  /** Checks the byte counter. For tests and simulation. */
+  verify(): void {
+    let bytes = 0;
+    for (const { data } of this.#queued) bytes += data.length;
+    for (const { data } of this.#waiting.values()) bytes += data.length;
+    invariant(bytes === this.#bytes, "the bytes of proposals are miscounted", () => ({ bytes, counted: this.#bytes }));
+  }
+
+  /** Fails all proposals at once, because the member stops. */
+  failAll(error: KvError): void {
+    const failed = [...this.#queued, ...this.#takeWaiting(() => true)];
+    this.#queued = [];
+    for (const proposal of failed) this.#remove(proposal).fail(error);
+  }
+}

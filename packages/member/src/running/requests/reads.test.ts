@@ -1,0 +1,129 @@
+import { KvError } from "@quorate/api";
+import { type MemberId, newScheduler } from "@quorate/base";
+import { VirtualClock } from "@quorate/base/testing";
+import { expect, test } from "vitest";
+import type { RequestIds } from "../../records/ids.ts";
+import { Reads, type ReadWaiter } from "./reads.ts";
+
+const leader = 1n as MemberId;
+
+/** Returns reads that take 1 ms each to answer. The test runs the turns of the clock. */
+function slowReads() {
+  const clock = new VirtualClock();
+  let serial = 0;
+  const ids = {
+    origin: 7,
+    nextSerial: () => (serial += 1),
+    whole: (one: number) => (7n << 48n) | BigInt(one),
+  } as unknown as RequestIds;
+  const reads = new Reads(newScheduler(clock), ids, 1_000);
+  const answered: number[] = [];
+  const failed: number[] = [];
+  const add = (count: number, from = 0): void => {
+    for (let i = from; i < from + count; i++) {
+      const waiter: ReadWaiter = {
+        ready: () => {
+          answered.push(i);
+          clock.spend(1);
+        },
+        fail: () => {
+          failed.push(i);
+          clock.spend(1);
+        },
+      };
+      reads.add(waiter);
+    }
+  };
+  const confirm = (): void => {
+    let context: Uint8Array = new Uint8Array(0);
+    reads.ask(leader, (passed) => {
+      context = passed;
+    });
+    reads.onConfirmed([{ index: 5, context }], 5);
+  };
+  return { reads, clock, answered, failed, add, confirm };
+}
+
+test("many reads with the same read index are answered in order over several turns", () => {
+  const { clock, answered, add, confirm } = slowReads();
+  add(100);
+  confirm();
+  expect(answered.length).toBeLessThan(40);
+  let count = 1;
+  for (; clock.waitingTurns > 0; count++) clock.runTurn();
+  expect(count).toBeGreaterThan(3);
+  expect(answered).toEqual(Array.from({ length: 100 }, (_, i) => i));
+});
+
+test("reads that are confirmed later are answered after those that are still waiting", () => {
+  const { clock, answered, add, confirm } = slowReads();
+  add(40);
+  confirm();
+  add(10, 40);
+  confirm();
+  expect(answered.length).toBeLessThan(40);
+  clock.runTurns();
+  expect(answered).toEqual(Array.from({ length: 50 }, (_, i) => i));
+});
+
+test("reads that wait for a later turn fail when the member stops", () => {
+  const { reads, clock, answered, failed, add, confirm } = slowReads();
+  add(60);
+  confirm();
+  const before = answered.length;
+  reads.failAll(new KvError("stopped"));
+  expect(failed.length).toBe(60 - before);
+  clock.runTurns();
+  expect(answered.length).toBe(before);
+});
+
+test("thousands of reads that wait for a lost leader fail over several turns", () => {
+  const { reads, clock, failed, add } = slowReads();
+  add(50);
+  reads.ask(leader, () => undefined);
+  add(50, 50);
+  reads.onLeadChanged(2n as MemberId);
+  expect(failed.length).toBeLessThan(10);
+  clock.spend(2_000);
+  reads.expire();
+  expect(failed.length).toBeLessThan(20);
+  clock.runTurns();
+  expect(failed.sort((a, b) => a - b)).toEqual(Array.from({ length: 100 }, (_, i) => i));
+});
+
+test("a read index counts as failed after a change of the leader, and as slow after a late answer or a timeout", () => {
+  const { reads, clock, add, confirm } = slowReads();
+  add(1);
+  reads.ask(leader, () => undefined);
+  reads.onLeadChanged(2n as MemberId);
+  expect([reads.failed, reads.slow]).toEqual([1, 0]);
+  add(1);
+  reads.ask(leader, () => undefined);
+  reads.onConfirmed([{ index: 5, context: new Uint8Array(8) }], 5);
+  expect([reads.failed, reads.slow]).toEqual([1, 1]);
+  clock.spend(2_000);
+  reads.expire();
+  expect([reads.failed, reads.slow]).toEqual([1, 2]);
+  add(1);
+  confirm();
+  clock.runTurns();
+  expect([reads.failed, reads.slow]).toEqual([1, 2]);
+});
+
+test("thousands of reads that continue after a promise do so in several turns", () => {
+  for (const isRefused of [false, true]) {
+    const { reads, clock, confirm } = slowReads();
+    let done = 0;
+    const end = (): void => {
+      done += 1;
+    };
+    for (let i = 0; i < 5000; i++) reads.add({ ready: end, fail: end });
+    if (isRefused) {
+      clock.spend(2000);
+      reads.expire();
+    } else confirm();
+    expect(done).toBeLessThanOrEqual(1024);
+    clock.runTurns();
+    expect(done).toBe(5000);
+  }
+});

@@ -1,0 +1,167 @@
+import { encodeRequest, KvError, type KvErrorCode, newRequest } from "@quorate/api";
+import { copyBytes, emptyBytes, type LogIndex, type Term, toRequestId } from "@quorate/base";
+import {
+  anonymous,
+  encodeOwnChange,
+  encodeRaftRequest,
+  type Outcome,
+  type OwnChange,
+  type OwnRow,
+  type Requester,
+  RequestKind,
+  withOwnChange,
+} from "@quorate/state";
+import { recordBytesMax } from "@quorate/wal";
+import type { MemberContext } from "../context.ts";
+import { FeatureCheck } from "./feature-check.ts";
+import { neededFeature } from "../../records/features.ts";
+import { PendingProposals, type Waiter } from "./pending-proposals.ts";
+import type { ProposalErrors } from "./proposal-errors.ts";
+import { Reads, type ReadWaiter } from "./reads.ts";
+
+/** Requests are refused while more than this number of committed entries wait to be applied. */
+const applyGapMax = 5000;
+/** A larger entry does not fit into a record of the log. */
+const entryBytesMax = recordBytesMax - 1024;
+/** Maximum number of linearizable reads that wait for the next read index. */
+const readsMax = 100_000;
+
+/** Accepts proposals and linearizable reads while this member serves clients. The loop passes them to Raft. */
+export class Requests {
+  readonly proposals: PendingProposals<Outcome>;
+  readonly reads: Reads;
+  readonly errors: ProposalErrors;
+  readonly features: FeatureCheck;
+  readonly #context: MemberContext;
+  readonly #applied: () => LogIndex;
+  /** False after the member was removed or has stopped. */
+  isServing = true;
+  /** Proposals to leaders before this term fail at this time. */
+  #lost: { readonly term: Term; readonly atMs: number } | undefined;
+
+  constructor(context: MemberContext, errors: ProposalErrors, applied: () => LogIndex) {
+    const { scheduler, ids, requestTimeoutMs } = context;
+    this.#context = context;
+    this.errors = errors;
+    this.features = new FeatureCheck(context);
+    this.#applied = applied;
+    this.proposals = new PendingProposals(scheduler, ids, requestTimeoutMs);
+    this.reads = new Reads(scheduler, ids, requestTimeoutMs);
+  }
+
+  /**
+   * Proposes a request. If some releases cannot apply it, the members are asked first (see `features.ts`).
+   *
+   * @param kind field number of the request in `InternalRaftRequest`.
+   * @param body the encoded request, which is copied.
+   * @param onlyTerm if not 0, the request fails unless this member is leader in this term.
+   */
+  propose(kind: number, body: Uint8Array, waiter: Waiter<Outcome>, who: Requester, onlyTerm: Term = 0): void {
+    const feature = neededFeature(kind, body.length);
+    if (feature === undefined || !this.features.mustAsk(feature)) return this.#queue(kind, body, waiter, who, onlyTerm);
+    const copy = copyBytes(body);
+    this.features
+      .require(feature)
+      .then(() => this.#queue(kind, copy, waiter, who, onlyTerm))
+      .catch((error: unknown) => (error instanceof KvError ? waiter.fail(error) : this.#context.fail(error)));
+  }
+
+  #queue(kind: number, body: Uint8Array, waiter: Waiter<Outcome>, who: Requester, onlyTerm: Term): void {
+    if (!this.isServing) return waiter.fail(new KvError("stopped"));
+    const { ids, node, options } = this.#context;
+    const { proposals } = this;
+    if (node.commit > this.#applied() + applyGapMax) return this.#refuse(waiter, "tooManyRequests");
+    const serial = ids.nextSerial();
+    const origin = { origin: ids.origin, serial, username: who.username, authRevision: who.authRevision };
+    const data = encodeRaftRequest(kind, body, origin);
+    if (data.length > Math.min(options.requestBytesMax, entryBytesMax)) return this.#refuse(waiter, "requestTooLarge");
+    // A single proposal is always accepted.
+    if (proposals.bytes > 0 && proposals.bytes + data.length > options.memory.proposals) {
+      return this.#refuse(waiter, "tooManyRequests");
+    }
+    proposals.queue(serial, data, waiter, onlyTerm);
+    this.#context.schedule();
+  }
+
+  /** Proposes a request of this member, with a change of the state that etcd does not have in the same entry. */
+  proposeWithOwn(kind: number, body: Uint8Array, change: OwnChange, waiter: Waiter<Outcome>): void {
+    if (!this.isServing) return waiter.fail(new KvError("stopped"));
+    const { ids } = this.#context;
+    const serial = ids.nextSerial();
+    const data = encodeRaftRequest(kind, body, { origin: ids.origin, serial, ...anonymous });
+    this.proposals.queue(serial, withOwnChange(data, encodeOwnChange(change)), waiter);
+    this.#context.schedule();
+  }
+
+  /** Resolves when the rows are applied here. @param copyFor see `OwnChange`. */
+  proposeOwn(rows: readonly OwnRow[], copyFor?: string): Promise<void> {
+    const change = copyFor === undefined ? { rows } : { rows, copyFor };
+    return new Promise((resolve, reject) => {
+      this.proposeWithOwn(RequestKind.range, emptyBytes, change, { settle: () => resolve(), fail: reject });
+    });
+  }
+
+  /** Returns the data of an entry that only sets rows. Nobody waits for its outcome. */
+  ownEntry(rows: readonly OwnRow[]): Uint8Array {
+    const { ids } = this.#context;
+    const origin = { origin: ids.origin, serial: ids.nextSerial(), ...anonymous };
+    return withOwnChange(encodeRaftRequest(RequestKind.range, emptyBytes, origin), encodeOwnChange({ rows }));
+  }
+
+  /** Proposes a change in the format of etcd 3.4: a value at a path of the v2 store. */
+  proposeV2(path: string, val: string, waiter: Waiter<Outcome>): void {
+    const { ids } = this.#context;
+    const serial = ids.nextSerial();
+    const request = { ...newRequest(), id: toRequestId(ids.whole(serial)), method: "PUT", path, val };
+    this.proposals.queue(serial, encodeRequest(request), waiter);
+    this.#context.schedule();
+  }
+
+  #refuse(waiter: Waiter<Outcome>, code: KvErrorCode): void {
+    waiter.fail(this.errors.refusal(code));
+  }
+
+  /** Waits until this member has applied all entries that were committed at the time of the call. */
+  linearizable(waiter: ReadWaiter): void {
+    if (!this.isServing) return waiter.fail(new KvError("stopped"));
+    if (this.reads.nextCount >= readsMax) return waiter.fail(new KvError("tooManyRequests"));
+    this.reads.add(waiter);
+    this.#context.schedule();
+  }
+
+  /** The same as a promise. */
+  whenLinearizable(): Promise<void> {
+    return new Promise((ready, fail) => this.linearizable({ ready, fail }));
+  }
+
+  /**
+   * Called after the first entry of the leader of `term` is applied here. Earlier proposals that are still missing were
+   * probably lost with the old leader, but their outcome is unknown. If the old leader has handed over, it passes them
+   * on, so they get more time.
+   */
+  onNewTerm(term: Term, wasTransferred: boolean): void {
+    const { clock, options } = this.#context;
+    this.#lost = { term, atMs: clock.nowMs() + (wasTransferred ? options.electionMs / 2 : 0) };
+    this.#failLost();
+  }
+
+  #failLost(): void {
+    if (this.#lost === undefined || this.#context.clock.nowMs() < this.#lost.atMs) return;
+    this.proposals.failBefore(this.#lost.term, new KvError("timeoutDueToLeaderFail"));
+    this.#lost = undefined;
+  }
+
+  /** Fails all timed-out requests. */
+  expire(): void {
+    this.#failLost();
+    this.proposals.expire((startedMs) => this.errors.timeout(startedMs));
+    this.reads.expire();
+  }
+
+  /** Fails all current and later requests. */
+  stop(error: KvError): void {
+    this.isServing = false;
+    this.proposals.failAll(error);
+    this.reads.failAll(error);
+  }
+}

@@ -1,0 +1,160 @@
+import { AlarmAction, AlarmType, encodeAlarmRequest, KvError, nameOrId } from "@quorate/api";
+import { errorText, freeSpaceOf, InvariantError, RepeatFilter } from "@quorate/base";
+import { anonymous, type MemberRecord, RequestKind } from "@quorate/state";
+import type { MemberContext } from "../context.ts";
+import { Fields, toJson } from "../../asking/card.ts";
+import { runningOperation } from "../../records/operation-store.ts";
+import type { MemberPorts } from "../../options.ts";
+import type { Requests } from "../requests/requests.ts";
+import {
+  allHaveRoom,
+  freeBytesNeeded,
+  hasRoom,
+  isWorthDefragmenting,
+  type OtherMember,
+  type SpaceFacts,
+  type SpaceReport,
+  whyNotItsTurn,
+} from "./verdict.ts";
+
+/** A random part of the same length is added, so that two members do not keep asking at the same time. */
+const lookMs = 1000;
+/** Pauses after a defragmentation. Under heavy writes, a small file has unused pages again at once. */
+const restMs = { succeeded: 10_000, failed: 10 * 60_000 } as const;
+
+/**
+ * `--auto-defrag`: defragments the database of this member, and ends the alarm NOSPACE.
+ *
+ * A member marks itself as busy, and then asks all others whether they are. Of two members, at least one sees the mark of
+ * the other. So they take turns without a stored lock that a crash could leave behind.
+ */
+export class SpaceKeeper {
+  readonly #context: MemberContext;
+  readonly #ports: Pick<MemberPorts, "disk" | "random">;
+  readonly #requests: Pick<Requests, "propose" | "whenLinearizable">;
+  readonly #repeats: RepeatFilter;
+  #nextLookMs = 0;
+  #restsUntilMs = 0;
+  #isBusy = false;
+
+  constructor(
+    context: MemberContext,
+    ports: Pick<MemberPorts, "disk" | "random">,
+    requests: Pick<Requests, "propose" | "whenLinearizable">,
+  ) {
+    this.#context = context;
+    this.#ports = ports;
+    this.#requests = requests;
+    this.#repeats = new RepeatFilter(() => context.clock.nowMs());
+  }
+
+  get #facts(): SpaceFacts {
+    const { options, storage } = this.#context;
+    const { quotaBytes, requestBytesMax } = options;
+    return { sizeBytes: storage.backend.size(), inUseBytes: storage.backend.sizeInUse(), quotaBytes, requestBytesMax };
+  }
+
+  /** Answers another member, also without `--auto-defrag`. @throws KvError if this member is not healthy. */
+  async report(): Promise<SpaceReport> {
+    const isBusy = (): boolean => this.#isBusy || this.#context.storage.defragmentation.isRunning;
+    // A busy spare must not pass for a silent one.
+    if (isBusy()) return { isBusy: true, hasRoom: false };
+    await this.#requests.whenLinearizable();
+    return { isBusy: isBusy(), hasRoom: hasRoom(this.#facts) };
+  }
+
+  onTick(): void {
+    const { clock, options } = this.#context;
+    if (options.autoDefrag !== true || clock.nowMs() < this.#nextLookMs) return;
+    this.#nextLookMs = Number.POSITIVE_INFINITY;
+    this.#look()
+      .finally(() => {
+        this.#nextLookMs = clock.nowMs() + lookMs + this.#ports.random.below(lookMs);
+      })
+      .catch((error: unknown) => {
+        // Without a quorum, the next look tries again.
+        if (!(error instanceof KvError)) this.#context.fail(error);
+      });
+  }
+
+  async #look(): Promise<void> {
+    const { clock, storage } = this.#context;
+    if (clock.nowMs() >= this.#restsUntilMs && isWorthDefragmenting(this.#facts)) await this.#takeTurn();
+    if (storage.machine.alarms.noSpace && hasRoom(this.#facts) && allHaveRoom(await this.#askOthers()))
+      await this.#endAlarm();
+  }
+
+  async #takeTurn(): Promise<void> {
+    const { logger, storage } = this.#context;
+    await storage.whenCompacted();
+    await this.#requests.whenLinearizable();
+    // A silent member makes the question slow. Marks that are set all that time would block each other for ever.
+    const others = this.#whyNotHere() === undefined ? await this.#askOthers() : [];
+    let reason = this.#whyNotHere() ?? whyNotItsTurn(others);
+    this.#isBusy = reason === undefined;
+    try {
+      reason ??= whyNotItsTurn(await this.#askOthers());
+      if (reason === undefined) await this.#defragment();
+      else if (this.#repeats.passes(reason)) logger.log("info", "the automatic defragmentation waits", { reason });
+    } finally {
+      this.#isBusy = false;
+    }
+  }
+
+  #whyNotHere(): string | undefined {
+    const { options, storage } = this.#context;
+    if (storage.machine.alarms.corrupt) return "the alarm CORRUPT is active";
+    if (runningOperation(storage.machine.own) !== undefined) return "the members are changing";
+    if (storage.defragmentation.isRunning) return "an operator has started one";
+    const [free] = freeSpaceOf(this.#ports.disk, [options.dataDir]);
+    const needed = freeBytesNeeded(this.#facts);
+    if (free === undefined || free.bytes >= needed) return undefined;
+    return `it needs ${Math.ceil(needed / 1e8) * 100} MB of free space in ${options.dataDir}`;
+  }
+
+  async #defragment(): Promise<void> {
+    const { clock, logger, storage } = this.#context;
+    try {
+      await storage.defragmentation.run();
+      this.#restsUntilMs = clock.nowMs() + restMs.succeeded;
+    } catch (error) {
+      if (error instanceof InvariantError || error instanceof KvError) throw error;
+      this.#restsUntilMs = clock.nowMs() + restMs.failed;
+      logger.log("warn", "the automatic defragmentation has failed, and pauses for ten minutes", {
+        error: errorText(error),
+      });
+    }
+  }
+
+  #askOthers(): Promise<OtherMember[]> {
+    const { localId, membership } = this.#context;
+    const others = membership.list().filter(({ id }) => id !== localId);
+    return Promise.all(
+      others.map(async (one) => ({ label: nameOrId(one), isVoter: !one.isLearner, report: await this.#ask(one) })),
+    );
+  }
+
+  async #ask({ id, peerUrls }: MemberRecord): Promise<OtherMember["report"]> {
+    const { clusterId, directory, link, options } = this.#context;
+    if (link.activeSince(id) === 0) return "silent";
+    const answer = await directory.identity(
+      peerUrls,
+      toJson({ space: { clusterId, id } }),
+      2 * Math.max(1000, options.electionMs),
+    );
+    // An earlier release takes the question for a malformed one.
+    if (answer.kind === "foreign" || (answer.kind === "silent" && answer.error === "status 400")) return "foreign";
+    const read = (f: Fields): SpaceReport => ({ isBusy: f.flag("isBusy"), hasRoom: f.flag("hasRoom") });
+    return (answer.kind === "answer" && Fields.parse(answer.body, (f) => f.object("space", read))) || "silent";
+  }
+
+  async #endAlarm(): Promise<void> {
+    const { logger, storage } = this.#context;
+    const alarms = storage.machine.alarms.list(AlarmType.NOSPACE);
+    for (const alarm of alarms) {
+      const body = encodeAlarmRequest({ ...alarm, action: AlarmAction.DEACTIVATE });
+      await new Promise((settle, fail) => this.#requests.propose(RequestKind.alarm, body, { settle, fail }, anonymous));
+    }
+    if (alarms.length > 0) logger.log("info", "ended the alarm NOSPACE, because all members have room");
+  }
+}

@@ -1,0 +1,114 @@
+import { AlarmAction, AlarmType, encodeAlarmRequest, encodeCompactionRequest } from "@quorate/api";
+import { anonymous, RequestKind } from "@quorate/state";
+import { expect, test, vi } from "vitest";
+import { TestCluster } from "../../testing/cluster.ts";
+import { allHaveRoom, hasRoom, isWorthDefragmenting, type OtherMember, whyNotItsTurn } from "./verdict.ts";
+
+const mebibyte = 2 ** 20;
+
+test.each([
+  [99, 1, 2048, false, true],
+  [100, 55, 2048, true, true],
+  [100, 56, 2048, false, true],
+  [100, 55, -1, true, true],
+  [1600, 1400, 2048, false, true],
+  [1700, 1500, 2048, true, true],
+  [1700, 1600, 2048, false, true],
+  [2000, 1890, 2048, true, false],
+  [2000, 1990, 2048, false, false],
+  [7, 1, 8, true, false],
+  [0.1, 0.1, 1, false, true],
+])(
+  "a file of %d MiB with %d in use and a quota of %d is worth defragmenting: %s, and has room: %s",
+  (size, inUse, quota, ...expected) => {
+    const facts = {
+      sizeBytes: size * mebibyte,
+      inUseBytes: inUse * mebibyte,
+      quotaBytes: quota * mebibyte,
+      requestBytesMax: 1.5 * mebibyte,
+    };
+    expect([isWorthDefragmenting(facts), hasRoom(facts)]).toEqual(expected);
+  },
+);
+
+test.each<[string, OtherMember["report"], boolean, boolean]>([
+  ["voter", { isBusy: false, hasRoom: true }, true, true],
+  ["spare", { isBusy: false, hasRoom: false }, true, false],
+  ["spare", { isBusy: true, hasRoom: false }, false, false],
+  ["voter", "silent", false, false],
+  ["spare", "silent", true, true],
+  ["voter", "foreign", true, false],
+])("next to a %s that reports %j, a member defragments: %s, and ends the alarm: %s", (role, report, ...expected) => {
+  const others = [{ label: "m2", isVoter: role === "voter", report }];
+  expect([whyNotItsTurn(others) === undefined, allHaveRoom(others)]).toEqual(expected);
+});
+
+async function clusterWithQuota(autoDefrag = true) {
+  const cluster = await TestCluster.start(3, { overrides: { autoDefrag, quotaBytes: mebibyte } });
+  const leader = cluster.leader() ?? expect.unreachable();
+  const propose = (kind: number, body: Uint8Array) => cluster.settle(leader.whenProposed(kind, body, anonymous));
+  return {
+    cluster,
+    follower: [...cluster.nodes.values()].find(({ member }) => member !== leader) ?? expect.unreachable(),
+    fill: async () => {
+      await cluster.settle(
+        Promise.all(Array.from({ length: 11 }, () => cluster.put(leader, "k", "v".repeat(100_000)))),
+      );
+      await propose(
+        RequestKind.alarm,
+        encodeAlarmRequest({ action: AlarmAction.ACTIVATE, memberId: leader.id, alarm: AlarmType.NOSPACE }),
+      );
+    },
+    compact: () =>
+      propose(RequestKind.compaction, encodeCompactionRequest({ revision: leader.machine.store.revision })),
+    after: async (ms: number) => {
+      await cluster.clock.advance(ms);
+      return {
+        full: cluster.up().filter(({ storage }) => storage.backend.size() > mebibyte).length,
+        alarm: leader.machine.alarms.noSpace,
+      };
+    },
+  };
+}
+
+test("after each compaction of a full cluster, its members defragment one at a time, and the alarm ends", async () => {
+  const { cluster, fill, compact, after } = await clusterWithQuota();
+  const running: number[] = [];
+  for (const { storage } of cluster.up()) {
+    const defragment = storage.backend.defragment.bind(storage.backend);
+    vi.spyOn(storage.backend, "defragment").mockImplementation(async () => {
+      running.push(cluster.up().filter((one) => one.storage.defragmentation.isRunning).length);
+      await cluster.clock.sleep(2500);
+      await defragment();
+    });
+  }
+  for (let round = 0; round < 2; round++) {
+    await fill();
+    expect(await after(4000)).toEqual({ full: 3, alarm: true });
+    await compact();
+    expect(await after(25_000)).toEqual({ full: 0, alarm: false });
+  }
+  expect(new Set(running)).toEqual(new Set([1]));
+});
+
+test("nobody defragments while a voter is down, and a member without free disk keeps the alarm", async () => {
+  const { cluster, follower, fill, compact, after } = await clusterWithQuota();
+  await fill();
+  await after(300);
+  cluster.kill(follower.name);
+  await compact();
+  expect(await after(5000)).toEqual({ full: 2, alarm: true });
+  Object.assign(follower.disk, { freeBytes: () => 100_000_000 });
+  await cluster.boot(follower.name);
+  expect(await after(8000)).toEqual({ full: 1, alarm: true });
+  Object.assign(follower.disk, { freeBytes: () => 200_000_000 });
+  expect(await after(3000)).toEqual({ full: 0, alarm: false });
+});
+
+test("without --auto-defrag, files and alarm stay", async () => {
+  const { fill, compact, after } = await clusterWithQuota(false);
+  await fill();
+  await after(300);
+  await compact();
+  expect(await after(5000)).toEqual({ full: 3, alarm: true });
+});
