@@ -32,6 +32,26 @@ below.history = ["base"]; // Checks recordings of any etcd.
 below.sim.push("history");
 below.crash.push("sim"); // For the model of the store.
 
+/** The folders and files in two folders of `member`, from the bottom. Each imports only from the lines before its own. */
+const rooms = {
+  "packages/member/src": ["options", "records", "data-dir", "asking", "running inspection", "lifecycle", "index"],
+  "packages/member/src/running": [
+    "core-context raft-config",
+    "identity",
+    "context stop-reason",
+    "elections",
+    "requests",
+    "membership leases space",
+    "applying contacts",
+    "snapshots",
+    "operations",
+    "loop policy",
+    "parts",
+    "messages",
+    "member",
+  ],
+};
+
 /** These packages compile without Node's types. */
 const core = "^packages/(base|api|raft|mvcc|state|wal|backend|watch|member)/";
 /** Files for tests and benchmarks only. */
@@ -49,6 +69,27 @@ const entryPoints = `^packages/(${[
   "server/src/(flags/version|join/index|start/index)\\.ts",
 ].join("|")})$`;
 
+function roomRules([folder, lines]) {
+  const pathOf = (some) => `^${folder}/(${some.join(" ").replaceAll(" ", "|")})[/.]`;
+  const downwards = lines.flatMap((line, at) =>
+    line.split(" ").map((room) => ({
+      name: `room-${room}-imports-down`,
+      comment: `${room} may import ${lines.slice(0, at).join(" ") || "nothing"} in ${folder}`,
+      severity: "error",
+      from: { path: pathOf([room]), pathNot: testCode },
+      to: { path: `^${folder}/`, pathNot: pathOf([room, ...lines.slice(0, at)]) },
+    })),
+  );
+  const known = {
+    name: "known-room",
+    comment: "the folder or file has no line in `rooms`; add it to .dependency-cruiser.cjs",
+    severity: "error",
+    from: { path: `^${folder}/`, pathNot: [testCode, pathOf(lines)] },
+    to: {},
+  };
+  return [...downwards, known];
+}
+
 /** @type {import("dependency-cruiser").IConfiguration} */
 module.exports = {
   forbidden: [
@@ -59,6 +100,7 @@ module.exports = {
       from: { path: `^packages/${name}/`, pathNot: testCode },
       to: { path: "^packages/", pathNot: `^packages/(${[name, ...allowed].join("|")})/` },
     })),
+    ...Object.entries(rooms).flatMap(roomRules),
     {
       name: "known-package",
       comment: "the package has no layer; add it to .dependency-cruiser.cjs",

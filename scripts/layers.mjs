@@ -19,6 +19,7 @@ import { localBin, root, run } from "./lib/run.mjs";
 
 const config = join(root, ".dependency-cruiser.cjs");
 const problems = [];
+const testCode = /\.(test|bench)\.ts$|\/(testing|conformance)\//;
 
 /** @param {string} cwd @param {readonly string[]} folders */
 async function cruise(cwd, folders) {
@@ -67,7 +68,7 @@ function checkDeclared(modules) {
   const used = new Map();
   for (const { source, dependencies } of modules) {
     const from = /^packages\/([^/]+)\/src\//.exec(source)?.[1];
-    if (from === undefined || /\.(test|bench)\.ts$|\/(testing|conformance)\//.test(source)) continue;
+    if (from === undefined || testCode.test(source)) continue;
     for (const { resolved } of dependencies) {
       const to = /^packages\/([^/]+)\//.exec(resolved)?.[1] ?? from;
       if (to !== from) used.set(from, (used.get(from) ?? new Set()).add(to));
@@ -81,6 +82,38 @@ function checkDeclared(modules) {
       if (dependencies[`@quorate/${to}`] !== undefined) continue;
       problems.push(`packages/${from}/package.json has no dependency on @quorate/${to}, but its sources import it`);
     }
+  }
+}
+
+/** Rules that imports do not show. `within` has the only files that may match, and one of them must. */
+const confined = [
+  {
+    text: /\b\w*[dD]isk\.(remove\w*|rename)\b|\b(rm|rmdir|rename|unlink)(Sync)?\(|\bremove(Tree|Large)\b/,
+    among: /^packages\/(member|server|hosted|cli\/src\/(lifecycle|utl))\//,
+    within: /\/member\/src\/data-dir\/removing\.ts$/,
+    comment: "only member/src/data-dir/removing.ts removes and renames the files of a member",
+  },
+  {
+    text: /\bdirectory\.(identity|members|versions|runsAs)\(/,
+    among: /^packages\/(?!sim\/)/,
+    within: /\/member\/src\/asking\/machines\.ts$/,
+    comment: "ask other machines through Machines, whose deadlines grow",
+  },
+  {
+    text: /\b(MemberPorts|ClusterDirectory|PeerLink|Machines)\b/,
+    among: /^packages\/member\//,
+    within: /\/src\/(?!data-dir|inspection|records)/,
+    comment: "the data directory has no network; use StoragePorts",
+  },
+];
+
+function checkConfined(paths) {
+  for (const { text, among, within, comment } of confined) {
+    const found = paths.filter(
+      (path) => among.test(path) && !testCode.test(path) && text.test(readFileSync(join(root, path), "utf8")),
+    );
+    for (const path of found.filter((one) => !within.test(one))) problems.push(`${path}: ${comment}`);
+    if (!found.some((path) => within.test(path))) problems.push(`the search for this rule finds nothing: ${comment}`);
   }
 }
 
@@ -105,6 +138,17 @@ const violations = [
     'import type { B } from "./type-circle-b.ts";\nexport type A = B | 1;',
     "no-circle",
   ],
+  [
+    "packages/member/src/data-dir/up.ts",
+    'export { loop } from "../running/loop/loop.ts";',
+    "room-data-dir-imports-down",
+  ],
+  [
+    "packages/member/src/running/identity/up.ts",
+    'export { loop } from "../loop/loop.ts";',
+    "room-identity-imports-down",
+  ],
+  ["packages/member/src/cellar/x.ts", 'export { low } from "@quorate/base";', "known-room"],
   ["packages/attic/src/x.ts", 'export { y } from "./y.ts";', "known-package"],
   [
     "tests/e2e/back-door.test.ts",
@@ -122,6 +166,7 @@ const allowedFiles = {
   "packages/raft/src/inner.ts": "export const inner = 1;",
   "packages/raft/src/testing/index.ts": "export const fake = 1;",
   "packages/raft/src/inner.test.ts": 'import { fake } from "./testing/index.ts";\nfake;',
+  "packages/member/src/running/loop/loop.ts": "export const loop = 1;",
   "packages/attic/src/y.ts": "export const y = 1;",
   "packages/base/src/index.ts": "export const low = 1;",
   "packages/mvcc/src/index.ts": "export const side = 1;",
@@ -167,6 +212,7 @@ for (const { from, to, rule } of summary.violations) {
 }
 const imports = checkCoverage(modules, sources);
 checkDeclared(modules);
+checkConfined(sources);
 for (const problem of problems) console.error(problem);
 if (problems.length === 0) {
   console.log(`${sources.length} sources, ${imports} imports, ${violations.length} example violations found`);

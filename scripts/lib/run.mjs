@@ -65,7 +65,7 @@ export function run(command, args, options = {}) {
     let late = false;
     const timer = setTimeout(() => {
       late = true;
-      kill(hasGroup ? -child.pid : child.pid);
+      if (child.pid !== undefined) kill(hasGroup ? -child.pid : child.pid);
     }, timeoutMs);
     child.stdout?.setEncoding("utf8").on("data", (text) => {
       output += text;

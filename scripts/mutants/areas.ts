@@ -13,7 +13,7 @@ export const areas: Readonly<Record<string, readonly string[]>> = {
     "packages/cli/src/utl/restore",
     "packages/cli/src/utl/packed-file.ts",
     "packages/member/src/data-dir/restore.ts",
-    "packages/member/src/data-dir/forced-cluster.ts",
+    "packages/member/src/lifecycle/forced-cluster.ts",
   ],
   authentication: [
     "packages/state/src/auth/",
@@ -44,8 +44,7 @@ export const areas: Readonly<Record<string, readonly string[]>> = {
     "packages/member/src/lifecycle/",
     "packages/member/src/asking/",
     "packages/member/src/running/contacts/",
-    "packages/member/src/data-dir/discarding.ts",
-    "packages/member/src/data-dir/setting-aside.ts",
+    "packages/member/src/data-dir/removing.ts",
     "packages/server/src/start/",
     "packages/server/src/join/",
     "packages/server/src/joining.ts",

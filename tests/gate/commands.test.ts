@@ -78,7 +78,7 @@ test("a soak continues with its seed, repeats only what has not passed, and is f
 test("the parts of a soak run each file and each slice of the stories once", async () => {
   const checkout = checkoutWith({}, [a, b, stories]);
   for (const part of ["1/3", "2/3", "3/3"]) expect(await gate.soak(checkout, [], { part, new: true })).toBe(0);
-  const names = checkout.runs.map(({ path, slice }) => `${path} ${slice}`);
+  const names = checkout.runs.map(({ path, slice }) => [path, slice].join());
   expect([names.length, new Set(names).size]).toEqual([43, 43]);
 });
 

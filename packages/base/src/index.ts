@@ -1,3 +1,17 @@
+export {
+  answered,
+  type Asked,
+  Asker,
+  brokenOff,
+  type Deadlines,
+  deadlinesFor,
+  sleep,
+  timedOut,
+  type Unanswered,
+  type Unknown,
+  type Wait,
+  whyUnanswered,
+} from "./asking.ts";
 export * from "./bytes.ts";
 export * from "./calls.ts";
 export * from "./control-characters.ts";

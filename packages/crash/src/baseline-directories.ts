@@ -1,10 +1,10 @@
-import { Storage } from "@quorate/member";
-import type { HardState } from "@quorate/raft";
 import { VirtualClock } from "@quorate/base/testing";
+import { openMember } from "@quorate/member";
+import type { HardState } from "@quorate/raft";
 import type { Baseline } from "./damage.ts";
 import type { DiskImage } from "./disk-image.ts";
-import { record, type Run } from "./recorder.ts";
 import type { Command } from "./log-commands.ts";
+import { record, type Run } from "./recorder.ts";
 import { RecordingDisk } from "./recording-disk.ts";
 import { fourth, fourthUrl, memberOptions, portsOf, self, type Setting } from "./setting.ts";
 
@@ -113,7 +113,7 @@ export async function baselineOf(run: Run): Promise<Baseline> {
 async function hardStateOf(image: DiskImage, setting: Setting): Promise<HardState> {
   const clock = new VirtualClock();
   const disk = new RecordingDisk(image.fork(), { record: false });
-  const storage = await clock.finish(Storage.open(memberOptions(setting), portsOf(setting, clock, disk)));
+  const storage = await clock.finish(openMember(memberOptions(setting), portsOf(setting, clock, disk)));
   const { hardState } = storage.initial;
   await clock.finish(storage.close());
   return hardState;

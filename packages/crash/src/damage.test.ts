@@ -1,21 +1,21 @@
 /** Damaged directories. `npm run crash-explorer -- --full` tries every bit. */
+import { VirtualClock } from "@quorate/base/testing";
+import { openMember } from "@quorate/member";
 import { decodeEntry, encodeEntry, EntryType, newEntry } from "@quorate/raft";
 import { readRecords, RecordType, Wal } from "@quorate/wal";
 import { beforeAll, describe, expect, test } from "vitest";
-import { bitsOf, isFailure, judgeDamage, type Judgement, type Baseline, withBit } from "./damage.ts";
+import { baselineOf, lastBatch, longTailBaseline, stoppedBaseline } from "./baseline-directories.ts";
+import { type Baseline, bitsOf, isFailure, judgeDamage, type Judgement, withBit } from "./damage.ts";
 import type { DiskImage } from "./disk-image.ts";
-import { keptBy } from "./loss-patterns.ts";
-import { inspect, judge } from "./inspect.ts";
 import { pointsAt, type Recording } from "./explorer.ts";
-import { VirtualClock } from "@quorate/base/testing";
-import { RecordingDisk } from "./recording-disk.ts";
-import { record } from "./recorder.ts";
+import { inspect, judge } from "./inspect.ts";
+import { tailCuts, tailOf, tailProblem, withCut } from "./log-tail.ts";
+import { keptBy } from "./loss-patterns.ts";
 import { MemberHarness } from "./member-harness.ts";
+import { record } from "./recorder.ts";
+import { RecordingDisk } from "./recording-disk.ts";
 import { runNamed } from "./runs.ts";
 import { databasePath, memberOptions, portsOf, snapDir, walDir } from "./setting.ts";
-import { lastBatch, stoppedBaseline, longTailBaseline, baselineOf } from "./baseline-directories.ts";
-import { tailCuts, tailOf, tailProblem, withCut } from "./log-tail.ts";
-import { Storage } from "@quorate/member";
 
 interface Place {
   readonly file: string;
@@ -123,7 +123,7 @@ describe("the last batch", () => {
     );
     const { reference, setting } = recording;
     const clock = new VirtualClock();
-    const storage = await clock.finish(Storage.open(memberOptions(setting), portsOf(setting, clock, disk)));
+    const storage = await clock.finish(openMember(memberOptions(setting), portsOf(setting, clock, disk)));
     const { entries, hardState } = storage.initial;
     const changes = entries.filter((entry) => entry.type === EntryType.confChange).slice(-2);
     expect(changes.map(({ index }) => index)).toHaveLength(2);

@@ -13,14 +13,14 @@
  */
 import { check } from "@quorate/backend";
 import { equalBytes, InvariantError } from "@quorate/base";
-import { BootError, Storage } from "@quorate/member";
-import type { HardState } from "@quorate/raft";
 import { VirtualClock } from "@quorate/base/testing";
+import { BootError, openMember, Storage } from "@quorate/member";
+import type { HardState } from "@quorate/raft";
 import type { DiskImage } from "./disk-image.ts";
 import { RecordingDisk } from "./recording-disk.ts";
 import type { Reference } from "./reference.ts";
 import { databasePath, memberOptions, portsOf, type Setting } from "./setting.ts";
-import { type StateFacts, stateDifference, stateFacts } from "./state-facts.ts";
+import { stateDifference, stateFacts, type StateFacts } from "./state-facts.ts";
 
 export const verdicts = ["harmless", "repaired", "refused", "shortened", "hashed", "silent", "wrong"] as const;
 export type Verdict = (typeof verdicts)[number];
@@ -55,7 +55,7 @@ export async function judgeDamage(image: DiskImage, baseline: Baseline): Promise
   const clock = new VirtualClock();
   let storage: Storage;
   try {
-    storage = await clock.finish(Storage.open(memberOptions(setting), portsOf(setting, clock, disk)));
+    storage = await clock.finish(openMember(memberOptions(setting), portsOf(setting, clock, disk)));
   } catch (error) {
     return refusal(error);
   }

@@ -1,6 +1,6 @@
 /** `--force-new-cluster` that a power cut ends. */
-import { Member, type MemberOptions, Storage } from "@quorate/member";
 import { VirtualClock } from "@quorate/base/testing";
+import { Member, type MemberOptions, openMember } from "@quorate/member";
 import { describe, expect, test } from "vitest";
 import { longTailBaseline, stoppedBaseline } from "./baseline-directories.ts";
 import { CrashPoints } from "./crash-points.ts";
@@ -16,7 +16,7 @@ const lonely: MemberOptions = { ...memberOptions({}), electionMs: 1000, forceNew
 async function goOnAlone(disk: RecordingDisk, options: MemberOptions): Promise<{ members: number; keys: number }> {
   const clock = new VirtualClock();
   const ports = portsOf({}, clock, disk);
-  const storage = await clock.finish(Storage.open(options, ports));
+  const storage = await clock.finish(openMember(options, ports));
   const member = new Member(
     options,
     ports,

@@ -1,15 +1,15 @@
 /** Starts a member from a disk image, and checks what it recovers. */
 import { check } from "@quorate/backend";
-import { errorText, emptyBytes, equalBytes, noMember, toHex, utf8Encode } from "@quorate/base";
-import { type Member, Storage } from "@quorate/member";
-import { EntryType, type HardState } from "@quorate/raft";
+import { emptyBytes, equalBytes, errorText, noMember, toHex, utf8Encode } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
+import { type Member, openMember, Storage } from "@quorate/member";
+import { EntryType, type HardState } from "@quorate/raft";
 import type { DiskImage } from "./disk-image.ts";
-import { isBehind, type LogEnd, type Guarantees } from "./guarantees.ts";
+import { type Guarantees, isBehind, type LogEnd } from "./guarantees.ts";
+import { MemberHarness } from "./member-harness.ts";
 import { RecordingDisk } from "./recording-disk.ts";
 import type { Reference } from "./reference.ts";
-import { MemberHarness } from "./member-harness.ts";
-import { databasePath, memberOptions, portsOf, type Setting, self } from "./setting.ts";
+import { databasePath, memberOptions, portsOf, self, type Setting } from "./setting.ts";
 import { rowCount, stateDifference, stateFacts } from "./state-facts.ts";
 
 /** The result of a start. */
@@ -45,7 +45,7 @@ export async function inspect(
   let storage: Storage;
   try {
     checkDatabase(disk, "before the start");
-    storage = await clock.finish(Storage.open(memberOptions(setting), portsOf(setting, clock, disk)));
+    storage = await clock.finish(openMember(memberOptions(setting), portsOf(setting, clock, disk)));
   } catch (error) {
     if (error instanceof Fault) return { refused: undefined, fault: error.message, ...nothing };
     return { refused: errorText(error), fault: undefined, ...nothing };

@@ -1,9 +1,9 @@
 import { invariant, type LogIndex, type MemberId, type Term, utf8Encode } from "@quorate/base";
-import { Member, Storage, type StopReason } from "@quorate/member";
-import { type Message, MessageType, newMessage } from "@quorate/raft";
-import { type Command } from "./log-commands.ts";
 import type { VirtualClock } from "@quorate/base/testing";
-import { type Guarantees, GuaranteeLog } from "./guarantees.ts";
+import { Member, openMember, type StopReason, Storage } from "@quorate/member";
+import { type Message, MessageType, newMessage } from "@quorate/raft";
+import { GuaranteeLog, type Guarantees } from "./guarantees.ts";
+import type { Command } from "./log-commands.ts";
 import type { RecordingDisk } from "./recording-disk.ts";
 import type { Reference, SentSnapshot } from "./reference.ts";
 import { leader, linkTo, memberOptions, portsOf, self, type Setting } from "./setting.ts";
@@ -55,7 +55,7 @@ export class MemberHarness {
   async boot(): Promise<void> {
     const options = memberOptions(this.setting);
     const ports = portsOf(this.setting, this.clock, this.disk);
-    const storage = await this.clock.finish(Storage.open(options, ports));
+    const storage = await this.clock.finish(openMember(options, ports));
     this.adopt(storage);
   }
 

@@ -1,16 +1,16 @@
 import { invariant, type LogIndex, type MemberId, toHex } from "@quorate/base";
-import { Member, Storage } from "@quorate/member";
+import type { VirtualClock } from "@quorate/base/testing";
+import { Member, openMember } from "@quorate/member";
 import { MessageType, newMessage, type Snapshot } from "@quorate/raft";
 import { KeyValueModel } from "@quorate/sim";
 import { encodeV2Store } from "@quorate/state";
-import type { Command } from "./log-commands.ts";
-import type { VirtualClock } from "@quorate/base/testing";
 import { DiskImage } from "./disk-image.ts";
+import { LeaderLogs } from "./leader-logs.ts";
+import type { Command } from "./log-commands.ts";
 import { hashKvOf, keptRowCount, rowOfChange, rowsAt } from "./model-rows.ts";
 import { RecordingDisk } from "./recording-disk.ts";
-import { LeaderLogs } from "./leader-logs.ts";
 import { leader, linkTo, memberOptions, portsOf, self, type Setting } from "./setting.ts";
-import { checksumOf, oldestRevision, rowCount, type StateFacts, stateDifference, stateFacts } from "./state-facts.ts";
+import { checksumOf, oldestRevision, rowCount, stateDifference, stateFacts, type StateFacts } from "./state-facts.ts";
 
 /** A snapshot that a leader sends. */
 export interface SentSnapshot {
@@ -42,14 +42,14 @@ export class Reference {
   /** Creates a new cluster of three members. */
   static async start(clock: VirtualClock): Promise<Reference> {
     const disk = (): RecordingDisk => new RecordingDisk(DiskImage.empty(), { record: false });
-    const born = await clock.finish(Storage.open(memberOptions({}), portsOf({}, clock, disk())));
+    const born = await clock.finish(openMember(memberOptions({}), portsOf({}, clock, disk())));
     const leaderLogs = new LeaderLogs(born.initial.entries);
     await clock.finish(born.close());
     // A joining member receives the first entries one by one, which shows the state after each.
     const setting: Setting = { joins: true };
     const options = memberOptions(setting);
     const ports = portsOf(setting, clock, disk());
-    const storage = await clock.finish(Storage.open(options, ports));
+    const storage = await clock.finish(openMember(options, ports));
     const member = new Member(
       options,
       ports,

@@ -6,10 +6,10 @@ import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import {
   type MemberOptions,
   newCluster,
+  openMember,
   restoreBackup,
   type RestoreOptions,
   type RestorePorts,
-  Storage,
 } from "@quorate/member";
 import { beforeAll, describe, expect, test } from "vitest";
 import { stoppedBaseline } from "./baseline-directories.ts";
@@ -73,7 +73,7 @@ function addBackup(disk: RestorePorts["disk"]): void {
 async function start(disk: RestorePorts["disk"], walDir?: string): Promise<string> {
   const clock = new VirtualClock();
   try {
-    const storage = await clock.finish(Storage.open({ ...started, walDir }, portsOf({}, clock, disk)));
+    const storage = await clock.finish(openMember({ ...started, walDir }, portsOf({}, clock, disk)));
     const { clusterId, memberId, machine } = storage;
     const members = machine.membership.list().map(({ name }) => name);
     await clock.finish(storage.close());

@@ -1,5 +1,6 @@
 /** The cluster of the recorded runs. `m1` is a real member, and the harness plays the others. */
 import {
+  answered,
   type Clock,
   type Disk,
   largestLimits,
@@ -101,12 +102,13 @@ const remote: RemoteCluster = {
 
 function directoryOf(setting: Setting): ClusterDirectory {
   return {
-    members: () => (setting.joins === true ? Promise.resolve(remote) : Promise.reject(new Error("nobody answers"))),
-    versions: () => Promise.resolve(setting.joins === true ? { server: "3.6.14", cluster: "3.6.0" } : undefined),
+    members: () => Promise.resolve(setting.joins === true ? answered(remote) : { kind: "closed" }),
+    versions: () =>
+      Promise.resolve(setting.joins === true ? answered({ server: "3.6.14", cluster: "3.6.0" }) : { kind: "closed" }),
     sameUrls: (a, b) =>
       Promise.resolve(a.join() === b.join() ? { same: true } : { same: false, reason: "they differ" }),
     identity: () => Promise.resolve({ kind: "closed" }),
-    runsAs: () => Promise.resolve(false),
+    runsAs: () => Promise.resolve({ kind: "closed" }),
     promote: () => Promise.reject(new Error("nobody answers")),
     lease: () => Promise.reject(new Error("nobody answers")),
   };

@@ -3,7 +3,6 @@ export {
   BootError,
   type BootstrapPlan,
   diskErrorText,
-  checkDescription,
   defragmentFile,
   hashOfFile,
   inspectBackup,
@@ -22,10 +21,10 @@ export {
   type RestorePorts,
   verifyBackup,
   asideIn,
-  setAside,
   Storage,
   storedPeerUrls,
   toBootError,
+  whyNotAside,
 } from "./data-dir/index.ts";
 export type { DatabaseFacts } from "./inspection/database-facts.ts";
 export { clusterIdOf, forkOf } from "./inspection/forks.ts";
@@ -45,8 +44,6 @@ export { leasePaths } from "./asking/lease-paths.ts";
 export { checkedPeerUrls } from "./records/member-data.ts";
 export { isSpare, isStandby } from "./records/spares.ts";
 export { asRequested, isPendingVoter } from "./records/pending-voters.ts";
-export { unreachable } from "./running/membership/peer-check.ts";
-export { whyUnreachable } from "./asking/reach.ts";
 export { profileOf, zoneOf } from "./records/profiles.ts";
 export * from "./lifecycle/index.ts";
 export { Member } from "./running/member.ts";

@@ -1,4 +1,4 @@
-import type { Clock, ClusterId, Disk, Logger, MemberId, MemorySizes, Random, Scheduler } from "@quorate/base";
+import type { Asked, Clock, ClusterId, Disk, Logger, MemberId, MemorySizes, Random, Scheduler } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 
 /** Settings of a member. Durations are in milliseconds, sizes in bytes. */
@@ -63,6 +63,8 @@ export interface MemberOptions {
   readonly jumpRevision?: boolean;
   /** `quorate recover` has caused this start. */
   readonly isRecovering?: boolean;
+  /** The member of this directory was removed, and the cluster waits for this machine again. */
+  readonly removedId?: MemberId | undefined;
   /** The cluster continues from this member. */
   readonly recovery?: Recovery;
   /** The failure domain of this member. Undefined or empty: it is a zone of its own. */
@@ -104,17 +106,23 @@ export interface Recovery {
   readonly term: number;
 }
 
-/** The interfaces through which a member uses the outside world. */
-export interface MemberPorts {
+/** What the data directory needs of the outside world. It has no network. */
+export interface StoragePorts {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly disk: Disk;
   readonly logger: Logger;
-  readonly directory: ClusterDirectory;
   readonly observer?: MemberObserver;
+}
+
+/** The interfaces through which a member uses the outside world. */
+export interface MemberPorts extends StoragePorts {
+  readonly directory: ClusterDirectory;
   readonly joiner?: Joiner;
   readonly peers?: PeersPort;
+  /** Opens the ports of a machine that runs no member yet. */
+  readonly listen?: (host: WaitingHost) => Promise<{ close(): Promise<void> }>;
 }
 
 /** Computes a SHA-256. The platform provides it. */
@@ -129,8 +137,6 @@ export interface PeersPort {
   readonly rejoinsRemoved?: boolean;
   /** Returns the peer URLs that `--peers` stands for now. Never rejects. */
   contacts(): Promise<readonly string[]>;
-  /** Opens the ports of a machine that runs no member yet. */
-  listen(host: WaitingHost): Promise<{ close(): Promise<void> }>;
   sha256(): Sha256;
 }
 
@@ -146,8 +152,15 @@ export interface WaitingHost {
 
 /** `quorate join`: the identity and the members come from the cluster, not from `initialCluster`. */
 export interface Joiner {
-  /** Makes this machine a member. Called only without a log. Rejects with a `BootError`. */
-  admit(): Promise<RemoteCluster & { readonly memberId: MemberId }>;
+  /**
+   * Asks the cluster once for a place. Called only without a log. Rejects with a `BootError`.
+   *
+   * @param machine answers with its token on the peer port. `checkItself` calls it there, and throws a `KvError`.
+   */
+  apply(machine: {
+    readonly token: string;
+    checkItself(): Promise<void>;
+  }): Promise<(RemoteCluster & { readonly memberId: MemberId }) | { readonly waitsFor: string }>;
   /** Returns the members, for a log that has no entries yet. */
   members(): Promise<readonly RemoteMember[]>;
 }
@@ -217,37 +230,34 @@ export interface RemoteVersions {
   readonly isFromNode?: boolean;
 }
 
-/** Sends requests to the peer URLs of members, outside the Raft streams. Errors have a text for the operator. */
+/**
+ * Sends requests to the peer URLs of members, outside the Raft streams. Methods with the result `Asked` never reject. Call
+ * them through `Machines`, which chooses their deadlines.
+ */
 export interface ClusterDirectory {
   /** Returns the first usable response from any of `urls`. */
-  members(urls: readonly string[], timeoutMs: number): Promise<RemoteCluster>;
-  /** Returns undefined if none of `urls` gives a valid response. */
-  versions(urls: readonly string[], timeoutMs: number): Promise<RemoteVersions | undefined>;
+  members(urls: readonly string[], timeoutMs: number): Promise<Asked<RemoteCluster>>;
+  versions(urls: readonly string[], timeoutMs: number): Promise<Asked<RemoteVersions>>;
   /** Tells whether two lists of URLs mean the same addresses. Resolves host names if the texts differ. */
   sameUrls(a: readonly string[], b: readonly string[]): Promise<SameUrls>;
-  /** Tells whether a server without cards runs at one of `urls` as this member of this cluster. Never rejects. */
+  /** Tells whether a server runs at one of `urls` as this member of this cluster. It uses new connections. */
   runsAs(
     urls: readonly string[],
     who: { readonly clusterId: ClusterId; readonly memberId: MemberId },
     timeoutMs: number,
-  ): Promise<boolean>;
+  ): Promise<Asked<boolean>>;
   /** Asks the leader at `urls` to promote a learner. */
   promote(urls: readonly string[], id: MemberId, timeoutMs: number, token?: string): Promise<PromoteAnswer>;
-  /** Posts JSON to `/quorate/identity` at all `urls` of one member, over new connections. Never rejects. */
-  identity(urls: readonly string[], body: string, timeoutMs: number): Promise<IdentityAnswer>;
+  /** Posts JSON to `/quorate/identity` at all `urls` of one member. On a kept connection, it may arrive twice. */
+  identity(urls: readonly string[], body: string, timeoutMs: number, over: Connection): Promise<IdentityAnswer>;
   /** Posts bytes, such as a request about a lease, over a connection that stays open. */
   lease(urls: readonly string[], path: string, body: Uint8Array, timeoutMs: number): Promise<LeaseAnswer>;
 }
 
-/** The response at `/quorate/identity`. */
-export type IdentityAnswer =
-  | { readonly kind: "answer"; readonly body: string }
-  /** The server does not have this path: etcd, or an earlier release. */
-  | { readonly kind: "foreign" }
-  /** All ports refuse connections. */
-  | { readonly kind: "closed" }
-  /** `isOpen`: a port has accepted the connection. */
-  | { readonly kind: "silent"; readonly error: string; readonly isOpen: boolean };
+export type Connection = "kept" | "new";
+
+/** The response at `/quorate/identity`. etcd has the status 404 there, and an earlier release 400 for a later question. */
+export type IdentityAnswer = Asked<{ readonly status: number; readonly body: string }>;
 
 /** The leader's response about a lease: status 200 with a protobuf message, or an HTTP error with a text. */
 export interface LeaseAnswer {

@@ -1,11 +1,11 @@
-import { hexId, type MemberId, newScheduler, toMemberId, utf8Decode } from "@quorate/base";
+import { answered, hexId, type MemberId, newScheduler, toMemberId, utf8Decode } from "@quorate/base";
 import { processClock } from "@quorate/base/testing";
 import type { TlsPolicy } from "@quorate/platform";
 import { Certificates } from "@quorate/platform/testing";
 import { type Message, MessageType, newEntry } from "@quorate/raft";
 import { afterEach, describe, expect, test } from "vitest";
 import { freePort } from "../../../tests/support/index.ts";
-import { fetchHashKv, fetchMembers, fetchVersion, findRunning, postPromote } from "./queries/queries.ts";
+import { fetchHashKv, fetchMembers, fetchVersions, findRunning, postPromote } from "./queries/queries.ts";
 import { streamsOf, type TestMember } from "./testing/cluster.ts";
 import { FakeHost, MemoryLogger } from "./testing/fake-host.ts";
 import { LogReader } from "./testing/follower.ts";
@@ -32,12 +32,14 @@ async function joinAsLearner(etcd: EtcdProcess, tls?: TlsPolicy): Promise<Joined
   const url = `${tls === undefined ? "http" : "https"}://127.0.0.1:${await freePort()}`;
   const secure = tls === undefined ? {} : { tls };
   etcd.ctl("member", "add", "ours", `--peer-urls=${url}`, "--learner");
-  const cluster = await fetchMembers([etcd.peerUrl], {
-    timeoutMs: 2_000,
-    logger,
-    scheduler: newScheduler(processClock),
-    ...secure,
-  });
+  const cluster = (
+    await fetchMembers([etcd.peerUrl], {
+      timeoutMs: 2_000,
+      logger,
+      scheduler: newScheduler(processClock),
+      ...secure,
+    })
+  ).value;
   const ours = cluster.members.find((member) => member.peerUrls.includes(url));
   const theirs = cluster.members.find((member) => member.peerUrls.includes(etcd.peerUrl));
   expect(ours?.isLearner).toBe(true);
@@ -122,12 +124,12 @@ describe.each(installedEtcds())("the peer protocol with etcd $version", (real) =
     const etcd = await startEtcd(real);
     const { host } = await joinAsLearner(etcd);
     const options = { timeoutMs: 2_000, logger: new MemoryLogger(), scheduler: newScheduler(processClock) };
-    const { clusterId, members } = await fetchMembers([etcd.peerUrl], options);
+    const { clusterId, members } = (await fetchMembers([etcd.peerUrl], options)).value;
     const theirs = members.find(({ peerUrls }) => peerUrls.includes(etcd.peerUrl))?.id ?? toMemberId(0n);
-    const at = (memberId: MemberId): Promise<string | undefined> =>
+    const at = (memberId: MemberId) =>
       findRunning(["http://127.0.0.1:1", etcd.peerUrl], { memberId, clusterId, serverVersion: "3.6.0" }, options);
-    expect(await at(theirs)).toBe(etcd.peerUrl);
-    expect(await at(host.memberId)).toBeUndefined();
+    expect(await at(theirs)).toEqual(answered(true));
+    expect(await at(host.memberId)).toEqual(answered(false));
   });
 
   test("etcd and Quorate check each other's certificates", async () => {
@@ -159,9 +161,9 @@ describe.each(installedEtcds())("the peer protocol with etcd $version", (real) =
     const etcd = await startEtcd(real);
     const { host } = await joinAsLearner(etcd);
     const options = { timeoutMs: 5_000, logger: new MemoryLogger() };
-    const version = await fetchVersion(etcd.peerUrl, options);
+    const version = (await fetchVersions([etcd.peerUrl], options)).value;
     expect(version?.server.startsWith(`${real.version}.`)).toBe(true);
-    const hash = await fetchHashKv([etcd.peerUrl], host.clusterId, 0, options);
+    const hash = (await fetchHashKv([etcd.peerUrl], host.clusterId, 0, options)).value;
     expect([hash?.status, hash?.body]).toEqual([200, expect.stringMatching(/"hash":\d+/)]);
     const unknown = await postPromote([etcd.peerUrl], toMemberId(1n), options);
     expect(unknown).toEqual({ status: 404, body: "membership: ID not found\n" });

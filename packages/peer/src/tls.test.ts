@@ -88,8 +88,8 @@ test("a member refuses a client without a certificate, or with one of another au
     socket.on("close", () => resolve("refused"));
   });
   expect(outcome).toBe("refused");
-  await expect(asks(url, certificates.policy("stranger"))).rejects.toThrow();
-  await expect(asks(url, certificates.policy("good"))).resolves.toBeDefined();
+  await expect(asks(url, certificates.policy("stranger"))).resolves.toHaveProperty("kind", "unknown");
+  await expect(asks(url, certificates.policy("good"))).resolves.toHaveProperty("kind", "answer");
 });
 
 test("TLS handshakes with many clients at a time are spread over several turns (X25)", async () => {
@@ -114,44 +114,58 @@ test("TLS handshakes with many clients at a time are spread over several turns (
 
 test("a member does not trust a server whose certificate is for another address, from another authority, or revoked", async () => {
   const elsewhere = await start(0xa1n, certificates.policy("elsewhere"));
-  await expect(asks(elsewhere.url, certificates.policy("good"))).rejects.toThrow();
-  await expect(asks(elsewhere.url, certificates.policy("good", { trustAnyServer: true }))).resolves.toBeDefined();
+  await expect(asks(elsewhere.url, certificates.policy("good"))).resolves.toHaveProperty("kind", "unknown");
+  await expect(asks(elsewhere.url, certificates.policy("good", { trustAnyServer: true }))).resolves.toHaveProperty(
+    "kind",
+    "answer",
+  );
   const stranger = await start(0xb2n, certificates.policy("stranger"));
-  await expect(asks(stranger.url, certificates.policy("good"))).rejects.toThrow();
+  await expect(asks(stranger.url, certificates.policy("good"))).resolves.toHaveProperty("kind", "unknown");
   const revoked = await start(0xc3n, certificates.policy("renewed"));
-  await expect(asks(revoked.url, certificates.policy("good"))).resolves.toBeDefined();
-  await expect(asks(revoked.url, certificates.policy("good", { crl: "list.der" }))).rejects.toThrow();
+  await expect(asks(revoked.url, certificates.policy("good"))).resolves.toHaveProperty("kind", "answer");
+  await expect(asks(revoked.url, certificates.policy("good", { crl: "list.der" }))).resolves.toHaveProperty(
+    "kind",
+    "unknown",
+  );
 });
 
 test("a member logs that another member refuses its certificate", async () => {
   const { url, logger } = await start(0xa1n, certificates.policy("elsewhere"));
-  await expect(asks(url, certificates.policy("good", { allowedHostnames: ["elsewhere.test"] }))).rejects.toThrow();
+  await expect(
+    asks(url, certificates.policy("good", { allowedHostnames: ["elsewhere.test"] })),
+  ).resolves.toHaveProperty("kind", "unknown");
   const errors = (): unknown[] => logger.lines.map(({ fields }) => fields?.["error"]);
   await expect.poll(errors).toContainEqual(expect.stringMatching(/^remote error: tls: bad certificate/));
   logger.lines.length = 0;
-  await expect(asks(url, certificates.policy("good", { trustAnyServer: true }))).resolves.toBeDefined();
+  await expect(asks(url, certificates.policy("good", { trustAnyServer: true }))).resolves.toHaveProperty(
+    "kind",
+    "answer",
+  );
   expect(errors()).toEqual([]);
 });
 
 test("the certificate of a client must name its address, unless it names none or the check is off", async () => {
   const { url, logger } = await start(0xa1n, certificates.policy("good"));
-  await expect(asks(url, certificates.policy("elsewhere"))).rejects.toThrow();
+  await expect(asks(url, certificates.policy("elsewhere"))).resolves.toHaveProperty("kind", "unknown");
   expect(logger.lines.map(({ fields }) => fields?.["error"])).toContainEqual(
     "x509: certificate is valid for 10.1.2.3, not 127.0.0.1",
   );
-  await expect(asks(url, certificates.policy("unnamed"))).resolves.toBeDefined();
+  await expect(asks(url, certificates.policy("unnamed"))).resolves.toHaveProperty("kind", "answer");
   const lenient = await start(0xb2n, certificates.policy("good", { checkClientAddress: false }));
-  await expect(asks(lenient.url, certificates.policy("elsewhere"))).resolves.toBeDefined();
+  await expect(asks(lenient.url, certificates.policy("elsewhere"))).resolves.toHaveProperty("kind", "answer");
 });
 
 test("each of several allowed common names and host names is accepted on both sides", async () => {
   const allowedCommonNames = ["first", "peer"];
   const named = await start(0xa1n, certificates.policy("good", { allowedCommonNames }));
-  await expect(asks(named.url, certificates.policy("good", { allowedCommonNames }))).resolves.toBeDefined();
-  await expect(asks(named.url, certificates.policy("unnamed"))).rejects.toThrow();
+  await expect(asks(named.url, certificates.policy("good", { allowedCommonNames }))).resolves.toHaveProperty(
+    "kind",
+    "answer",
+  );
+  await expect(asks(named.url, certificates.policy("unnamed"))).resolves.toHaveProperty("kind", "unknown");
   const others = certificates.policy("good", { allowedCommonNames: ["other"] });
-  await expect(asks(named.url, others)).rejects.toThrow();
+  await expect(asks(named.url, others)).resolves.toHaveProperty("kind", "unknown");
   const host = await start(0xb2n, certificates.policy("good", { allowedHostnames: ["elsewhere", "localhost"] }));
-  await expect(asks(host.url, certificates.policy("good"))).resolves.toBeDefined();
-  await expect(asks(host.url, certificates.policy("renewed"))).rejects.toThrow();
+  await expect(asks(host.url, certificates.policy("good"))).resolves.toHaveProperty("kind", "answer");
+  await expect(asks(host.url, certificates.policy("renewed"))).resolves.toHaveProperty("kind", "unknown");
 });

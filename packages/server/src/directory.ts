@@ -1,11 +1,12 @@
 import type { Logger, Scheduler } from "@quorate/base";
-import type { ClusterDirectory, PromoteAnswer, RemoteCluster, RemoteVersions } from "@quorate/member";
+import type { ClusterDirectory, PromoteAnswer } from "@quorate/member";
 import {
   callIdentity,
   type DialSettings,
   fetchMembers,
   fetchVersions,
   findRunning,
+  keptConnections,
   LeaseQueries,
   postPromote,
   type QueryOptions,
@@ -20,15 +21,14 @@ const resolveMs = 5000;
 export function createDirectory(scheduler: Scheduler, logger: Logger, dial: DialSettings): ClusterDirectory {
   const options = (timeoutMs: number): QueryOptions => ({ timeoutMs, logger, ...dial });
   const leaseQueries = new LeaseQueries(dial);
+  const kept = keptConnections(dial);
   return {
     lease: async (urls, path, body, timeoutMs) => await leaseQueries.ask(urls, path, body, timeoutMs),
-    identity: async (urls, body, timeoutMs) => await callIdentity(urls, body, options(timeoutMs)),
-    members: async (urls, timeoutMs): Promise<RemoteCluster> =>
-      await fetchMembers(urls, { ...options(timeoutMs), scheduler }),
-    versions: async (urls, timeoutMs): Promise<RemoteVersions | undefined> =>
-      await fetchVersions(urls, options(timeoutMs)),
-    runsAs: async (urls, who, timeoutMs) =>
-      (await findRunning(urls, { ...who, serverVersion: etcdVersion }, options(timeoutMs))) !== undefined,
+    identity: (urls, body, timeoutMs, over) =>
+      callIdentity(urls, body, { ...options(timeoutMs), ...(over === "kept" && { kept }) }),
+    members: (urls, timeoutMs) => fetchMembers(urls, { ...options(timeoutMs), kept, scheduler }),
+    versions: (urls, timeoutMs) => fetchVersions(urls, { ...options(timeoutMs), kept }),
+    runsAs: (urls, who, timeoutMs) => findRunning(urls, { ...who, serverVersion: etcdVersion }, options(timeoutMs)),
     sameUrls: async (a, b) => await sameUrls(a, b, { clock: scheduler.clock, timeoutMs: resolveMs }),
     promote: async (urls, id, timeoutMs, token): Promise<PromoteAnswer> => {
       const answer = await postPromote(urls, id, {

@@ -1,7 +1,6 @@
 /** What `quorate join` and `quorate start` add to the start of a server. */
 import type { Logger, Scheduler } from "@quorate/base";
 import type { Joiner, PeersPort } from "@quorate/member";
-import type { Listening } from "@quorate/peer";
 import type { CompleteFlags, ServerCommand, ServerConfig } from "./flags/index.ts";
 import type { RemovedMember } from "./join/decisions.ts";
 import type { TlsPolicies } from "./tls/policies.ts";
@@ -10,14 +9,10 @@ import type { TlsPolicies } from "./tls/policies.ts";
 export interface JoinParts {
   readonly config: ServerConfig;
   readonly logger: Logger;
-  /** Opens the peer ports, and answers with `token` there. */
-  listen(token: string): Promise<Listening>;
-  /** Calls the advertised peer URLs from this machine. Returns why that fails, or an empty text. */
-  whyUnreachable(token: string): Promise<string>;
 }
 
 /** What the ports of a waiting machine need. */
-export interface StartParts extends Pick<JoinParts, "config" | "logger"> {
+export interface StartParts extends JoinParts {
   readonly scheduler: Scheduler;
   readonly tls: TlsPolicies;
 }
@@ -33,7 +28,9 @@ export interface Joining {
   /** Replaces the files of the TLS flags, unless it returns undefined. */
   tls?(config: ServerConfig, logger: Logger): Promise<TlsPolicies> | undefined;
   joiner?(parts: JoinParts): ServerJoiner;
-  peers?(parts: StartParts): PeersPort;
+  peers?(config: ServerConfig): PeersPort;
+  /** The machine has opened its ports, and waits for its cluster. */
+  readonly onWaiting?: (() => void) | undefined;
   /** The member has begun to serve clients. */
   onServing?(): void;
 }

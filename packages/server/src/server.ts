@@ -1,28 +1,24 @@
 import { shellCommand } from "@quorate/api";
-import { type Disk, hexId, LogLimit, type MemberId, newScheduler } from "@quorate/base";
+import { type Disk, hexId, LogLimit, type MemberId, newScheduler, silentLogger } from "@quorate/base";
 import {
+  checkRunsOnce,
   type ClusterDirectory,
   Member,
   type MemberOptions,
   type MemberPorts,
-  setAside,
+  openMember,
   type StopReason,
   Storage,
-  whyUnreachable,
+  whyNotAside,
 } from "@quorate/member";
-import {
-  checkConnection,
-  type DialSettings,
-  identityPath,
-  listenAsApplicant,
-  peerMemory,
-  PeerTransport,
-} from "@quorate/peer";
+import { checkConnection, type DialSettings, peerMemory, PeerTransport } from "@quorate/peer";
 import { NodeClock, NodeDisk, NodeRandom, peerConnectionsMax, processors, type ZapLogger } from "@quorate/platform";
-import { checkTokens, type OpenedTokens, openTokens } from "./auth/token-opening.ts";
 import { admitHttpAdmin } from "./auth/login.ts";
 import { Passwords, startPasswordThread } from "./auth/passwords.ts";
+import { checkTokens, type OpenedTokens, openTokens } from "./auth/token-opening.ts";
 import { Users } from "./auth/users.ts";
+import type { OpenStreams } from "./calls/open-streams.ts";
+import { Refusals } from "./calls/refusals/refusals.ts";
 import { ClientListeners } from "./client-listeners.ts";
 import { logClusterVersion } from "./cluster-version-log.ts";
 import { createDirectory } from "./directory.ts";
@@ -39,10 +35,8 @@ import { DiskMetrics } from "./metrics/disk.ts";
 import { ServerMetrics } from "./metrics/server-metrics.ts";
 import { slowCallLog, slowRequestLog } from "./metrics/slow-requests.ts";
 import { MemberPeerHost } from "./peer-host.ts";
-import { checkRunsOnce } from "./runs-once.ts";
-import type { OpenStreams } from "./calls/open-streams.ts";
-import { Refusals } from "./calls/refusals/refusals.ts";
 import { registerServices } from "./services/register.ts";
+import { openWaitingPorts } from "./start/waiting-ports.ts";
 import { StatusMonitor } from "./status/monitor.ts";
 import { whyNotReady } from "./status/readiness.ts";
 import type { Surroundings } from "./surroundings.ts";
@@ -285,7 +279,12 @@ export class QuorateServer {
       logger: logger.for("etcdserver/server.go:1", "raft"),
       directory: createDirectory(scheduler, logger, dial) satisfies ClusterDirectory,
       observer: metrics.store.observer,
-      ...(joining?.peers && { peers: joining.peers({ config, logger, scheduler, tls }) }),
+      ...(joining?.peers && { peers: joining.peers(config) }),
+      listen: async (host) => {
+        const listening = await openWaitingPorts({ config, logger, scheduler, tls }, host);
+        joining?.onWaiting?.();
+        return listening;
+      },
     };
     warnOfMode(config.dataDir, ports.disk, logger);
     const isNew = !hasLog(config, ports.disk);
@@ -295,21 +294,13 @@ export class QuorateServer {
       ? await (await import("./discovery/discover.ts")).discover(config, ports.directory, logger)
       : config;
     const options = { ...memberOptions(complete, ports.disk), ...around.once };
-    const listenUrls = config.listenPeerUrls.map((url) => url.text);
-    const joiner = joining?.joiner?.({
-      config,
-      logger,
-      listen: (token) => {
-        const routes = new Map([[identityPath, async () => ({ status: 200, body: JSON.stringify({ token }) })]]);
-        return listenAsApplicant(listenUrls, routes, { clock, logger, tls: tls.peer });
-      },
-      whyUnreachable: (token) => whyUnreachable(ports.directory, options.advertisePeerUrls, token),
-    });
-    const storage = await Storage.open(options, { ...ports, logger, ...(joiner && { joiner }) });
+    const joiner = joining?.joiner?.({ config, logger });
+    const storage = await openMember(options, { ...ports, logger, ...(joiner && { joiner }) });
     try {
       checkTokens(jwt, storage.machine.auth, logger);
+      const quiet = { ...ports, directory: createDirectory(scheduler, silentLogger, dial) };
       // This process has just run the member, and the lost ones would only delay it.
-      if (options.isRecovering !== true) await checkRunsOnce(config, storage, dial, scheduler);
+      if (options.isRecovering !== true) await checkRunsOnce(options, quiet, storage);
       await defragmentAtStart(storage, logger, config.bootstrapDefragThresholdMegabytes);
       if (config.featureGates.InitialCorruptCheck && !isNew) await checkInitialData(storage, logger, dial);
     } catch (error) {
@@ -322,8 +313,8 @@ export class QuorateServer {
       { options, ports, storage, tls, dial, metrics, jwt, around },
       (reason) => {
         if (reason.kind !== "removed" || joiner === undefined) return onStop(reason);
-        server.#prepareReturn(joiner, ports.disk).then(
-          (returns) => onStop(returns ? { kind: "rejoin" } : reason),
+        server.#mayReturn(joiner, ports.disk).then(
+          (returns) => onStop(returns ? { kind: "rejoin", once: { removedId: storage.memberId } } : reason),
           (error: unknown) => onStop({ kind: "fatal", error }),
         );
       },
@@ -343,15 +334,13 @@ export class QuorateServer {
     return server;
   }
 
-  /** Sets the files of a removed member aside if the cluster waits for this machine again. Tells whether it has done so. */
-  async #prepareReturn(joiner: ServerJoiner, disk: Disk): Promise<boolean> {
+  /** Tells whether the cluster that has removed this member waits for this machine again, and the directory has room. */
+  async #mayReturn(joiner: ServerJoiner, disk: Disk): Promise<boolean> {
     const { id, clusterId, options } = this.member;
     const isAdded = await joiner.isAddedAgain(clusterId, { id, hasServed: this.#hasServed });
     if (!isAdded || this.#closing !== undefined) return false;
-    await this.close();
-    const obstacle = await setAside(disk, options, hexId(id));
-    const outcome =
-      obstacle === undefined ? "its old files were set aside" : `it cannot set its old files aside: ${obstacle}`;
+    const obstacle = whyNotAside(disk, options.dataDir);
+    const outcome = obstacle === undefined ? "it starts again" : `it cannot set its old files aside: ${obstacle}`;
     this.#logger.log("warn", `join: this member was removed and added again; ${outcome}`, {
       "removed-member-id": hexId(id),
       "data-dir": options.dataDir,

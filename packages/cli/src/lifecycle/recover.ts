@@ -47,13 +47,21 @@ export const recover: Command<LifecycleContext> = {
   help: "Continues a cluster that has lost its quorum for good, from the running member with the newest log",
   options: [
     { name: "yes", letter: "y", kind: "bool", fallback: "false", help: "Do not ask before the recovery" },
-    { name: "timeout", kind: "duration", fallback: "10s", help: "How long to wait for an election or a restart" },
+    {
+      name: "timeout",
+      kind: "duration",
+      fallback: "10s",
+      help: "How long to wait for answers, an election or a restart",
+    },
   ],
   async run(c) {
-    const plan = await planRecovery(c.ports, c.options.number("timeout"));
+    const timeoutMs = c.options.number("timeout");
+    const plan = await planRecovery(c.ports, timeoutMs, (silent) =>
+      c.io.err(`Asking again for up to ${timeoutMs / 1000} s (--timeout): ${escapeControls(silent)}\n`),
+    );
     c.io.out(planText(plan));
     await confirm(c);
-    c.io.out(`\nThe cluster serves again, at revision ${await recoverCluster(c.ports, plan)}.\n`);
+    c.io.out(`\nThe cluster serves again, at revision ${await recoverCluster(c.ports, plan, timeoutMs)}.\n`);
     return Exit.success;
   },
 };

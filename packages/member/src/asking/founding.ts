@@ -11,8 +11,8 @@
  * has made sure that the old one is never decided. Machines that get no vote pledge too, but then join as spares.
  */
 import { hexId } from "@quorate/base";
-import { type NewCluster, newCluster } from "../lifecycle/bootstrap.ts";
-import type { Fields } from "./card.ts";
+import { newCluster, type NewCluster } from "../data-dir/first-log.ts";
+import type { Fields } from "../records/fields.ts";
 
 export interface Founder {
   readonly name: string;

@@ -1,25 +1,30 @@
 /** Calls a machine that runs no member yet. */
-import { Fields, toJson } from "./card.ts";
-import type { ClusterDirectory } from "../options.ts";
+import { KvError } from "@quorate/api";
+import { whyUnanswered } from "@quorate/base";
+import type { Machines } from "./machines.ts";
+import type { Reach } from "./questions.ts";
 
-export const reachMs = 2000;
+export const reached: Reach = { why: "", isLate: false };
 
-/** Returns why the machine with `token` does not answer at one of `urls`. Empty if it answers at all of them. */
-export async function whyUnreachable(
-  directory: ClusterDirectory,
-  urls: readonly string[],
-  token: string,
-): Promise<string> {
-  const reasons = await Promise.all(
-    urls.map(async (url) => {
-      const answer = await directory.identity([url], toJson({ applicant: {} }), reachMs);
-      if (answer.kind === "closed") return `${url}: connection refused`;
-      if (answer.kind === "silent" && !answer.error.startsWith("status "))
-        return `${url}: ${answer.error.slice(0, 120)}`;
-      const isItself =
-        answer.kind === "answer" && Fields.parse(answer.body, (fields) => fields.text("token")) === token;
-      return isItself ? "" : `${url}: another program answers there`;
-    }),
-  );
-  return reasons.find((reason) => reason !== "") ?? "";
+/** Tells whether the machine with `token` answers at each of `urls`. */
+export async function reach(machines: Machines, urls: readonly string[], token: string): Promise<Reach> {
+  const results = urls.map(async (url): Promise<Reach> => {
+    const result = await machines.ask([url], "applicant", {}, { over: "new" });
+    if (result.kind === "answer" && result.value.token === token) return reached;
+    const isOther = result.kind === "answer" || result.kind === "foreign";
+    const why = isOther ? "another program answers there" : whyUnanswered(result).slice(0, 120);
+    return { why: `${url}: ${why}`, isLate: result.kind === "unknown" && result.isLate };
+  });
+  return (await Promise.all(results)).find(({ why }) => why !== "") ?? reached;
+}
+
+/** The refusal of a join. Its detail `late` says that only deadlines have passed. @param failures whole sentences. */
+export function unreachable(failures: readonly Reach[]): KvError {
+  const advice =
+    "Nothing was changed. Check --initial-advertise-peer-urls, --listen-peer-urls, the peer certificates and the firewall.";
+  return new KvError("changeRefused", {
+    reason: "PEER_URL_UNREACHABLE",
+    explanation: `${failures.map(({ why }) => why).join(". ")}. ${advice}`,
+    details: { late: String(failures.every(({ isLate }) => isLate)) },
+  });
 }

@@ -1,14 +1,8 @@
 /** The requests and responses with which `--rejoin` and `quorate start` ask for a place. */
 import type { MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
-import type { ClusterDirectory } from "../options.ts";
-import { Fields, toJson } from "./card.ts";
-
-/** The member that has run in a directory. */
-export interface FormerMember {
-  readonly clusterId: bigint;
-  readonly id: MemberId;
-}
+import { type FormerMember, readFormerMember } from "../data-dir/ended-mark.ts";
+import type { Fields } from "../records/fields.ts";
 
 interface StartClaim {
   readonly token: string;
@@ -50,8 +44,6 @@ export type Decision =
       readonly members: readonly MemberRecord[];
     };
 
-export const readFormerMember = (f: Fields): FormerMember => ({ clusterId: f.id("clusterId"), id: f.id("id") });
-
 export const readApplicant = (f: Fields): Applicant => ({
   name: f.text("name"),
   peerUrls: f.texts("peerUrls"),
@@ -71,19 +63,6 @@ export function readFinding(f: Fields): Finding {
     hasLeader: f.flag("hasLeader"),
     isLeader: f.flag("isLeader"),
   };
-}
-
-const findMs = 1000;
-
-/** Returns what the member at `urls` knows about an applicant. Undefined if something listens there, but does not say. */
-export async function askFinding(
-  directory: ClusterDirectory,
-  urls: readonly string[],
-  find: Applicant,
-): Promise<Finding | "closed" | undefined> {
-  const answer = await directory.identity(urls, toJson({ find }), findMs);
-  if (answer.kind === "closed" || (answer.kind === "silent" && !answer.isOpen)) return "closed";
-  return answer.kind === "answer" ? Fields.parse(answer.body, readFinding) : undefined;
 }
 
 export const readMembers = (f: Fields): MemberRecord[] =>

@@ -1,9 +1,10 @@
 /** What a machine says about itself on its peer port. `quorate start`, `init` and `recover` decide by these reports. */
-import { type MemberId, noMember } from "@quorate/base";
-import { type Card, Fields, readCard, toJson } from "./card.ts";
-import { type Applicant, type Finding, readFinding, readMembers } from "./rejoin-messages.ts";
-import type { ClusterDirectory, RemoteCluster, RemoteMember } from "../options.ts";
+import { type Deadlines, type MemberId, noMember } from "@quorate/base";
+import type { RemoteCluster, RemoteMember } from "../options.ts";
+import type { Fields } from "../records/fields.ts";
+import { type Card, readCard } from "./card.ts";
 import { type Pledge, readPledge } from "./founding.ts";
+import { type Applicant, type Finding, readFinding, readMembers } from "./rejoin-messages.ts";
 
 /** Why a machine runs no member. `ended`: its member was removed, or its history was given up. */
 export const conditions = ["empty", "damaged", "ended"] as const;
@@ -45,7 +46,8 @@ export type Report =
   | MemberReport
   /** A member of etcd or of an earlier release, which tells only its members. */
   | ({ readonly kind: "foreign" } & RemoteCluster)
-  | { readonly kind: "silent"; readonly why: string };
+  /** `isUnknown`: a member may run there. Otherwise the port is closed, or belongs to another program. */
+  | { readonly kind: "silent"; readonly why: string; readonly isUnknown: boolean };
 
 /** A report, with the URL that was asked. */
 export type At<One extends Report = Report> = One & { readonly url: string };
@@ -58,14 +60,12 @@ export interface Question {
   readonly confirm?: boolean;
 }
 
-/** Time for an answer that needs no quorum. */
-const answerMs = 1000;
 /** A machine remembers this many URLs in addition to its contacts. */
 export const callersMax = 16;
 /** A member waits this long for its quorum. */
-export const confirmMs = 500;
+export const confirmMs = ({ firstMs }: Deadlines): number => firstMs / 2;
 
-function readReport(f: Fields): WaitingReport | MemberReport {
+export function readReport(f: Fields): WaitingReport | MemberReport {
   if (f.text("kind") === "member") {
     return {
       kind: "member",
@@ -90,56 +90,6 @@ function readReport(f: Fields): WaitingReport | MemberReport {
     condition: f.choice("condition", conditions),
     pledge: f.optional("pledge", readPledge),
   };
-}
-
-const noPeerPort = "this is no peer port; a member has it above its client port, by default at 2380";
-
-/** Asks the machine at a peer URL. Never rejects. */
-export async function askReport(directory: ClusterDirectory, url: string, report: Question = {}): Promise<At> {
-  const timeoutMs = answerMs + (report.confirm === true ? confirmMs : 0);
-  const answer = await directory.identity([url], toJson({ report }), timeoutMs);
-  if (answer.kind === "closed") return { url, kind: "silent", why: "connection refused" };
-  if (answer.kind === "answer")
-    return { url, ...(Fields.parse(answer.body, readReport) ?? { kind: "silent", why: "it is starting or stopping" }) };
-  // An earlier release has the path, but takes the question for a malformed one.
-  if (answer.kind === "silent" && answer.error !== "status 400") return { url, kind: "silent", why: answer.error };
-  const cluster = await directory.members([url], answerMs).catch(() => undefined);
-  return cluster === undefined ? { url, kind: "silent", why: noPeerPort } : { url, kind: "foreign", ...cluster };
-}
-
-function urlsIn(report: Report): readonly string[] {
-  if (report.kind === "silent") return [];
-  if (report.kind !== "waiting") return report.members.flatMap(({ peerUrls }) => peerUrls);
-  return [...report.contacts, ...(report.pledge?.founders.flatMap(({ peerUrls }) => peerUrls) ?? [])];
-}
-
-const processOf = (one: At): string =>
-  one.kind === "waiting" ? one.token : one.kind === "member" ? one.card.badge : one.url;
-
-/**
- * Asks the contacts, and all machines that they name. A list of contacts may be short or out of date.
- *
- * @returns one report for each process that answers, and one for each silent URL. Those of the contacts are first.
- */
-export async function survey(
-  directory: ClusterDirectory,
-  contacts: readonly string[],
-  question: Question = {},
-): Promise<At[]> {
-  const asked = new Map<string, Promise<At>>();
-  const ask = async (url: string): Promise<At> => {
-    const report = await askReport(directory, url, question);
-    add(urlsIn(report));
-    return report;
-  };
-  const add = (urls: readonly string[]): void => {
-    for (const url of urls) if (!asked.has(url)) asked.set(url, ask(url));
-  };
-  add(contacts);
-  const reports: At[] = [];
-  // The map grows meanwhile.
-  for (const report of asked.values()) reports.push(await report);
-  return reports.filter((one, at) => reports.findIndex((other) => processOf(other) === processOf(one)) === at);
 }
 
 export const ofKind = <Kind extends Report["kind"]>(

@@ -1,5 +1,6 @@
 /** Small files with one line of JSON, and one line with its CRC-32C. */
 import { crc32cUpdate, type Disk, utf8Decode, utf8Encode } from "@quorate/base";
+import { finishOwn, removeOwn } from "./removing.ts";
 
 /** Returns undefined if the file is missing or damaged. */
 export function readCheckedJson(disk: Disk, path: string): unknown {
@@ -28,7 +29,7 @@ export async function writeCheckedJson<T>(
   contentOf: (temporary: string) => T,
 ): Promise<T> {
   const temporary = `${path}.tmp`;
-  disk.remove(temporary);
+  removeOwn(disk, temporary);
   const file = disk.open(temporary, "createNew", 0o600);
   let content: T;
   try {
@@ -39,7 +40,7 @@ export async function writeCheckedJson<T>(
   } finally {
     file.close();
   }
-  disk.rename(temporary, path);
+  finishOwn(disk, temporary, path);
   if (syncs) await disk.syncDirectory(path.slice(0, path.lastIndexOf("/")));
   return content;
 }

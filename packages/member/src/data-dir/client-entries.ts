@@ -1,5 +1,5 @@
 import { type Entry, EntryType } from "@quorate/raft";
-import { parseRaftRequest, RequestKind } from "@quorate/state";
+import { parseRaftRequest, RequestKind, type StateMachine } from "@quorate/state";
 
 /** The requests that members write by themselves. */
 const ownKinds: ReadonlySet<number> = new Set([
@@ -13,3 +13,9 @@ const ownKinds: ReadonlySet<number> = new Set([
 /** Tells whether an entry may be the write of a client. */
 export const isClientEntry = ({ type, data }: Entry): boolean =>
   type === EntryType.normal && !ownKinds.has(parseRaftRequest(data).kind);
+
+/** @param unapplied the entries of the log that `machine` does not contain. */
+export function holdsClientWrite({ auth, store, leases }: StateMachine, unapplied: readonly Entry[]): boolean {
+  if (store.revision > 1 || leases.size > 0 || auth.revision > 1) return true;
+  return unapplied.some(isClientEntry);
+}

@@ -4,7 +4,7 @@ import { largestLimits, type LeaseId, type MemberId, newScheduler, silentLogger,
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { describeRowStore } from "@quorate/mvcc/conformance";
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { MemberOptions, MemberPorts } from "../options.ts";
+import type { MemberOptions, StoragePorts } from "../options.ts";
 import { openState, restore, rowsOf, type Scan, tablesOf } from "./database.ts";
 import { checkReceivedDatabase } from "./received-database.ts";
 
@@ -39,7 +39,7 @@ const options = {
 test("a start and the receiver of a database read the file once, in large runs and in many turns", async () => {
   const disk = new MemoryDisk();
   const clock = new VirtualClock({ readingMs: () => 1, scheduleTurn: setImmediate });
-  const ports = { clock, scheduler: newScheduler(clock), disk, logger: silentLogger } as unknown as MemberPorts;
+  const ports = { clock, scheduler: newScheduler(clock), disk, logger: silentLogger } as unknown as StoragePorts;
   const open = async (scan?: Scan) => {
     const state = await openState(options, ports, "/db", () => ({}), scan);
     await restore(state, ports);
@@ -77,7 +77,7 @@ test("a start and the receiver of a database read the file once, in large runs a
 test("very many leases and alarms in a database do not hold the event loop when it is checked, opened and restored", async () => {
   const disk = new MemoryDisk();
   const clock = new VirtualClock({ readingMs: () => 1, scheduleTurn: setImmediate });
-  const ports = { clock, scheduler: newScheduler(clock), disk, logger: silentLogger } as unknown as MemberPorts;
+  const ports = { clock, scheduler: newScheduler(clock), disk, logger: silentLogger } as unknown as StoragePorts;
   const { backend, machine } = await openState(options, ports, "/db", () => ({}));
   for (let i = 1; i <= 10_000; i++) {
     machine.leases.grant(BigInt(i) as LeaseId, 1000);

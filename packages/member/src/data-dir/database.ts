@@ -24,7 +24,7 @@ import {
   UnsupportedEntryError,
 } from "@quorate/state";
 import { CompactionRunner } from "./compaction-runner.ts";
-import type { MemberOptions, MemberPorts } from "../options.ts";
+import type { MemberOptions, StoragePorts } from "../options.ts";
 
 /** Returns the tables of a database, one per bucket. Creates missing buckets. */
 export function tablesOf(backend: Backend): Tables {
@@ -130,7 +130,7 @@ export const readerFor = (builder: IndexBuilder): FirstReader => ({
 /** Checks the pages and builds the key index in one pass, unless `scan` has its results. Call `restore` next. */
 export async function openState(
   options: MemberOptions,
-  ports: MemberPorts,
+  ports: StoragePorts,
   path: string,
   events: () => StorageEvents,
   scan?: Scan,
@@ -183,7 +183,7 @@ export function newestRevision({ batch }: Backend): number {
 /** Makes the store of `openState` ready, and attaches its keys to their leases. */
 export async function restore(
   { machine }: Pick<State, "machine">,
-  { scheduler, logger }: MemberPorts,
+  { scheduler, logger }: StoragePorts,
   check: () => void = () => undefined,
 ): Promise<void> {
   const job = machine.store.restore();
@@ -194,7 +194,7 @@ export async function restore(
 }
 
 /** Calls `restore`, and closes the database if it fails. */
-export async function restoreOrClose(state: State, ports: MemberPorts, check: () => void): Promise<State> {
+export async function restoreOrClose(state: State, ports: StoragePorts, check: () => void): Promise<State> {
   try {
     check();
     await restore(state, ports, check);

@@ -1,7 +1,7 @@
 import { KvError } from "@quorate/api";
 import type { Backend } from "@quorate/backend";
 import { AbortError, SharedRuns, type Timer } from "@quorate/base";
-import type { MemberPorts } from "../options.ts";
+import type { StoragePorts } from "../options.ts";
 
 /** The storage whose database is defragmented. */
 export interface DefragmentedStorage {
@@ -21,10 +21,10 @@ const compactionWaitMs = 1000;
  */
 export class Defragmentation {
   readonly #storage: DefragmentedStorage;
-  readonly #ports: MemberPorts;
+  readonly #ports: StoragePorts;
   readonly #runs: SharedRuns<void>;
 
-  constructor(storage: DefragmentedStorage, ports: MemberPorts) {
+  constructor(storage: DefragmentedStorage, ports: StoragePorts) {
     this.#storage = storage;
     this.#ports = ports;
     this.#runs = new SharedRuns(ports.scheduler);
@@ -80,7 +80,7 @@ export class Defragmentation {
  */
 export async function defragmentAndLog(
   backend: Backend,
-  { clock, logger }: Pick<MemberPorts, "clock" | "logger">,
+  { clock, logger }: Pick<StoragePorts, "clock" | "logger">,
 ): Promise<number> {
   const { path } = backend;
   const startedMs = clock.nowMs();

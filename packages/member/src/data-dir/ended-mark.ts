@@ -2,10 +2,17 @@
  * The file `member/ended` says that the cluster has gone on without this directory. `quorate start` then runs no member in
  * it, so given-up members never find their old quorum again.
  */
-import type { Disk } from "@quorate/base";
+import type { Disk, MemberId } from "@quorate/base";
+import { Fields, toJson } from "../records/fields.ts";
 import { readCheckedJson, writeCheckedJson } from "./checked-json.ts";
-import { Fields, toJson } from "../asking/card.ts";
-import { type FormerMember, readFormerMember } from "../asking/rejoin-messages.ts";
+
+/** The member that has run in a directory. */
+export interface FormerMember {
+  readonly clusterId: bigint;
+  readonly id: MemberId;
+}
+
+export const readFormerMember = (f: Fields): FormerMember => ({ clusterId: f.id("clusterId"), id: f.id("id") });
 
 export interface EndedMark {
   readonly former: FormerMember;

@@ -20,8 +20,9 @@ import {
   type Term,
 } from "@quorate/base";
 import { memberKey, type OwnRow, type StateMachine } from "@quorate/state";
-import type { MemberOptions, MemberPorts } from "../options.ts";
+import type { MemberOptions, StoragePorts } from "../options.ts";
 import { readCheckedJson, writeCheckedJson } from "./checked-json.ts";
+import { removeOwn } from "./removing.ts";
 import { noMemory, readStartMemory, writeStartMemory } from "./start-memory.ts";
 
 /** Names one data directory of a member. */
@@ -113,9 +114,9 @@ export function publishedDisk({ own }: Pick<StateMachine, "own">, id: MemberId):
 const identityPath = (dataDir: string): string => `${dataDir}/member/identity`;
 
 /** Called before a new log is created. The directory is another disk from then on. */
-export async function forgetIdentity({ dataDir }: MemberOptions, { disk }: MemberPorts): Promise<void> {
+export async function forgetIdentity({ dataDir }: MemberOptions, { disk }: StoragePorts): Promise<void> {
   if (disk.info(identityPath(dataDir)) === undefined) return;
-  disk.remove(identityPath(dataDir));
+  removeOwn(disk, identityPath(dataDir));
   await disk.syncDirectory(`${dataDir}/member`);
 }
 
@@ -149,7 +150,7 @@ export class IdentityFile {
   /** The next write. It has not begun, so it will contain later changes too. */
   #next: Promise<void> | undefined;
 
-  private constructor(options: MemberOptions, { disk, logger }: MemberPorts, walDir: string, record: DiskRecord) {
+  private constructor(options: MemberOptions, { disk, logger }: StoragePorts, walDir: string, record: DiskRecord) {
     this.#disk = disk;
     this.#logger = logger;
     this.#path = identityPath(options.dataDir);
@@ -159,7 +160,7 @@ export class IdentityFile {
   }
 
   /** Reads or creates the identity, and finds out whether the directory is a copy. */
-  static async open(options: MemberOptions, ports: MemberPorts, facts: DirectoryFacts): Promise<IdentityFile> {
+  static async open(options: MemberOptions, ports: StoragePorts, facts: DirectoryFacts): Promise<IdentityFile> {
     const found = findRecord(options, ports, facts);
     const record = withFlags(options, ports, found.record, facts.isBlank && found.isNew);
     const file = new IdentityFile(options, ports, facts.walDir, record);
@@ -244,7 +245,7 @@ export const inspectIdentity = (disk: Disk, dataDir: string, walDir: string): Di
 
 function findRecord(
   options: MemberOptions,
-  { disk, random }: MemberPorts,
+  { disk, random }: StoragePorts,
   { walDir, isBlank, published }: DirectoryFacts,
 ): { readonly record: DiskRecord; readonly isNew: boolean } {
   const { record, replaced = [] } = compare(disk, options.dataDir, walDir) ?? {};
@@ -260,7 +261,12 @@ function findRecord(
   return { record: { disk: { name: hexId(random.u64()), generation: 0 }, peers: {}, loss }, isNew: true };
 }
 
-function withFlags(options: MemberOptions, { logger }: MemberPorts, record: DiskRecord, isUnused: boolean): DiskRecord {
+function withFlags(
+  options: MemberOptions,
+  { logger }: StoragePorts,
+  record: DiskRecord,
+  isUnused: boolean,
+): DiskRecord {
   const disk = record.copy === undefined ? record.disk : successorOf(record.disk, 0, []);
   const trusted = { ...record, disk, copy: undefined, floor: undefined };
   if (options.forceNewCluster === true || options.isRecovering === true) return { ...trusted, loss: undefined };

@@ -1,11 +1,6 @@
 export { Storage } from "./storage.ts";
-export {
-  BootError,
-  type BootstrapPlan,
-  checkDescription,
-  type NewCluster,
-  newCluster,
-} from "../lifecycle/bootstrap.ts";
+export { BootError } from "./boot-error.ts";
+export { type BootstrapPlan, type NewCluster, newCluster } from "./first-log.ts";
 export {
   type BackupContent,
   inspectBackup,
@@ -15,7 +10,7 @@ export {
   type RestorePorts,
   verifyBackup,
 } from "./restore.ts";
-export { asideIn, setAside } from "./setting-aside.ts";
+export { asideIn, whyNotAside } from "./removing.ts";
 export { storedPeerUrls } from "./stored-urls.ts";
 export { diskErrorText } from "./disk-error-text.ts";
 export { toBootError } from "./opening.ts";

@@ -1,11 +1,9 @@
 import { decodeMetadata, encodeMetadata } from "@quorate/api";
-import { type ClusterId, type Disk, DiskError, equalBytes, hexId, LongStep, type MemberId } from "@quorate/base";
+import { type ClusterId, type Disk, DiskError, hexId, LongStep, type MemberId } from "@quorate/base";
 import type { Entry, HardState, Snapshot } from "@quorate/raft";
 import { Snapshotter, validSnapshots, Wal, type WalOptions } from "@quorate/wal";
-import { BootError, type BootstrapPlan, findRemotes, initialLog } from "../lifecycle/bootstrap.ts";
-import { memberIdFor } from "../records/ids.ts";
-import { planFirstStart } from "../lifecycle/first-start.ts";
-import type { MemberOptions, MemberPorts, RemoteMember } from "../options.ts";
+import type { MemberOptions, RemoteMember, StoragePorts } from "../options.ts";
+import { type BootstrapPlan, initialLog } from "./first-log.ts";
 
 /** An open log with its content. */
 export interface OpenedLog {
@@ -56,7 +54,7 @@ function parentOf(path: string): string {
   return slash < 0 ? "." : slash === 0 ? "/" : path.slice(0, slash);
 }
 
-function walOptions(options: MemberOptions, { logger, clock, observer }: MemberPorts): WalOptions {
+function walOptions(options: MemberOptions, { logger, clock, observer }: StoragePorts): WalOptions {
   const { walSegmentBytes, walThreadBytesMin, unsafeNoFsync } = options;
   return {
     logger,
@@ -72,17 +70,10 @@ function walOptions(options: MemberOptions, { logger, clock, observer }: MemberP
 
 export async function createLog(
   options: MemberOptions,
-  ports: MemberPorts,
+  ports: StoragePorts,
   walDir: string,
-  findPlan: () => Promise<BootstrapPlan>,
+  plan: BootstrapPlan,
 ): Promise<OpenedLog> {
-  const needsData = options.restored === true ? "--restored" : options.trustCopy === true ? "--trust-copy" : undefined;
-  if (needsData !== undefined) {
-    throw new BootError(
-      `${needsData} is for a copy of a member's data, but --data-dir ${options.dataDir} has none; check the path, or remove the flag`,
-    );
-  }
-  const plan = await findPlan();
   const { memberId, clusterId } = plan;
   ports.logger.log("info", "starting local member", {
     "local-member-id": hexId(memberId),
@@ -102,7 +93,7 @@ export async function createLog(
 
 /** Runs `read`, and logs its progress if it takes long. */
 async function withProgress<T>(
-  { clock, logger }: MemberPorts,
+  { clock, logger }: StoragePorts,
   what: string,
   read: (onRead: (doneBytes: number, allBytes: number) => void) => T | Promise<T>,
 ): Promise<T> {
@@ -116,7 +107,7 @@ async function withProgress<T>(
 
 export async function reopenLog(
   options: MemberOptions,
-  ports: MemberPorts,
+  ports: StoragePorts,
   walDir: string,
   snapshotter: Snapshotter,
 ): Promise<OpenedLog> {
@@ -135,67 +126,5 @@ export async function reopenLog(
     "commit-index": found.hardState.commit,
   });
   const { wal, hardState, entries } = found;
-  // Only a log whose first entries were never synced has no term.
-  const isUnfinished = snapshot === undefined && hardState.term === 0;
-  if (isUnfinished && entries.length === 0 && options.rejoin === true && ports.joiner === undefined) {
-    // The first start may have joined a cluster, even with `--initial-cluster-state new`. Then it must not found one now.
-    const plan = await planFirstStart(options, ports).catch(() => undefined);
-    const isFounder = memberId === memberIdFor(options.advertisePeerUrls, options.initialClusterToken);
-    const remotes = plan?.kind === "join" && plan.memberId === memberId ? plan.remotes : undefined;
-    if (remotes !== undefined || (!isFounder && options.initialClusterState === "new")) {
-      return { wal, memberId, clusterId, hardState, entries, snapshot, remotes: remotes ?? [] };
-    }
-  }
-  if (isUnfinished && options.initialClusterState === "new") {
-    try {
-      return await finishBootstrap(options, ports, wal, { memberId, clusterId }, entries);
-    } catch (error) {
-      await wal.close();
-      throw error;
-    }
-  }
-  if (isUnfinished && entries.length > 0) {
-    await wal.close();
-    // With only some of the initial members, it could elect itself.
-    throw new BootError(
-      `the first start with --data-dir ${options.dataDir} was interrupted; start once more with ` +
-        "--initial-cluster-state=new and the same --initial-cluster",
-    );
-  }
-  const isEmpty = snapshot === undefined && entries.length === 0;
-  const remotes = isEmpty ? await findRemotes(options, ports, memberId) : [];
-  return { wal, memberId, clusterId, hardState, entries, snapshot, remotes };
-}
-
-/**
- * Completes the log of a first start that ended before all initial entries were durable. With only some of these
- * entries, the member would start a smaller cluster.
- */
-async function finishBootstrap(
-  options: MemberOptions,
-  ports: MemberPorts,
-  wal: Wal,
-  { memberId, clusterId }: Pick<OpenedLog, "memberId" | "clusterId">,
-  found: readonly Entry[],
-): Promise<OpenedLog> {
-  const plan = await planFirstStart({ ...options, rejoin: false }, ports);
-  if (plan.kind !== "new" || plan.memberId !== memberId) {
-    throw new BootError(
-      `--data-dir ${options.dataDir} belongs to member ${hexId(memberId)}, which --initial-cluster does not contain`,
-    );
-  }
-  const { entries, hardState } = initialLog(plan.members);
-  const isExpected = (entry: Entry, i: number): boolean => {
-    const expected = entries[i];
-    return expected !== undefined && expected.term === entry.term && equalBytes(expected.data, entry.data);
-  };
-  if (plan.clusterId !== clusterId || !found.every(isExpected)) {
-    throw new BootError(
-      `the first start with --data-dir ${options.dataDir} was interrupted, and it had another --initial-cluster; start ` +
-        "with that one again, or remove the directory, which contains no data yet",
-    );
-  }
-  wal.append(hardState, entries.slice(found.length));
-  await wal.sync();
-  return { wal, memberId, clusterId, hardState, entries, snapshot: undefined, remotes: [] };
+  return { wal, memberId, clusterId, hardState, entries, snapshot, remotes: [] };
 }

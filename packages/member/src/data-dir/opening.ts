@@ -13,21 +13,18 @@ import {
 import { type ConfState, describeConfiguration, fromConfState, type InitialState, type Snapshot } from "@quorate/raft";
 import { parseVersion, StateMachine, understands, UnsupportedEntryError } from "@quorate/state";
 import { Snapshotter, Wal, WalError } from "@quorate/wal";
-import { BootError, type BootstrapPlan } from "../lifecycle/bootstrap.ts";
-import { alignOlderMembers } from "./older-members.ts";
-import type { MemberOptions, MemberPorts, RemoteMember } from "../options.ts";
+import type { MemberOptions, RemoteMember, StoragePorts } from "../options.ts";
+import { BootError } from "./boot-error.ts";
 import { openState, restore, type State, type StorageEvents } from "./database.ts";
 import { diskErrorText } from "./disk-error-text.ts";
-import { type DatabaseFiles, openReceivedDatabase } from "./received-database.ts";
-import { discardDirectory, holdsClientWrite } from "./discarding.ts";
-import { planFirstStart } from "../lifecycle/first-start.ts";
-import { forceNewCluster, forgetForcedCluster } from "./forced-cluster.ts";
+import type { BootstrapPlan } from "./first-log.ts";
 import { forgetIdentity, IdentityFile, publishedDisk } from "./identity-file.ts";
-import { openOwnState } from "./own-bucket.ts";
-import { recoverLog } from "../lifecycle/recovered-cluster.ts";
-import { unfinishedRestore } from "./restore.ts";
-import { finishJump, unfinishedJump } from "./revision-jump.ts";
 import { createLog, makeDurableDirectory, type OpenedLog, reopenLog } from "./log-opening.ts";
+import { alignOlderMembers } from "./older-members.ts";
+import { openOwnState } from "./own-bucket.ts";
+import { type DatabaseFiles, openReceivedDatabase } from "./received-database.ts";
+import { unfinishedRestore } from "./removing.ts";
+import { finishJump, unfinishedJump } from "./revision-jump.ts";
 
 export interface StorageParts {
   readonly memberId: MemberId;
@@ -38,7 +35,7 @@ export interface StorageParts {
   readonly appliedTerm: Term;
   readonly remotes: readonly RemoteMember[];
   readonly options: MemberOptions;
-  readonly ports: MemberPorts;
+  readonly ports: StoragePorts;
   readonly snapshotter: Snapshotter;
   /** The Raft snapshot from which the member starts. */
   readonly snapshot: Snapshot | undefined;
@@ -46,23 +43,29 @@ export interface StorageParts {
   readonly state: State;
 }
 
+/** Where a start decides, while the files are opened. Each function returns the log with the entries that it has added. */
+export interface OpeningSteps {
+  /** Creates the log for this member. Without it, the directory has a log. */
+  readonly plan: BootstrapPlan | undefined;
+  afterLog(opened: OpenedLog): Promise<OpenedLog>;
+  /** The members are known, and the keys are not read yet. @param lastWriteMs when the log was written last. */
+  afterMembers(opened: OpenedLog, machine: StateMachine, lastWriteMs: number): Promise<OpenedLog>;
+  afterState(opened: OpenedLog, machine: StateMachine): Promise<OpenedLog>;
+}
+
+export function pathsOf({ dataDir, walDir }: MemberOptions): Record<"walDir" | "snapDir" | "databasePath", string> {
+  const snapDir = `${dataDir}/member/snap`;
+  return { walDir: walDir ?? `${dataDir}/member/wal`, snapDir, databasePath: `${snapDir}/db` };
+}
+
 /**
- * Opens log, database and Raft snapshot of a data directory, and checks that they match.
+ * Creates the folders of a member. Call it before `Storage.open`.
  *
- * @param make creates the storage from its parts. Its `events` then receive the callbacks of the database.
- * @param plan tells a directory without a log who it is.
+ * @returns whether the directory has a log. @throws BootError if it has none, and must not get a new one.
  */
-export async function openStorage<T extends { readonly events: StorageEvents }>(
-  options: MemberOptions,
-  ports: MemberPorts,
-  make: (parts: StorageParts) => T,
-  plan: () => Promise<BootstrapPlan> = () => planFirstStart(options, ports),
-): Promise<T> {
-  const { disk, logger } = ports;
-  const memberDir = `${options.dataDir}/member`;
-  const walDir = options.walDir ?? `${memberDir}/wal`;
-  const snapDir = `${memberDir}/snap`;
-  const databasePath = `${snapDir}/db`;
+export async function prepareDirectory(options: MemberOptions, ports: StoragePorts): Promise<boolean> {
+  const { disk } = ports;
+  const { walDir, snapDir, databasePath } = pathsOf(options);
   const hasLog = disk.info(walDir) !== undefined && disk.list(walDir).some((name) => name.endsWith(".wal"));
   const hadDatabase = (disk.info(databasePath)?.size ?? 0) > 0;
   if (!hasLog && hadDatabase) {
@@ -80,20 +83,44 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
   if (!hasLog && options.forceNewCluster === true) {
     throw new BootError(`--force-new-cluster needs the data of a member, but --data-dir ${options.dataDir} has none`);
   }
+  const needsData = options.restored === true ? "--restored" : options.trustCopy === true ? "--trust-copy" : undefined;
+  if (!hasLog && needsData !== undefined) {
+    throw new BootError(
+      `${needsData} is for a copy of a member's data, but --data-dir ${options.dataDir} has none; check the path, or remove the flag`,
+    );
+  }
   await makeDurableDirectory(disk, options.dataDir, snapDir);
+  if (!hasLog) await forgetIdentity(options, ports);
+  return hasLog;
+}
+
+/**
+ * Opens log, database and Raft snapshot of a data directory, and checks that they match.
+ *
+ * @param make creates the storage from its parts. Its `events` then receive the callbacks of the database.
+ */
+export async function openStorage<T extends { readonly events: StorageEvents }>(
+  options: MemberOptions,
+  ports: StoragePorts,
+  steps: OpeningSteps,
+  make: (parts: StorageParts) => T,
+): Promise<T> {
+  const [{ disk, logger }, { plan }] = [ports, steps];
+  const { walDir, snapDir, databasePath } = pathsOf(options);
   const snapshotter = new Snapshotter(disk, snapDir, logger, {
     nowMs: () => ports.clock.nowMs(),
     onSync: (what, ms) => ports.observer?.onSnapshotSync?.(what, ms),
   });
-  if (!hasLog) await forgetIdentity(options, ports);
-  const lastWriteMs = hasLog ? lastWriteIn(disk, walDir) : 0;
-  let opened = hasLog
-    ? await reopenLog(options, ports, walDir, snapshotter)
-    : await createLog(options, ports, walDir, plan);
+  const lastWriteMs = plan === undefined ? lastWriteIn(disk, walDir) : 0;
+  let opened =
+    plan === undefined
+      ? await reopenLog(options, ports, walDir, snapshotter)
+      : await createLog(options, ports, walDir, plan);
   let state: State | undefined;
   let storage: T | undefined;
   try {
     // From here on, no other process uses the directory.
+    if (plan === undefined) opened = await steps.afterLog(opened);
     await snapshotter.removeTemporary();
     state = await openState(options, ports, databasePath, () => storage?.events ?? {});
     const files = { options, ports, snapshotter, databasePath, events: () => storage?.events ?? {} };
@@ -103,16 +130,10 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     adoptStoredConfState(opened, machine, logger);
     checkOwner(options, opened, machine);
     checkClusterVersion(options, machine);
-    const { recovery } = options;
-    if (recovery === undefined) {
-      if (options.forceNewCluster === true)
-        opened = await forceNewCluster(options, ports, opened, machine, lastWriteMs);
-      else await forgetForcedCluster(options, ports);
-    }
+    opened = await steps.afterMembers(opened, machine, lastWriteMs);
     await restore(state, ports);
     openOwnState(state, opened.clusterId, initialState(opened, machine).initial);
-    // The rows of the own state tell which survivors are standbys.
-    if (recovery !== undefined) opened = await recoverLog(recovery, ports, opened, machine);
+    opened = await steps.afterState(opened, machine);
     const jump = unfinishedJump(opened);
     if (jump !== undefined && machine.appliedState.index <= jump.index) {
       opened = await finishJump(files, opened, state, jump);
@@ -130,14 +151,6 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
       isBlank: (initial.entries.at(-1)?.term ?? initial.snapshotTerm) <= 1,
       published: publishedDisk(machine, opened.memberId),
     });
-    const { loss } = identity.record;
-    const unapplied = initial.entries.filter(({ index }) => index > initial.applied);
-    if (options.rejoin === true && loss?.isDiscarded === true && !holdsClientWrite(machine, unapplied)) {
-      await identity.settled();
-      await closeAll(state, opened);
-      await discardDirectory(options, ports);
-      return await openStorage(options, ports, make, () => planFirstStart(options, ports, loss.contacts));
-    }
     storage = make({
       identity,
       ...opened,

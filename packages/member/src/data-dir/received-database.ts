@@ -4,8 +4,8 @@ import { IndexBuilder, MvccStore } from "@quorate/mvcc";
 import type { Snapshot } from "@quorate/raft";
 import { AppliedState, eachRow, type MemberRecord, parseMemberJson, StateMachine, type Tables } from "@quorate/state";
 import type { Snapshotter } from "@quorate/wal";
+import type { MemberOptions, StoragePorts } from "../options.ts";
 import { clusterFault, memberBytesMax, snapshotMembersMax } from "../records/membership-entries.ts";
-import type { MemberOptions, MemberPorts } from "../options.ts";
 import {
   adoptSnapshot,
   machineOptionsOf,
@@ -19,11 +19,12 @@ import {
   tablesOf,
 } from "./database.ts";
 import { openOffline } from "./offline.ts";
+import { finishOwn } from "./removing.ts";
 
 /** The path of a member's database, and what is needed to open it. */
 export interface DatabaseFiles {
   readonly options: MemberOptions;
-  readonly ports: MemberPorts;
+  readonly ports: StoragePorts;
   readonly snapshotter: Snapshotter;
   readonly databasePath: string;
   readonly events: () => StorageEvents;
@@ -73,7 +74,7 @@ export async function checkReceivedDatabase(
   path: string,
   index: LogIndex,
   options: MemberOptions,
-  ports: MemberPorts,
+  ports: StoragePorts,
 ): Promise<{ readonly revision: number; readonly scan: Scan }> {
   const builder = new IndexBuilder();
   const backend = await openOffline(path, true, ports, { isFlat: true, firstReader: readerFor(builder) });
@@ -103,7 +104,7 @@ export async function checkReceivedDatabase(
 }
 
 /** @throws CorruptError */
-async function appliedIndexOf(path: string, ports: MemberPorts): Promise<LogIndex> {
+async function appliedIndexOf(path: string, ports: StoragePorts): Promise<LogIndex> {
   const backend = await openOffline(path, true, ports);
   try {
     return new AppliedState(readOnlyTablesOf(backend).meta).index;
@@ -116,7 +117,7 @@ async function appliedIndexOf(path: string, ports: MemberPorts): Promise<LogInde
  * Writes the index of the snapshot into its database if the database has a lower one. After the database got its final
  * name, a start would refuse a lower index.
  */
-async function completeIndex(path: string, { index, term }: Snapshot["metadata"], ports: MemberPorts): Promise<void> {
+async function completeIndex(path: string, { index, term }: Snapshot["metadata"], ports: StoragePorts): Promise<void> {
   if ((await appliedIndexOf(path, ports)) >= index) return;
   const backend = await openOffline(path, false, ports);
   try {
@@ -145,7 +146,7 @@ export async function openReceivedDatabase(
   const received = snapshotter.findDb(metadata.index);
   if (received === undefined) return undefined;
   await completeIndex(received, metadata, ports);
-  ports.disk.rename(received, databasePath);
+  finishOwn(ports.disk, received, databasePath);
   await ports.disk.syncDirectory(snapshotter.directory);
   checkStopped();
   const state = await openState(options, ports, databasePath, events, scan);

@@ -9,7 +9,7 @@ import { beforeAll, expect, test, vi } from "vitest";
 import { Node, TestCluster } from "../testing/cluster.ts";
 import { changedDatabase, databaseOf } from "../testing/databases.ts";
 import { valueAt } from "../testing/lagging.ts";
-import { newCluster } from "../lifecycle/bootstrap.ts";
+import { newCluster } from "./first-log.ts";
 import { inspectBackup, restoreBackup, RestoreError, type RestoreOptions, verifyBackup } from "./restore.ts";
 
 const mebibyte = 1024 * 1024;

@@ -26,10 +26,11 @@ import type { Snapshot } from "@quorate/raft";
 import { Alarms, AppliedState, encodeV2Store, Membership, usesAuthentication } from "@quorate/state";
 import { Snapshotter, Wal } from "@quorate/wal";
 import type { Sha256 } from "../options.ts";
-import { initialLog, type NewCluster } from "../lifecycle/bootstrap.ts";
 import { newestRevision, readOnlyTablesOf, rowsOf, tablesOf } from "./database.ts";
+import { initialLog, type NewCluster } from "./first-log.ts";
 import { makeDurableDirectory } from "./log-opening.ts";
 import { openOffline } from "./offline.ts";
+import { finishOwn, removeFailedRestore, removeOwn, unfinishedRestore } from "./removing.ts";
 
 /** Length of the SHA-256 at the end of a backup. */
 const checksumBytes = 32;
@@ -38,9 +39,6 @@ const sectorBytes = 512;
 const chunkBytes = 1024 * 1024;
 /** A copy is synced each time it has grown by this much. */
 const syncedBytes = 32 * chunkBytes;
-
-/** The name of a member's directory before it is complete. */
-export const unfinishedRestore = "member.restoring";
 
 export interface RestorePorts {
   readonly disk: Disk;
@@ -87,7 +85,7 @@ export class RestoreError extends Error {
 }
 
 /**
- * Restores a backup to the directory of one member. If it fails, it removes everything that it created.
+ * Restores a backup to the directory of one member. If it fails, it removes its unfinished work.
  *
  * @throws RestoreError, CorruptError for a damaged database, DiskError.
  */
@@ -99,10 +97,7 @@ export async function restoreBackup(options: RestoreOptions, ports: RestorePorts
   try {
     await createMember(options, options, ports);
   } catch (error) {
-    const { walDir } = options;
-    const created = [isNew ? dataDir : `${dataDir}/${unfinishedRestore}`];
-    if (walDir !== undefined) created.push(walDir, `${walDir}.tmp`);
-    for (const path of created) disk.removeTree(path);
+    removeFailedRestore(disk, options, isNew);
     throw error;
   }
 }
@@ -181,7 +176,7 @@ export async function createMember(
   const { dataDir, cluster, memberId } = options;
   const { disk, logger } = ports;
   const directory = `${dataDir}/${unfinishedRestore}`;
-  disk.removeTree(directory);
+  removeOwn(disk, directory);
   await makeDurableDirectory(disk, dataDir, `${directory}/snap`);
   const metadata = source && (await restoreDatabase(`${directory}/snap`, cluster, source, ports));
   const { entries, hardState } = initialLog(cluster.members);
@@ -198,7 +193,7 @@ export async function createMember(
   } finally {
     await wal.close();
   }
-  disk.rename(directory, `${dataDir}/member`);
+  finishOwn(disk, directory, `${dataDir}/member`);
   await disk.syncDirectory(dataDir);
 }
 

@@ -5,6 +5,7 @@
 import type { Disk } from "@quorate/base";
 import type { MemberOptions } from "../options.ts";
 import { readCheckedJson, writeCheckedJson } from "./checked-json.ts";
+import { removeOwn } from "./removing.ts";
 
 /** What an empty directory has learned. It is stored before the member acts on it. */
 export interface StartMemory {
@@ -32,7 +33,7 @@ export async function writeStartMemory(options: MemberOptions, disk: Disk, memor
     const isStored = JSON.stringify(readStartMemory(options, disk)) === JSON.stringify(memory);
     if (!isStored) await writeCheckedJson(disk, path, !unsafeNoFsync, () => ({ ...memory, token }));
   } else if (disk.info(path) !== undefined) {
-    disk.remove(path);
+    removeOwn(disk, path);
     await disk.syncDirectory(`${dataDir}/member`);
   }
 }

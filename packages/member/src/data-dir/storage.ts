@@ -13,17 +13,15 @@ import { ChangeFeed } from "@quorate/mvcc";
 import type { InitialState, Snapshot } from "@quorate/raft";
 import { StateMachine } from "@quorate/state";
 import type { Snapshotter, Wal } from "@quorate/wal";
-import type { MemberOptions, MemberPorts, RemoteMember } from "../options.ts";
-import { openWithPeers } from "../lifecycle/start-opening.ts";
-import { type BootstrapPlan, checkAttributes } from "../lifecycle/bootstrap.ts";
+import type { MemberOptions, RemoteMember, StoragePorts } from "../options.ts";
 import { restoreOrClose, type Scan, type State, type StorageEvents } from "./database.ts";
 import { Defragmentation } from "./defragmentation.ts";
 import type { IdentityFile } from "./identity-file.ts";
+import { type OpeningSteps, openStorage, type StorageParts } from "./opening.ts";
 import { openOwnState } from "./own-bucket.ts";
-import { ReplacedDatabases } from "./replaced-databases.ts";
 import { checkReceivedDatabase, type DatabaseFiles, openReceivedDatabase } from "./received-database.ts";
+import { ReplacedDatabases } from "./replaced-databases.ts";
 import { StorageHashes } from "./storage-hash.ts";
-import { openStorage, type StorageParts, toBootError } from "./opening.ts";
 
 /** The files of a member: log, Raft snapshots and database. */
 export class Storage {
@@ -42,7 +40,7 @@ export class Storage {
   /** Announces each change of keys, also after the database was replaced. */
   readonly changes: ChangeFeed;
   readonly #options: MemberOptions;
-  readonly #ports: MemberPorts;
+  readonly #ports: StoragePorts;
   readonly #snapshotter: Snapshotter;
   readonly #databasePath: string;
   readonly #replaced: ReplacedDatabases;
@@ -84,17 +82,9 @@ export class Storage {
     this.#compactions = new SharedRuns(parts.ports.scheduler);
   }
 
-  /** Opens or creates all files. @throws BootError with one line for the operator. */
-  static async open(options: MemberOptions, ports: MemberPorts): Promise<Storage> {
-    checkAttributes(options);
-    const { peers } = ports;
-    const open = (plan?: BootstrapPlan): Promise<Storage> =>
-      openStorage(options, ports, (parts) => new Storage(parts), plan && (() => Promise.resolve(plan)));
-    try {
-      return await (peers === undefined ? open() : openWithPeers(options, { ...ports, peers }, open));
-    } catch (error) {
-      throw toBootError(options, error);
-    }
+  /** Opens or creates all files. A start calls `openMember`, which has the steps. */
+  static open(options: MemberOptions, ports: StoragePorts, steps: OpeningSteps): Promise<Storage> {
+    return openStorage(options, ports, steps, (parts) => new Storage(parts));
   }
 
   get isClosed(): boolean {

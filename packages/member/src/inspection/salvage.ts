@@ -7,6 +7,7 @@ import { LogRemains, readRemains } from "@quorate/wal";
 import { rowsOf, tablesOf } from "../data-dir/database.ts";
 import { applyOffline } from "../data-dir/offline-apply.ts";
 import { openOffline } from "../data-dir/offline.ts";
+import { finishOwn, removeOwn } from "../data-dir/removing.ts";
 import { appendChecksum, copyDatabase, RestoreError, type RestorePorts } from "../data-dir/restore.ts";
 import { isJumpEntry, raiseRevision } from "../data-dir/revision-jump.ts";
 import { readDatabaseFacts } from "./database-facts.ts";
@@ -92,10 +93,10 @@ export async function salvageBackup(
     }
     const revision = await replay(partial, entries, false, ports);
     await appendChecksum(partial, ports);
-    disk.rename(partial, backupPath);
+    finishOwn(disk, partial, backupPath);
     const stranded = remains.entries.filter((entry) => entry.index > index).length;
     return { revision, index, replayed: entries.length, stranded };
   } finally {
-    disk.remove(partial);
+    removeOwn(disk, partial);
   }
 }

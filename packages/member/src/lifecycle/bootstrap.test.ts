@@ -1,9 +1,10 @@
-import { newScheduler, SeededRandom, silentLogger, toMemberId } from "@quorate/base";
+import { answered, brokenOff, newScheduler, SeededRandom, silentLogger, toMemberId } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
-import type { BootstrapPlan } from "./bootstrap.ts";
-import { planFirstStart } from "./first-start.ts";
+import type { BootstrapPlan } from "../data-dir/first-log.ts";
 import type { ClusterDirectory, MemberOptions, RemoteCluster, RemoteMember } from "../options.ts";
+import { planFirstStart } from "./first-start.ts";
+import { startPortsOf } from "./start-ports.ts";
 
 const urlOf = (name: string): string => `http://${name}:2380`;
 
@@ -26,12 +27,11 @@ async function join(
   const directory: ClusterDirectory = {
     members: async ([url = ""]) => {
       const answer = answers[new URL(url).hostname];
-      if (answer === undefined) throw new Error(`${url} refuses connections`);
+      if (answer === undefined) return { kind: "closed" };
       await new Promise<void>((resolve) => clock.startTimer(answer.afterMs, resolve));
-      if (answer.says instanceof Error) throw answer.says;
-      return answer.says;
+      return answer.says instanceof Error ? brokenOff(answer.says.message, true) : answered(answer.says);
     },
-    versions: () => Promise.resolve({ server: "3.6.14", cluster: clusterVersionAt(clock.nowMs()) }),
+    versions: () => Promise.resolve(answered({ server: "3.6.14", cluster: clusterVersionAt(clock.nowMs()) })),
     identity: () => Promise.resolve({ kind: "closed" }),
     sameUrls: ([a], [b]) => Promise.resolve(a === b ? { same: true } : { same: false, reason: `${a} is not ${b}` }),
     promote: () => Promise.reject(new Error("unexpected promotion")),
@@ -57,7 +57,7 @@ async function join(
   };
   let plan: BootstrapPlan | Error | undefined;
   ports.disk.makeDirectory("/data/member");
-  planFirstStart(options as MemberOptions, ports).then(
+  planFirstStart(options as MemberOptions, startPortsOf(options, ports)).then(
     (planned) => {
       plan = planned;
     },

@@ -1,42 +1,23 @@
+/** The first start with etcd's flags: checks them, and finds the place that they describe. */
 import {
+  type Clock,
   errorText,
   findFastest,
-  type Clock,
-  type ClusterId,
-  compareIds,
   hexId,
   type MemberId,
+  sleep,
   type Timer,
   toClusterId,
+  type Wait,
+  whyUnanswered,
 } from "@quorate/base";
-import { ConfChangeType, EntryType, type Entry, encodeConfChange, type HardState, newEntry } from "@quorate/raft";
-import { changeContext, compareMinor, type MemberRecord, parseVersion, understands } from "@quorate/state";
-import { Fields, toJson } from "../asking/card.ts";
-import { clusterIdFor, memberIdFor } from "../records/ids.ts";
+import { compareMinor, parseVersion, understands } from "@quorate/state";
+import { BootError } from "../data-dir/boot-error.ts";
+import { type BootstrapPlan, newCluster } from "../data-dir/first-log.ts";
+import type { ClusterDirectory, MemberOptions, RemoteCluster, RemoteMember } from "../options.ts";
+import { memberIdFor } from "../records/ids.ts";
 import { areAttributesTooLong, arePeerUrlsTooLong } from "../records/member-data.ts";
-import { sleep } from "./orders.ts";
-import type { ClusterDirectory, MemberOptions, MemberPorts, RemoteCluster, RemoteMember } from "../options.ts";
-
-/** The member cannot start with these flags or files. `message` is one line that names the flag, file or member. */
-export class BootError extends Error {
-  override readonly name = "BootError";
-}
-
-/** How a member without a log starts: as part of a new cluster, or joining an existing one. */
-export type BootstrapPlan =
-  | {
-      readonly kind: "new";
-      readonly memberId: MemberId;
-      readonly clusterId: ClusterId;
-      /** All members of the new cluster, by ascending id. */
-      readonly members: readonly MemberRecord[];
-    }
-  | {
-      readonly kind: "join";
-      readonly memberId: MemberId;
-      readonly clusterId: ClusterId;
-      readonly remotes: readonly RemoteMember[];
-    };
+import type { StartPorts } from "./start-ports.ts";
 
 const minVersion = { major: 3, minor: 0, patch: 0 };
 /** A leader waits some seconds for silent members before it decides the version of a new cluster. */
@@ -95,7 +76,7 @@ function checkConfiguration({ initialCluster, name }: ClusterDescription): void 
 }
 
 /** Plans the cluster that the flags describe. @throws BootError if they contradict each other. */
-export async function planNew(options: MemberOptions, ports: MemberPorts): Promise<BootstrapPlan> {
+export async function planNew(options: MemberOptions, ports: StartPorts): Promise<BootstrapPlan> {
   const { initialCluster, initialClusterToken, name } = options;
   await checkDescription(options, ports.directory);
   const { clusterId, members } = newCluster(initialCluster, initialClusterToken);
@@ -103,23 +84,6 @@ export async function planNew(options: MemberOptions, ports: MemberPorts): Promi
   if (self === undefined)
     throw new BootError(`couldn't find local name "${name}" in the initial cluster configuration`);
   return { kind: "new", memberId: self.id, clusterId, members };
-}
-
-/** A cluster that does not exist yet. */
-export interface NewCluster {
-  readonly clusterId: ClusterId;
-  /** By ascending ID. */
-  readonly members: readonly MemberRecord[];
-}
-
-/** Derives the IDs of a new cluster from its names, peer URLs and token, as every member of it does. */
-export function newCluster(cluster: ReadonlyMap<string, readonly string[]>, token: string): NewCluster {
-  const members = [...cluster].map(([name, urls]): MemberRecord => {
-    const peerUrls = [...urls].sort();
-    return { id: memberIdFor(peerUrls, token), peerUrls, isLearner: false, name, clientUrls: [] };
-  });
-  members.sort((a, b) => compareIds(a.id, b.id));
-  return { clusterId: clusterIdFor(members.map((member) => member.id)), members };
 }
 
 /** Checks that `--initial-cluster` and `--initial-advertise-peer-urls` contain the same URLs for this member. */
@@ -149,11 +113,10 @@ async function checkAdvertised(
 export async function tellOfEmptyStart(
   { clusterId, members }: RemoteCluster,
   id: MemberId,
-  ports: MemberPorts,
+  ports: StartPorts,
 ): Promise<void> {
-  const request = toJson({ emptyStart: { clusterId, id } });
   const others = members.filter((member) => member.id !== id);
-  await Promise.all(others.map(({ peerUrls }) => ports.directory.identity(peerUrls, request, 1000)));
+  await Promise.all(others.map(({ peerUrls }) => ports.machines.ask(peerUrls, "emptyStart", { clusterId, id })));
 }
 
 /** A member list that matches `--initial-cluster`. `self` is this member in the list. */
@@ -162,9 +125,15 @@ interface FoundCluster {
   readonly self: RemoteMember;
 }
 
+async function listAt(urls: readonly string[], { machines }: StartPorts, wait?: Wait): Promise<RemoteCluster> {
+  const result = await machines.members(urls, wait);
+  if (result.kind === "answer") return result.value;
+  throw new Error(`could not retrieve cluster information from the given URLs: ${whyUnanswered(result)}`);
+}
+
 /** Requests the member list of one member. @throws BootError if it does not match `--initial-cluster`. */
-async function askMember(urls: readonly string[], options: MemberOptions, ports: MemberPorts): Promise<FoundCluster> {
-  const remote = await ports.directory.members(urls, 10_000);
+async function askMember(urls: readonly string[], options: MemberOptions, ports: StartPorts): Promise<FoundCluster> {
+  const remote = await listAt(urls, ports, { onceMs: ports.machines.deadlines.lastMs });
   if (remote.members.length === 0) throw new Error("failed to get raft cluster member(s) from the given URLs");
   // The list of a member's first start is outdated by the time that it loses its data.
   const former = remote.members.find(
@@ -174,16 +143,13 @@ async function askMember(urls: readonly string[], options: MemberOptions, ports:
   return { remote, self: former ?? (await matchMembers(options, ports, remote)) };
 }
 
-/** After the first usable response, the other members have this time to answer. */
-const otherResponsesMs = 1_000;
-
 /**
  * Requests the member list from all members at the same time, and returns one that matches `--initial-cluster`.
  *
  * A member that lags behind may not know about this new member yet. It may even need the new member's vote to learn
  * about it. So one matching list is enough.
  */
-async function findCluster(options: MemberOptions, ports: MemberPorts): Promise<FoundCluster> {
+async function findCluster(options: MemberOptions, ports: StartPorts): Promise<FoundCluster> {
   const others = [...options.initialCluster].flatMap(([name, urls]) =>
     name === options.name ? [] : [[...urls].sort()],
   );
@@ -197,7 +163,7 @@ async function findCluster(options: MemberOptions, ports: MemberPorts): Promise<
   } catch (error) {
     throw notFoundError(error instanceof AggregateError ? error.errors : [error]);
   }
-  await settledWithin(requests, otherResponsesMs, ports.clock);
+  await settledWithin(requests, ports.machines.deadlines.firstMs, ports.clock);
   return mostLikely(found);
 }
 
@@ -242,14 +208,14 @@ function notFoundError(errors: readonly unknown[]): BootError {
  */
 export async function findRemotes(
   options: MemberOptions,
-  ports: MemberPorts,
+  ports: StartPorts,
   memberId: MemberId,
 ): Promise<readonly RemoteMember[]> {
   try {
     if (ports.joiner !== undefined) return (await ports.joiner.members()).filter(({ id }) => id !== memberId);
     if (ports.peers !== undefined) {
       const lists = (await ports.peers.contacts()).map(async (url) => {
-        const { members } = await ports.directory.members([url], 1000);
+        const { members } = await listAt([url], ports);
         if (!members.some(({ id }) => id === memberId)) throw new Error(`${url} does not know this member`);
         return members.filter(({ id }) => id !== memberId);
       });
@@ -264,7 +230,7 @@ export async function findRemotes(
 }
 
 /** Finds the place that `member add` has prepared. @throws BootError if the flags do not match the cluster. */
-export async function planJoin(options: MemberOptions, ports: MemberPorts): Promise<BootstrapPlan> {
+export async function planJoin(options: MemberOptions, ports: StartPorts): Promise<BootstrapPlan> {
   checkConfiguration(options);
   const endMs = ports.clock.nowMs() + versionWaitMs;
   do {
@@ -279,7 +245,7 @@ export async function planJoin(options: MemberOptions, ports: MemberPorts): Prom
 }
 
 /** Returns undefined while no member knows the cluster version. Their member lists may then be outdated too. */
-async function tryJoin(options: MemberOptions, ports: MemberPorts): Promise<BootstrapPlan | undefined> {
+async function tryJoin(options: MemberOptions, ports: StartPorts): Promise<BootstrapPlan | undefined> {
   const { remote, self } = await findCluster(options, ports);
   // The first members of a cluster have their names before they start.
   const isAwaited = self.clientUrls.length === 0 && self.id === memberIdFor(self.peerUrls, options.initialClusterToken);
@@ -306,22 +272,17 @@ async function tryJoin(options: MemberOptions, ports: MemberPorts): Promise<Boot
 /** An operation adds learners above the limit. That does no harm to a member with the limit of the others. */
 async function hasSameLearnersMax(
   options: MemberOptions,
-  ports: MemberPorts,
+  ports: StartPorts,
   remote: RemoteCluster,
   self: MemberId,
 ): Promise<boolean> {
   const others = remote.members.filter(({ id }) => id !== self);
-  const answers = await Promise.all(
-    others.map(({ peerUrls }) => ports.directory.identity(peerUrls, toJson({ limits: {} }), 1000)),
-  );
-  return answers.some(
-    (answer) =>
-      answer.kind === "answer" && Fields.parse(answer.body, (f) => f.count("learnersMax")) === options.learnersMax,
-  );
+  const results = await Promise.all(others.map(({ peerUrls }) => ports.machines.ask(peerUrls, "limits", {})));
+  return results.some((result) => result.kind === "answer" && result.value.learnersMax === options.learnersMax);
 }
 
 /** Finds the entry of `--initial-cluster` for each member of the cluster. Returns the member that is this one. */
-async function matchMembers(options: MemberOptions, ports: MemberPorts, remote: RemoteCluster): Promise<RemoteMember> {
+async function matchMembers(options: MemberOptions, ports: StartPorts, remote: RemoteCluster): Promise<RemoteMember> {
   const failure = (reason: string): BootError =>
     new BootError(`error validating peerURLs ${clusterText(options.initialCluster)}: ${reason} (--initial-cluster)`);
   if (remote.members.length !== options.initialCluster.size) {
@@ -359,37 +320,22 @@ async function matchMembers(options: MemberOptions, ports: MemberPorts, remote: 
 /** @throws BootError if this member cannot run with that version. */
 async function hasClusterVersion(
   options: MemberOptions,
-  ports: MemberPorts,
+  ports: StartPorts,
   remote: RemoteCluster,
   self: MemberId,
 ): Promise<boolean> {
   let known = 0;
   const others = remote.members.filter(({ id }) => id !== self);
-  for (const versions of await Promise.all(others.map(({ peerUrls }) => ports.directory.versions(peerUrls, 5000)))) {
-    const cluster = versions === undefined ? undefined : parseVersion(versions.cluster);
+  for (const result of await Promise.all(others.map(({ peerUrls }) => ports.machines.versions(peerUrls)))) {
+    const text = result.kind === "answer" ? result.value.cluster : "";
+    const cluster = parseVersion(text);
     if (cluster === undefined) continue;
     known += 1;
     if (compareMinor(cluster, minVersion) < 0 || !understands(cluster)) {
       throw new BootError(
-        `incompatible with current running cluster: it runs ${versions?.cluster}, this member is ${options.serverVersion}`,
+        `incompatible with current running cluster: it runs ${text}, this member is ${options.serverVersion}`,
       );
     }
   }
   return known > 0;
-}
-
-/** Returns the first entries of a new cluster's log and their hard state. They are identical on all members. */
-export function initialLog(members: readonly MemberRecord[]): {
-  readonly entries: Entry[];
-  readonly hardState: HardState;
-} {
-  const entries = members.map((member, i) =>
-    newEntry(
-      EntryType.confChange,
-      1,
-      i + 1,
-      encodeConfChange({ id: 0n, type: ConfChangeType.addNode, nodeId: member.id, context: changeContext(member) }),
-    ),
-  );
-  return { entries, hardState: { term: 1, vote: 0n as MemberId, commit: entries.length } };
 }

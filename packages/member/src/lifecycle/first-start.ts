@@ -1,23 +1,15 @@
 /** The start of a member without a log: collects the facts for `decideStart`, and carries out its verdict. */
-import { hexId, invariant, type MemberId, toClusterId } from "@quorate/base";
-import { Fields, toJson } from "../asking/card.ts";
-import { type Applicant, askFinding, type Decision, readDecision } from "../asking/rejoin-messages.ts";
+import { hexId, invariant, type MemberId, toClusterId, whyUnanswered } from "@quorate/base";
 import { clusterOf } from "../asking/founding.ts";
-import { type Reply, sleep } from "./orders.ts";
-import type { PeersFacts } from "./peers-verdict.ts";
-import { waitingText } from "./waiting-text.ts";
-import type { MemberOptions, MemberPorts, RemoteCluster } from "../options.ts";
-import { memberIdFor } from "../records/ids.ts";
-import {
-  BootError,
-  type BootstrapPlan,
-  checkDescription,
-  newCluster,
-  planJoin,
-  planNew,
-  tellOfEmptyStart,
-} from "./bootstrap.ts";
+import type { Applicant, Decision } from "../asking/rejoin-messages.ts";
+import { BootError } from "../data-dir/boot-error.ts";
+import { type BootstrapPlan, newCluster } from "../data-dir/first-log.ts";
 import { noMemory, readStartMemory, writeStartMemory } from "../data-dir/start-memory.ts";
+import type { MemberOptions, RemoteCluster } from "../options.ts";
+import { memberIdFor } from "../records/ids.ts";
+import { checkDescription, planJoin, planNew, tellOfEmptyStart } from "./bootstrap.ts";
+import type { PeersFacts } from "./peers-verdict.ts";
+import type { StartPorts } from "./start-ports.ts";
 import { obstacleText } from "./start-text.ts";
 import {
   type Contact,
@@ -28,18 +20,9 @@ import {
   type StartFacts,
   type Urls,
 } from "./start-verdict.ts";
+import { DirectoryChanged, emptyDirectory, WaitingMachine } from "./waiting-machine.ts";
+import { waitingText } from "./waiting-text.ts";
 
-/** What the start needs of a machine with `quorate start` that waits. */
-interface IdleMachine {
-  readonly pledges: { isApplying: boolean; decide(id: bigint): Promise<Reply> };
-  readonly applicant: Applicant;
-  readonly directory: { readonly text: string };
-  facts(): Promise<PeersFacts>;
-  pause(reason: string): Promise<void>;
-}
-
-/** Time for an answer that needs no quorum. */
-const answerMs = 1000;
 /** Time for a replacement, which is several changes. */
 const decideMs = 30_000;
 const retryMs = 250;
@@ -51,8 +34,6 @@ interface Waiting {
   readonly reason: string;
 }
 
-const applicantOf = ({ name, advertisePeerUrls }: MemberOptions): Applicant => ({ name, peerUrls: advertisePeerUrls });
-
 function joinPlan({ clusterId, members }: RemoteCluster, memberId: MemberId): BootstrapPlan {
   return {
     kind: "join",
@@ -62,18 +43,23 @@ function joinPlan({ clusterId, members }: RemoteCluster, memberId: MemberId): Bo
   };
 }
 
-async function askContact(options: MemberOptions, { directory }: MemberPorts, urls: Urls): Promise<Contact> {
-  const finding = options.rejoin === true ? await askFinding(directory, urls, applicantOf(options)) : undefined;
-  if (finding === "closed") return { urls, cluster: undefined, finding: undefined };
-  const cluster = await directory.members(urls, answerMs).catch(() => undefined);
+async function askContact(options: MemberOptions, { machines }: StartPorts, urls: Urls): Promise<Contact> {
+  const { name, advertisePeerUrls: peerUrls, initialClusterToken: token } = options;
+  const found = options.rejoin === true ? await machines.ask(urls, "find", { name, peerUrls }) : undefined;
+  const finding = found?.kind === "answer" ? found.value : undefined;
+  const mayHaveList =
+    found === undefined ||
+    finding !== undefined ||
+    found.kind === "foreign" ||
+    (found.kind === "unknown" && found.isOpen);
+  const list = mayHaveList ? await machines.members(urls) : undefined;
+  const cluster = list?.kind === "answer" ? list.value : undefined;
   if (cluster?.members.some(hasRun) !== true) return { urls, finding, cluster };
-  const answer = await directory.identity(urls, toJson({ token: { token: options.initialClusterToken } }), answerMs);
-  const hasSameToken =
-    answer.kind === "answer" && Fields.parse(answer.body, (fields) => fields.flag("isSame")) === true;
-  return { urls, finding, cluster, hasSameToken };
+  const compared = await machines.ask(urls, "token", { token });
+  return { urls, finding, cluster, hasSameToken: compared.kind === "answer" && compared.value.isSame };
 }
 
-async function collectFacts(options: MemberOptions, ports: MemberPorts): Promise<StartFacts> {
+async function collectFacts(options: MemberOptions, ports: StartPorts): Promise<StartFacts> {
   const { initialCluster, initialClusterToken: token, name } = options;
   const line = ports.joiner === undefined ? options.initialClusterState : "join";
   const rejoin = options.rejoin === true ? "on" : "off";
@@ -92,14 +78,15 @@ async function collectFacts(options: MemberOptions, ports: MemberPorts): Promise
   return { line, rejoin, peerUrls, founding, contacts, memory };
 }
 
-async function askLeader(applicant: Applicant, { directory }: MemberPorts, urls: Urls): Promise<Decision> {
-  const answer = await directory.identity(urls, toJson({ rejoin: applicant }), decideMs);
-  const decision = answer.kind === "answer" ? Fields.parse(answer.body, readDecision) : undefined;
-  return decision ?? { kind: "wait", reason: `${urls.join(",")} has not answered` };
+async function askLeader(applicant: Applicant, { machines }: StartPorts, urls: Urls): Promise<Decision> {
+  const result = await machines.ask(urls, "rejoin", applicant, { workMs: decideMs });
+  if (result.kind === "answer") return result.value;
+  const why = result.kind === "foreign" ? "it does not know this request" : whyUnanswered(result);
+  return { kind: "wait", reason: `${urls.join(",")} has not decided (${why})` };
 }
 
 /** Another machine with the same name proves nothing about the disk of a member. */
-async function tellOfLoss(ports: MemberPorts, obstacle: Obstacle, peerUrls: Urls): Promise<void> {
+async function tellOfLoss(ports: StartPorts, obstacle: Obstacle, peerUrls: Urls): Promise<void> {
   if (obstacle.kind !== "lost" && obstacle.kind !== "other-token") return;
   const { cluster } = obstacle.contact;
   const listed = cluster?.members.find(({ id }) => id === obstacle.id)?.peerUrls ?? [];
@@ -107,16 +94,16 @@ async function tellOfLoss(ports: MemberPorts, obstacle: Obstacle, peerUrls: Urls
     await tellOfEmptyStart(cluster, obstacle.id, ports);
 }
 
-/** @param machine set for `quorate start`. */
 async function act(
   options: MemberOptions,
-  ports: MemberPorts,
+  ports: StartPorts,
   facts: StartFacts | PeersFacts,
-  machine?: IdleMachine,
+  machine: WaitingMachine,
 ): Promise<BootstrapPlan | Waiting> {
   const { action, memory } = decideStart(facts);
-  const line = machine === undefined ? "--rejoin" : "quorate start";
-  if (machine !== undefined) machine.pledges.isApplying = action.kind === "ask-leader" || action.kind === "enter";
+  const line = facts.line === "start" ? "quorate start" : "--rejoin";
+  if (machine.pledges !== undefined)
+    machine.pledges.isApplying = action.kind === "ask-leader" || action.kind === "enter";
   await writeStartMemory(options, ports.disk, memory);
   switch (action.kind) {
     case "found":
@@ -125,13 +112,13 @@ async function act(
       return await planJoin(options, ports);
     case "apply": {
       invariant(ports.joiner !== undefined, "only quorate join applies for a place");
-      const admitted = await ports.joiner.admit();
-      return joinPlan(admitted, admitted.memberId);
+      const place = await ports.joiner.apply(machine);
+      return "waitsFor" in place ? { kind: "wait", reason: place.waitsFor } : joinPlan(place, place.memberId);
     }
     case "ask-leader": {
-      const decision = await askLeader(machine?.applicant ?? applicantOf(options), ports, action.urls);
+      const decision = await askLeader(machine.applicant, ports, action.urls);
       if (decision.kind === "absent") {
-        if (facts.line !== "start") return await act(options, ports, { ...facts, rejoin: "declined" });
+        if (facts.line !== "start") return await act(options, ports, { ...facts, rejoin: "declined" }, machine);
         return { kind: "wait", reason: waitingText(options, { kind: "operator" }, []) };
       }
       if (decision.kind === "join") {
@@ -142,7 +129,7 @@ async function act(
       throw new BootError(`${line}: ${decision.reason}; stop it first, or give this member another name and peer URL`);
     }
     case "keep-pledge": {
-      const reply = await machine?.pledges.decide(action.pledge.id);
+      const reply = await machine.pledges?.decide(action.pledge.id);
       if (reply?.kind !== "done") return { kind: "wait", reason: reply?.why ?? "" };
       const { clusterId, members } = clusterOf(action.pledge);
       const self = members.find(({ name }) => name === options.name);
@@ -165,65 +152,57 @@ async function act(
   }
 }
 
-interface Attempts {
-  attempt(): Promise<BootstrapPlan | Waiting>;
-  warn(reason: string): void;
-  pause(reason: string): Promise<void>;
-}
-
-async function untilPlanned({ clock }: MemberPorts, attempts: Attempts): Promise<BootstrapPlan> {
-  let warned = { reason: "", atMs: 0 };
-  for (;;) {
-    const result = await attempts.attempt();
-    if (result.kind !== "wait") return result;
-    const { reason } = result;
-    if (reason !== warned.reason || clock.nowMs() - warned.atMs >= warnMs) {
-      warned = { reason, atMs: clock.nowMs() };
-      attempts.warn(reason);
-    }
-    await attempts.pause(reason);
-  }
-}
-
-/** Like `planFirstStart`, for `quorate start`. */
-export function planWithPeers(
-  options: MemberOptions,
-  ports: MemberPorts,
-  machine: IdleMachine,
-): Promise<BootstrapPlan> {
-  const directory = machine.directory.text;
-  return untilPlanned(ports, {
-    attempt: async () => await act(options, ports, await machine.facts(), machine),
-    warn: (reason) => ports.logger.log("warn", "this machine waits for its cluster", { reason, directory }),
-    pause: (reason) => machine.pause(reason),
-  });
+/** How a line waits. etcd's flags keep the ports closed, and `--rejoin` opens them only if it must wait. */
+function mannerOf({ rejoin, electionMs }: MemberOptions, { peers, joiner }: StartPorts) {
+  const pauseMs = Math.min(1000, electionMs);
+  if (peers !== undefined)
+    return { listens: "at-once", pauseMs, message: "this machine waits for its cluster" } as const;
+  if (joiner !== undefined) return { listens: "at-once", pauseMs: retryMs, message: "join: waiting" } as const;
+  if (rejoin === true)
+    return { listens: "later", pauseMs: retryMs, message: "--rejoin: waiting before this member is replaced" } as const;
+  return { listens: "never", pauseMs: 1000, message: "waiting before this member founds a cluster" } as const;
 }
 
 /**
- * Determines the ID and the cluster of a member without a log. It may wait for other members.
+ * Determines the ID and the cluster of a member without a log. It may wait for other machines. The caller closes `machine`.
  *
- * @param witnesses members that have known another disk than the directory that `--rejoin` has just discarded.
- * @throws BootError if the flags contradict each other or the cluster.
+ * @throws BootError if the flags contradict each other or the cluster. DirectoryChanged.
  */
+export async function findPlace(
+  options: MemberOptions,
+  ports: StartPorts,
+  machine: WaitingMachine,
+): Promise<BootstrapPlan> {
+  const { clock, disk, logger, peers } = ports;
+  const { listens, pauseMs, message } = mannerOf(options, ports);
+  // A mistake in the flags explains more than the answers of the others.
+  if (listens === "never" && options.initialClusterState === "new") await checkDescription(options, ports.directory);
+  if (listens === "at-once") await machine.listen();
+  for (let warnedMs = 0; ; await machine.pause(pauseMs)) {
+    const facts = await (peers === undefined ? collectFacts(options, ports) : machine.facts(peers));
+    if (machine.directory.hasChanged()) throw new DirectoryChanged();
+    const result = await act(options, ports, facts, machine);
+    if (machine.directory.hasChanged()) throw new DirectoryChanged();
+    if (result.kind === "join") await writeStartMemory(options, disk, noMemory);
+    if (result.kind !== "wait") return result;
+    const isRepeated = result.reason === machine.reason && clock.nowMs() - warnedMs < warnMs;
+    machine.reason = result.reason;
+    if (listens === "later") await machine.listen();
+    if (isRepeated) continue;
+    warnedMs = clock.nowMs();
+    logger.log("warn", message, { reason: result.reason, directory: machine.directory.text });
+  }
+}
+
+/** Like `findPlace` with etcd's flags, for a log that is open but has no entries. */
 export async function planFirstStart(
   options: MemberOptions,
-  ports: MemberPorts,
-  witnesses: readonly Urls[] = [],
+  { peers: _, ...ports }: StartPorts,
 ): Promise<BootstrapPlan> {
-  const { clock, directory, disk, logger } = ports;
-  const rejoins = options.rejoin === true;
-  if (witnesses.length > 0) await writeStartMemory(options, disk, { witnesses, hasLostData: true });
-  // A mistake in the flags explains more than the answers of the others.
-  if (!rejoins && ports.joiner === undefined && options.initialClusterState === "new")
-    await checkDescription(options, directory);
-  const message = rejoins
-    ? "--rejoin: waiting before this member is replaced"
-    : "waiting before this member founds a cluster";
-  const plan = await untilPlanned(ports, {
-    attempt: async () => await act(options, ports, await collectFacts(options, ports)),
-    warn: (reason) => logger.log("warn", message, { reason }),
-    pause: () => sleep(clock, rejoins ? retryMs : answerMs),
-  });
-  if (plan.kind === "join") await writeStartMemory(options, disk, noMemory);
-  return plan;
+  const machine = new WaitingMachine(options, ports, { ...emptyDirectory, hasChanged: () => false });
+  try {
+    return await findPlace(options, ports, machine);
+  } finally {
+    await machine.close();
+  }
 }

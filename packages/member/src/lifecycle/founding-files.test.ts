@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { foundDirectory, storePledge } from "./founding-files.ts";
 import { clusterOf } from "../asking/founding.ts";
 
-async function found(disk, { id = 1n, walDir = undefined } = {}) {
+async function found(disk, { id = 1n, walDir } = {}) {
   const founders = [{ name: "m1", zone: "", peerUrls: ["http://m1:2380"], token: "t" }];
   const pledge = { id, founders, spares: [], backup: undefined, isDecided: true };
   const options = { dataDir: "/data", walDir, walSegmentBytes: 4096 };

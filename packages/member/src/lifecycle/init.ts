@@ -1,6 +1,5 @@
 /** The side of the command in `quorate init`. `founding.ts` has the protocol. */
-import { type DiskFile, errorText, hexId, toHex } from "@quorate/base";
-import type { Sha256 } from "../options.ts";
+import { type DiskFile, errorText, hexId, sleep, toHex } from "@quorate/base";
 import {
   backupPath,
   clusterOf,
@@ -9,10 +8,13 @@ import {
   pieceBytesMax,
   pieceHeadBytes,
 } from "../asking/founding.ts";
+import { done, type Reply } from "../asking/orders.ts";
+import { type At, isLed, ofKind, type WaitingReport } from "../asking/reports.ts";
+import { survey } from "../asking/survey.ts";
+import type { Sha256 } from "../options.ts";
 import { decideInit, type InitVerdict, mayPass } from "./init-verdict.ts";
-import { done, LifecycleError, order, type Reply, sleep, type ToolPorts } from "./orders.ts";
-import { type At, isLed, ofKind, survey, type WaitingReport } from "../asking/reports.ts";
 import { serves, whenAll } from "./serving.ts";
+import { LifecycleError, order, type Tool, toolOf, type ToolPorts } from "./tool.ts";
 import { clustersText, silenceText } from "./waiting-text.ts";
 
 /** A backup that the caller has verified. */
@@ -110,7 +112,7 @@ async function sendPiece({ directory }: ToolPorts, { url }: Machine, piece: Uint
 }
 
 async function sendBackup(
-  ports: ToolPorts,
+  tool: Tool,
   machines: readonly Machine[],
   id: bigint,
   backup: InitBackup,
@@ -127,18 +129,18 @@ async function sendBackup(
     const piece = buffer.subarray(0, pieceHeadBytes + count);
     head.setBigUint64(8, BigInt(at));
     hash.update(piece.subarray(pieceHeadBytes));
-    const obstacle = await atAll((machine) => sendPiece(ports, machine, piece));
+    const obstacle = await atAll((machine) => sendPiece(tool, machine, piece));
     if (obstacle !== undefined) return obstacle;
     at += count;
     backup.onSent?.(at, size);
   }
   const seal = { id, sha256: toHex(hash.digest()) };
-  return await atAll(({ url }) => order(ports, url, { seal }, stepMs(size)));
+  return await atAll(({ url }) => order(tool, url, "seal", seal, stepMs(size)));
 }
 
 /** @returns undefined if the founding is decided. */
 async function found(
-  ports: ToolPorts,
+  tool: Tool,
   { machines, voters }: Extract<InitVerdict, { kind: "found" }>,
   founding: Founding,
   backup: InitBackup | undefined,
@@ -146,15 +148,18 @@ async function found(
   const { id } = founding;
   for (const machine of machines) {
     const pledge = { ...founding, replaces: machine.pledge?.id ?? 0n };
-    const obstacle = obstacleIn(await order(ports, machine.url, { pledge }), machine);
+    const obstacle = obstacleIn(
+      await order(tool, machine.url, "pledge", pledge, tool.machines.deadlines.lastMs),
+      machine,
+    );
     if (obstacle !== undefined) return obstacle;
   }
   const [decider, ...others] = voters as [Machine, ...Machine[]];
   const obstacle =
-    (backup && (await sendBackup(ports, voters, id, backup))) ??
-    obstacleIn(await order(ports, decider.url, { found: { id } }), decider);
+    (backup && (await sendBackup(tool, voters, id, backup))) ??
+    obstacleIn(await order(tool, decider.url, "found", { id }), decider);
   // They would also notice it by themselves.
-  if (obstacle === undefined) await Promise.all(others.map(({ url }) => order(ports, url, { found: { id } })));
+  if (obstacle === undefined) await Promise.all(others.map(({ url }) => order(tool, url, "found", { id })));
   return obstacle;
 }
 
@@ -169,9 +174,9 @@ function resultOf(clusterId: bigint, reports: readonly At[], isNew: boolean): In
   return { isNew, clusterId: hexId(clusterId), hasLeader: own.some(isLed), members };
 }
 
-async function whenServing(ports: ToolPorts, machines: readonly Machine[], founding: Founding): Promise<InitResult> {
+async function whenServing(tool: Tool, machines: readonly Machine[], founding: Founding): Promise<InitResult> {
   const urls = machines.map(({ url }) => url);
-  const reports = await whenAll(ports, urls, serves, stepMs(founding.backup?.bytes));
+  const reports = await whenAll(tool, urls, serves, stepMs(founding.backup?.bytes));
   const late = machines.filter((_machine, at) => !serves(reports[at] as At));
   if (late.length === 0) return resultOf(clusterOf(founding).clusterId, reports, true);
   throw new LifecycleError(
@@ -182,10 +187,10 @@ async function whenServing(ports: ToolPorts, machines: readonly Machine[], found
 
 /** Returns the ID of the machines' cluster, or undefined if `initCluster` would found one. @throws LifecycleError */
 export async function findCluster(ports: ToolPorts, timeoutMs: number): Promise<bigint | undefined> {
-  const { clock, directory } = ports;
+  const [{ clock }, tool] = [ports, toolOf(ports, timeoutMs)];
   for (const endMs = clock.nowMs() + timeoutMs; ; await sleep(clock, 2 * retryMs)) {
     const contacts = await ports.contacts(stepMs());
-    const verdict = decideInit(contacts, await survey(directory, contacts));
+    const verdict = decideInit(contacts, await survey(tool.machines, contacts, {}, { leftMs: endMs - clock.nowMs() }));
     if (verdict.kind === "exists") return verdict.cluster.clusterId;
     if (verdict.kind === "found") return undefined;
     if (!mayPass(verdict) || clock.nowMs() >= endMs) throw refusalOf(verdict);
@@ -194,11 +199,11 @@ export async function findCluster(ports: ToolPorts, timeoutMs: number): Promise<
 
 /** Founds a cluster of the waiting machines, unless they have one. Resolves when it serves. @throws LifecycleError */
 export async function initCluster(ports: ToolPorts, { timeoutMs, backup }: InitOptions): Promise<InitResult> {
-  const { clock, directory, random } = ports;
+  const [{ clock, random }, tool] = [ports, toolOf(ports, timeoutMs)];
   let last: { readonly machines: readonly Machine[]; readonly founding: Founding } | undefined;
   for (const endMs = clock.nowMs() + timeoutMs; ; await sleep(clock, retryMs + random.below(retryMs))) {
     const contacts = await ports.contacts(stepMs());
-    const reports = await survey(directory, contacts);
+    const reports = await survey(tool.machines, contacts, {}, { leftMs: endMs - clock.nowMs() });
     const verdict = decideInit(contacts, reports);
     let obstacle: LifecycleError | undefined;
     if (verdict.kind === "exists") {
@@ -215,12 +220,12 @@ export async function initCluster(ports: ToolPorts, { timeoutMs, backup }: InitO
         backup: backup && { bytes: backup.file.size(), bump: backup.bump },
       };
       last = { machines, founding };
-      obstacle = await found(ports, verdict, founding, backup);
+      obstacle = await found(tool, verdict, founding, backup);
     } else {
       obstacle = refusalOf(verdict);
       if (!mayPass(verdict)) throw obstacle;
     }
-    if (obstacle === undefined && last !== undefined) return await whenServing(ports, last.machines, last.founding);
+    if (obstacle === undefined && last !== undefined) return await whenServing(tool, last.machines, last.founding);
     if (obstacle !== undefined && clock.nowMs() >= endMs) throw obstacle;
   }
 }

@@ -1,11 +1,13 @@
 /** The side of an empty machine in `quorate init`. `founding.ts` has the protocol. */
 import { DiskError, toHex } from "@quorate/base";
-import { diskErrorText } from "../data-dir/disk-error-text.ts";
-import { whyUnreachable } from "../asking/reach.ts";
-import type { MemberOptions, MemberPorts, PeersPort, Sha256 } from "../options.ts";
-import { receivedBackup, storedPledge, storePledge } from "./founding-files.ts";
 import { type Founding, pieceHeadBytes, type Pledge } from "../asking/founding.ts";
-import { done, type Reply } from "./orders.ts";
+import { done, type Reply } from "../asking/orders.ts";
+import { reach } from "../asking/reach.ts";
+import { diskErrorText } from "../data-dir/disk-error-text.ts";
+import { removeOwn } from "../data-dir/removing.ts";
+import type { MemberOptions, PeersPort, Sha256 } from "../options.ts";
+import { receivedBackup, storedPledge, storePledge } from "./founding-files.ts";
+import type { StartPorts } from "./start-ports.ts";
 
 /** An init that was heard within this time still runs, so no other one takes its place. */
 const activeMs = 2000;
@@ -21,13 +23,13 @@ export class Pledges {
   /** Called when the pledge is decided. */
   onDecided: () => void = () => undefined;
   readonly #options: MemberOptions;
-  readonly #ports: MemberPorts;
+  readonly #ports: StartPorts;
   readonly #peers: PeersPort;
   #heardMs: number = Number.NEGATIVE_INFINITY;
   #isChanging = false;
   #received: { readonly hash: Sha256; bytes: number } | undefined;
 
-  constructor(options: MemberOptions, ports: MemberPorts, peers: PeersPort) {
+  constructor(options: MemberOptions, ports: StartPorts, peers: PeersPort) {
     this.#options = options;
     this.#ports = ports;
     this.#peers = peers;
@@ -56,10 +58,12 @@ export class Pledges {
   async accept(founding: Founding, replaces: bigint): Promise<Reply> {
     if (this.isActive || this.pledge?.isDecided === true || (this.pledge?.id ?? 0n) !== replaces) return overtaken;
     return await this.#change(async () => {
-      const why = this.#whyNoRoom(founding) ?? (await this.#whyUnreachable(founding));
+      const why = this.#whyNoRoom(founding);
       if (why !== undefined) return { kind: "refused", why };
+      const reply = await this.#checkReach(founding);
+      if (reply.kind !== "done") return reply;
       await this.#store({ ...founding, isDecided: false });
-      this.#ports.disk.remove(receivedBackup(this.#options));
+      removeOwn(this.#ports.disk, receivedBackup(this.#options));
       this.#received = { hash: this.#peers.sha256(), bytes: 0 };
       return done;
     });
@@ -76,16 +80,15 @@ export class Pledges {
       : `the restore needs ${needed} bytes in ${dataDir}, but only ${free} are free`;
   }
 
-  async #whyUnreachable({ founders, spares }: Founding): Promise<string | undefined> {
-    const failures = await Promise.all(
-      [...founders, ...spares].map(async ({ name, peerUrls, token }) => {
-        const ask = (): Promise<string> => whyUnreachable(this.#ports.directory, peerUrls, token);
-        // A machine that has just started may miss one call, and a refusal ends the init.
-        const why = (await ask()) && (await ask());
-        return why && `it cannot reach ${name} at ${why}; check --initial-advertise-peer-urls there, and the firewall`;
-      }),
-    );
-    return failures.find((why) => why !== "");
+  async #checkReach({ founders, spares }: Founding): Promise<Reply> {
+    const replies = [...founders, ...spares].map(async ({ name, peerUrls, token }): Promise<Reply> => {
+      const { why, isLate } = await reach(this.#ports.machines, peerUrls, token);
+      if (why === "") return done;
+      const text = `it cannot reach ${name} at ${why}; check --initial-advertise-peer-urls there, and the firewall`;
+      // The command asks again after `overtaken`, up to its timeout.
+      return { kind: isLate ? "overtaken" : "refused", why: text };
+    });
+    return (await Promise.all(replies)).find(({ kind }) => kind !== "done") ?? done;
   }
 
   async #store(pledge: Pledge): Promise<void> {

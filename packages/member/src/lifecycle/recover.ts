@@ -10,11 +10,13 @@
  * Raft does the rest. So a command that is interrupted has either changed nothing, or can be repeated.
  */
 import { memberText } from "@quorate/api";
-import { compareIds } from "@quorate/base";
-import { LifecycleError, order, type Reply, sleep, type ToolPorts } from "./orders.ts";
+import { compareIds, sleep } from "@quorate/base";
+import type { Reply } from "../asking/orders.ts";
+import { type At, ofKind } from "../asking/reports.ts";
+import { survey } from "../asking/survey.ts";
 import { decideRecovery, type RecoverVerdict, type RecoveryPlan, type Survivor } from "./recover-verdict.ts";
-import { type At, ofKind, survey } from "../asking/reports.ts";
 import { serves, whenAll } from "./serving.ts";
+import { LifecycleError, order, toolOf, type ToolPorts } from "./tool.ts";
 import { silenceText } from "./waiting-text.ts";
 
 const retryMs = 250;
@@ -60,6 +62,11 @@ function refusalOf(verdict: Exclude<RecoverVerdict, RecoveryPlan>, reports: read
         "Only you know which writes to keep. Stop the members of the other history, and run this command again.",
       );
     case "no-data":
+      if (ofKind(reports, "silent").some(({ isUnknown }) => isUnknown)) {
+        const advice =
+          "These machines may have data. If they run, check the network and the key, or raise --timeout. If they are gone for good, `quorate init --from` restores a backup on empty machines.";
+        return refusal(`no answer from ${silenceText(reports)}`, advice);
+      }
       return ofKind(reports, "silent").length === reports.length
         ? refusal(`no answer from ${silenceText(reports)}`, "Start the survivors, and check --peers and the key.")
         : refusal(
@@ -72,17 +79,35 @@ function refusalOf(verdict: Exclude<RecoverVerdict, RecoveryPlan>, reports: read
 /**
  * Asks all machines, and changes nothing.
  *
- * @param timeoutMs how long it waits for an election, a restart, or the end of a connection.
+ * @param timeoutMs how long it waits for machines that do not answer, an election, a restart, or the end of a connection.
+ * @param onSilence called once, when it begins to wait for the machines in the text.
  * @throws LifecycleError if the cluster needs no recovery, or if none is safe.
  */
-export async function planRecovery(ports: ToolPorts, timeoutMs: number): Promise<RecoveryPlan> {
-  const { clock, directory } = ports;
+export async function planRecovery(
+  ports: ToolPorts,
+  timeoutMs: number,
+  onSilence?: (text: string) => void,
+): Promise<RecoveryPlan> {
+  const { clock, machines } = toolOf(ports, timeoutMs);
+  let hasTold = false;
   for (const endMs = clock.nowMs() + timeoutMs; ; await sleep(clock, retryMs)) {
-    const reports = await survey(directory, await ports.contacts(), { confirm: true });
+    const reports = await survey(
+      machines,
+      await ports.contacts(),
+      { confirm: true },
+      { leftMs: endMs - clock.nowMs() },
+    );
     const verdict = decideRecovery(reports);
-    if ("from" in verdict) return verdict;
-    const mayPass = ["electing", "hidden", "running"].includes(verdict.kind);
-    if (!mayPass || clock.nowMs() >= endMs) throw refusalOf(verdict, reports);
+    const unknown = ofKind(reports, "silent").filter(({ isUnknown }) => isUnknown);
+    // A machine that has not answered yet may have the newest log.
+    const restsOnSilence = unknown.length > 0 && ("from" in verdict || verdict.kind === "no-data");
+    const mayPass = restsOnSilence || ["electing", "hidden", "running"].includes(verdict.kind);
+    if (!mayPass || clock.nowMs() >= endMs) {
+      if ("from" in verdict) return verdict;
+      throw refusalOf(verdict, reports);
+    }
+    if (restsOnSilence && !hasTold) onSilence?.(silenceText(unknown));
+    hasTold ||= restsOnSilence;
   }
 }
 
@@ -95,32 +120,33 @@ function check(reply: Reply, { card }: Survivor): void {
  *
  * @returns the new revision, when all survivors serve. @throws LifecycleError
  */
-export async function recoverCluster(ports: ToolPorts, plan: RecoveryPlan): Promise<number> {
+export async function recoverCluster(ports: ToolPorts, plan: RecoveryPlan, timeoutMs: number): Promise<number> {
+  const tool = toolOf(ports, timeoutMs);
   const { from, survivors, trusted, missing } = plan;
   const seen = ({ card: { badge, lastTerm, lastIndex } }: Survivor) => {
     return { badge, lastTerm, lastIndex, from: from.card.id, missing: missing.map(({ id }) => id) };
   };
   for (const one of survivors.toSorted((a, b) => compareIds(a.card.id, b.card.id)))
-    check(await order(ports, one.url, { hold: { ...seen(one), replaces: one.recoversFrom } }), one);
+    check(await order(tool, one.url, "hold", { ...seen(one), replaces: one.recoversFrom }), one);
 
   const kept = plan.kind === "force" ? survivors.map(({ card }) => card.id) : undefined;
   const recovery = { kept, term: Math.max(...survivors.map(({ card }) => card.term)) };
-  const reply = await order(ports, from.url, { recover: { ...seen(from), recovery } });
+  const reply = await order(tool, from.url, "recover", { ...seen(from), recovery });
   // The member may have closed its port before its answer.
   if (reply.kind !== "unknown") check(reply, from);
   const hasRecovered = (report: At): boolean => report.kind === "member" && report.card.foundedAt > from.card.lastIndex;
   const copies = trusted.filter((one) => one !== from);
   // They could elect a leader that has not raised the revision.
-  const [source] = copies.length === 0 ? [] : await whenAll(ports, [from.url], hasRecovered, servingMs);
+  const [source] = copies.length === 0 ? [] : await whenAll(tool, [from.url], hasRecovered, servingMs);
   if (source !== undefined && hasRecovered(source))
-    await Promise.all(copies.map((one) => order(ports, one.url, { recover: seen(one) })));
+    await Promise.all(copies.map((one) => order(tool, one.url, "recover", seen(one))));
 
   const voters = from.card.voters.filter((id) => from.card.laterVoters.includes(id) && !from.card.isJoint);
   const hasVote = ({ card, isPendingVoter }: Survivor): boolean =>
     card.voters.includes(card.id) || (!voters.includes(card.id) && !isPendingVoter);
   const isBack = (one: At): boolean => one.kind === "member" && hasRecovered(one) && serves(one) && hasVote(one);
   const urls = survivors.map(({ url }) => url);
-  const reports = await whenAll(ports, urls, isBack, servingMs);
+  const reports = await whenAll(tool, urls, isBack, servingMs);
   const late = survivors.filter((_one, at) => !isBack(reports[at] as At));
   if (late.length === 0) return Math.max(...ofKind(reports, "member").map(({ card }) => card.revision));
   throw new LifecycleError(

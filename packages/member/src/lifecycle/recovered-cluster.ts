@@ -10,17 +10,17 @@
  * If no voter has survived, the standbys become pending voters too.
  */
 import { hexId, type MemberId, noMember } from "@quorate/base";
-import { type MemberRecord, memberKey, type OwnRow, pendingKind, type StateMachine } from "@quorate/state";
-import { forcedKey, replacingKey } from "../records/row-keys.ts";
-import { zoneOf } from "../records/profiles.ts";
+import { memberKey, type MemberRecord, type OwnRow, pendingKind, type StateMachine } from "@quorate/state";
+import { BootError } from "../data-dir/boot-error.ts";
+import type { OpenedLog } from "../data-dir/log-opening.ts";
+import { jumpEntry } from "../data-dir/revision-jump.ts";
 import type { MemberPorts, Recovery } from "../options.ts";
+import { zoneOf } from "../records/profiles.ts";
+import { forcedKey, replacingKey } from "../records/row-keys.ts";
 import { settingsOf } from "../records/settings.ts";
 import { isStandby, pinRow } from "../records/spares.ts";
 import { largestOdd, spread } from "../records/spreading.ts";
-import { BootError } from "./bootstrap.ts";
-import { appendCommitted, changesFor, finalMembership, jointEntry } from "../data-dir/forced-cluster.ts";
-import type { OpenedLog } from "../data-dir/log-opening.ts";
-import { jumpEntry } from "../data-dir/revision-jump.ts";
+import { appendCommitted, changesFor, finalMembership, jointEntry } from "./forced-cluster.ts";
 
 /** Returns the standbys that vote next to `self`, so that the site which is left has an odd number of voters. */
 function votingStandbys(machine: StateMachine, self: MemberRecord, others: readonly MemberRecord[]): MemberId[] {

@@ -1,6 +1,8 @@
 /** Waits until a founded or recovered cluster serves. */
-import { type ToolPorts, sleep } from "./orders.ts";
-import { askReport, type At, isLed, type Report } from "../asking/reports.ts";
+import { sleep } from "@quorate/base";
+import { type At, isLed, type Report } from "../asking/reports.ts";
+import { askReport } from "../asking/survey.ts";
+import type { Tool } from "./tool.ts";
 
 const pollMs = 100;
 
@@ -10,7 +12,7 @@ export const serves = (report: Report): boolean =>
 
 /** Asks each machine until `isDone` holds for it. @returns the last reports, also after the timeout. */
 export function whenAll(
-  { clock, directory }: ToolPorts,
+  { clock, machines }: Tool,
   urls: readonly string[],
   isDone: (report: At) => boolean,
   timeoutMs: number,
@@ -20,7 +22,7 @@ export function whenAll(
     urls.map(async (url) => {
       for (;;) {
         await sleep(clock, pollMs);
-        const report = await askReport(directory, url);
+        const report = await askReport(machines, url);
         if (isDone(report) || clock.nowMs() >= endMs) return report;
       }
     }),

@@ -1,33 +1,42 @@
-/** Opens the directory of `quorate start`. If it runs no member, the machine first waits for its place in a cluster. */
-import { type Disk, DiskError, invariant } from "@quorate/base";
+/** The start of each line: opens the data directory. If that runs no member, the machine first waits for its place. */
+import { type Disk, DiskError, type FileLock, hexId, invariant } from "@quorate/base";
 import { hasWal } from "@quorate/wal";
-import { BootError, type BootstrapPlan } from "./bootstrap.ts";
-import { planWithPeers } from "./first-start.ts";
-import { makeDurableDirectory } from "../data-dir/log-opening.ts";
-import { isDamage, toBootError } from "../data-dir/opening.ts";
-import { unfinishedRestore } from "../data-dir/restore.ts";
-import { setAside } from "../data-dir/setting-aside.ts";
-import type { MemberOptions, MemberPorts, PeersPort } from "../options.ts";
+import { BootError } from "../data-dir/boot-error.ts";
+import { holdsClientWrite } from "../data-dir/client-entries.ts";
 import { readEndedMark } from "../data-dir/ended-mark.ts";
+import type { BootstrapPlan } from "../data-dir/first-log.ts";
+import { makeDurableDirectory } from "../data-dir/log-opening.ts";
+import { isDamage, pathsOf, prepareDirectory, toBootError } from "../data-dir/opening.ts";
+import { discard, setAside, unfinishedRestore } from "../data-dir/removing.ts";
+import { writeStartMemory } from "../data-dir/start-memory.ts";
+import { Storage } from "../data-dir/storage.ts";
+import type { MemberOptions, MemberPorts } from "../options.ts";
+import { checkAttributes } from "./bootstrap.ts";
+import { findPlace } from "./first-start.ts";
+import { forceNewCluster, forgetForcedCluster } from "./forced-cluster.ts";
 import { forgetPledge, foundDirectory, isHalfFounded } from "./founding-files.ts";
-import { DirectoryChanged, type IdleDirectory, WaitingMachine, type WatchedDirectory } from "./waiting-machine.ts";
+import { recoverLog } from "./recovered-cluster.ts";
+import { type StartPorts, startPortsOf } from "./start-ports.ts";
+import { completeLog } from "./unfinished-start.ts";
+import {
+  DirectoryChanged,
+  emptyDirectory,
+  type IdleDirectory,
+  WaitingMachine,
+  type WatchedDirectory,
+} from "./waiting-machine.ts";
 
-type Ports = MemberPorts & { readonly peers: PeersPort };
-
-const empty: IdleDirectory = { condition: "empty", text: "it is empty" };
-
-/** Returns undefined if an ordinary start must judge the directory. */
+/** For `quorate start`. Returns undefined if an ordinary start must judge the directory. */
 function idleDirectory(options: MemberOptions, disk: Disk): IdleDirectory | undefined {
-  const { dataDir, walDir = `${dataDir}/member/wal`, restored, trustCopy } = options;
+  const [{ dataDir, restored, trustCopy }, { walDir, snapDir }] = [options, pathsOf(options)];
   const mark = readEndedMark(disk, dataDir);
   if (mark !== undefined) return { condition: "ended", text: "its cluster has gone on without it", ...mark };
-  if (isHalfFounded(options, disk)) return empty;
+  if (isHalfFounded(options, disk)) return emptyDirectory;
   const exists = (path: string): boolean => disk.info(path) !== undefined;
   if (exists(walDir) && hasWal(disk, walDir)) return undefined;
   // An ordinary start refuses these, and says why.
   if (restored === true || trustCopy === true || exists(`${dataDir}/${unfinishedRestore}`)) return undefined;
-  const snapDir = `${dataDir}/member/snap`;
-  if (!exists(snapDir) || disk.list(snapDir).length === 0) return empty;
+  if (!exists(snapDir) || disk.list(snapDir).length === 0) return emptyDirectory;
   const text = `${snapDir} has files, but ${walDir} has no log`;
   if (options.walDir === undefined) return { condition: "damaged", text };
   throw new BootError(`${text}; mount its volume, or move --data-dir away if the log is lost`);
@@ -35,10 +44,9 @@ function idleDirectory(options: MemberOptions, disk: Disk): IdleDirectory | unde
 
 /** Notices another volume, and files of a member that come or go. */
 function watch(options: MemberOptions, disk: Disk, idle: IdleDirectory): WatchedDirectory {
-  const { dataDir, walDir = `${dataDir}/member/wal` } = options;
+  const { walDir, snapDir } = pathsOf(options);
   const namesIn = (path: string): string[] => (disk.info(path) === undefined ? [] : disk.list(path));
-  const look = (): string =>
-    JSON.stringify([disk.fileIdentity?.(dataDir), namesIn(walDir), namesIn(`${dataDir}/member/snap`)]);
+  const look = (): string => JSON.stringify([disk.fileIdentity?.(options.dataDir), namesIn(walDir), namesIn(snapDir)]);
   const judged = look();
   const hasChanged = (): boolean => {
     try {
@@ -51,78 +59,127 @@ function watch(options: MemberOptions, disk: Disk, idle: IdleDirectory): Watched
   return { ...idle, hasChanged };
 }
 
-async function makeRoom(options: MemberOptions, { clock, disk, logger }: Ports, idle: IdleDirectory): Promise<void> {
-  const label = `${idle.condition}-${Math.floor(clock.wallMs())}`;
+async function makeRoom(
+  options: MemberOptions,
+  { clock, disk, logger }: MemberPorts,
+  idle: IdleDirectory,
+): Promise<void> {
+  const { removedId } = options;
+  const label = removedId !== undefined ? hexId(removedId) : `${idle.condition}-${Math.floor(clock.wallMs())}`;
   const obstacle = await setAside(disk, options, label);
   if (obstacle !== undefined) throw new BootError(obstacle);
   const path = `${options.dataDir}/member.aside-${label}`;
   logger.log("warn", "set the old files of this member aside", { reason: idle.text, path });
 }
 
-/** @returns the plan for a new log. Undefined if the directory was founded. */
+function open(options: MemberOptions, ports: StartPorts, plan?: BootstrapPlan): Promise<Storage> {
+  const { recovery } = options;
+  return Storage.open(options, ports, {
+    plan,
+    afterLog: (opened) => completeLog(options, ports, opened),
+    afterMembers: async (opened, machine, lastWriteMs) => {
+      if (recovery !== undefined) return opened;
+      if (options.forceNewCluster === true) return await forceNewCluster(options, ports, opened, machine, lastWriteMs);
+      await forgetForcedCluster(options, ports);
+      return opened;
+    },
+    // The rows of the own state tell which survivors are standbys.
+    afterState: async (opened, machine) =>
+      recovery === undefined ? opened : await recoverLog(recovery, ports, opened, machine),
+  });
+}
+
+/** With etcd's flags and `quorate join`. `--rejoin` discards a directory that the cluster does not know. */
+async function judgeWithFlags(options: MemberOptions, ports: StartPorts): Promise<Storage | IdleDirectory> {
+  const { disk, logger } = ports;
+  if (!(await prepareDirectory(options, ports))) return emptyDirectory;
+  if (options.removedId !== undefined) return { condition: "ended", text: "it was removed and added again" };
+  const storage = await open(options, ports);
+  const { identity, initial, machine } = storage;
+  const { loss } = identity.record;
+  if (options.rejoin !== true || loss?.isDiscarded !== true) return storage;
+  const unapplied = initial.entries.filter(({ index }) => index > initial.applied);
+  if (holdsClientWrite(machine, unapplied)) return storage;
+  await storage.close();
+  logger.log("warn", "--rejoin: discarding the data directory, which holds no write of a client", {
+    "data-dir": options.dataDir,
+  });
+  await discard(disk, options);
+  await prepareDirectory(options, ports);
+  if (loss.contacts.length > 0) await writeStartMemory(options, disk, { witnesses: loss.contacts, hasLostData: true });
+  return emptyDirectory;
+}
+
+/** With `quorate start`, which also outlasts damage. */
+async function judgeWithPeers(options: MemberOptions, ports: StartPorts): Promise<Storage | IdleDirectory> {
+  const idle = idleDirectory(options, ports.disk);
+  if (idle?.condition !== "empty") await forgetPledge(options, ports.disk);
+  try {
+    return idle ?? ((await prepareDirectory(options, ports)) ? await open(options, ports) : emptyDirectory);
+  } catch (error) {
+    if (!isDamage(error)) throw error;
+    return { condition: "damaged", text: toBootError(options, error).message };
+  }
+}
+
+/** @returns the plan for a new log. Undefined if `quorate init` has founded the directory. */
 async function awaitPlace(
   options: MemberOptions,
-  ports: Ports,
-  idle: WatchedDirectory,
+  ports: StartPorts,
+  idle: IdleDirectory,
 ): Promise<BootstrapPlan | undefined> {
-  const { peers } = ports;
-  const machine = new WaitingMachine(options, ports, idle, await peers.contacts());
-  const listening = await peers.listen(machine);
+  const { disk, peers } = ports;
+  const machine = new WaitingMachine(options, ports, watch(options, disk, idle));
   try {
-    const plan = await planWithPeers(options, ports, machine);
-    if (idle.hasChanged()) throw new DirectoryChanged();
-    if (plan.kind === "join") {
+    const plan = await findPlace(options, ports, machine);
+    if (plan.kind === "join" || peers === undefined) {
       if (idle.condition !== "empty") await makeRoom(options, ports, idle);
       return plan;
     }
-    const { pledge } = machine.pledges;
+    const pledge = machine.pledges?.pledge;
     invariant(pledge?.isDecided === true, "quorate start founds a cluster by itself");
     invariant(idle.condition === "empty", "a new cluster replaces the files of a member");
     await foundDirectory(options, { ...ports, sha256: () => peers.sha256() }, pledge, plan.memberId);
     return undefined;
   } finally {
-    await listening.close();
+    await machine.close();
   }
 }
 
-/** Opens the files of a member. With a plan, it creates them. */
-type Open<T> = (plan?: BootstrapPlan) => Promise<T>;
-
-/** The caller has the lock. @throws DirectoryChanged */
-async function openOrWait<T>(options: MemberOptions, ports: Ports, open: Open<T>): Promise<T> {
-  const { disk } = ports;
-  let idle = idleDirectory(options, disk);
-  if (idle?.condition !== "empty") await forgetPledge(options, disk);
-  if (idle === undefined) {
-    try {
-      return await open();
-    } catch (error) {
-      if (!isDamage(error)) throw error;
-      idle = { condition: "damaged", text: toBootError(options, error).message };
-    }
-  }
-  const plan = await awaitPlace(options, ports, watch(options, disk, idle));
-  await forgetPledge(options, disk);
-  return await open(plan);
+/** With the other lines, only the log has a lock, as in etcd. */
+async function lockWithPeers({ dataDir }: MemberOptions, disk: Disk): Promise<FileLock> {
+  await makeDurableDirectory(disk, dataDir, dataDir);
+  const lock = await disk.lockDirectory(dataDir);
+  if (lock === undefined) throw new BootError(`--data-dir ${dataDir} is in use by another process`);
+  return lock;
 }
 
-export async function openWithPeers<T>(options: MemberOptions, ports: Ports, open: Open<T>): Promise<T> {
-  const { dataDir } = options;
-  const { disk, logger } = ports;
-  for (;;) {
-    await makeDurableDirectory(disk, dataDir, dataDir);
-    // A mount hides the directory that has the lock, so each round takes its own.
-    const lock = await disk.lockDirectory(dataDir);
-    if (lock === undefined) throw new BootError(`--data-dir ${dataDir} is in use by another process`);
-    try {
-      return await openOrWait(options, ports, open);
-    } catch (error) {
-      if (!(error instanceof DirectoryChanged)) throw error;
-      logger.log("warn", "the data directory has changed while this machine waited; reading it again", {
-        "data-dir": dataDir,
-      });
-    } finally {
-      lock.release();
-    }
+/** A mount hides the directory that has the lock, so each round takes its own. @throws DirectoryChanged */
+async function openOrWait(options: MemberOptions, ports: StartPorts): Promise<Storage> {
+  const hasPeers = ports.peers !== undefined;
+  const lock = hasPeers ? await lockWithPeers(options, ports.disk) : undefined;
+  try {
+    const found = await (hasPeers ? judgeWithPeers : judgeWithFlags)(options, ports);
+    if (found instanceof Storage) return found;
+    const plan = await awaitPlace(options, ports, found);
+    await forgetPledge(options, ports.disk);
+    if (hasPeers || found.condition !== "empty") await prepareDirectory(options, ports);
+    return await open(options, ports, plan);
+  } finally {
+    lock?.release();
+  }
+}
+
+/** Opens or creates the files of a member. It may wait for other machines. @throws BootError with one line for the operator. */
+export async function openMember(options: MemberOptions, ports: MemberPorts): Promise<Storage> {
+  checkAttributes(options);
+  try {
+    return await openOrWait(options, startPortsOf(options, ports));
+  } catch (error) {
+    if (!(error instanceof DirectoryChanged)) throw toBootError(options, error);
+    ports.logger.log("warn", "the data directory has changed while this machine waited; reading it again", {
+      "data-dir": options.dataDir,
+    });
+    return await openMember({ ...options, removedId: undefined }, ports);
   }
 }

@@ -1,21 +1,27 @@
-/** A machine with `quorate start` that runs no member. It answers on its peer port, and collects the facts for its start. */
-import { hexId } from "@quorate/base";
-import { whyNotAside } from "../data-dir/setting-aside.ts";
-import { Fields, readCard, toJson } from "../asking/card.ts";
-import type { Applicant } from "../asking/rejoin-messages.ts";
-import type { LeaseAnswer, MemberOptions, MemberPorts, PeersPort, WaitingHost } from "../options.ts";
-import type { EndedMark } from "../data-dir/ended-mark.ts";
+/** A machine that runs no member yet. It answers on its ports, and with `quorate start` it obeys `quorate init`. */
+import { hexId, sleep } from "@quorate/base";
+import { readCard } from "../asking/card.ts";
 import { readPledge } from "../asking/founding.ts";
-import { type Reply, sleep } from "./orders.ts";
+import type { Reply } from "../asking/orders.ts";
+import { reach, unreachable } from "../asking/reach.ts";
+import type { Applicant } from "../asking/rejoin-messages.ts";
+import { type At, callersMax, type Condition, type WaitingReport } from "../asking/reports.ts";
+import { survey } from "../asking/survey.ts";
+import type { EndedMark } from "../data-dir/ended-mark.ts";
+import { whyNotAside } from "../data-dir/removing.ts";
+import type { LeaseAnswer, MemberOptions, PeersPort, WaitingHost } from "../options.ts";
+import { Fields, toJson } from "../records/fields.ts";
 import type { PeersFacts } from "./peers-verdict.ts";
 import { Pledges } from "./pledges.ts";
-import { type At, callersMax, type Condition, survey, type WaitingReport } from "../asking/reports.ts";
+import type { StartPorts } from "./start-ports.ts";
 
 export interface IdleDirectory extends Partial<EndedMark> {
   readonly condition: Condition;
   /** For the operator. */
   readonly text: string;
 }
+
+export const emptyDirectory: IdleDirectory = { condition: "empty", text: "it is empty" };
 
 /** The directory of a machine that waits. */
 export interface WatchedDirectory extends IdleDirectory {
@@ -26,104 +32,118 @@ export interface WatchedDirectory extends IdleDirectory {
 /** The wait has ended, because the directory must be judged again. */
 export class DirectoryChanged extends Error {}
 
+const otherLine: Reply = { kind: "refused", why: "it does not run quorate start, and waits for an existing cluster" };
+
 export class WaitingMachine implements WaitingHost {
   reason = "It is asking its contacts.";
-  readonly pledges: Pledges;
+  /** Only `quorate start` has them. */
+  readonly pledges: Pledges | undefined;
   readonly directory: WatchedDirectory;
-  readonly applicant: Applicant;
   readonly #options: MemberOptions;
-  readonly #ports: MemberPorts;
-  readonly #peers: PeersPort;
-  readonly #token: string;
-  #contacts: readonly string[];
+  readonly #ports: StartPorts;
+  #token: string | undefined;
+  #listening: { close(): Promise<void> } | undefined;
+  #contacts: readonly string[] = [];
   /** The URLs of members that have called here, or that a former member knew. `--peers` may not have them. */
   #callers: readonly string[];
 
-  /** @param contacts the first result of `peers.contacts`. `quorate init` must learn them from the first report on. */
-  constructor(
-    options: MemberOptions,
-    ports: MemberPorts & { readonly peers: PeersPort },
-    directory: WatchedDirectory,
-    contacts: readonly string[],
-  ) {
+  constructor(options: MemberOptions, ports: StartPorts, directory: WatchedDirectory) {
     this.#options = options;
     this.#ports = ports;
-    this.#peers = ports.peers;
-    this.#contacts = contacts;
     this.#callers = directory.contacts ?? [];
-    this.#token = hexId(ports.random.u64());
     this.directory = directory;
-    this.pledges = new Pledges(options, ports, ports.peers);
-    const start = { token: this.#token, former: directory.former, rejoinsRemoved: ports.peers.rejoinsRemoved };
-    this.applicant = {
-      name: options.name,
-      peerUrls: options.advertisePeerUrls,
-      start,
-      isStandby: options.reserve === "standby",
-    };
+    this.pledges = ports.peers && new Pledges(options, ports, ports.peers);
+  }
+
+  /** Names this process, so that others can check that they reach it. */
+  get token(): string {
+    this.#token ??= hexId(this.#ports.random.u64());
+    return this.#token;
+  }
+
+  get applicant(): Applicant {
+    const [{ name, advertisePeerUrls: peerUrls, reserve }, { peers }] = [this.#options, this.#ports];
+    const start = peers && { token: this.token, former: this.directory.former, rejoinsRemoved: peers.rejoinsRemoved };
+    return { name, peerUrls, start, isStandby: reserve === "standby" };
+  }
+
+  /** Opens the ports, unless they are open. */
+  async listen(): Promise<void> {
+    if (this.#listening !== undefined) return;
+    // `quorate init` must learn the contacts from the first report on.
+    this.#contacts = (await this.#ports.peers?.contacts()) ?? [];
+    this.#listening = await this.#ports.listen?.(this);
+  }
+
+  async close(): Promise<void> {
+    await this.#listening?.close();
+  }
+
+  /** @throws KvError if this machine does not reach its own peer URLs. */
+  async checkItself(): Promise<void> {
+    const { why, isLate } = await reach(this.#ports.machines, this.#options.advertisePeerUrls, this.token);
+    if (why !== "") throw unreachable([{ why: `This machine cannot reach ${why}`, isLate }]);
   }
 
   /** Ends a wait early, with undefined, when `quorate init` has decided. */
   #unlessDecided<T>(wait: () => Promise<T>): Promise<T | undefined> {
+    const { pledges } = this;
     return new Promise((resolve, reject) => {
-      if (this.pledges.pledge?.isDecided === true) return resolve(undefined);
-      this.pledges.onDecided = () => resolve(undefined);
+      if (pledges?.pledge?.isDecided === true) return resolve(undefined);
+      if (pledges !== undefined) pledges.onDecided = () => resolve(undefined);
       wait().then(resolve, reject);
     });
   }
 
-  async #askContacts(): Promise<At[]> {
-    this.#contacts = await this.#peers.contacts();
-    const founders = this.pledges.pledge?.founders.flatMap(({ peerUrls }) => peerUrls) ?? [];
-    return await survey(this.#ports.directory, [...this.#contacts, ...this.#callers, ...founders], {
-      applicant: this.applicant,
-    });
+  async #askContacts(peers: PeersPort): Promise<At[]> {
+    this.#contacts = await peers.contacts();
+    const founders = this.pledges?.pledge?.founders.flatMap(({ peerUrls }) => peerUrls) ?? [];
+    const urls = [...this.#contacts, ...this.#callers, ...founders];
+    return await survey(this.#ports.machines, urls, { applicant: this.applicant });
   }
 
-  /** @throws DirectoryChanged */
-  async facts(): Promise<PeersFacts> {
-    const reports = (await this.#unlessDecided(() => this.#askContacts())) ?? [];
-    if (this.directory.hasChanged()) throw new DirectoryChanged();
+  async facts(peers: PeersPort): Promise<PeersFacts> {
+    const reports = (await this.#unlessDecided(() => this.#askContacts(peers))) ?? [];
     return {
       line: "start",
       condition: this.directory.condition,
       name: this.#options.name,
       peerUrls: this.#options.advertisePeerUrls,
-      pledge: this.pledges.pledge,
-      isInitActive: this.pledges.isActive,
+      pledge: this.pledges?.pledge,
+      isInitActive: this.pledges?.isActive === true,
       asideObstacle: whyNotAside(this.#ports.disk, this.#options.dataDir),
       reports,
     };
   }
 
-  async pause(reason: string): Promise<void> {
-    this.reason = reason;
-    this.pledges.isApplying = false;
-    await this.#unlessDecided(() => sleep(this.#ports.clock, Math.min(1000, this.#options.electionMs)));
+  async pause(ms: number): Promise<void> {
+    if (this.pledges !== undefined) this.pledges.isApplying = false;
+    await this.#unlessDecided(() => sleep(this.#ports.clock, ms));
   }
 
   #report(): WaitingReport {
     const { name, zone = "", reserve, advertisePeerUrls: peerUrls } = this.#options;
-    const [{ condition }, { pledge }] = [this.directory, this.pledges];
     return {
       kind: "waiting",
-      token: this.#token,
+      token: this.token,
       name,
       zone,
       isStandby: reserve === "standby",
       peerUrls,
       contacts: [...this.#contacts, ...this.#callers],
-      condition,
-      pledge,
+      condition: this.directory.condition,
+      pledge: this.pledges?.pledge,
     };
   }
 
-  #obey(f: Fields): Promise<Reply> | undefined {
+  #obey(f: Fields): Promise<Reply> | Reply | undefined {
+    const { pledges } = this;
+    if (pledges === undefined) return f.has("pledge") ? otherLine : undefined;
     if (this.directory.condition !== "empty") return undefined;
     return (
-      f.optional("pledge", (one) => this.pledges.accept(readPledge(one), one.id("replaces"))) ??
-      f.optional("seal", (one) => this.pledges.seal(one.id("id"), one.text("sha256"))) ??
-      f.optional("found", (one) => this.pledges.decide(one.id("id")))
+      f.optional("pledge", (one) => pledges.accept(readPledge(one), one.id("replaces"))) ??
+      f.optional("seal", (one) => pledges.seal(one.id("id"), one.text("sha256"))) ??
+      f.optional("found", (one) => pledges.decide(one.id("id")))
     );
   }
 
@@ -140,7 +160,7 @@ export class WaitingMachine implements WaitingHost {
   }
 
   async receive(piece: Uint8Array): Promise<LeaseAnswer> {
-    const reply = await this.pledges.receive(piece);
+    const reply = (await this.pledges?.receive(piece)) ?? otherLine;
     return reply.kind === "done" ? { status: 200, body: "" } : { status: 409, body: reply.why };
   }
 }

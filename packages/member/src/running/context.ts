@@ -1,12 +1,21 @@
-import { type Clock, type ClusterId, type Logger, type MemberId, noMember, type Scheduler } from "@quorate/base";
+import {
+  type Clock,
+  type ClusterId,
+  deadlinesFor,
+  type Logger,
+  type MemberId,
+  noMember,
+  type Scheduler,
+} from "@quorate/base";
 import type { RawNode } from "@quorate/raft";
 import type { Membership } from "@quorate/state";
-import type { CoreContext } from "./core-context.ts";
+import { Machines } from "../asking/machines.ts";
 import type { Storage } from "../data-dir/index.ts";
+import type { ClusterDirectory, MemberObserver, MemberOptions, MemberPorts, PeerLink } from "../options.ts";
+import type { RequestIds } from "../records/ids.ts";
+import type { CoreContext } from "./core-context.ts";
 import { GuardedLink } from "./identity/guarded-link.ts";
 import { Identity, type IdentityListener } from "./identity/identity.ts";
-import type { RequestIds } from "../records/ids.ts";
-import type { ClusterDirectory, MemberObserver, MemberOptions, MemberPorts, PeerLink } from "../options.ts";
 
 /** What all parts of one member share. */
 export interface MemberContext extends CoreContext {
@@ -33,6 +42,7 @@ export class RunningContext implements MemberContext {
   readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly directory: ClusterDirectory;
+  readonly machines: Machines;
   readonly observer: MemberObserver | undefined;
   readonly link: PeerLink;
   readonly storage: Storage;
@@ -56,6 +66,7 @@ export class RunningContext implements MemberContext {
     this.scheduler = ports.scheduler;
     this.logger = ports.logger;
     this.directory = ports.directory;
+    this.machines = new Machines(ports, deadlinesFor(options));
     this.observer = ports.observer;
     const guarded = new GuardedLink(link);
     this.link = guarded;

@@ -1,9 +1,10 @@
 import type { Clock, ClusterId, Logger, MemberId, Scheduler } from "@quorate/base";
 import type { RawNode } from "@quorate/raft";
 import type { Membership } from "@quorate/state";
+import type { Machines } from "../asking/machines.ts";
 import type { Storage } from "../data-dir/index.ts";
-import type { RequestIds } from "../records/ids.ts";
 import type { ClusterDirectory, MemberObserver, MemberOptions, PeerLink } from "../options.ts";
+import type { RequestIds } from "../records/ids.ts";
 
 /** The `MemberContext` without the identity. The identity is created from this. */
 export interface CoreContext {
@@ -14,6 +15,7 @@ export interface CoreContext {
   readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly directory: ClusterDirectory;
+  readonly machines: Machines;
   readonly observer: MemberObserver | undefined;
   readonly link: PeerLink;
   readonly storage: Storage;

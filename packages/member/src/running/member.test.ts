@@ -2,9 +2,9 @@ import { KvError } from "@quorate/api";
 import { utf8Decode, utf8Encode } from "@quorate/base";
 import { valueOf } from "@quorate/mvcc";
 import { expect, test, vi } from "vitest";
-import { BootError } from "../lifecycle/bootstrap.ts";
-import type { Member } from "./member.ts";
+import { BootError } from "../data-dir/boot-error.ts";
 import { Node, TestCluster } from "../testing/cluster.ts";
+import type { Member } from "./member.ts";
 
 function valueAt(member: Member, key: string): string | undefined {
   const found = member.machine.store.range({ key: utf8Encode(key) });

@@ -1,5 +1,6 @@
 import { encodePutRequest, newPutRequest } from "@quorate/api";
 import {
+  answered,
   invariant,
   largestLimits,
   type Logger,
@@ -7,16 +8,18 @@ import {
   newScheduler,
   SeededRandom,
   silentLogger,
+  timedOut,
   utf8Encode,
 } from "@quorate/base";
 import { MemoryDisk, type Unsynced, VirtualClock } from "@quorate/base/testing";
 import { decodeMessage, encodeMessage, type Message } from "@quorate/raft";
 import { anonymous, type Outcome, RequestKind } from "@quorate/state";
+import { Storage } from "../data-dir/storage.ts";
+import { openMember } from "../lifecycle/start-opening.ts";
+import type { ClusterDirectory, MemberOptions, OutgoingDatabase, PeerLink, RemoteCluster } from "../options.ts";
 import { ownFeatures } from "../records/features.ts";
 import { Member } from "../running/member.ts";
 import type { StopReason } from "../running/stop-reason.ts";
-import type { ClusterDirectory, MemberOptions, OutgoingDatabase, PeerLink, RemoteCluster } from "../options.ts";
-import { Storage } from "../data-dir/storage.ts";
 
 /** Delivery time of a message. */
 const deliveryMs = 1;
@@ -151,7 +154,7 @@ export class TestCluster {
     };
     let storage: Storage | undefined;
     let failure: unknown;
-    Storage.open(options, ports).then(
+    openMember(options, ports).then(
       (opened) => {
         storage = opened;
       },
@@ -279,30 +282,29 @@ export class TestCluster {
     return {
       members: (urls) => {
         const member = at(urls);
-        if (member === undefined) return Promise.reject(new Error("no member answers"));
+        if (member === undefined) return Promise.resolve({ kind: "closed" });
         const cluster: RemoteCluster = { clusterId: member.clusterId, members: member.machine.membership.list() };
-        return Promise.resolve(cluster);
+        return Promise.resolve(answered(cluster));
       },
       versions: (urls) => {
         const member = at(urls);
-        if (member === undefined) return Promise.resolve(undefined);
-        return Promise.resolve({ ...programOf(member), cluster: member.machine.membership.clusterVersion });
+        if (member === undefined) return Promise.resolve({ kind: "closed" });
+        return Promise.resolve(answered({ ...programOf(member), cluster: member.machine.membership.clusterVersion }));
       },
       identity: async (urls, body, timeoutMs) => {
         await new Promise<void>((resolve) => this.clock.startTimer(Math.min(this.connectMs, timeoutMs), resolve));
-        if (this.connectMs > timeoutMs) return { kind: "silent", error: "timeout", isOpen: true };
+        if (this.connectMs > timeoutMs) return timedOut(timeoutMs, true);
         const member = at(urls);
         if (member === undefined) return { kind: "closed" };
-        if (programOf(member).features === undefined || from.program.features === undefined) return { kind: "foreign" };
+        if (programOf(member).features === undefined || from.program.features === undefined)
+          return answered({ status: 404, body: "" });
         const answer = await member.answerIdentity(body);
-        return answer === undefined
-          ? { kind: "silent", error: "status 400", isOpen: true }
-          : { kind: "answer", body: answer };
+        return answered({ status: answer === undefined ? 400 : 200, body: answer ?? "" });
       },
       sameUrls: (a, b) =>
         Promise.resolve(a.join() === b.join() ? { same: true } : { same: false, reason: `${a.join()} != ${b.join()}` }),
       runsAs: (urls, { clusterId, memberId }) =>
-        Promise.resolve(at(urls)?.id === memberId && at(urls)?.clusterId === clusterId),
+        Promise.resolve(answered(at(urls)?.id === memberId && at(urls)?.clusterId === clusterId)),
       promote: async (urls, id) => {
         try {
           await at(urls)?.changes.promoteAsLeader(id);

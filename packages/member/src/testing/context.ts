@@ -1,5 +1,6 @@
-import { type MemberId, newScheduler, noMember, silentLogger } from "@quorate/base";
+import { deadlinesFor, type MemberId, newScheduler, noMember, silentLogger } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
+import { Machines } from "../asking/machines.ts";
 import type { MemberContext } from "../running/context.ts";
 
 /** The fields of a context that a test needs. Their values may be partial too. */
@@ -18,6 +19,8 @@ export function partialContext(fields: ContextFields): MemberContext {
     localId: 1n as MemberId,
     clock,
     scheduler: newScheduler(clock),
+    machines:
+      fields.directory && new Machines({ clock, directory: fields.directory }, deadlinesFor(fields.options ?? {})),
     logger: silentLogger,
     lead: noMember,
     requestTimeoutMs: 7_000,

@@ -11,10 +11,11 @@ import {
 import { decodeKeyValue, type KeyValue } from "@quorate/mvcc";
 import { NodeClock, NodeDisk } from "@quorate/platform";
 import { type Scope, waitFor } from "../../../../tests/support/index.ts";
+import { Storage } from "../data-dir/storage.ts";
+import { openMember } from "../lifecycle/start-opening.ts";
+import type { ClusterDirectory, MemberOptions, MemberPorts, PeerLink } from "../options.ts";
 import { Member } from "../running/member.ts";
 import type { StopReason } from "../running/stop-reason.ts";
-import type { ClusterDirectory, MemberOptions, MemberPorts, PeerLink } from "../options.ts";
-import { Storage } from "../data-dir/storage.ts";
 
 /** A key in the JSON format of etcdctl. */
 export interface GoldenKey {
@@ -59,8 +60,8 @@ const noPeers: PeerLink = {
 const unreachable = (): Promise<never> => Promise.reject(new Error("no member answers"));
 
 const noDirectory: ClusterDirectory = {
-  members: unreachable,
-  versions: () => Promise.resolve(undefined),
+  members: () => Promise.resolve({ kind: "closed" }),
+  versions: () => Promise.resolve({ kind: "closed" }),
   identity: () => Promise.resolve({ kind: "closed" }),
   sameUrls: (a, b) => Promise.resolve(a.join() === b.join() ? { same: true } : { same: false, reason: "other texts" }),
   promote: unreachable,
@@ -120,7 +121,7 @@ export class GoldenBoot {
 
   /** Opens the directory. Rejects if the start is refused. */
   async open(): Promise<Storage> {
-    this.#storage = await Storage.open(this.options, this.#ports());
+    this.#storage = await openMember(this.options, this.#ports());
     this.#scope.defer(() => this.close());
     return this.#storage;
   }

@@ -42,11 +42,14 @@ export interface DialSettings {
 }
 
 interface DialerOptions {
+  /** 0 leaves the limit to each exchange. */
   readonly dialTimeoutMs: number;
   /** The number of reusable connections for each peer. */
   readonly connectionsMax?: number;
   /** Closes each connection after its response. */
   readonly closesConnections?: boolean;
+  /** A connection is not reused after this time, so that a changed name or certificate takes effect. */
+  readonly ageMsMax?: number;
   /** By default, those that all members share. */
   readonly lookups?: HostLookups;
 }
@@ -95,6 +98,7 @@ export class Dialer {
     this.#plain = new PlainAgent(agent);
     // The certificate is not sent again when a TLS session is resumed.
     this.#secure = new SecureAgent({ ...agent, maxCachedSessions: 0 });
+    if (options.ageMsMax !== undefined) for (const one of [this.#plain, this.#secure]) limitAge(one, options.ageMsMax);
   }
 
   /**
@@ -111,10 +115,10 @@ export class Dialer {
     path: string,
     headers: Readonly<Record<string, string>>,
     connection: "kept" | "own" | ResponseSplitter,
+    name: ReturnType<HostLookups["forSocket"]> = this.#lookups.forSocket(),
   ): ClientRequest {
     const target = parseTarget(url);
     if (target === undefined) throw new Error(`unsupported URL ${JSON.stringify(url)}`);
-    const name = this.#lookups.forSocket();
     const common = {
       lookup: name.lookup,
       method,
@@ -127,7 +131,7 @@ export class Dialer {
     };
     const request = this.#request(target, common, connection);
     const tooLate = (): void => void request.destroy(new Error(`dial ${url}: ${name.whyLate() ?? "i/o timeout"}`));
-    request.once("timeout", tooLate);
+    if (this.#dialTimeoutMs > 0) request.once("timeout", tooLate);
     // Without this listener, Node would close the connection and report nothing, so the caller would wait forever.
     request.once("upgrade", (_response, socket: Socket) => {
       socket.destroy();
@@ -197,9 +201,14 @@ export class Dialer {
   #exchangeOnce(url: string, method: string, path: string, options: ExchangeOptions): Promise<HttpAnswer> {
     return new Promise<HttpAnswer>((resolve, reject) => {
       const length = options.body === undefined ? {} : { "Content-Length": String(options.body.length) };
-      const request = this.start(url, method, path, { ...options.headers, ...length }, "kept");
+      const name = this.#lookups.forSocket();
+      const request = this.start(url, method, path, { ...options.headers, ...length }, "kept", name);
       options.onRequest?.(request);
-      const timer = setTimeout(() => request.destroy(new Error(`${method} ${url}${path}: timeout`)), options.timeoutMs);
+      const timer = setTimeout(() => {
+        const error = new DeadlineError(`${method} ${url}${path}: timeout`, name.whyLate());
+        reject(error);
+        request.destroy(error);
+      }, options.timeoutMs);
       const fail = (cause: Error): void => {
         clearTimeout(timer);
         const code = (cause as NodeJS.ErrnoException).code;
@@ -221,6 +230,26 @@ export class Dialer {
   close(): void {
     this.#plain.destroy();
     this.#secure.destroy();
+  }
+}
+
+function limitAge(agent: PlainAgent, ageMsMax: number): void {
+  const firstUsesMs = new WeakMap<Socket, number>();
+  agent.prependListener("free", (socket: Socket) => {
+    const firstMs = firstUsesMs.get(socket);
+    if (firstMs === undefined) firstUsesMs.set(socket, performance.now());
+    else if (performance.now() - firstMs > ageMsMax) socket.destroy();
+  });
+}
+
+/** An exchange has not ended within its time. */
+export class DeadlineError extends Error {
+  /** Set if the name of the host was not resolved by then. */
+  readonly lookupText: string | undefined;
+
+  constructor(message: string, lookupText: string | undefined) {
+    super(message);
+    this.lookupText = lookupText;
   }
 }
 

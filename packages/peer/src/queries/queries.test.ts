@@ -1,17 +1,10 @@
 import { newScheduler, toMemberId } from "@quorate/base";
 import { processClock } from "@quorate/base/testing";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import {
-  fetchDowngradeEnabled,
-  fetchHashKv,
-  fetchMembers,
-  fetchVersion,
-  fetchVersions,
-  postPromote,
-} from "./queries.ts";
 import type { TestMember } from "../testing/cluster.ts";
 import { MemoryLogger, testCluster } from "../testing/fake-host.ts";
 import { StartedMembers } from "../testing/started-members.ts";
+import { fetchDowngradeEnabled, fetchHashKv, fetchMembers, fetchVersions, postPromote } from "./queries.ts";
 
 const scope = new StartedMembers();
 const known = toMemberId(0xb2n);
@@ -28,47 +21,48 @@ describe("queries to members", () => {
   const options = { timeoutMs: 2_000, logger, clock: processClock, scheduler: newScheduler(processClock) };
 
   test("the members of a cluster are read from the first URL that responds, with IDs of 64 bits", async () => {
-    const cluster = await fetchMembers([member.url, "http://127.0.0.1:1"], options);
+    const cluster = (await fetchMembers([member.url, "http://127.0.0.1:1"], options)).value;
     expect(cluster).toEqual({
       clusterId: testCluster,
       members: [{ id: 161n, peerUrls: [member.url], isLearner: false, name: "n1", clientUrls: [] }],
     });
-    await expect(fetchMembers(["http://127.0.0.1:1"], options)).rejects.toThrow(
-      "could not retrieve cluster information from the given URLs",
-    );
+    expect(await fetchMembers(["http://127.0.0.1:1"], options)).toEqual({ kind: "closed" });
   });
 
   test("the features of a member are read with its versions, and are absent if it announces none", async () => {
-    expect(await fetchVersion(member.url, options)).not.toHaveProperty("features");
+    expect((await fetchVersions([member.url], options)).value).not.toHaveProperty("features");
     Object.assign(member.host, { features: ["one", "two"] });
-    expect((await fetchVersion(member.url, options))?.features).toEqual(["one", "two"]);
+    expect((await fetchVersions([member.url], options)).value?.features).toEqual(["one", "two"]);
   });
 
   test("versions, a downgrade in progress, and the hash of the keys are read from a member", async () => {
     const versions = { server: "3.6.0", cluster: "3.6.0", storage: "3.6.0", isFromNode: true };
-    expect(await fetchVersion(member.url, options)).toEqual(versions);
-    expect(await fetchVersions(["http://127.0.0.1:1", member.url], options)).toEqual(versions);
-    expect(await fetchVersion("http://127.0.0.1:1", options)).toBeUndefined();
-    expect(await fetchDowngradeEnabled([member.url], options)).toBe(false);
-    expect(await fetchHashKv([member.url], testCluster, 7, options)).toEqual({ status: 200, body: '{"hash":7}' });
+    expect((await fetchVersions([member.url], options)).value).toEqual(versions);
+    expect((await fetchVersions(["http://127.0.0.1:1", member.url], options)).value).toEqual(versions);
+    expect((await fetchVersions(["http://127.0.0.1:1"], options)).value).toBeUndefined();
+    expect((await fetchDowngradeEnabled([member.url], options)).value).toBe(false);
+    expect((await fetchHashKv([member.url], testCluster, 7, options)).value).toEqual({
+      status: 200,
+      body: '{"hash":7}',
+    });
   });
 
   test("a member cannot keep others busy with long responses, but lists of members can be long (X15)", async () => {
     member.host.serverVersion = `3.6.0${" ".repeat(100_000)}`;
-    expect(await fetchVersion(member.url, options)).toBeUndefined();
+    expect((await fetchVersions([member.url], options)).value).toBeUndefined();
     member.host.urls = ["x".repeat(60_000)];
-    expect((await fetchMembers([member.url], options)).members).toHaveLength(1);
+    expect((await fetchMembers([member.url], options)).value.members).toHaveLength(1);
     member.host.urls = ["x".repeat(70_000)];
-    await expect(fetchMembers([member.url], options)).rejects.toThrow("could not retrieve cluster information");
+    expect(await fetchMembers([member.url], options)).toMatchObject({ kind: "unknown", isLate: false });
   });
 
   test("the list of members can be read if several members have the longest permitted URLs and names", async () => {
     const [url, name] = [`http://${"u".repeat(16_000)}:1`, "n".repeat(16_000)];
     const members = Array.from({ length: 30 }, (_, i) => ({ id: i + 1, peerURLs: [url], name }));
     member.host.membersJson = () => JSON.stringify(members);
-    expect((await fetchMembers([member.url], options)).members).toHaveLength(30);
+    expect((await fetchMembers([member.url], options)).value.members).toHaveLength(30);
     member.host.membersJson = () => JSON.stringify([...members, ...members]);
-    await expect(fetchMembers([member.url], options)).rejects.toThrow("could not retrieve cluster information");
+    expect(await fetchMembers([member.url], options)).toMatchObject({ kind: "unknown", isLate: false });
   });
 
   test("the refusal of a promotion is returned to the caller", async () => {

@@ -1,4 +1,7 @@
 import {
+  answered,
+  type Asked,
+  brokenOff,
   type ClusterId,
   errorText,
   hexId,
@@ -6,8 +9,10 @@ import {
   type MemberId,
   type Scheduler,
   toClusterId,
+  type Unanswered,
+  whyUnanswered,
 } from "@quorate/base";
-import { Dialer, type DialSettings, type HttpAnswer } from "../dialing/dialer.ts";
+import type { HttpAnswer } from "../dialing/dialer.ts";
 import {
   clusterIdHeader,
   featuresHeader,
@@ -19,12 +24,11 @@ import {
   serverFrom,
   serverVersion,
 } from "../headers.ts";
-import { type PeerMember, parseMembers } from "./members-json.ts";
 import { minClusterVersionText } from "../version.ts";
+import { askAt, type AskOptions, type HttpQuestion, mostTelling } from "./ask.ts";
+import { parseMembers, type PeerMember } from "./members-json.ts";
 
-export interface QueryOptions extends DialSettings {
-  /** The time limit for each URL, from the start of the connection to the end of the response. */
-  readonly timeoutMs: number;
+export interface QueryOptions extends AskOptions {
   readonly logger: Logger;
 }
 
@@ -52,15 +56,11 @@ export interface QueryAnswer {
   readonly body: string;
 }
 
-/**
- * Requests the members from each of `peerUrls`, in ascending order, until one responds.
- *
- * @throws Error if none responds.
- */
+/** Requests the members from each of `peerUrls`, in ascending order, until one responds. */
 export async function fetchMembers(
   peerUrls: readonly string[],
   options: QueryOptions & { readonly scheduler: Scheduler },
-): Promise<PeerCluster> {
+): Promise<Asked<PeerCluster>> {
   const read = async ({ headers, bytes }: HttpAnswer): Promise<PeerCluster> => {
     const clusterId = parsePaddedId(headerOf(headers, clusterIdHeader) ?? "");
     if (clusterId === undefined) throw new Error("the response has no cluster ID");
@@ -69,16 +69,11 @@ export async function fetchMembers(
       members: await options.scheduler.peers.run(parseMembers(bytes)),
     };
   };
-  const found = await firstOf([...peerUrls].sort(), "/members", options, { answerBytesMax: listBytesMax }, read);
-  if (found === undefined) throw new Error("could not retrieve cluster information from the given URLs");
-  return found;
+  return await firstOf([...peerUrls].sort(), "/members", options, { answerBytesMax: listBytesMax }, read);
 }
 
-/** Requests the versions from the member at `peerUrls`. Undefined if there is no valid response. */
-export async function fetchVersions(
-  peerUrls: readonly string[],
-  options: QueryOptions,
-): Promise<PeerVersions | undefined> {
+/** Requests the versions from the member at `peerUrls`. */
+export async function fetchVersions(peerUrls: readonly string[], options: QueryOptions): Promise<Asked<PeerVersions>> {
   return await firstOf(peerUrls, "/version", options, { headers: { Connection: "keep-alive" } }, (answer) => {
     const fields = JSON.parse(answer.body) as Partial<Record<string, unknown>> | null;
     const text = (name: string): string => (typeof fields?.[name] === "string" ? fields[name] : "");
@@ -94,16 +89,11 @@ export async function fetchVersions(
   });
 }
 
-/** Requests the versions from the member at one URL. */
-export async function fetchVersion(peerUrl: string, options: QueryOptions): Promise<PeerVersions | undefined> {
-  return await fetchVersions([peerUrl], options);
-}
-
-/** Requests whether a downgrade is in progress. Undefined if there is no valid response, for example from etcd 3.4. */
+/** Requests whether a downgrade is in progress. etcd 3.4 has no valid response. */
 export async function fetchDowngradeEnabled(
   peerUrls: readonly string[],
   options: QueryOptions,
-): Promise<boolean | undefined> {
+): Promise<Asked<boolean>> {
   return await firstOf(peerUrls, "/downgrade/enabled", options, {}, (answer) => {
     const text = answer.body.trim();
     if (text !== "true" && text !== "false") throw new Error(`unexpected answer ${JSON.stringify(text.slice(0, 80))}`);
@@ -145,7 +135,7 @@ export async function fetchHashKv(
   clusterId: ClusterId,
   revision: number,
   options: QueryOptions,
-): Promise<QueryAnswer | undefined> {
+): Promise<Asked<QueryAnswer>> {
   const headers = { "Content-Type": "application/json", [clusterIdHeader]: hexId(clusterId) };
   const body = Buffer.from(JSON.stringify({ revision }));
   return await firstOf(peerUrls, "/members/hashkv", options, { headers, body }, ({ status, body }) => ({
@@ -163,19 +153,17 @@ export interface PeerIdentity {
 }
 
 /**
- * Finds a process that already runs as the member `memberId`. The process only writes one line to its log.
+ * Tells whether a process already runs as the member `memberId`. The process only writes one line to its log.
  *
  * The responses of the peer protocol do not contain the ID of the member. But each member knows all other members as
  * peers, and not itself. So if it gets a stream request with its own ID as the sender, it responds that the sender is
  * unknown. Any other member knows the sender, and refuses the stream because the request names another receiver.
- *
- * @returns the URL of the process. Undefined if there is none.
  */
 export async function findRunning(
   peerUrls: readonly string[],
   { memberId, clusterId, serverVersion: version }: PeerIdentity,
   options: QueryOptions,
-): Promise<string | undefined> {
+): Promise<Asked<boolean>> {
   const headers = {
     [serverFrom]: hexId(memberId),
     [serverVersion]: version,
@@ -184,51 +172,37 @@ export async function findRunning(
     [raftTo]: "0",
   };
   const path = `/raft/stream/message/${hexId(memberId)}`;
-  const found = peerUrls.map(async (url) => {
-    const isFound = await firstOf([url], path, options, { headers }, ({ status, body, headers: answered }) => {
-      const sameCluster = headerOf(answered, clusterIdHeader) === hexId(clusterId);
-      return status === 404 && sameCluster && body.trimEnd() === senderNotFound;
-    });
-    return isFound === true ? url : undefined;
-  });
-  return (await Promise.all(found)).find((url) => url !== undefined);
+  const isItself = ({ status, body, headers: theirs }: HttpAnswer): boolean =>
+    status === 404 && headerOf(theirs, clusterIdHeader) === hexId(clusterId) && body.trimEnd() === senderNotFound;
+  const results = await Promise.all(peerUrls.map((url) => firstOf([url], path, options, { headers }, isItself)));
+  const telling = results.filter((result) => (result.kind === "answer" ? result.value : result.kind === "unknown"));
+  return mostTelling(telling.length > 0 ? telling : results);
 }
 
 /** The longest list of members. It has room for 30 members with the longest permitted URLs and names. */
 const listBytesMax = 1024 * 1024;
-
-interface QueryRequest {
-  readonly method?: string;
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: Uint8Array;
-  readonly answerBytesMax?: number;
-}
 
 /** Returns the first response that `read` accepts, from one URL after the other. */
 async function firstOf<T>(
   urls: readonly string[],
   path: string,
   options: QueryOptions,
-  request: QueryRequest,
+  request: Omit<HttpQuestion, "path">,
   read: (answer: HttpAnswer) => T | Promise<T>,
-): Promise<T | undefined> {
-  const { timeoutMs, tls, localAddress, portFor, logger } = options;
-  const dialer = new Dialer({ dialTimeoutMs: timeoutMs, tls, localAddress, portFor });
-  try {
-    for (const url of urls) {
+): Promise<Asked<T>> {
+  const failures: Unanswered[] = [];
+  for (const url of urls) {
+    let result = await askAt(url, { ...request, path }, options);
+    if (result.kind === "answer") {
       try {
-        const { method = "GET", ...rest } = request;
-        const answer = await dialer.exchange(url, method, path, { ...rest, timeoutMs, repeatable: method === "GET" });
-        return await read(answer);
+        return answered(await read(result.value));
       } catch (cause) {
-        logger.log("warn", "failed to get an answer from a peer URL", {
-          address: `${url}${path}`,
-          error: errorText(cause),
-        });
+        result = brokenOff(errorText(cause), true);
       }
     }
-    return undefined;
-  } finally {
-    dialer.close();
+    failures.push(result);
+    const fields = { address: `${url}${path}`, error: whyUnanswered(result) };
+    options.logger.log("warn", "failed to get an answer from a peer URL", fields);
   }
+  return mostTelling(failures);
 }

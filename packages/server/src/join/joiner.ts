@@ -1,5 +1,4 @@
 /** Makes this machine a member, through the client API of the cluster. */
-import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   canLoseText,
@@ -12,11 +11,11 @@ import {
   type MemberHealth,
   type Operation,
   outcomeText,
-  survivesLess,
-  stateOfOperation,
   shellCommand,
+  stateOfOperation,
+  survivesLess,
 } from "@quorate/api";
-import { errorText, hexId, type MemberId, RepeatFilter } from "@quorate/base";
+import { errorText, hexId, type MemberId } from "@quorate/base";
 import {
   Client,
   ClientError,
@@ -27,7 +26,7 @@ import {
   type TlsOptions,
   type User,
 } from "@quorate/client";
-import { BootError, type Joiner, type RemoteMember, unreachable } from "@quorate/member";
+import { BootError, type Joiner, type RemoteCluster, type RemoteMember } from "@quorate/member";
 import { pemText, readBytes } from "@quorate/platform";
 import type { ServerConfig } from "../flags/index.ts";
 import type { JoinParts, ServerJoiner } from "../joining.ts";
@@ -40,10 +39,10 @@ export interface JoinWish {
   readonly user?: User | undefined;
 }
 
-type Admission = Awaited<ReturnType<Joiner["admit"]>>;
+type Admission = RemoteCluster & { readonly memberId: MemberId };
+type Machine = Parameters<Joiner["apply"]>[0];
 type Progress = AsyncGenerator<Operation, void, undefined>;
 
-const retryMs = 200;
 const pollMs = 20;
 const pollsMax = 10;
 /** A cluster that has answered once may be without a leader for this time. */
@@ -77,11 +76,19 @@ const isOthersTurn = (error: unknown): error is KvError =>
   error instanceof KvError &&
   (error.code === "operationRunning" || error.code === "tooManyLearners" || error.reason === "MEMBERS_CHANGED");
 
+const mayPass = (error: unknown): error is KvError | ClientError =>
+  isOthersTurn(error) ||
+  (error instanceof KvError && error.reason === "PEER_URL_UNREACHABLE" && error.details["late"] === "true") ||
+  (isTemporary(error) && error.reason !== "PLAN_TAKES_QUORUM" && error.reason !== "LAST_VOTER");
+
 export class ClusterJoiner implements ServerJoiner {
   readonly #wish: JoinWish;
   readonly #parts: JoinParts;
   readonly #peerUrls: readonly string[];
-  readonly #repeats: RepeatFilter = new RepeatFilter(() => performance.now());
+  /** Kept from one attempt to the next. */
+  #client: Client | undefined;
+  #answeredMs: number | undefined;
+  #isReached = false;
 
   constructor(wish: JoinWish, parts: JoinParts) {
     this.#wish = wish;
@@ -133,13 +140,19 @@ export class ClusterJoiner implements ServerJoiner {
     return false;
   }
 
-  async admit(): Promise<Admission> {
-    const client = this.#connect();
+  async apply(machine: Machine): ReturnType<Joiner["apply"]> {
+    this.#client ??= this.#connect();
+    const client = this.#client;
     try {
-      await client.clusterStatus();
-      await this.#proveReachable(client);
-      return await this.#whenAdmitted(client);
+      this.#answeredMs ??= await client.clusterStatus().then(() => performance.now());
+      if (!this.#isReached) await this.#proveReachable(client, machine);
+      const admission = await this.#attempt(client);
+      this.#client = undefined;
+      return admission;
     } catch (error) {
+      if (isOthersTurn(error)) this.#answeredMs = performance.now();
+      const isPatient = this.#answeredMs !== undefined && performance.now() - this.#answeredMs <= patienceMs;
+      if (isPatient && mayPass(error)) return { waitsFor: error.explanation ?? error.message };
       await client.close();
       if (!(error instanceof KvError || error instanceof ClientError)) throw error;
       if (error instanceof KvError && ["userEmpty", "userNotFound", "permissionDenied"].includes(error.code)) {
@@ -175,41 +188,18 @@ export class ClusterJoiner implements ServerJoiner {
       .join(" ");
   }
 
-  async #proveReachable(client: Client): Promise<void> {
-    const token = randomBytes(16).toString("hex");
-    const listening = await this.#parts.listen(token);
+  async #proveReachable(client: Client, machine: Machine): Promise<void> {
     try {
-      await client.membership.checkPeer(this.#peerUrls, token);
+      await client.membership.checkPeer(this.#peerUrls, machine.token, { timeoutMs: patienceMs });
     } catch (error) {
       if (!isUnsupported(error)) throw error;
-      const why = await this.#parts.whyUnreachable(token);
-      if (why !== "") throw unreachable([`This machine cannot reach ${why}`]);
+      await machine.checkItself();
       this.#parts.logger.log(
         "warn",
         "join: members of etcd cannot test the peer URL, so only this machine has done so",
       );
-    } finally {
-      await listening.close();
     }
-  }
-
-  async #whenAdmitted(client: Client): Promise<Admission> {
-    for (let answeredMs = performance.now(); ; await sleep(retryMs)) {
-      try {
-        return await this.#attempt(client);
-      } catch (error) {
-        if (isOthersTurn(error)) answeredMs = performance.now();
-        else if (
-          !isTemporary(error) ||
-          error.reason === "PLAN_TAKES_QUORUM" ||
-          error.reason === "LAST_VOTER" ||
-          performance.now() - answeredMs > patienceMs
-        )
-          throw error;
-        const reason = error.explanation ?? error.message;
-        if (this.#repeats.passes(reason)) this.#parts.logger.log("info", "join: waiting", { reason });
-      }
-    }
+    this.#isReached = true;
   }
 
   #isHere(other: { readonly peerUrls: readonly string[] }): boolean {

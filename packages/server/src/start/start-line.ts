@@ -9,7 +9,6 @@ import { addressesOf, type Contact, parseContacts, resolveContacts } from "./con
 import { openKeyPolicies } from "./key-policies.ts";
 import { ownAddress, type Place, type ResolvedPlace } from "./own-address.ts";
 import { completeStartFlags } from "./start-flags.ts";
-import { openWaitingPorts } from "./waiting-ports.ts";
 
 const contactsOf = ({ peers, isInsecure }: ServerConfig): Contact[] => parseContacts(peers, !isInsecure);
 
@@ -34,12 +33,12 @@ async function findPlace(config: ServerConfig): Promise<Place | undefined> {
 /** Stands for the address while the flags are read for the first time. */
 const unknownPlace: Place = { host: "unknown.invalid", port: 2380 };
 
-/** @param onWaiting called when the machine has opened its ports, and waits for its cluster. */
 export function startLine(onWaiting?: () => void): Joining {
   // The member may start several times in this process.
   let policies: Promise<TlsPolicies> | undefined;
   let hasServed = false;
   return {
+    onWaiting,
     onServing: () => {
       hasServed = true;
     },
@@ -54,15 +53,10 @@ export function startLine(onWaiting?: () => void): Joining {
       const place = await findPlace(draft.config);
       return read((flags) => completeStartFlags(flags, place));
     },
-    peers: (parts) => ({
+    peers: (config) => ({
       // A member that is removed while it runs is about to be stopped, and must not undo its removal.
-      rejoinsRemoved: parts.config.rejoinsRemoved && !hasServed,
-      contacts: () => resolveContacts(contactsOf(parts.config)),
-      listen: async (host) => {
-        const ports = await openWaitingPorts(parts, host);
-        onWaiting?.();
-        return ports;
-      },
+      rejoinsRemoved: config.rejoinsRemoved && !hasServed,
+      contacts: () => resolveContacts(contactsOf(config)),
       sha256: () => createHash("sha256"),
     }),
   };

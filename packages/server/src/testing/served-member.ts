@@ -9,19 +9,19 @@ import {
   type StreamHandler,
   type UnaryHandler,
 } from "@quorate/grpc";
-import { type ClusterDirectory, Member, type PeerLink, Storage } from "@quorate/member";
+import { type ClusterDirectory, Member, openMember, type PeerLink, Storage } from "@quorate/member";
 import { runJob } from "../auth/bcrypt.ts";
 import type { JwtTokens } from "../auth/jwt.ts";
 import { Passwords } from "../auth/passwords.ts";
 import { Users } from "../auth/users.ts";
+import type { OpenStreams } from "../calls/open-streams.ts";
+import { Refusals } from "../calls/refusals/refusals.ts";
+import type { ServerConfig } from "../flags/index.ts";
 import { memberOptions } from "../member-options.ts";
 import { MetricsWriter } from "../metrics/exposition.ts";
 import { ServerMetrics } from "../metrics/server-metrics.ts";
-import type { OpenStreams } from "../calls/open-streams.ts";
-import { Refusals } from "../calls/refusals/refusals.ts";
 import { registerServices } from "../services/register.ts";
 import { type MonitorParts, StatusMonitor } from "../status/monitor.ts";
-import type { ServerConfig } from "../flags/index.ts";
 import { config as configOf } from "./flags.ts";
 
 /** A small limit, so that a test needs few unread responses to reach it. */
@@ -141,8 +141,8 @@ export class TestStream {
 
 /** A cluster directory without other members. */
 const alone: ClusterDirectory = {
-  members: () => Promise.reject(new Error("nobody answers")),
-  versions: () => Promise.resolve(undefined),
+  members: () => Promise.resolve({ kind: "closed" }),
+  versions: () => Promise.resolve({ kind: "closed" }),
   identity: () => Promise.resolve({ kind: "closed" }),
   sameUrls: () => Promise.resolve({ same: true }),
   promote: () => Promise.reject(new Error("nobody answers")),
@@ -243,7 +243,7 @@ export class ServedMember {
     };
     const options = memberOptions(config, disk);
     const opening: { storage?: Storage } = {};
-    const opened = Storage.open(options, ports).then((storage) => {
+    const opened = openMember(options, ports).then((storage) => {
       opening.storage = storage;
     });
     await clock.until(() => opening.storage !== undefined);

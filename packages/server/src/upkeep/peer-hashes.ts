@@ -1,4 +1,4 @@
-import { type ClusterId, errorText, type Logger, type MemberId, silentLogger } from "@quorate/base";
+import { type ClusterId, errorText, type Logger, type MemberId, silentLogger, whyUnanswered } from "@quorate/base";
 import { type DialSettings, fetchHashKv } from "@quorate/peer";
 import type { MemberRecord } from "@quorate/state";
 import type { PeerHash } from "./corruption-check.ts";
@@ -23,8 +23,9 @@ async function hashOf(
 ): Promise<PeerHash> {
   const none = (problem: string): PeerHash => ({ id, hash: undefined, storeRevision: 0, problem });
   try {
-    const answer = await fetchHashKv(peerUrls, clusterId, revision, { timeoutMs, logger: silentLogger, ...dial });
-    if (answer === undefined) return none("no answer");
+    const result = await fetchHashKv(peerUrls, clusterId, revision, { timeoutMs, logger: silentLogger, ...dial });
+    if (result.kind !== "answer") return none(whyUnanswered(result));
+    const answer = result.value;
     if (answer.status !== 200) return none(answer.body.trim());
     const { header, hash, compact_revision: compacted } = JSON.parse(answer.body) as HashJson;
     if (typeof hash !== "number") return none("the answer has no hash");

@@ -13,26 +13,27 @@ import {
   Member,
   type MemberOptions,
   type MemberPorts,
-  Storage,
+  openMember,
   type StopReason,
+  Storage,
   type WaitingHost,
 } from "@quorate/member";
 import type { HardState, Message } from "@quorate/raft";
+import { type Directory, Inode } from "../disk/directory-tree.ts";
+import { DiskPort } from "../disk/disk-port.ts";
+import { type CrashMode, SimDisk } from "../disk/disk.ts";
+import { copyOfData, type DataFacts, newData } from "../histories/data-facts.ts";
+import type { GlobalLog } from "../invariants/global-log.ts";
+import { directoryFor } from "../network/cluster-directory.ts";
+import type { Host } from "../network/host.ts";
+import { type Network, NodeLink } from "../network/network.ts";
+import { lineOf, type Plan } from "../plan.ts";
 import { type LoopSpeed, MachineTime, ProcessClock } from "../time/clock.ts";
 import { RandomStream } from "../time/random-stream.ts";
-import { type CrashMode, SimDisk } from "../disk/disk.ts";
-import { DiskPort } from "../disk/disk-port.ts";
-import { type Directory, Inode } from "../disk/directory-tree.ts";
-import { directoryFor } from "../network/cluster-directory.ts";
-import { copyOfData, type DataFacts, newData } from "../histories/data-facts.ts";
-import type { Host } from "../network/host.ts";
 import { type Scheduler, SimProcess } from "../time/scheduler.ts";
-import { MemberLog, type LogReader } from "./member-log.ts";
-import { type Network, NodeLink } from "../network/network.ts";
+import { type LogReader, MemberLog } from "./member-log.ts";
 import type { CrashAtSend, DiskImage, DownReason, InitialCluster } from "./node-state.ts";
-import { peersOf } from "./peers.ts";
-import { lineOf, type Plan } from "../plan.ts";
-import type { GlobalLog } from "../invariants/global-log.ts";
+import { waitingPortsOf } from "./peers.ts";
 
 /** Receives what happens to a node. */
 export interface NodeWatcher extends LogReaders {
@@ -262,13 +263,13 @@ export class SimNode implements Host {
       disk,
       logger: this.#logger(process),
       directory: directoryFor(network, this, process),
-      ...(this.contacts && { peers: peersOf(this, this.contacts) }),
+      ...waitingPortsOf(this),
     };
     const options = this.#options();
     watcher.onNote(`${this.name} starts`);
     watcher.onBooting(this, options);
     if (this.mayForget) this.log.expectOlderState();
-    Storage.open(options, ports).then(
+    openMember(options, ports).then(
       (storage) => {
         if (process.alive) this.#start(options, ports, storage, process);
       },

@@ -1,10 +1,14 @@
 import { createHash } from "node:crypto";
-import type { PeersPort, WaitingHost } from "@quorate/member";
+import type { MemberPorts, WaitingHost } from "@quorate/member";
 
-/** Returns the port of `quorate start`. The network passes requests to `machine.waiting`. */
-export function peersOf(machine: { waiting: WaitingHost | undefined }, contacts: readonly string[]): PeersPort {
+/** Returns the ports of a machine that waits. The network passes requests to `machine.waiting`. */
+export function waitingPortsOf(machine: {
+  waiting: WaitingHost | undefined;
+  readonly contacts: readonly string[] | undefined;
+}): Pick<MemberPorts, "listen" | "peers"> {
+  const { contacts } = machine;
   return {
-    contacts: async () => contacts,
+    ...(contacts && { peers: { contacts: async () => contacts, sha256: () => createHash("sha256") } }),
     listen: async (host) => {
       machine.waiting = host;
       return {
@@ -13,6 +17,5 @@ export function peersOf(machine: { waiting: WaitingHost | undefined }, contacts:
         },
       };
     },
-    sha256: () => createHash("sha256"),
   };
 }

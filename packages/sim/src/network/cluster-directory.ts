@@ -1,4 +1,4 @@
-import { errorText } from "@quorate/base";
+import { answered, type Asked, brokenOff, errorText } from "@quorate/base";
 import {
   backupPath,
   type ClusterDirectory,
@@ -6,8 +6,8 @@ import {
   type PromoteAnswer,
   type RemoteCluster,
 } from "@quorate/member";
-import type { Host } from "./host.ts";
 import { EventKind, type SimProcess } from "../time/scheduler.ts";
+import type { Host } from "./host.ts";
 import { post } from "./identity-call.ts";
 import type { Network } from "./network.ts";
 
@@ -76,20 +76,21 @@ export function directoryFor(network: Network, from: Host, process: SimProcess):
     }
     return undefined;
   };
+  const question = async <T>(urls: readonly string[], answer: (at: Host) => Promise<T>): Promise<Asked<T>> => {
+    const value = await first(urls, answer);
+    return value === undefined ? brokenOff("nobody answers", false) : answered(value);
+  };
   return {
-    members: async (urls): Promise<RemoteCluster> => {
-      const answer = await first(urls, async ({ member }) => {
+    members: (urls) =>
+      question(urls, async ({ member }): Promise<RemoteCluster> => {
         if (member === undefined) throw new Error("not running");
         const members = member.machine.membership.list();
         const { clusterId } = member;
         if (!network.hidesIdentities) return { clusterId, members };
         return { clusterId, members: members.map((one) => ({ ...one, name: "", clientUrls: [] })) };
-      });
-      if (answer === undefined) throw new Error("nobody answers");
-      return answer;
-    },
-    versions: async (urls) =>
-      await first(urls, async ({ member }) => ({
+      }),
+    versions: (urls) =>
+      question(urls, async ({ member }) => ({
         server: serverVersion,
         cluster: member?.machine.membership.clusterVersion ?? "",
       })),
@@ -111,8 +112,8 @@ export function directoryFor(network: Network, from: Host, process: SimProcess):
       if (answer === undefined) throw new Error("no answer");
       return answer;
     },
-    runsAs: async (urls, { clusterId, memberId }) =>
-      (await first(urls, async ({ member }) => member?.id === memberId && member.clusterId === clusterId)) === true,
+    runsAs: (urls, { clusterId, memberId }) =>
+      question(urls, async ({ member }) => member?.id === memberId && member.clusterId === clusterId),
     lease: async (urls, path, body): Promise<LeaseAnswer> => {
       const renew = async ({ member, waiting }: Host): Promise<LeaseAnswer> => {
         if (waiting !== undefined && path === backupPath) return await waiting.receive(body);

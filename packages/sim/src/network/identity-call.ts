@@ -1,3 +1,4 @@
+import { answered, brokenOff, timedOut } from "@quorate/base";
 import type { IdentityAnswer } from "@quorate/member";
 import { EventKind, type SimProcess } from "../time/scheduler.ts";
 import type { Host } from "./host.ts";
@@ -21,7 +22,7 @@ export function post(
   return new Promise((resolve) => {
     let isOpen = false;
     const timeout = scheduler.after(timeoutMs * 1000, EventKind.query, process, () =>
-      resolve({ kind: "silent", error: "timeout", isOpen }),
+      resolve(timedOut(timeoutMs, isOpen)),
     );
     const host = network.hostAt(urls);
     if (host === undefined) return;
@@ -34,7 +35,7 @@ export function post(
         resolve(answer);
       });
     };
-    const broken = (): void => respond({ kind: "silent", error: "the connection was closed", isOpen });
+    const broken = (): void => respond(brokenOff("the connection was closed", isOpen));
     if (there.cut || back.cut || (host.powerLost && host.process === undefined)) return;
     const { member, waiting, process: listener } = host;
     const answerIdentity = member?.answerIdentity.bind(member) ?? waiting?.answer.bind(waiting);
@@ -57,10 +58,10 @@ export function post(
     scheduler.after(network.travelUs(there), EventKind.query, listener, () => {
       if (there.cut) return;
       if (host.member !== member || host.waiting !== waiting) broken();
-      else if (network.hidesIdentities) respond({ kind: "foreign" });
+      else if (network.hidesIdentities) respond(answered({ status: 404, body: "" }));
       else {
         answerIdentity(body).then(
-          (text) => (text === undefined ? broken() : respond({ kind: "answer", body: text })),
+          (text) => (text === undefined ? broken() : respond(answered({ status: 200, body: text }))),
           broken,
         );
       }

@@ -36,9 +36,9 @@ async function run(
   const random = new RandomStream(plan.seed, `command ${++workstation.boots}`);
   const directory = directoryFor(network, workstation, process);
   let sent = 0;
-  const identity: typeof directory.identity = (urls, body, ms) => {
+  const identity: typeof directory.identity = (urls, body, ms, over) => {
     if (!process.alive) return new Promise(() => undefined);
-    const answer = directory.identity(urls, body, ms);
+    const answer = directory.identity(urls, body, ms, over);
     if (!body.startsWith('{"report"') && ++sent === cut) process.alive = false;
     return answer;
   };
@@ -77,6 +77,6 @@ export function recover(site: Site, how: CommandRun, onPlan: () => void = () => 
     const plan = await planRecovery(ports, timeoutMs);
     site.note(`  recover: ${plan.kind} from ${plan.from.card.name}`);
     onPlan();
-    await recoverCluster(ports, plan);
+    await recoverCluster(ports, plan, timeoutMs);
   });
 }

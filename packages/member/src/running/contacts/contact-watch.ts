@@ -3,12 +3,13 @@
  * It learns where they have moved, or that the cluster has gone on without it.
  */
 import { hexId, type MemberId, noMember, RepeatFilter } from "@quorate/base";
+import { type At, callersMax } from "../../asking/reports.ts";
+import { askReport } from "../../asking/survey.ts";
+import type { PeersPort } from "../../options.ts";
 import type { MemberContext } from "../context.ts";
 import type { GivingWay } from "../identity/conflict-handler.ts";
 import type { AddressChange } from "../membership/address-change.ts";
-import type { PeersPort } from "../../options.ts";
 import { decideOnContact } from "./contact-verdict.ts";
-import { askReport, type At, callersMax } from "../../asking/reports.ts";
 
 /** With a leader, a member asks at this interval, and only the contacts that are no members. */
 const calmMs = 10_000;
@@ -57,7 +58,7 @@ export class ContactWatch {
   }
 
   async #ask(): Promise<void> {
-    const { clock, directory, membership, options, storage } = this.#context;
+    const { clock, machines, membership, options, storage } = this.#context;
     const stored = [...membership.list(), ...storage.remotes].flatMap(({ peerUrls }) => peerUrls);
     const listed = await this.#peers.contacts();
     const contacts = [...new Set([...listed, ...this.#callers])];
@@ -68,7 +69,7 @@ export class ContactWatch {
       from: listed.includes(url) ? options.advertisePeerUrls : [],
     });
     const urls = this.#isLed ? contacts.filter((url) => !stored.includes(url)) : [...new Set([...contacts, ...stored])];
-    await Promise.all(urls.map(async (url) => this.#take(await askReport(directory, url, questionFor(url)))));
+    await Promise.all(urls.map(async (url) => this.#take(await askReport(machines, url, questionFor(url)))));
     this.#sinceMs = clock.nowMs();
   }
 
@@ -85,7 +86,7 @@ export class ContactWatch {
   }
 
   async #take(contact: At): Promise<void> {
-    const { identity, logger, membership, options } = this.#context;
+    const { identity, logger, membership } = this.#context;
     const own = await identity.card();
     if (own === undefined || contact.kind !== "member") return;
     const { card, url } = contact;
@@ -95,7 +96,7 @@ export class ContactWatch {
       case "greet":
         // Another process of this member may run where the contact expects it.
         this.onAsked(contact.members.find(({ id }) => id === own.id)?.peerUrls ?? []);
-        if (identity.peer(card.id).card?.badge !== card.badge) await identity.greet([url], options.electionMs, card.id);
+        if (identity.peer(card.id).card?.badge !== card.badge) await identity.greet([url], {}, card.id);
         return;
       case "ended":
         return this.#onStop({

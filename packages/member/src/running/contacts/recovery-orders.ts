@@ -1,34 +1,11 @@
 /** The side of a member in `quorate recover`. `recover.ts` has the protocol. */
-import { type LogIndex, type MemberId, noMember, type Term } from "@quorate/base";
-import type { MemberContext } from "../context.ts";
-import type { Fields } from "../../asking/card.ts";
-import type { GivingWay } from "../identity/conflict-handler.ts";
-import type { Recovery } from "../../options.ts";
-import type { Requests } from "../requests/requests.ts";
-import { done, type Reply, sleep } from "../../lifecycle/orders.ts";
+import { type LogIndex, type MemberId, noMember, sleep } from "@quorate/base";
+import { done, type Reply, type Seen } from "../../asking/orders.ts";
 import { confirmMs } from "../../asking/reports.ts";
-
-/** The member as the plan has seen it, and the main facts of that plan. */
-export interface Seen {
-  readonly badge: string;
-  readonly lastTerm: Term;
-  readonly lastIndex: LogIndex;
-  readonly from: MemberId;
-  readonly missing: readonly MemberId[];
-}
-
-export const readSeen = (f: Fields): Seen => ({
-  badge: f.text("badge"),
-  lastTerm: f.count("lastTerm"),
-  lastIndex: f.count("lastIndex"),
-  from: f.id("from"),
-  missing: f.ids("missing"),
-});
-
-export const readRecovery = (f: Fields): Recovery => ({
-  kept: f.has("kept") ? f.ids("kept") : undefined,
-  term: f.count("term"),
-});
+import type { Recovery } from "../../options.ts";
+import type { MemberContext } from "../context.ts";
+import type { GivingWay } from "../identity/conflict-handler.ts";
+import type { Requests } from "../requests/requests.ts";
 
 const overtaken = (why: string): Reply => ({ kind: "overtaken", why });
 
@@ -63,13 +40,13 @@ export class RecoveryOrders {
 
   /** Tells whether a quorum confirms the state of this member now. */
   async isConfirmed(): Promise<boolean> {
-    const { clock, lead, link, localId } = this.#context;
+    const { clock, lead, link, localId, machines } = this.#context;
     if (lead !== localId && link.activeSince(lead) === 0) return false;
     const read = this.#requests.whenLinearizable().then(
       () => true,
       () => false,
     );
-    return await Promise.race([read, sleep(clock, confirmMs).then(() => false)]);
+    return await Promise.race([read, sleep(clock, confirmMs(machines.deadlines)).then(() => false)]);
   }
 
   #whyChanged({ badge, lastTerm, lastIndex, missing }: Seen): string | undefined {

@@ -3,14 +3,14 @@
  * voted with its first disk, so it needs a floor like a copy: from a member with a quorum, or from the other voters.
  */
 import { hexId, type MemberId, noMember } from "@quorate/base";
-import type { CoreContext } from "../core-context.ts";
+import { type Card, isEmpty } from "../../asking/card.ts";
 import type { Floor } from "../../data-dir/identity-file.ts";
-import type { PeerState } from "./peer-state.ts";
-import { type Card, Fields, isEmpty, readPosition, toJson } from "../../asking/card.ts";
+import type { CoreContext } from "../core-context.ts";
 import { CopyWait } from "./copy-wait.ts";
 import type { Handshakes } from "./handshakes.ts";
 import { hasPublished, type OwnCard } from "./own-card.ts";
 import type { OwnFence } from "./own-fence.ts";
+import type { PeerState } from "./peer-state.ts";
 
 /** Answers the request of a new disk. Call this after a linearizable read. Undefined if the member has published. */
 export function confirmNewDisk({ membership, node, storage }: CoreContext, id: MemberId): Floor | undefined {
@@ -55,12 +55,10 @@ export class Adoption {
   }
 
   async #ask({ id }: PeerState, own: Card): Promise<void> {
-    const { directory, requestTimeoutMs } = this.#context;
-    const request = toJson({ newDisk: { clusterId: own.clusterId, id: own.id } });
-    const answer = await directory.identity(this.#handshakes.urlsOf(id), request, requestTimeoutMs);
-    const floor = Fields.parse(answer.kind === "answer" ? answer.body : "", (fields) =>
-      fields.object("floor", (f): Floor => ({ term: f.count("term"), log: f.object("log", readPosition) })),
-    );
+    const { machines, requestTimeoutMs: workMs } = this.#context;
+    const request = { clusterId: own.clusterId, id: own.id };
+    const result = await machines.ask(this.#handshakes.urlsOf(id), "newDisk", request, { workMs });
+    const floor = result.kind === "answer" ? result.value.floor : undefined;
     this.#isAsking = false;
     if (floor === undefined || !this.#handshakes.isRunning) return;
     this.#adopt(floor, `member ${hexId(id)} has a quorum, and confirms that this member has never published`);

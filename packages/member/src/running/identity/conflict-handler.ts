@@ -1,12 +1,12 @@
 import { hexId, type MemberId, noMember } from "@quorate/base";
-import type { CoreContext } from "../core-context.ts";
-import { holdsClientWrite } from "../../data-dir/discarding.ts";
+import type { Card } from "../../asking/card.ts";
+import { holdsClientWrite } from "../../data-dir/client-entries.ts";
 import { type Loss, publishedDisk } from "../../data-dir/identity-file.ts";
 import type { MemberOptions } from "../../options.ts";
+import type { CoreContext } from "../core-context.ts";
 import { conflictText, goingOnText, waitingText } from "./advice.ts";
-import { type Card, toJson } from "../../asking/card.ts";
-import { type Action, decideGivingWay, hasGivenUp, isInTheWay, type Rival, type Situation } from "./giving-way.ts";
 import { inTheWayText, movedText, replacedText, stopText } from "./giving-way-text.ts";
+import { type Action, decideGivingWay, hasGivenUp, isInTheWay, type Rival, type Situation } from "./giving-way.ts";
 import type { Handshakes } from "./handshakes.ts";
 import type { OwnCard } from "./own-card.ts";
 import type { PeerState } from "./peer-state.ts";
@@ -183,7 +183,7 @@ export class ConflictHandler {
   }
 
   #stop({ own, allies, hasLeader }: Situation, action: Extract<Action, { kind: "stop" }>): void {
-    const { clusterId, directory, options } = this.#context;
+    const { clusterId, machines, options } = this.#context;
     const [{ card }] = action.rivals;
     const isContest = action.rule === "claimed" || action.rule === "outranked";
     // The next start asks the rival before it serves.
@@ -194,9 +194,9 @@ export class ConflictHandler {
     if (!isContest || !hasLeader || own.voters.length < 3) return stop();
     // The other members have a quorum without this one, and the rival may not call them.
     this.#isLeaving = true;
-    const request = toJson({ rival: { clusterId, urls: card.peerUrls } });
+    const request = { clusterId, urls: card.peerUrls };
     const told = allies.map(({ id }) =>
-      directory.identity(this.#handshakes.urlsOf(id), request, 2 * options.heartbeatMs),
+      machines.ask(this.#handshakes.urlsOf(id), "rival", request, { onceMs: 2 * options.heartbeatMs }),
     );
     Promise.all(told).then(stop, (error: unknown) => this.#context.fail(error));
   }

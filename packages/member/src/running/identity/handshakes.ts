@@ -1,25 +1,21 @@
 import { hexId, type MemberId, noMember } from "@quorate/base";
-import type { CoreContext } from "../core-context.ts";
+import type { Card } from "../../asking/card.ts";
+import type { Heard, How } from "../../asking/machines.ts";
 import { supersedes } from "../../data-dir/identity-file.ts";
-import type { IdentityAnswer, PeerLink } from "../../options.ts";
-import { PeerState } from "./peer-state.ts";
-import { type Card, Fields, readCard, toJson } from "../../asking/card.ts";
+import type { PeerLink } from "../../options.ts";
+import type { CoreContext } from "../core-context.ts";
 import { conflictOf } from "./conflict.ts";
 import { knownDisk, type OwnCard, peersWith } from "./own-card.ts";
+import { PeerState } from "./peer-state.ts";
 
 /** The result of a call at the peer URLs of a member. */
-export type Greeting = { readonly kind: "card"; readonly card: Card } | Exclude<IdentityAnswer, { kind: "answer" }>;
+export type Greeting = { readonly kind: "card"; readonly card: Card } | Exclude<Heard<never>, { kind: "answer" }>;
 
 /** A member that is missing, silent or fenced is asked again after this number of heartbeat intervals. */
 const repeatHeartbeats = 2;
 const quietHeartbeats = 3;
 /** Without this limit, a held message of an ended process would cause a new request after each answer. */
 const asksPerTickMax = 4;
-/**
- * A member that accepts the connection but is slow gets more time for the next request, up to this number of election
- * timeouts. Otherwise busy machines spend all their time on TLS handshakes that the other side has given up.
- */
-const patienceElectionsMax = 8;
 /** A process that is not in the list of members is forgotten after this time without a message. */
 const strangerMs = 60_000;
 
@@ -115,12 +111,9 @@ export class Handshakes {
     }
     if (++peer.wants > asksPerTickMax) return;
     peer.asking = "yes";
-    const { clock, options } = this.#context;
-    const askedMs = clock.nowMs();
-    peer.askedMs = askedMs;
-    this.ask(id, Math.min(patienceElectionsMax * options.electionMs, Math.max(options.electionMs, 3 * peer.tookMs)))
+    peer.askedMs = this.#context.clock.nowMs();
+    this.ask(id)
       .then((greeting) => {
-        peer.tookMs = greeting.kind === "silent" && !greeting.isOpen ? 0 : clock.nowMs() - askedMs;
         const isRepeated = peer.asking === "again" && greeting.kind === "card";
         peer.asking = "no";
         if (isRepeated) this.want(id);
@@ -129,10 +122,10 @@ export class Handshakes {
   }
 
   /** Exchanges cards with a member. The result has the card of another one if that is at its URLs now. */
-  async ask(id: MemberId, timeoutMs: number): Promise<Greeting> {
+  async ask(id: MemberId, how?: How): Promise<Greeting> {
     const peer = this.#get(id);
     const askedMs = this.#context.clock.nowMs();
-    const greeting = await this.greet(this.urlsOf(id), timeoutMs, id);
+    const greeting = await this.greet(this.urlsOf(id), how, id);
     const isItself = greeting.kind === "card" && greeting.card.id === id;
     // A newer process may have called in the meantime.
     if (!isItself && askedMs >= (peer.startsMs.at(-1) ?? 0)) {
@@ -163,14 +156,13 @@ export class Handshakes {
   }
 
   /** Exchanges cards with the process at `urls`. @param id the member that is expected there. */
-  async greet(urls: readonly string[], timeoutMs: number, id?: MemberId): Promise<Greeting> {
-    const { clock, directory } = this.#context;
+  async greet(urls: readonly string[], how?: How, id?: MemberId): Promise<Greeting> {
+    const { clock, machines } = this.#context;
     const askedMs = clock.nowMs();
     const own = this.#own.for(id === undefined ? undefined : this.#get(id));
-    const answer = await directory.identity(urls, toJson({ card: own }), timeoutMs);
-    if (answer.kind !== "answer") return answer;
-    const card = Fields.parse(answer.body, (fields) => fields.object("card", readCard));
-    if (card === undefined) return { kind: "silent", error: "the response has no card", isOpen: true };
+    const result = await machines.ask(urls, "card", own, how);
+    if (result.kind !== "answer") return result;
+    const { card } = result.value;
     this.#take(card, askedMs);
     return { kind: "card", card };
   }

@@ -1,19 +1,19 @@
-import { type LogIndex, type MemberId, noMember, type Random, type Term, type Timer } from "@quorate/base";
+import { type LogIndex, type MemberId, noMember, type Random, type Term, type Timer, type Wait } from "@quorate/base";
 import type { Message } from "@quorate/raft";
-import type { CoreContext } from "../core-context.ts";
+import { type Card, isEmpty } from "../../asking/card.ts";
 import { publishedDisk, supersedes } from "../../data-dir/identity-file.ts";
-import { IdentityRenewal } from "./identity-renewal.ts";
-import type { PeerState } from "./peer-state.ts";
+import type { CoreContext } from "../core-context.ts";
 import { Adoption } from "./adoption.ts";
 import { labelsOf } from "./advice.ts";
-import { type Card, isEmpty } from "../../asking/card.ts";
+import { ConflictHandler, type GivingWay } from "./conflict-handler.ts";
 import { Gate, type HeldMessage, type Passage } from "./gate.ts";
 import type { GuardedLink } from "./guarded-link.ts";
 import { type Greeting, Handshakes } from "./handshakes.ts";
+import { IdentityRenewal } from "./identity-renewal.ts";
 import { hasPublished, laterMembers, OwnCard } from "./own-card.ts";
 import { OwnFence } from "./own-fence.ts";
+import type { PeerState } from "./peer-state.ts";
 import { RejoinWatch } from "./rejoin-watch.ts";
-import { type GivingWay, ConflictHandler } from "./conflict-handler.ts";
 
 /** What this member knows about the disk and the process of another one. */
 export interface PeerFacts {
@@ -158,15 +158,15 @@ export class Identity {
   }
 
   /** Exchanges cards with a member over a new connection. Another member may answer at its URLs. */
-  async ask(id: MemberId, timeoutMs: number): Promise<Greeting> {
+  async ask(id: MemberId): Promise<Greeting> {
     await this.#applied;
-    return await this.#handshakes.ask(id, timeoutMs);
+    return await this.#handshakes.ask(id, { over: "new" });
   }
 
   /** Exchanges cards with the process at `urls` over a new connection. @param id the member that is there. */
-  async greet(urls: readonly string[], timeoutMs: number, id?: MemberId): Promise<Greeting> {
+  async greet(urls: readonly string[], wait?: Wait, id?: MemberId): Promise<Greeting> {
     await this.#applied;
-    return await this.#handshakes.greet(urls, timeoutMs, id);
+    return await this.#handshakes.greet(urls, { ...wait, over: "new" }, id);
   }
 
   /** Returns the own card. Undefined if this member has stopped before. */
@@ -214,7 +214,7 @@ export class Identity {
   #askContact(urls: readonly string[]): void {
     this.#contactsLeft += 1;
     this.#handshakes
-      .greet(urls, this.#context.options.electionMs)
+      .greet(urls)
       .then(() => {
         this.#contactsLeft -= 1;
         this.#onProgress();

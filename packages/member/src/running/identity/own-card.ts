@@ -1,13 +1,13 @@
 import { hexId, type LogIndex, type MemberId, parseHexId } from "@quorate/base";
 import { ConfChangeType, decodeConfChangeV2, type Entry, EntryType } from "@quorate/raft";
 import { Lineage, type StateMachine } from "@quorate/state";
-import type { CoreContext } from "../core-context.ts";
-import { holdsClientWrite } from "../../data-dir/discarding.ts";
+import type { Card, Knowledge } from "../../asking/card.ts";
+import { holdsClientWrite } from "../../data-dir/client-entries.ts";
 import { type Incarnation, publishedDisk, supersedes } from "../../data-dir/identity-file.ts";
 import { ownFeatures } from "../../records/features.ts";
 import { parseConfChange } from "../../records/membership-entries.ts";
-import type { Card, Knowledge } from "../../asking/card.ts";
 import { forcedKey, forcedPrefix } from "../../records/row-keys.ts";
+import type { CoreContext } from "../core-context.ts";
 import { isBehind } from "./vote-floor.ts";
 
 /** See `Card.foundedAt`. */

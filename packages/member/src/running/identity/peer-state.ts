@@ -33,8 +33,6 @@ export class PeerState {
   heardMs = 0;
   answeredMs: number = Number.NEGATIVE_INFINITY;
   askedMs: number = Number.NEGATIVE_INFINITY;
-  /** The duration of the last request for its card. 0 if its machine was not reached. */
-  tookMs = 0;
   asking: "no" | "yes" | "again" = "no";
   /** How often its card was wanted since the last tick, while no request was running. */
   wants = 0;

@@ -1,8 +1,7 @@
-import type { CoreContext } from "../core-context.ts";
-import { holdsClientWrite } from "../../data-dir/discarding.ts";
+import { holdsClientWrite } from "../../data-dir/client-entries.ts";
 import { memberIdFor } from "../../records/ids.ts";
+import type { CoreContext } from "../core-context.ts";
 import type { Handshakes } from "./handshakes.ts";
-import { askFinding } from "../../asking/rejoin-messages.ts";
 
 const pauseMs = 500;
 
@@ -46,11 +45,11 @@ export class RejoinWatch {
   }
 
   async #ask(): Promise<void> {
-    const { clock, clusterId, directory, localId, options } = this.#context;
+    const { clock, clusterId, localId, machines, options } = this.#context;
     const others = [...options.initialCluster].filter(([name]) => name !== options.name);
     const applicant = { name: options.name, peerUrls: options.advertisePeerUrls };
-    const answers = await Promise.all(others.map(([, urls]) => askFinding(directory, urls, applicant)));
-    const findings = answers.map((answer) => (answer === "closed" ? undefined : answer));
+    const answers = await Promise.all(others.map(([, urls]) => machines.ask(urls, "find", applicant)));
+    const findings = answers.map((answer) => (answer.kind === "answer" ? answer.value : undefined));
     this.#askAtMs = clock.nowMs() + pauseMs;
     const states = findings.flatMap((finding) => finding?.state ?? []);
     this.#isAbsent =

@@ -1,6 +1,6 @@
-import { hexId, type MemberId } from "@quorate/base";
-import type { MemberContext } from "../context.ts";
+import { hexId, type MemberId, type Unanswered, type Wait, whyUnanswered } from "@quorate/base";
 import type { Card } from "../../asking/card.ts";
+import type { MemberContext } from "../context.ts";
 import { knownDisk } from "../identity/own-card.ts";
 import { label } from "./advice.ts";
 
@@ -11,21 +11,28 @@ export type Probe =
 
 const shownErrorMax = 120;
 
+function unanswered(result: Unanswered): Probe {
+  return { answers: false, why: whyUnanswered(result).slice(0, shownErrorMax), isOther: false };
+}
+
 /** Asks the process at `urls` over a new connection whether it is the member `id` of this cluster, with its known disk. */
-export async function probe(context: MemberContext, id: MemberId, urls: readonly string[]): Promise<Probe> {
-  const { clusterId, directory, identity, options } = context;
-  // A refusal should arrive before the usual timeout of a client.
-  const timeoutMs = Math.min(3000, Math.max(1000, 2 * options.electionMs));
+export async function probe(
+  context: MemberContext,
+  id: MemberId,
+  urls: readonly string[],
+  wait?: Wait,
+): Promise<Probe> {
+  const { clusterId, identity, machines } = context;
   const other = (why: string): Probe => ({ answers: false, why, isOther: true });
-  const greeting = await identity.greet(urls, timeoutMs);
+  const greeting = await identity.greet(urls, wait);
   switch (greeting.kind) {
     case "closed":
-      return { answers: false, why: "connection refused", isOther: false };
-    case "silent":
-      return { answers: false, why: greeting.error.slice(0, shownErrorMax), isOther: false };
+    case "unknown":
+      return unanswered(greeting);
     case "foreign": {
-      const isFound = await directory.runsAs(urls, { clusterId, memberId: id }, timeoutMs);
-      return isFound ? { answers: true, card: undefined } : other("another server answers there");
+      const result = await machines.runsAs(urls, { clusterId, memberId: id }, wait);
+      if (result.kind !== "answer") return unanswered(result);
+      return result.value ? { answers: true, card: undefined } : other("another server answers there");
     }
     case "card": {
       const { card } = greeting;

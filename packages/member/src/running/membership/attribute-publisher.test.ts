@@ -57,7 +57,7 @@ test.each([
       clock,
       options: { name: "a", advertiseClientUrls: [], serverVersion: "3.6.0" },
       membership: { clusterVersion, get: () => members[0], list: () => members },
-      directory: { versions: async () => undefined } as unknown as MemberContext["directory"],
+      directory: { versions: async () => ({ kind: "closed" }) } as unknown as MemberContext["directory"],
     });
     const requests = { proposeWithOwn: vi.fn(), proposeV2: vi.fn() };
     const publisher = new AttributePublisher(context, requests, { whenLeaderKnown: () => Promise.resolve() }, () => ({

@@ -10,7 +10,6 @@ import type { Requests } from "../requests/requests.ts";
 const joinPollMs = 20;
 /** Pause between attempts. A proposal can fail at once, for example while a new member still applies old entries. */
 const retryMs = 100;
-const versionsTimeoutMs = 1000;
 
 /** Publishes this member's name, client URLs and own rows to the cluster after each start. */
 export class AttributePublisher {
@@ -112,7 +111,7 @@ export class AttributePublisher {
 
   async #needsV2Requests(): Promise<boolean> {
     if (excludesV2Requests(this.#context.membership.clusterVersion)) return false;
-    const versions = await memberVersions(this.#context, versionsTimeoutMs);
+    const versions = await memberVersions(this.#context);
     return needsV2Requests(versions, this.#context.membership.clusterVersion);
   }
 }

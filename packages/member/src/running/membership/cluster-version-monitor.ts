@@ -84,7 +84,7 @@ export class ClusterVersionMonitor {
     const { clusterVersion } = this.#context.membership;
     const current = parseVersion(clusterVersion);
     if (current !== undefined && this.#isFinal(current)) return;
-    const versions = await memberVersions(this.#context, this.#context.requestTimeoutMs);
+    const versions = await memberVersions(this.#context, { onceMs: this.#context.requestTimeoutMs });
     if (!this.#isLeader) return;
     const lowest = lowestOf(versions);
     const isV2 = needsV2Requests(versions, clusterVersion);

@@ -1,10 +1,10 @@
 import { membershippb } from "@quorate/api";
-import type { MemberId } from "@quorate/base";
+import { answered, type MemberId } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
+import { partialContext } from "../../testing/context.ts";
 import { ClusterVersionMonitor } from "./cluster-version-monitor.ts";
 import { DowngradeMonitor } from "./downgrade-monitor.ts";
-import { partialContext } from "../../testing/context.ts";
 
 const [self, other] = [1n, 2n] as [MemberId, MemberId];
 const member = (id: MemberId): object => ({ id, name: `m${id}`, peerUrls: [`http://m${id}`], clientUrls: [] });
@@ -26,7 +26,7 @@ function downgrading(otherVersion: { server: string }) {
     options: { serverVersion: "3.6.14", downgradeCheckMs: 5000 },
     membership,
     storage: { machine: { downgrade } },
-    directory: { versions: async () => ({ ...otherVersion, cluster: "" }) } as never,
+    directory: { versions: async () => answered({ ...otherVersion, cluster: "" }) } as never,
   });
   const requests = {
     propose: (_kind: number, body: Uint8Array, waiter: { settle(outcome: never): void }) => {

@@ -44,7 +44,7 @@ export class DowngradeMonitor {
     const { storage, logger, requestTimeoutMs } = this.#context;
     const { targetVersion } = storage.machine.downgrade;
     const target = parseVersion(targetVersion);
-    const versions = await memberVersions(this.#context, requestTimeoutMs);
+    const versions = await memberVersions(this.#context, { onceMs: requestTimeoutMs });
     const isComplete =
       target !== undefined && versions.every((one) => one !== undefined && compareMinor(one, target) === 0);
     if (!isComplete || !this.#isInCharge) return;

@@ -1,3 +1,4 @@
+import type { Wait } from "@quorate/base";
 import { compareMinor, parseVersion, reportedVersion, type Version } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 
@@ -6,14 +7,14 @@ const firstWithV3Requests: Version = { major: 3, minor: 5, patch: 0 };
 
 /** Returns the versions that the members report. A member that does not answer has the version undefined. */
 export async function memberVersions(
-  { localId, options, directory, membership }: MemberContext,
-  timeoutMs: number,
+  { localId, options, machines, membership }: MemberContext,
+  wait?: Wait,
 ): Promise<(Version | undefined)[]> {
   return await Promise.all(
     membership.list().map(async ({ id, peerUrls }) => {
       if (id === localId) return parseVersion(reportedVersion(options.serverVersion, membership.clusterVersion));
-      const versions = await directory.versions(peerUrls, timeoutMs);
-      return versions === undefined ? undefined : parseVersion(versions.server);
+      const versions = await machines.versions(peerUrls, wait);
+      return versions.kind === "answer" ? parseVersion(versions.value.server) : undefined;
     }),
   );
 }

@@ -129,13 +129,12 @@ export class Replacement {
     const { clock, identity, localId, options } = this.#context;
     const runs = `member ${labelsOf(this.#context, [id])} still runs at ${peerUrls.join(",")}`;
     if (id === localId) return { kind: "refused", reason: runs };
-    const askedMs = clock.nowMs();
-    const greeting = await identity.ask(id, options.electionMs);
+    const greeting = await identity.ask(id);
     const { hasConflict, heardMs } = identity.peer(id);
     const isItself = greeting.kind === "card" && greeting.card.id === id;
     if (greeting.kind === "foreign" || (isItself && !hasConflict)) return { kind: "refused", reason: runs };
     // A proxy without a server closes the connection at once.
-    const isPaused = greeting.kind === "silent" && greeting.isOpen && clock.nowMs() - askedMs >= options.electionMs / 2;
+    const isPaused = greeting.kind === "unknown" && greeting.isOpen && greeting.isLate;
     if (isPaused) return { kind: "wait", reason: `${runs}, but does not answer; stop it` };
     const wasHeard = !hasConflict && heardMs > 0 && clock.nowMs() - heardMs < quietHeartbeats * options.heartbeatMs;
     return wasHeard ? { kind: "wait", reason: "the old member has just been heard" } : undefined;

@@ -1,4 +1,5 @@
 import { hexId, type MemberId, type Timer } from "@quorate/base";
+import type { RemoteMember } from "../../options.ts";
 import type { MemberContext } from "../context.ts";
 
 /** A removed member always runs for this time, so that the others can learn the new commit index from it. */
@@ -10,7 +11,6 @@ const stayMs = 60_000;
 /** The same limit for a member that was restarted after its removal, in election timeouts. */
 const restartedElections = 5;
 const checkIntervalMs = 250;
-const requestTimeoutMs = 1000;
 /** Reports of a removal are checked at most this often. Members repeat them all the time. */
 const reportIntervalMs = 1500;
 
@@ -100,10 +100,14 @@ export class SelfRemoval {
 
   /** Returns the members in the list of a voter. Undefined if there is no valid answer. */
   async #membersFor({ peerUrls }: RemainingVoter): Promise<MemberId[] | undefined> {
-    const { directory, clusterId } = this.#context;
-    const answer = await directory.members(peerUrls, requestTimeoutMs).catch(() => undefined);
-    if (answer?.clusterId !== clusterId || answer.members.length === 0) return undefined;
-    return answer.members.map(({ id }) => id);
+    return (await this.#listAt(peerUrls))?.map(({ id }) => id);
+  }
+
+  async #listAt(urls: readonly string[]): Promise<readonly RemoteMember[] | undefined> {
+    const result = await this.#context.machines.members(urls);
+    if (result.kind !== "answer") return undefined;
+    const { clusterId, members } = result.value;
+    return clusterId === this.#context.clusterId && members.length > 0 ? members : undefined;
   }
 
   /** Returns the remaining voters that this member knows. */
@@ -156,18 +160,16 @@ export class SelfRemoval {
   #request({ id, peerUrls }: RemainingVoter): void {
     if (this.#requested.has(id)) return;
     this.#requested.add(id);
-    const { directory, localId, clusterId } = this.#context;
-    directory.members(peerUrls, requestTimeoutMs).then(
-      ({ clusterId: theirs, members }) => {
+    const { localId } = this.#context;
+    this.#listAt(peerUrls).then(
+      (members) => {
         this.#requested.delete(id);
-        if (theirs !== clusterId || members.length === 0 || members.some((member) => member.id === localId)) return;
+        if (members === undefined || members.some((member) => member.id === localId)) return;
         this.#informed.add(id);
         // This member may have been disconnected for long, so the other member knows the remaining voters better.
         this.#voters = members.filter(({ isLearner }) => !isLearner);
       },
-      () => {
-        this.#requested.delete(id);
-      },
+      (error: unknown) => this.#context.fail(error),
     );
   }
 }

@@ -51,7 +51,9 @@ export async function silentVoters(context: MemberContext): Promise<{ ids: Membe
   const asked = voters(members).filter(({ id, peerUrls }) =>
     id === localId ? peerUrls.join() !== options.advertisePeerUrls.join() : link.activeSince(id) > 0,
   );
-  const answers = await Promise.all(asked.map(({ id, peerUrls }) => probe(context, id, peerUrls)));
+  const answers = await Promise.all(
+    asked.map(({ id, peerUrls }) => probe(context, id, peerUrls, context.machines.whileClientWaits)),
+  );
   return {
     ids: asked.flatMap(({ id }, at) => (answers[at]?.answers === true ? [] : id)),
     judgedFor: checksumOf(members),
@@ -77,7 +79,7 @@ export async function judgeUpdate(
   // The members refuse an unknown ID and a taken URL when they apply the entry.
   if (current === undefined || urlHolder(members, peerUrls, id) !== undefined) return { kind: "tolerable", judgedFor };
   const silenceOf = async (member: MemberRecord): Promise<Silent[]> => {
-    const answer = await probe(context, member.id, member.peerUrls);
+    const answer = await probe(context, member.id, member.peerUrls, context.machines.whileClientWaits);
     if (!answer.answers) return [{ member, why: answer.why }];
     const isFenced = answer.card?.fence !== undefined || context.identity.peer(member.id).standing === "fenced";
     return isFenced && member.id !== id ? [{ member, why: "it is fenced" }] : [];

@@ -1,32 +1,38 @@
-/** Answers `POST /quorate/identity` on the peer port. A request is a JSON object with one field, which names its kind. */
+/** Answers the questions of other machines. */
 import { KvError, ProtoError } from "@quorate/api";
 import { fromHex } from "@quorate/base";
-import { ContactWatch } from "../contacts/contact-watch.ts";
-import { readRecovery, readSeen } from "../contacts/recovery-orders.ts";
-import type { MemberReport } from "../../asking/reports.ts";
+import { readCard } from "../../asking/card.ts";
+import { readRecovery, readSeen } from "../../asking/orders.ts";
+import { type FoundingKind, operationCalls, type QuestionKind, type ResponseOf } from "../../asking/questions.ts";
+import { reach } from "../../asking/reach.ts";
+import { readApplicant } from "../../asking/rejoin-messages.ts";
+import { Fields, toJson } from "../../records/fields.ts";
 import { checkedPeerUrls } from "../../records/member-data.ts";
 import { isPendingVoter } from "../../records/pending-voters.ts";
-import { prepareToLeave } from "../operations/leaving.ts";
-import { operationCalls } from "../operations/operations.ts";
-import { whyUnreachable } from "../../asking/reach.ts";
-import type { MemberParts } from "../parts.ts";
+import { ContactWatch } from "../contacts/contact-watch.ts";
 import { confirmNewDisk } from "../identity/adoption.ts";
-import { Fields, readCard, toJson } from "../../asking/card.ts";
 import { laterMembers } from "../identity/own-card.ts";
-import { readApplicant } from "../../asking/rejoin-messages.ts";
+import { prepareToLeave } from "../operations/leaving.ts";
+import type { MemberParts } from "../parts.ts";
+
+/** Undefined if this member cannot answer, because it stops, or because the question is for another one. */
+type Response<Kind extends QuestionKind> = ResponseOf<Kind> | undefined;
 
 /** Reads a request, and returns the function that answers it. */
-type Call = (request: Fields, parts: MemberParts) => () => Promise<object> | object;
+type Call<Kind extends QuestionKind> = (
+  request: Fields,
+  parts: MemberParts,
+) => () => Promise<Response<Kind>> | Response<Kind>;
 
-const calls: Readonly<Record<string, Call>> = {
+const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind> } = {
   card: (request, { context }) => {
     const card = readCard(request);
-    return async () => ({ card: await context.identity.answer(card) });
+    return () => context.identity.answer(card).then((own) => own && { card: own });
   },
   newDisk: (request, { context, requests }) => {
     const [clusterId, id] = [request.id("clusterId") as bigint, request.id("id")];
     return async () => {
-      if (clusterId !== context.clusterId) return {};
+      if (clusterId !== context.clusterId) return undefined;
       await requests.whenLinearizable();
       return { floor: confirmNewDisk(context, id) };
     };
@@ -42,7 +48,7 @@ const calls: Readonly<Record<string, Call>> = {
     const urls = checkedPeerUrls(request.texts("urls"));
     const isOwn = (request.id("clusterId") as bigint) === context.clusterId;
     return async () => {
-      if (isOwn && urls !== undefined) await context.identity.greet(urls, context.options.electionMs);
+      if (isOwn && urls !== undefined) await context.identity.greet(urls);
       return {};
     };
   },
@@ -61,7 +67,7 @@ const calls: Readonly<Record<string, Call>> = {
       if (startLine instanceof ContactWatch) startLine.onAsked(from);
       const isConfirmed = confirms && (await recovery.isConfirmed());
       const card = await context.identity.card();
-      if (card === undefined) return {};
+      if (card === undefined) return undefined;
       const { connected, recoversFrom } = recovery;
       const [members, finding] = [context.membership.list(), applicant && replacement.find(applicant)];
       return {
@@ -74,7 +80,7 @@ const calls: Readonly<Record<string, Call>> = {
         isPendingVoter: isPendingVoter(context.storage.machine, context.localId),
         recoversFrom,
         finding,
-      } satisfies MemberReport;
+      };
     };
   },
   hold: (request, { recovery }) => {
@@ -103,7 +109,7 @@ const calls: Readonly<Record<string, Call>> = {
   },
   space: (request, { context, space }) => {
     const isOwn = (request.id("clusterId") as bigint) === context.clusterId && request.id("id") === context.localId;
-    return async () => (isOwn ? { space: await space.report() } : {});
+    return async () => (isOwn ? { space: await space.report() } : undefined);
   },
   limits:
     (_request, { context }) =>
@@ -115,8 +121,7 @@ const calls: Readonly<Record<string, Call>> = {
   reach: (request, { context }) => {
     const [urls, token] = [checkedPeerUrls(request.texts("urls")), request.text("token")];
     const isOwn = (request.id("clusterId") as bigint) === context.clusterId;
-    return async () =>
-      isOwn && urls !== undefined ? { why: await whyUnreachable(context.directory, urls, token) } : {};
+    return () => (isOwn && urls !== undefined ? reach(context.machines, urls, token) : undefined);
   },
 };
 
@@ -127,7 +132,7 @@ export async function answerIdentityCall(parts: MemberParts, body: string): Prom
     return kind === undefined ? undefined : fields.object(kind, (request) => call?.(request, parts));
   });
   try {
-    return answer === undefined ? undefined : toJson(await answer());
+    return answer === undefined ? undefined : toJson((await answer()) ?? {});
   } catch (error) {
     if (error instanceof KvError) return toJson({ kind: "wait", reason: error.explanation ?? error.message });
     if (error instanceof ProtoError) return undefined;

@@ -10,16 +10,16 @@ import {
   newPlan,
   ProtoError,
 } from "@quorate/api";
-import { AbortError, fromHex, hexId, noMember, toHex } from "@quorate/base";
+import { AbortError, answered, brokenOff, fromHex, hexId, noMember, timedOut, toHex } from "@quorate/base";
 import { ConfChangeType } from "@quorate/raft";
 import { memberKey, pendingKind } from "@quorate/state";
 import { describe, expect, test } from "vitest";
+import { recordChange, recordedMembers } from "../../records/operation-history.ts";
+import { allOperations, findOperation, storedOperations } from "../../records/operation-store.ts";
 import { zoneOf } from "../../records/profiles.ts";
 import { add, down, edit, request, ScriptedLeader } from "../../testing/scripted-leader.ts";
-import { recordChange, recordedMembers } from "../../records/operation-history.ts";
-import { Operations } from "./operations.ts";
 import { checkPeer } from "../membership/peer-check.ts";
-import { allOperations, findOperation, storedOperations } from "../../records/operation-store.ts";
+import { Operations } from "./operations.ts";
 
 const swap = [add("m4"), edit("remove", "m3")];
 const textOf = (error: unknown): string => `${(error as KvError).reason}: ${(error as KvError).explanation}`;
@@ -240,7 +240,7 @@ describe("calls about operations", () => {
     const answerWith = (...bodies: (object | undefined)[]): void => {
       member.onPost = () => {
         const body = bodies.shift();
-        return body === undefined ? { kind: "closed" } : { kind: "answer", body: JSON.stringify(body) };
+        return body === undefined ? { kind: "closed" } : answered({ status: 200, body: JSON.stringify(body) });
       };
     };
     return { member, requests, operations, follow, timed, answerWith };
@@ -516,7 +516,7 @@ describe("the history", () => {
 });
 
 describe("the check of a machine that wants to join", () => {
-  const [urls, itself] = [["http://new1:2380", "http://new2:2380"], { kind: "answer", body: '{"token":"t"}' } as const];
+  const [urls, itself] = [["http://new1:2380", "http://new2:2380"], answered({ status: 200, body: '{"token":"t"}' })];
   const verdictOf = ({ context }: ScriptedLeader, given = urls) =>
     checkPeer(context, given, "t").then(
       () => "reached",
@@ -526,17 +526,27 @@ describe("the check of a machine that wants to join", () => {
   test.each([
     [itself, undefined],
     [{ kind: "closed" }, "connection refused"],
-    [{ kind: "silent", error: "e".repeat(121) }, "e".repeat(120)],
-    [{ kind: "silent", error: "status 404" }, "another program answers there"],
-    [{ kind: "foreign" }, "another program answers there"],
-    [{ kind: "answer", body: '{"token":"other"}' }, "another program answers there"],
+    [brokenOff("e".repeat(121), true), "e".repeat(120)],
+    [timedOut(4000, true), "did not answer within 4 s"],
+    [answered({ status: 400, body: "" }), "another program answers there"],
+    [answered({ status: 404, body: "" }), "another program answers there"],
+    [answered({ status: 200, body: '{"token":"other"}' }), "another program answers there"],
   ])("a machine must answer with its token at each of its URLs (%#)", async (answer, why) => {
     const member = new ScriptedLeader("-");
     member.onPost = (to) => (to === "new1" ? itself : (answer as never));
     expect(await verdictOf(member)).toBe(
       why === undefined ? "reached" : `PEER_URL_UNREACHABLE: m1 (101) cannot reach http://new2:2380: ${why}`,
     );
-    expect(member.posts).toEqual(["new1", "new2"].map((to) => ({ to, body: { applicant: {} }, timeoutMs: 2000 })));
+    expect(member.posts).toEqual(["new1", "new2"].map((to) => ({ to, body: { applicant: {} }, timeoutMs: 1000 })));
+  });
+
+  test("a connected member that does not answer has not agreed, and the machine is told to ask again", async () => {
+    const member = new ScriptedLeader("- -");
+    member.onPost = (to) => (to === "m2" ? timedOut(9000, true) : itself);
+    await expect(checkPeer(member.context, urls, "t")).rejects.toMatchObject({
+      explanation: expect.stringContaining("unknown whether m2 (102) reaches it (did not answer within 9 s)"),
+      details: { late: "true" },
+    });
   });
 
   test("each connected member tries to reach the machine, and the first five failures are named", async () => {
@@ -545,17 +555,17 @@ describe("the check of a machine that wants to join", () => {
     const answers: Record<string, object> = {
       new1: itself,
       new2: itself,
-      m3: { kind: "foreign", body: '{"why":"?"}' },
-      m4: { kind: "answer", body: '{"why":""}' },
+      m3: answered({ status: 404, body: '{"why":"?"}' }),
+      m4: answered({ status: 200, body: '{"why":""}' }),
     };
-    member.onPost = (to) => (answers[to] ?? { kind: "answer", body: '{"why":"it"}' }) as never;
+    member.onPost = (to) => (answers[to] ?? answered({ status: 200, body: '{"why":"it"}' })) as never;
     expect(await verdictOf(member)).toBe(
       `PEER_URL_UNREACHABLE: ${[5, 6, 7, 8, 9].map((n) => `m${n} (10${n}) cannot reach it`).join(". ")}`,
     );
     expect(member.posts[2]).toEqual({
       to: "m3",
       body: { reach: { clusterId: "c1", urls, token: "t" } },
-      timeoutMs: 3000,
+      timeoutMs: 9000,
     });
     expect(await verdictOf(member, ["new:2380"])).toMatch(/^MEMBER_BAD_URLS/);
   });

@@ -20,24 +20,14 @@ import {
   type Plan,
 } from "@quorate/api";
 import { AbortError, fromHex, noMember, type Signal, toHex } from "@quorate/base";
+import type { ForwardedAnswer, OperationCall } from "../../asking/questions.ts";
+import { allOperations, findOperation, runningOperation, storedOperations } from "../../records/operation-store.ts";
 import type { MemberContext } from "../context.ts";
-import { Fields, toJson } from "../../asking/card.ts";
-import type { Refusal } from "../membership/advice.ts";
 import { changesMax } from "../membership/change-queue.ts";
 import { toError } from "../membership/change-refusals.ts";
 import { supports } from "../membership/support.ts";
 import type { Requests } from "../requests/requests.ts";
 import { type DecisionParts, type Decisions, unsupported } from "./decisions.ts";
-import { allOperations, findOperation, runningOperation, storedOperations } from "../../records/operation-store.ts";
-
-export const operationCalls = ["plan", "apply", "cancel", "get"] as const;
-export type OperationCall = (typeof operationCalls)[number];
-
-/** What the leader tells a member that has forwarded a call. It is empty if the member must ask again. */
-export interface ForwardedAnswer {
-  readonly response?: string;
-  readonly refusal?: Refusal;
-}
 
 type Parts = Pick<DecisionParts, "driver" | "log"> & { readonly decisions: Decisions };
 
@@ -166,18 +156,18 @@ export class Operations {
     request: Uint8Array,
     signal: Signal | undefined,
   ): Promise<Uint8Array | undefined> {
-    const { clusterId, directory, lead, localId, membership, options } = this.#context;
+    const { clusterId, lead, localId, machines, membership } = this.#context;
     if (lead === localId) return await this.#decide(call, request, signal);
     const leader = membership.get(lead);
     if (leader === undefined) return undefined;
-    const body = toJson({ operation: { clusterId, call, request: toHex(request) } });
-    const answer = await directory.identity(leader.peerUrls, body, 2 * Math.max(1000, options.electionMs));
-    if (answer.kind !== "answer") return undefined;
-    const refusal = Fields.parse(answer.body, (fields) => fields.raw("refusal") as Refusal | undefined);
+    const question = { clusterId, call, request: toHex(request) };
+    const result = await machines.ask(leader.peerUrls, "operation", question, { workMs: machines.deadlines.firstMs });
+    if (result.kind !== "answer") return undefined;
+    const { refusal, response } = result.value;
     if (refusal !== undefined && Object.hasOwn(errorTable, refusal.code)) {
       throw refusal.explanation === "" ? new KvError(refusal.code, { reason: refusal.reason }) : toError(refusal);
     }
-    return Fields.parse(answer.body, (fields) => fromHex(fields.text("response")));
+    return response === undefined ? undefined : fromHex(response);
   }
 
   /** Returns undefined if this member does not lead, or cannot decide within an election timeout. */

@@ -2,8 +2,7 @@
 import { isAddition, type MemberEdit } from "@quorate/api";
 import type { MemberId, Term } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
-import { toJson } from "../../asking/card.ts";
-import { type Probe, probe } from "../membership/address-probe.ts";
+import { probe, type Probe } from "../membership/address-probe.ts";
 import { catchingUp, type Readiness } from "../membership/readiness.ts";
 
 /** Why an operation cannot take its next step now. */
@@ -79,10 +78,10 @@ export class StepChecks {
 
   /**
    * Tells whether the members that the joint configuration removes have sent their clients away. After the removal, their
-   * open requests would get no answer. A member that is silent for an election timeout is not awaited.
+   * open requests would get no answer. A member that misses its deadline is not asked again.
    */
   haveClientsLeft(term: Term, leaving: readonly MemberId[]): boolean {
-    const { clock, clusterId, directory, membership, options } = this.#context;
+    const { clock, clusterId, machines, membership } = this.#context;
     const key = `${term} ${leaving.join()}`;
     if (this.#told?.key === key) return this.#told.isOver;
     const running = membership.list().filter(({ id }) => leaving.includes(id) && this.#readiness.isHealthy(id));
@@ -92,9 +91,7 @@ export class StepChecks {
     const told = { key, isOver: running.length === 0 };
     this.#told = told;
     if (told.isOver) return true;
-    const calls = running.map(({ id, peerUrls }) =>
-      directory.identity(peerUrls, toJson({ leave: { clusterId, id } }), Math.max(1000, options.electionMs)),
-    );
+    const calls = running.map(({ id, peerUrls }) => machines.ask(peerUrls, "leave", { clusterId, id }));
     Promise.all(calls)
       .then(() => {
         told.isOver = true;

@@ -66,12 +66,11 @@ export class FeatureCheck {
   }
 
   async #ask({ peerUrls }: MemberRecord, feature: Feature): Promise<Obstacle | undefined> {
-    const { directory, options } = this.#context;
-    // The refusal should arrive before the usual timeout of a client.
-    const timeoutMs = 2 * options.electionMs;
-    const answer = await directory.versions(peerUrls, timeoutMs);
-    const version = parseVersion(answer?.server ?? "");
-    if (answer === undefined || version === undefined) return silent;
+    const { directory, machines } = this.#context;
+    const result = await machines.versions(peerUrls, machines.whileClientWaits);
+    if (result.kind !== "answer") return silent;
+    const [answer, version] = [result.value, parseVersion(result.value.server)];
+    if (version === undefined) return silent;
     if (answer.features !== undefined) {
       if (answer.features.includes(feature)) return undefined;
       return { isCertain: true, reason: "runs a release of Quorate without this feature" };
@@ -84,7 +83,8 @@ export class FeatureCheck {
       };
     }
     // f625f28 reports the same version as etcd 3.6, but it alone has no leases. No lease has the ID 0 of this renewal.
-    const renewal = await directory.lease(peerUrls, leasePaths.renew, emptyBytes, timeoutMs).catch(() => undefined);
+    const { onceMs } = machines.whileClientWaits;
+    const renewal = await directory.lease(peerUrls, leasePaths.renew, emptyBytes, onceMs).catch(() => undefined);
     if (renewal === undefined) return silent;
     return lacksLeases(renewal) ? { isCertain: true, reason: "runs the release f625f28 of Quorate" } : undefined;
   }

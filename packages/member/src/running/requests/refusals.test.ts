@@ -1,7 +1,7 @@
 import { Backend } from "@quorate/backend";
 import { DiskError, silentLogger, utf8Encode } from "@quorate/base";
 import { expect, test } from "vitest";
-import { BootError } from "../../lifecycle/bootstrap.ts";
+import { BootError } from "../../data-dir/boot-error.ts";
 import { toBootError } from "../../data-dir/opening.ts";
 import { Node, TestCluster } from "../../testing/cluster.ts";
 

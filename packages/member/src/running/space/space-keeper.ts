@@ -1,10 +1,10 @@
 import { AlarmAction, AlarmType, encodeAlarmRequest, KvError, nameOrId } from "@quorate/api";
 import { errorText, freeSpaceOf, InvariantError, RepeatFilter } from "@quorate/base";
 import { anonymous, type MemberRecord, RequestKind } from "@quorate/state";
-import type { MemberContext } from "../context.ts";
-import { Fields, toJson } from "../../asking/card.ts";
-import { runningOperation } from "../../records/operation-store.ts";
+import type { SpaceReport } from "../../asking/questions.ts";
 import type { MemberPorts } from "../../options.ts";
+import { runningOperation } from "../../records/operation-store.ts";
+import type { MemberContext } from "../context.ts";
 import type { Requests } from "../requests/requests.ts";
 import {
   allHaveRoom,
@@ -13,7 +13,6 @@ import {
   isWorthDefragmenting,
   type OtherMember,
   type SpaceFacts,
-  type SpaceReport,
   whyNotItsTurn,
 } from "./verdict.ts";
 
@@ -135,17 +134,11 @@ export class SpaceKeeper {
   }
 
   async #ask({ id, peerUrls }: MemberRecord): Promise<OtherMember["report"]> {
-    const { clusterId, directory, link, options } = this.#context;
+    const { clusterId, link, machines } = this.#context;
     if (link.activeSince(id) === 0) return "silent";
-    const answer = await directory.identity(
-      peerUrls,
-      toJson({ space: { clusterId, id } }),
-      2 * Math.max(1000, options.electionMs),
-    );
-    // An earlier release takes the question for a malformed one.
-    if (answer.kind === "foreign" || (answer.kind === "silent" && answer.error === "status 400")) return "foreign";
-    const read = (f: Fields): SpaceReport => ({ isBusy: f.flag("isBusy"), hasRoom: f.flag("hasRoom") });
-    return (answer.kind === "answer" && Fields.parse(answer.body, (f) => f.object("space", read))) || "silent";
+    const result = await machines.ask(peerUrls, "space", { clusterId, id }, { workMs: machines.deadlines.firstMs });
+    if (result.kind === "answer") return result.value.space;
+    return result.kind === "foreign" ? "foreign" : "silent";
   }
 
   async #endAlarm(): Promise<void> {

@@ -1,4 +1,5 @@
 /** The decisions of `--auto-defrag`. */
+import type { SpaceReport } from "../../asking/questions.ts";
 
 export interface SpaceFacts {
   readonly sizeBytes: number;
@@ -32,12 +33,6 @@ export function isWorthDefragmenting(facts: SpaceFacts): boolean {
 export const freeBytesNeeded = ({ inUseBytes }: SpaceFacts): number => Math.ceil(1.15 * inUseBytes) + 128_000_000;
 
 /** What a member says after a quorum has confirmed that it is up to date. */
-export interface SpaceReport {
-  /** It defragments, or is asking the others whether it may. */
-  readonly isBusy: boolean;
-  readonly hasRoom: boolean;
-}
-
 export interface OtherMember {
   readonly label: string;
   readonly isVoter: boolean;

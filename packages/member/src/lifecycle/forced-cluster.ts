@@ -1,6 +1,6 @@
 /** `--force-new-cluster`: one member goes on alone when more than half of the members are lost. */
 import { hexId, type LogIndex } from "@quorate/base";
-import { ConfChangeType, EntryType, type Entry, encodeConfChange, encodeConfChangeV2, newEntry } from "@quorate/raft";
+import { ConfChangeType, encodeConfChange, encodeConfChangeV2, type Entry, EntryType, newEntry } from "@quorate/raft";
 import {
   changeContext,
   type JointChange,
@@ -9,15 +9,14 @@ import {
   type StateMachine,
   toRaftChange,
 } from "@quorate/state";
-import type { MemberOptions, MemberPorts } from "../options.ts";
-import { BootError } from "../lifecycle/bootstrap.ts";
-import { isKnownAsLost } from "./identity-file.ts";
-import type { OpenedLog } from "./log-opening.ts";
-import { replayMembership } from "./older-members.ts";
-import { jumpEntry } from "./revision-jump.ts";
-
-/** Time that another member has to answer. */
-const answerMs = 1000;
+import { BootError } from "../data-dir/boot-error.ts";
+import { isKnownAsLost } from "../data-dir/identity-file.ts";
+import type { OpenedLog } from "../data-dir/log-opening.ts";
+import { replayMembership } from "../data-dir/older-members.ts";
+import { removeOwn } from "../data-dir/removing.ts";
+import { jumpEntry } from "../data-dir/revision-jump.ts";
+import type { MemberOptions } from "../options.ts";
+import type { StartPorts } from "./start-ports.ts";
 
 /**
  * This file exists from a forced start until the next one without the flag. If the flag stays in a service file, and new
@@ -27,17 +26,17 @@ const markerIn = (dataDir: string): string => `${dataDir}/member/forced-new-clus
 /** The same for `--jump-revision`, which would compact the history at each start. */
 const jumpMarkerIn = (dataDir: string): string => `${dataDir}/member/jumped-revision`;
 
-async function rememberForcedCluster({ dataDir, jumpRevision }: MemberOptions, { disk }: MemberPorts): Promise<void> {
+async function rememberForcedCluster({ dataDir, jumpRevision }: MemberOptions, { disk }: StartPorts): Promise<void> {
   disk.open(markerIn(dataDir), "create", 0o600).close();
   if (jumpRevision === true) disk.open(jumpMarkerIn(dataDir), "create", 0o600).close();
   await disk.syncDirectory(`${dataDir}/member`);
 }
 
 /** Called at a start without `--force-new-cluster`. */
-export async function forgetForcedCluster({ dataDir }: MemberOptions, { disk }: MemberPorts): Promise<void> {
+export async function forgetForcedCluster({ dataDir }: MemberOptions, { disk }: StartPorts): Promise<void> {
   const markers = [jumpMarkerIn(dataDir), markerIn(dataDir)].filter((path) => disk.info(path) !== undefined);
   if (markers.length === 0) return;
-  for (const path of markers) disk.remove(path);
+  for (const path of markers) removeOwn(disk, path);
   await disk.syncDirectory(`${dataDir}/member`);
 }
 
@@ -64,22 +63,20 @@ async function checkOthersAreGone(
   others: readonly MemberRecord[],
   { clusterId }: OpenedLog,
   { ignoreOpenPorts }: MemberOptions,
-  { directory }: MemberPorts,
+  { machines }: StartPorts,
 ): Promise<void> {
   await Promise.all(
     others.map(async ({ id, peerUrls }) => {
-      const [remote, port] = await Promise.all([
-        directory.members(peerUrls, answerMs).catch(() => undefined),
-        directory.identity(peerUrls, "{}", answerMs),
-      ]);
+      const [remote, port] = await Promise.all([machines.members(peerUrls), machines.ask(peerUrls, "report", {})]);
       const where = peerUrls.join(",");
-      if (remote?.clusterId === clusterId) {
+      if (remote.kind === "answer" && remote.value.clusterId === clusterId) {
         throw new BootError(
           `--force-new-cluster: member ${hexId(id)} still runs at ${where}. This flag is for a cluster that has ` +
             "lost more than half of its members. If the cluster works, remove the flag; otherwise stop all other members first",
         );
       }
-      if (ignoreOpenPorts === true || port.kind === "closed" || (port.kind === "silent" && !port.isOpen)) return;
+      if (ignoreOpenPorts === true || port.kind === "closed" || (port.kind === "unknown" && !port.isOpen)) return;
+      if (port.kind === "answer" && port.value.kind === "waiting") return;
       throw new BootError(
         `--force-new-cluster: the port of member ${hexId(id)} at ${where} accepts connections, so the member may be ` +
           "paused or starting. Stop it first. If another program has this port, add --ignore-open-ports",
@@ -132,7 +129,7 @@ export async function appendCommitted(
 }
 
 /** Says what this member has, so that the operator can choose the one with the newest entries. */
-function tellWhatIsLeft(ports: MemberPorts, { entries, hardState, snapshot }: OpenedLog, lastWriteMs: number): void {
+function tellWhatIsLeft(ports: StartPorts, { entries, hardState, snapshot }: OpenedLog, lastWriteMs: number): void {
   const last = entries.at(-1) ?? snapshot?.metadata;
   const ageMs = Math.max(0, ports.clock.wallMs() - lastWriteMs);
   ports.logger.log("warn", "forcing a new cluster: entries that only the lost members have are lost", {
@@ -153,7 +150,7 @@ function tellWhatIsLeft(ports: MemberPorts, { entries, hardState, snapshot }: Op
  */
 export async function forceNewCluster(
   options: MemberOptions,
-  ports: MemberPorts,
+  ports: StartPorts,
   opened: OpenedLog,
   machine: StateMachine,
   lastWriteMs: number,

@@ -1,5 +1,14 @@
 /** What `--force-new-cluster` checks and writes. `running/membership/forced-cluster.test.ts` runs the members that result. */
-import { crc32cUpdate, emptyBytes, hexId, type LogFields, type MemberId, utf8Encode } from "@quorate/base";
+import {
+  answered,
+  crc32cUpdate,
+  emptyBytes,
+  hexId,
+  type LogFields,
+  type MemberId,
+  timedOut,
+  utf8Encode,
+} from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import {
   ConfChangeType,
@@ -12,10 +21,11 @@ import {
 } from "@quorate/raft";
 import { changeContext, type MemberRecord } from "@quorate/state";
 import { expect, test } from "vitest";
+import { BootError } from "../data-dir/boot-error.ts";
+import { replayMembership } from "../data-dir/older-members.ts";
 import type { IdentityAnswer } from "../options.ts";
-import { BootError } from "../lifecycle/bootstrap.ts";
 import { forceNewCluster, forgetForcedCluster } from "./forced-cluster.ts";
-import { replayMembership } from "./older-members.ts";
+import { startPortsOf } from "./start-ports.ts";
 
 const id = (number: number) => BigInt(number) as MemberId;
 const member = (number: number, isLearner = false): MemberRecord => ({
@@ -68,8 +78,8 @@ async function stoppedMember(differences: Partial<typeof usual> = {}) {
   const isThird = (urls: readonly string[]): boolean => urls.includes("http://m3:2380");
   const directory = {
     async members(urls: readonly string[]) {
-      if (!isThird(urls) || facts.clusterOfThird === undefined) throw new Error("no member answers");
-      return { clusterId: facts.clusterOfThird };
+      if (!isThird(urls) || facts.clusterOfThird === undefined) return { kind: "closed" };
+      return answered({ clusterId: facts.clusterOfThird });
     },
     identity: async (urls: readonly string[]) => (isThird(urls) ? facts.portOfThird : { kind: "closed" }),
   };
@@ -80,7 +90,7 @@ async function stoppedMember(differences: Partial<typeof usual> = {}) {
 
   const args = [
     { dataDir: "/data", ignoreOpenPorts },
-    { disk, clock, logger, directory },
+    startPortsOf({}, { disk, clock, logger, directory }),
     { wal, memberId: id(1), clusterId: 9n, hardState, entries, snapshot },
     { appliedState: { index: 10 }, membership: membersAfter([]) },
     clock.wallMs() - facts.lastWriteAgeMs,
@@ -156,7 +166,7 @@ test.each<[string, Partial<typeof usual>, number, number, number]>([
   },
 );
 
-const silent = (isOpen: boolean): IdentityAnswer => ({ kind: "silent", error: "timeout", isOpen });
+const silent = (isOpen: boolean): IdentityAnswer => timedOut(1000, isOpen);
 const stillRuns = `member ${hexId(id(3))} still runs at http://m3:2380`;
 const acceptsConnections = `the port of member ${hexId(id(3))} at http://m3:2380 accepts connections`;
 
@@ -166,7 +176,7 @@ test.each<[string, Partial<typeof usual>, string]>([
   ["another member is paused", { portOfThird: silent(true) }, acceptsConnections],
   [
     "another program has the port of a member",
-    { portOfThird: { kind: "foreign" }, ignoreOpenPorts: false },
+    { portOfThird: answered({ status: 404, body: "" }), ignoreOpenPorts: false },
     acceptsConnections,
   ],
   ["the member was removed", { members: [member(2)], removed: [id(1)] }, "was removed from the cluster"],

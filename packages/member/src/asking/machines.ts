@@ -1,0 +1,76 @@
+/** Asks other machines at their peer URLs. No method rejects. */
+import {
+  answered,
+  type Asked,
+  Asker,
+  brokenOff,
+  type ClusterId,
+  type Deadlines,
+  type MemberId,
+  type Wait,
+} from "@quorate/base";
+import type {
+  ClusterDirectory,
+  Connection,
+  IdentityAnswer,
+  MemberPorts,
+  RemoteCluster,
+  RemoteVersions,
+} from "../options.ts";
+import { Fields, toJson } from "../records/fields.ts";
+import { type QuestionKind, type RequestOf, type ResponseOf, responseReaders } from "./questions.ts";
+
+type Urls = readonly string[];
+
+/** `foreign`: the server does not know the question. It is etcd, an earlier release, or another program. */
+export type Heard<T> = Asked<T> | { readonly kind: "foreign" };
+
+export interface How extends Wait {
+  /** Only a new connection proves that an address works. An order needs one too, so that it arrives only once. */
+  readonly over?: Connection;
+}
+
+export class Machines {
+  readonly deadlines: Deadlines;
+  /** For a question on which a client's call waits. Its refusal should arrive before the usual timeout of 5 s. */
+  readonly whileClientWaits: { readonly onceMs: number };
+  readonly #directory: ClusterDirectory;
+  readonly #asker: Asker;
+
+  constructor({ clock, directory }: Pick<MemberPorts, "clock" | "directory">, deadlines: Deadlines) {
+    this.deadlines = deadlines;
+    this.whileClientWaits = { onceMs: 3 * deadlines.firstMs };
+    this.#directory = directory;
+    this.#asker = new Asker(clock, deadlines);
+  }
+
+  async ask<Kind extends QuestionKind>(
+    urls: Urls,
+    kind: Kind,
+    request: RequestOf<Kind>,
+    how: How = {},
+  ): Promise<Heard<ResponseOf<Kind>>> {
+    const json = toJson({ [kind]: request });
+    const send = (ms: number): Promise<IdentityAnswer> => this.#directory.identity(urls, json, ms, how.over ?? "kept");
+    const result = await this.#asker.ask(urls.join(), send, how);
+    if (result.kind !== "answer") return result;
+    const { status, body } = result.value;
+    // Each release with this path knows cards.
+    if (status === 404 || (status === 400 && kind !== "card")) return { kind: "foreign" };
+    if (status !== 200) return brokenOff(`it answers with the status ${status}`, true);
+    const read = (fields: Fields): Asked<ResponseOf<Kind>> => answered(responseReaders[kind](fields));
+    return Fields.parse(body, read) ?? brokenOff("it is starting, waiting or stopping", true);
+  }
+
+  members(urls: Urls, wait?: Wait): Promise<Asked<RemoteCluster>> {
+    return this.#asker.ask(urls.join(), (ms) => this.#directory.members(urls, ms), wait);
+  }
+
+  versions(urls: Urls, wait?: Wait): Promise<Asked<RemoteVersions>> {
+    return this.#asker.ask(urls.join(), (ms) => this.#directory.versions(urls, ms), wait);
+  }
+
+  runsAs(urls: Urls, who: { clusterId: ClusterId; memberId: MemberId }, wait?: Wait): Promise<Asked<boolean>> {
+    return this.#asker.ask(urls.join(), (ms) => this.#directory.runsAs(urls, who, ms), wait);
+  }
+}

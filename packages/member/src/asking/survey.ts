@@ -1,0 +1,54 @@
+/** Collects the reports of machines. */
+import { type Wait, whyUnanswered } from "@quorate/base";
+import type { Machines } from "./machines.ts";
+import { type At, confirmMs, type Question, type Report } from "./reports.ts";
+
+const noPeerPort = "this is no peer port; a member has it above its client port, by default at 2380";
+
+/** Asks the machine at a peer URL. Never rejects. */
+export async function askReport(machines: Machines, url: string, question: Question = {}, wait?: Wait): Promise<At> {
+  const silent = (why: string, isUnknown: boolean): At => ({ url, kind: "silent", why, isUnknown });
+  const workMs = question.confirm === true ? confirmMs(machines.deadlines) : 0;
+  const result = await machines.ask([url], "report", question, { ...wait, workMs });
+  if (result.kind === "answer") return { url, ...result.value };
+  if (result.kind !== "foreign") return silent(whyUnanswered(result), result.kind === "unknown");
+  const list = await machines.members([url], wait);
+  if (list.kind === "answer") return { url, kind: "foreign", ...list.value };
+  return list.kind === "unknown" && list.isLate ? silent(list.why, true) : silent(noPeerPort, false);
+}
+
+function urlsIn(report: Report): readonly string[] {
+  if (report.kind === "silent") return [];
+  if (report.kind !== "waiting") return report.members.flatMap(({ peerUrls }) => peerUrls);
+  return [...report.contacts, ...(report.pledge?.founders.flatMap(({ peerUrls }) => peerUrls) ?? [])];
+}
+
+const processOf = (one: At): string =>
+  one.kind === "waiting" ? one.token : one.kind === "member" ? one.card.badge : one.url;
+
+/**
+ * Asks the contacts, and all machines that they name. A list of contacts may be short or out of date.
+ *
+ * @returns one report for each process that answers, and one for each silent URL. Those of the contacts are first.
+ */
+export async function survey(
+  machines: Machines,
+  contacts: readonly string[],
+  question: Question = {},
+  wait?: Wait,
+): Promise<At[]> {
+  const asked = new Map<string, Promise<At>>();
+  const ask = async (url: string): Promise<At> => {
+    const report = await askReport(machines, url, question, wait);
+    add(urlsIn(report));
+    return report;
+  };
+  const add = (urls: readonly string[]): void => {
+    for (const url of urls) if (!asked.has(url)) asked.set(url, ask(url));
+  };
+  add(contacts);
+  const reports: At[] = [];
+  // The map grows meanwhile.
+  for (const report of asked.values()) reports.push(await report);
+  return reports.filter((one, at) => reports.findIndex((other) => processOf(other) === processOf(one)) === at);
+}

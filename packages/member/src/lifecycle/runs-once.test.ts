@@ -1,0 +1,40 @@
+import { answered, brokenOff, silentLogger, sleep, timedOut } from "@quorate/base";
+import { VirtualClock } from "@quorate/base/testing";
+import { expect, test } from "vitest";
+import { asksAgain, checkRunsOnce } from "./runs-once.ts";
+
+const [paused, off, noRoute] = [timedOut(1000, true), timedOut(1000, false), brokenOff("no route", false)];
+
+test.each([
+  [paused, false, 9, true],
+  [off, true, 9, true],
+  [noRoute, true, 9, true],
+  [off, false, 1, false],
+  [off, undefined, 2, true],
+  [off, undefined, 3, false],
+  [noRoute, undefined, 1, false],
+])(
+  "after %j, heard by the leader: %s, in round %i, a moved member asks again: %s",
+  (result, isHeardByLeader, round, asks) => {
+    expect(asksAgain({ result, isHeardByLeader, round })).toBe(asks);
+  },
+);
+
+test.each([
+  ["quorate start at another URL", {}, "http://copy", /already runs at http:..m1/],
+  ["quorate start at its own URL", {}, "http://m1", /started after 1000 ms/],
+  ["etcd's flags", undefined, "http://copy", /started after 1000 ms/],
+])("a start with %s meets an original that needs 3 s for an answer", async (_line, peers, url, outcome) => {
+  const clock = new VirtualClock();
+  const members = [1n, 2n].map((id) => ({ id, peerUrls: [`http://m${id}`] }));
+  const closed = async () => ({ kind: "closed" });
+  const runsAs = (_urls, _who, ms) =>
+    sleep(clock, Math.min(ms, 3000)).then(() => (ms < 3000 ? paused : answered(true)));
+  const ports = { clock, logger: silentLogger, peers, directory: { members: closed, identity: closed, runsAs } };
+  const storage = { memberId: 1n, machine: { membership: { get: () => members[0], list: () => members } } };
+  const startedMs = clock.nowMs();
+  const check = checkRunsOnce({ advertisePeerUrls: [url] }, ports, storage);
+  expect(await clock.finish(check.then(() => `started after ${clock.nowMs() - startedMs} ms`, String))).toMatch(
+    outcome,
+  );
+});

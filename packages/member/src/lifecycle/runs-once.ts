@@ -1,0 +1,90 @@
+/**
+ * Refuses to start with a copy of a data directory if the original member runs. Otherwise both would vote with the same
+ * identity, and each would get messages for the other.
+ */
+import { findFastest, hexId, sleep, type Unknown } from "@quorate/base";
+import type { MemberRecord } from "@quorate/state";
+import { BootError } from "../data-dir/boot-error.ts";
+import type { Storage } from "../data-dir/storage.ts";
+import type { MemberOptions, MemberPorts } from "../options.ts";
+import { startPortsOf } from "./start-ports.ts";
+
+/** The deadline for an address that accepts no connection has reached its maximum after this number of rounds. */
+const roundsMax = 3;
+
+export interface SilenceFacts {
+  /** The result at a URL of this member that this machine does not have. */
+  readonly result: Unknown;
+  /** Whether the leader has a live connection to this member. Undefined if no leader has answered. */
+  readonly isHeardByLeader: boolean | undefined;
+  readonly round: number;
+}
+
+/**
+ * Tells whether `quorate start` asks an old address again. Silence there is no move. The leader's word is, unless the port
+ * is open, as that of a paused process is. Without a leader the member starts, because the others may need its vote.
+ */
+export function asksAgain({ result, isHeardByLeader, round }: SilenceFacts): boolean {
+  if (result.isLate && result.isOpen) return true;
+  return isHeardByLeader ?? (result.isLate && round < roundsMax);
+}
+
+/** Returns the first value that `ask` gets of one of `others`. */
+async function firstOf<T>(
+  others: readonly MemberRecord[],
+  ask: (urls: readonly string[]) => Promise<T | undefined>,
+): Promise<T | undefined> {
+  const values = others.map(({ peerUrls }) => ask(peerUrls));
+  return await findFastest(values, async (value) => (await value) !== undefined);
+}
+
+/**
+ * Looks for the running member at the peer URLs in its own data, and at those that another member knows, because the
+ * member may have moved after the copy was made. With etcd's flags, silent members delay a start by only one deadline.
+ *
+ * @throws BootError that names the URL of the running member.
+ */
+export async function checkRunsOnce(
+  options: MemberOptions,
+  ports: MemberPorts,
+  { memberId, clusterId, machine: { membership } }: Storage,
+): Promise<void> {
+  const { clock, logger, machines, peers } = startPortsOf(options, ports);
+  const recorded = membership.get(memberId)?.peerUrls;
+  const others = membership.list().filter(({ id }) => id !== memberId);
+  // Not a member yet, or already removed. A single member has nobody to disturb, so a copy may run for a test.
+  if (recorded === undefined || others.length === 0) return;
+  const checkAt = async (url: string): Promise<void> => {
+    for (let round = 1; ; round++) {
+      const result = await machines.runsAs([url], { clusterId, memberId });
+      if (result.kind === "answer" && result.value) {
+        throw new BootError(
+          `member ${hexId(memberId)} already runs at ${url}, and --data-dir ${options.dataDir} is a copy of its data; ` +
+            "to add a member, run 'member add' and start with an empty --data-dir; to move this member, stop the other " +
+            `process, start this one, and run 'member update ${hexId(memberId)} --peer-urls=URL'`,
+        );
+      }
+      if (result.kind !== "unknown" || peers === undefined || options.advertisePeerUrls.includes(url)) return;
+      const isHeardByLeader = await firstOf(others, async (urls) => {
+        const report = await machines.ask(urls, "report", {});
+        if (report.kind !== "answer" || report.value.kind !== "member") return undefined;
+        const { card, connected } = report.value;
+        return card.clusterId === clusterId && card.lead === card.id ? connected.includes(memberId) : undefined;
+      });
+      if (!asksAgain({ result, isHeardByLeader, round })) return;
+      const advice = "if it runs there, stop one of the two processes";
+      logger.log("warn", "waiting, because this member may run at its old address", {
+        url,
+        reason: result.why,
+        advice,
+      });
+      if (!result.isLate) await sleep(clock, machines.deadlines.firstMs);
+    }
+  };
+  const told = firstOf(others, async (urls) => {
+    const list = await machines.members(urls);
+    return list.kind === "answer" ? (list.value.members.find(({ id }) => id === memberId)?.peerUrls ?? []) : undefined;
+  });
+  await Promise.all(recorded.map(checkAt));
+  await Promise.all(((await told) ?? []).filter((url) => !recorded.includes(url)).map(checkAt));
+}

@@ -1,0 +1,50 @@
+/** What `quorate init` and `quorate recover` share. */
+import { type Clock, deadlinesFor, type Random, whyUnanswered } from "@quorate/base";
+import { Machines } from "../asking/machines.ts";
+import type { Reply } from "../asking/orders.ts";
+import type { OrderKind, RequestOf } from "../asking/questions.ts";
+import type { ClusterDirectory } from "../options.ts";
+
+export interface ToolPorts {
+  readonly directory: ClusterDirectory;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Returns the peer URLs that `--peers` stands for now. @param timeoutMs for DNS, by default a second. */
+  contacts(timeoutMs?: number): Promise<readonly string[]>;
+}
+
+/** `quorate init` or `quorate recover` has failed. */
+export class LifecycleError extends Error {
+  override readonly name = "LifecycleError";
+  /** What has changed, and what to do next. */
+  readonly explanation: string;
+
+  constructor(message: string, explanation: string) {
+    super(message);
+    this.explanation = explanation;
+  }
+}
+
+/** A command that runs. */
+export interface Tool extends ToolPorts {
+  readonly machines: Machines;
+}
+
+/** @param limitMs the `--timeout` of the command. */
+export const toolOf = (ports: ToolPorts, limitMs: number): Tool => ({
+  ...ports,
+  machines: new Machines(ports, deadlinesFor({ limitMs })),
+});
+
+/** Sends an order once. Never rejects. @param workMs the time that the machine needs for it. */
+export async function order<Kind extends OrderKind>(
+  { machines }: Tool,
+  url: string,
+  kind: Kind,
+  request: RequestOf<Kind>,
+  workMs = 0,
+): Promise<Reply> {
+  const result = await machines.ask([url], kind, request, { onceMs: machines.deadlines.lastMs + workMs, over: "new" });
+  if (result.kind === "foreign") return { kind: "refused", why: "it runs etcd or an earlier release" };
+  return result.kind === "answer" ? result.value : { kind: "unknown", why: whyUnanswered(result) };
+}

@@ -1,0 +1,37 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { askAt, keptConnections } from "./ask.ts";
+
+/** Its answer is the port of the caller, which names the connection. */
+async function serve() {
+  const server = createServer(({ url, socket }, response) => url === "/" && response.end(String(socket.remotePort)));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const [url, kept] = [`http://127.0.0.1:${server.address().port}`, keptConnections({})];
+  const close = () => server.close().closeAllConnections();
+  onTestFinished(close);
+  const ask = (options, path = "/") => askAt(url, { path }, { timeoutMs: 30_000, kept, ...options });
+  return { server, close, ask, connection: async (options) => (await ask(options)).value.body };
+}
+
+test("questions share a connection, unless they ask for a new one or it is old", async () => {
+  const { connection } = await serve();
+  const first = await connection();
+  expect(await connection({ kept: undefined })).not.toBe(first);
+  const now = vi.spyOn(performance, "now").mockReturnValue(performance.now() + 21_000);
+  onTestFinished(() => now.mockRestore());
+  expect(await connection()).toBe(first);
+  expect(await connection()).not.toBe(first);
+});
+
+test("a kept connection hides neither silence nor a closed port, and its end costs no answer", async () => {
+  const { server, close, ask } = await serve();
+  await ask();
+  const late = { kind: "unknown", why: "did not answer within 0.1 s", isOpen: true, isLate: true };
+  expect(await ask({ timeoutMs: 100 }, "/never")).toEqual(late);
+  await ask();
+  server.closeAllConnections();
+  expect((await ask()).kind).toBe("answer");
+  close();
+  expect(await ask()).toEqual({ kind: "closed" });
+});

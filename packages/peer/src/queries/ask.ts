@@ -1,0 +1,55 @@
+/** Sends one question to a peer URL, and tells an answer, a refused connection and silence apart. */
+import type { ClientRequest } from "node:http";
+import { answered, type Asked, brokenOff, timedOut } from "@quorate/base";
+import { dialFailure } from "@quorate/platform";
+import { DeadlineError, Dialer, type DialSettings, type ExchangeOptions, type HttpAnswer } from "../dialing/dialer.ts";
+
+export interface AskOptions extends DialSettings {
+  /** The time limit for each URL, from the start of the connection to the end of the response. */
+  readonly timeoutMs: number;
+  /** From `keptConnections`. The question may then arrive twice. Without it, the question gets a new connection. */
+  readonly kept?: Dialer | undefined;
+}
+
+export interface HttpQuestion extends Pick<ExchangeOptions, "headers" | "body" | "answerBytesMax"> {
+  readonly method?: string;
+  readonly path: string;
+}
+
+/** Returns connections that questions share. Unused ones close by themselves. */
+export const keptConnections = (dial: DialSettings): Dialer =>
+  new Dialer({ ...dial, dialTimeoutMs: 0, ageMsMax: 20_000 });
+
+/** Never rejects. */
+export async function askAt(url: string, question: HttpQuestion, options: AskOptions): Promise<Asked<HttpAnswer>> {
+  const { timeoutMs, kept, tls, localAddress, portFor } = options;
+  const { method = "GET", path, ...rest } = question;
+  const dialer = kept ?? new Dialer({ dialTimeoutMs: 0, tls, localAddress, portFor, closesConnections: true });
+  let isOpen = false;
+  const onRequest = (request: ClientRequest): void => {
+    request.once("socket", (socket) => {
+      isOpen = request.reusedSocket;
+      if (socket.connecting) socket.once("connect", () => void (isOpen = true));
+    });
+  };
+  try {
+    return answered(await dialer.exchange(url, method, path, { ...rest, timeoutMs, repeatable: true, onRequest }));
+  } catch (cause) {
+    if (cause instanceof DeadlineError) {
+      const late = timedOut(timeoutMs, isOpen);
+      return { ...late, why: cause.lookupText ?? late.why };
+    }
+    const { code } = cause as NodeJS.ErrnoException;
+    if (code === "ECONNREFUSED" || code === "ENOENT") return { kind: "closed" };
+    return brokenOff(dialFailure(cause as Error, url), isOpen);
+  } finally {
+    if (kept === undefined) dialer.close();
+  }
+}
+
+/** Returns the result for a machine from those for its URLs. It has refused only if all of them have. */
+export function mostTelling<T>(results: readonly Asked<T>[]): Asked<T> {
+  const unknown = results.filter((result) => result.kind === "unknown");
+  const answer = results.find(({ kind }) => kind === "answer");
+  return answer ?? unknown.find(({ isOpen }) => isOpen) ?? unknown[0] ?? { kind: "closed" };
+}
