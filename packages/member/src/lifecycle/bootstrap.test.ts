@@ -141,6 +141,6 @@ describe("joining an existing cluster", () => {
 
   test("a joining member reports the reason if it cannot reach any other member", async () => {
     const { plan } = await join({});
-    expect(messageOf(plan)).toContain("cannot fetch cluster info from peer urls: http://m1:2380 refuses connections");
+    expect(messageOf(plan)).toMatch(/cannot fetch cluster info from peer urls: .*http:..m1:2380: connection refused/);
   });
 });

@@ -128,7 +128,9 @@ interface FoundCluster {
 async function listAt(urls: readonly string[], { machines }: StartPorts, wait?: Wait): Promise<RemoteCluster> {
   const result = await machines.members(urls, wait);
   if (result.kind === "answer") return result.value;
-  throw new Error(`could not retrieve cluster information from the given URLs: ${whyUnanswered(result)}`);
+  throw new Error(
+    `could not retrieve cluster information from the given URLs: ${urls.join()}: ${whyUnanswered(result)}`,
+  );
 }
 
 /** Requests the member list of one member. @throws BootError if it does not match `--initial-cluster`. */

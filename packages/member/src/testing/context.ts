@@ -15,12 +15,16 @@ export type ContextFields = Partial<Omit<MemberContext, "options" | "membership"
 /** Returns a context for the test of one part of a member. Fields that are neither given nor set here are missing. */
 export function partialContext(fields: ContextFields): MemberContext {
   const clock = fields.clock ?? new VirtualClock();
+  let machines: Machines | undefined;
   const defaults = {
     localId: 1n as MemberId,
     clock,
     scheduler: newScheduler(clock),
-    machines:
-      fields.directory && new Machines({ clock, directory: fields.directory }, deadlinesFor(fields.options ?? {})),
+    // A test may change the options before the first question.
+    get machines() {
+      machines ??= new Machines({ clock, directory: fields.directory }, deadlinesFor(fields.options ?? {}));
+      return machines;
+    },
     logger: silentLogger,
     lead: noMember,
     requestTimeoutMs: 7_000,
