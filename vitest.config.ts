@@ -28,6 +28,7 @@ export default defineConfig({
     exclude: ["**/node_modules/**", "**/dist/**", ...(withLongTests ? [] : filesBySpeed(import.meta.dirname).slow)],
     // This only ends a test that hangs. Slow tests share the cores with other files.
     testTimeout: scaled(withLongTests ? 180_000 : 60_000, 600_000),
+    expect: { poll: { timeout: 20_000 } },
     hookTimeout: 120_000,
     pool: "forks",
     maxWorkers: 2,

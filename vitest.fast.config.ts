@@ -5,7 +5,7 @@ import { relative } from "node:path";
 import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { filesBySpeed, readCosts } from "./scripts/gate/costs.ts";
-import { mocksModules } from "./scripts/gate/test-files.ts";
+import { needsOwnProcess } from "./scripts/gate/test-files.ts";
 import base from "./vitest.config.ts";
 
 const root = import.meta.dirname;
@@ -30,7 +30,7 @@ export default defineConfig({
   test: {
     sequence: { sequencer: ByCost },
     projects: [true, false].map((isolate) => {
-      const include = fast.filter((path) => mocksModules(root, path) === isolate);
+      const include = fast.filter((path) => needsOwnProcess(root, path) === isolate);
       return { ...base, test: { ...base.test, name: isolate ? "isolated" : "shared", include, isolate, maxWorkers } };
     }),
   },

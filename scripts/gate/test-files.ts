@@ -15,7 +15,8 @@ export function testFiles(root: string): string[] {
   return ["packages", "tests"].flatMap((folder) => testFilesIn(root, folder)).sort();
 }
 
-/** Tells whether a file replaces a module, so that it cannot share its modules with other files. */
-export function mocksModules(root: string, path: string): boolean {
-  return /^\s*vi\.(mock|doMock|resetModules)\(/m.test(readFileSync(join(root, path), "utf8"));
+/** Tells whether a file replaces a module or the timers of one, or sets a flag of V8 to measure the heap. */
+export function needsOwnProcess(root: string, path: string): boolean {
+  const changes = /vi\.(mock|doMock|resetModules)\(|syncBuiltinESMExports|assign\(realTimers|setFlagsFromString/;
+  return changes.test(readFileSync(join(root, path), "utf8"));
 }

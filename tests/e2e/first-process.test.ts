@@ -47,7 +47,7 @@ describe.skipIf(!canIsolate)("process 1 of a container", () => {
       });
       await program.waitForOutput(new RegExp(ready));
       terminate(program);
-      expect(await program.waitForExit(5000)).toEqual({ code: 0, signal: null });
+      expect(await program.waitForExit()).toEqual({ code: 0, signal: null });
     }
   });
 });

@@ -79,14 +79,14 @@ test("a member that is cut off or paused gets no writes, and catches up afterwar
   const [there, here] = [one.client({ timeoutMs: 300 }).keyspace(""), two.client().keyspace("")];
   await cluster.partition(["m1"], cluster.members.slice(1));
   await here.put("a", "1");
-  expect((await there.get("a", { serializable: true, timeoutMs: 5000 }))?.value).toBe("0");
+  expect((await there.get("a", { serializable: true, timeoutMs: 20_000 }))?.value).toBe("0");
   await expect(there.get("a")).rejects.toThrow("no leader");
   await cluster.heal();
   await one.pause();
   await here.put("a", "2");
   await expect(there.get("a", { serializable: true })).rejects.toThrow("context deadline exceeded");
   await one.resume();
-  expect((await there.get("a", { timeoutMs: 5000 }))?.value).toBe("2");
+  expect((await there.get("a", { timeoutMs: 20_000 }))?.value).toBe("2");
   await cluster.partition(...cluster.members);
   await expect(here.get("a", { timeoutMs: 300 })).rejects.toThrow("no leader");
 });

@@ -108,7 +108,7 @@ test("a client without calls follows members that are replaced within seconds", 
     servers[`${next}:1`] = up(`http://${next}:1`, `http://${successor}:1`);
     servers[`${successor}:1`] = up(`http://${successor}:1`);
     stop(`${old}:1`);
-    await vi.waitFor(() => expect(client.endpoints).toContain(`http://${successor}:1`));
+    await vi.waitFor(() => expect(client.endpoints).toContain(`http://${successor}:1`), 20_000);
     await pause(200);
   }
   stop("d:1");

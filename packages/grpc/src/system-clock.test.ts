@@ -16,5 +16,6 @@ test.each([
     expect(fire).not.toHaveBeenCalled();
   } finally {
     vi.useRealTimers();
+    Object.assign(realTimers, { setTimeout, clearTimeout });
   }
 });

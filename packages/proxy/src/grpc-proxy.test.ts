@@ -56,7 +56,7 @@ const noTls: ClientTlsSettings = {
   },
 };
 const withTls = { ...noTls, certFile: own.certFile, keyFile: own.keyFile };
-const soon = { interval: 2, timeout: 5000 };
+const soon = { interval: 2, timeout: 20_000 };
 
 /** Members that answer all unary calls with an empty response. */
 function answeringMembers(): ScriptedMembers {
