@@ -2,6 +2,7 @@ import { newScheduler } from "@quorate/base";
 import { processClock } from "@quorate/base/testing";
 import { once } from "node:events";
 import { type AddressInfo, connect as connectPlain, createServer } from "node:net";
+import { Duplex } from "node:stream";
 import { connect } from "node:tls";
 import { type TlsPolicy } from "@quorate/platform";
 import { Certificates } from "@quorate/platform/testing";
@@ -10,6 +11,9 @@ import { fetchMembers } from "./queries/queries.ts";
 import { introduce, startMember, type TestMember, untilStreaming } from "./testing/cluster.ts";
 import { MemoryLogger } from "./testing/fake-host.ts";
 import { appendsWith, messageWith } from "./testing/messages.ts";
+
+const closedEarly =
+  "the other side closed the connection during the TLS handshake: it has timed out, or refuses this member's certificate; its log says why";
 
 let certificates: Certificates;
 const started: TestMember[] = [];
@@ -135,7 +139,7 @@ test("a member logs that another member refuses its certificate", async () => {
     asks(url, certificates.policy("good", { allowedHostnames: ["elsewhere.test"] })),
   ).resolves.toHaveProperty("kind", "unknown");
   const errors = (): unknown[] => logger.lines.map(({ fields }) => fields?.["error"]);
-  await expect.poll(errors).toContainEqual(expect.stringMatching(/^remote error: tls: bad certificate/));
+  await expect.poll(errors).toContainEqual(closedEarly);
   logger.lines.length = 0;
   await expect(asks(url, certificates.policy("good", { trustAnyServer: true }))).resolves.toHaveProperty(
     "kind",
@@ -168,4 +172,14 @@ test("each of several allowed common names and host names is accepted on both si
   const host = await start(0xb2n, certificates.policy("good", { allowedHostnames: ["elsewhere", "localhost"] }));
   await expect(asks(host.url, certificates.policy("good"))).resolves.toHaveProperty("kind", "answer");
   await expect(asks(host.url, certificates.policy("renewed"))).resolves.toHaveProperty("kind", "unknown");
+});
+
+test("a member logs no bad certificate if a caller gives up during the handshake", async () => {
+  const { url, logger } = await start(0xa1n, certificates.policy("good"));
+  const raw = connectPlain(Number(new URL(url).port), "127.0.0.1");
+  const caller = connect({ socket: new Duplex({ read: () => undefined, write: (hello) => raw.write(hello) }) });
+  await once(raw, "data");
+  for (const socket of [raw, caller]) socket.destroy();
+  const errors = (): unknown[] => logger.lines.flatMap(({ fields }) => fields?.["error"] ?? []);
+  await expect.poll(errors).toEqual([closedEarly]);
 });

@@ -19,12 +19,9 @@ const distrustedGraceMs = 1000;
  * connection.
  */
 const alertBytesMax = 40;
-/**
- * Clients in Go refuse a certificate with an alert that has the first part of this text. Clients in Node finish the
- * handshake and close the connection.
- */
-const refusedByClient =
-  "remote error: tls: bad certificate: the other side closed the connection after it received this member's certificate; its log says why";
+/** A client in Node refuses a certificate without an alert, so that looks the same as the end of its deadline. */
+const closedEarly =
+  "the other side closed the connection during the TLS handshake: it has timed out, or refuses this member's certificate; its log says why";
 
 export interface TlsGateOptions {
   readonly policy: TlsPolicy;
@@ -77,8 +74,8 @@ export class TlsGate {
     this.#server.on("tlsClientError", (error, socket) => {
       const { text, isSilent } = handshakeFailure(error, socket.authorizationError);
       // Health checks that only test whether the port is open send no bytes.
-      const refusedUs = isSilent && options.endpoint === "peer" && rawSocketOf(socket).bytesRead > 0;
-      if (refusedUs) this.#refuse(socket, refusedByClient);
+      const hasBegun = isSilent && options.endpoint === "peer" && rawSocketOf(socket).bytesRead > 0;
+      if (hasBegun) this.#refuse(socket, closedEarly);
       else this.#refuse(socket, text, isSilent);
     });
   }
@@ -115,7 +112,7 @@ export class TlsGate {
     const remote = remoteOf(socket);
     const onEnd = (): void => {
       socket.off("end", onEnd).off("error", onEnd);
-      if (socket.bytesRead - bytesRead <= alertBytesMax) this.#log(remote, refusedByClient);
+      if (socket.bytesRead - bytesRead <= alertBytesMax) this.#log(remote, closedEarly);
     };
     socket.on("end", onEnd).on("error", onEnd);
   }
