@@ -354,7 +354,7 @@ describe("errors of calls", () => {
   test(
     "the reason of an outage is asked for once at a time, and kept for two seconds",
     inNetwork(async (net) => {
-      const read = vi.fn(() => net.sleep(100).then(() => outage as never));
+      const read = vi.fn(() => net.sleep(100).then(() => ({ ...outage, quorumDoubt: "" }) as never));
       const reasons = new Outage(read, () => net.nowMs);
       const seen = [];
       for (const ms of [0, 99, 2, 1998, 1, 101, 1999]) {
@@ -630,7 +630,7 @@ describe("connections", () => {
       const once = { timeoutMs: Infinity };
       await net.failure(call(net.caller({ endpoints: ["a", "http://b"], tls, ...limits }), "read", once));
       await net.failure(call(net.caller({ endpoints: ["c", "https://d"] }), "read", once));
-      const usual = { dialTimeoutMs: 2000, keepaliveTimeMs: 10_000, keepaliveTimeoutMs: 6000 };
+      const usual = { dialTimeoutMs: 2000, dialMsMax: 8000, keepaliveTimeMs: 10_000, keepaliveTimeoutMs: 6000 };
       expect(net.dials.map((dial) => [dial.tls, dial.limits])).toEqual([
         [tls, limits],
         [undefined, limits],

@@ -146,6 +146,7 @@ class GrpcTransport implements StreamTransport {
       target: endpoint.unix ? { path: host } : { host, port },
       newLookup: () => hostLookups.forSocket(),
       connectTimeoutMs: limits.dialTimeoutMs,
+      connectMsMax: limits.dialMsMax,
       backoff,
       isMarked: limits.isForStatus === true,
       keepalive: {

@@ -111,6 +111,8 @@ export interface TlsOptions {
 export interface ConnectionLimits {
   /** Timeout of connecting. 0 or less disables it. */
   readonly dialTimeoutMs: number;
+  /** After the timeout, the attempt to connect may go on for later calls, up to this time. */
+  readonly dialMsMax?: number | undefined;
   /** While calls or streams are open, the connection is pinged after this time without traffic. At least 10 s. */
   readonly keepaliveTimeMs: number;
   /** A connection is closed if it does not answer a ping within this time. */

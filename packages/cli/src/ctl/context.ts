@@ -80,14 +80,13 @@ export class Context {
     const token = side === "" ? this.options.string("auth-jwt-token") : "";
     const requestBytesMax = this.options.number("max-request-bytes");
     const responseBytesMax = this.options.number("max-recv-bytes");
-    const dialTimeoutMs = this.options.number("dial-timeout");
     return {
       endpoints,
       followMembers,
       connect: io.connect,
       tls: await (this.#tls[side] ??= openTls(io, this.options, side)),
       timeoutMs,
-      dialTimeoutMs,
+      ...(this.options.given("dial-timeout") && { dialTimeoutMs: this.options.number("dial-timeout") }),
       keepaliveTimeMs: this.options.number("keepalive-time"),
       keepaliveTimeoutMs: this.options.number("keepalive-timeout"),
       ...(requestBytesMax > 0 ? { requestBytesMax } : {}),

@@ -1,4 +1,5 @@
 /** Opens the connections of a client, with its TLS options and limits, and with the guard of its cluster. */
+import { deadlinesFor } from "@quorate/base";
 import { ClusterGuard, type GuardOwner } from "../cluster-guard.ts";
 import { connectWith } from "../custom-connect.ts";
 import type { Endpoint } from "../endpoint.ts";
@@ -47,8 +48,11 @@ export class Dialer {
       keepaliveTimeoutMs = limitsDefault.keepaliveTimeoutMs,
       responseBytesMax,
       responseMemory,
+      timeoutMs = 0,
     } = this.#options;
-    const limits = { dialTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs, responseBytesMax, responseMemory };
+    const limitMs = purpose.isForStatus === true && Number.isFinite(timeoutMs) ? timeoutMs : 0;
+    const dialMsMax = this.#options.dialTimeoutMs === undefined ? deadlinesFor({ limitMs }).lastMs : undefined;
+    const limits = { dialTimeoutMs, dialMsMax, keepaliveTimeMs, keepaliveTimeoutMs, responseBytesMax, responseMemory };
     return this.#connect(endpoint, tls, { ...limits, ...purpose }, onLost);
   }
 }

@@ -35,7 +35,10 @@ export interface CallerOptions {
    * limit. Default: no limit.
    */
   readonly responseMemory?: ResponseMemory;
-  /** Timeout of connecting. 0 or less disables it. Default: 2,000. */
+  /**
+   * Timeout of connecting. 0 or less disables it. By default, a call tries the next endpoint after 2 s, while the attempt
+   * to connect goes on for up to 8 s.
+   */
   readonly dialTimeoutMs?: number;
   /** Time without traffic after which a connection in use is pinged. Default and minimum: 10,000. */
   readonly keepaliveTimeMs?: number;

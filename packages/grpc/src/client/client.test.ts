@@ -334,7 +334,29 @@ describe("connections of a client", () => {
     const setup = new ClientSetup({ connectTimeoutMs: 3000 });
     const call = setup.unary();
     setup.clock.advanceSync(3001);
-    expect(call.outcome).toMatch(/^14 .*did not answer in time/);
+    expect(call.outcome).toMatch(/^14 .*did not answer within 3 s/);
+    expect(setup.sockets[0]?.destroyed).toBe(true);
+  });
+
+  test.each([false, true])(
+    "a slow connection outlives its timeout, and serves later calls (marked: %s)",
+    (isMarked) => {
+      const setup = new ClientSetup({ connectTimeoutMs: 2000, connectMsMax: 8000, isMarked });
+      const first = setup.unary();
+      setup.clock.advanceSync(3000);
+      if (!isMarked) expect(first.outcome).toMatch(/^14 .*Error while dialing: the server did not answer within 2 s/);
+      const call = isMarked ? first : setup.unary();
+      answer(setup.accept(), 1, hello);
+      expect([call.outcome, setup.sockets.length]).toEqual(["ok hello", 1]);
+    },
+  );
+
+  test("a slow connection is given up at its longest time", () => {
+    const setup = new ClientSetup({ connectTimeoutMs: 2000, connectMsMax: 8000 });
+    setup.unary();
+    setup.clock.advanceSync(7999);
+    expect(setup.sockets[0]?.destroyed).toBe(false);
+    setup.clock.advanceSync(2);
     expect(setup.sockets[0]?.destroyed).toBe(true);
   });
 

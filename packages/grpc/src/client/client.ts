@@ -1,5 +1,13 @@
 /** A gRPC client for one server. It uses one connection at a time, and connects again when it ends. */
-import { type Clock, errorText, newScheduler, type Scheduler, type Timer, withoutOpensslPrefix } from "@quorate/base";
+import {
+  type Clock,
+  errorText,
+  newScheduler,
+  type Scheduler,
+  timedOut,
+  type Timer,
+  withoutOpensslPrefix,
+} from "@quorate/base";
 import { X509Certificate } from "node:crypto";
 import net, { type Socket } from "node:net";
 import tls, { TLSSocket } from "node:tls";
@@ -18,6 +26,8 @@ import type { CallOptions, ClientKeepaliveOptions, ClientState, GrpcClientOption
 import { ClientSession, type SessionOwner } from "./session.ts";
 import { smallMessageBytes } from "./stream.ts";
 import { UnaryClientCall, type UnaryCallback, type UnaryReply } from "./unary.ts";
+
+const dialingText = (reason: string): string => `connection error: desc = "transport: Error while dialing: ${reason}"`;
 
 const noOptions: CallOptions = {};
 
@@ -182,11 +192,18 @@ export class GrpcClient implements SessionOwner {
     socket.on("error", onError);
     socket.on("close", onClose);
     const limitMs = this.#options.connectTimeoutMs ?? 20_000;
-    if (limitMs > 0) {
-      this.#timer = this.clock.startTimer(limitMs, () =>
-        this.#onConnectError(name?.whyLate() ?? "the server did not answer in time"),
-      );
-    }
+    const { connectMsMax = 0, isMarked = false } = this.#options;
+    const waitUntil = (ms: number): void => {
+      this.#timer = this.clock.startTimer(limitMs, () => {
+        const [lookup, reason] = [name?.whyLate(), `the server ${timedOut(ms, !socket.connecting).why}`];
+        // TCP repeats its first packet ever more rarely, so a new attempt finds a returning machine sooner.
+        if (lookup !== undefined || ms >= connectMsMax / (socket.connecting ? 2 : 1))
+          return this.#onConnectError(lookup ?? reason);
+        waitUntil(ms + limitMs);
+        if (!isMarked) this.#failWaiting(dialingText(reason));
+      });
+    };
+    if (limitMs > 0) waitUntil(limitMs);
     const begin = (): void => {
       socket.off("error", onError);
       socket.off("close", onClose);
@@ -294,6 +311,11 @@ export class GrpcClient implements SessionOwner {
     }
   }
 
+  #failWaiting(text: string): void {
+    const failing = [...this.#waiting].filter((call) => !call.waitsForReady);
+    for (const call of failing) call.fail(GrpcCode.unavailable, text);
+  }
+
   #onConnectError(cause: string): void {
     if (this.#state !== "connecting") return;
     const reason = withoutOpensslPrefix(cause);
@@ -303,12 +325,11 @@ export class GrpcClient implements SessionOwner {
     this.#session = undefined;
     // Some TLS servers do not always send why they refuse a certificate. An earlier attempt may have received the reason.
     if (!isBareClose(reason) || !this.#lastError.includes(" alert ")) {
-      this.#lastError = `connection error: desc = "transport: Error while dialing: ${this.#withHint(reason)}"`;
+      this.#lastError = dialingText(this.#withHint(reason));
     }
     this.#setState("failed", reason);
     socket?.destroy();
-    const failing = [...this.#waiting].filter((call) => !call.waitsForReady);
-    for (const call of failing) call.fail(GrpcCode.unavailable, this.#lastError);
+    this.#failWaiting(this.#lastError);
     // The callbacks of the failed calls may have closed the client.
     if (this.state !== "failed") return;
     this.#timer = this.clock.startTimer(this.#backoff.nextMs(), () => {

@@ -56,6 +56,11 @@ export interface GrpcClientOptions {
   readonly connectionWindowBytes?: number;
   /** Timeout from connecting until the server's settings arrive. 0 or less disables it. */
   readonly connectTimeoutMs?: number;
+  /**
+   * An attempt goes on after its timeout, up to this time, so that a slow server is reached at all. The waiting calls fail
+   * after each timeout, and can move to another server. Calls on a marked connection keep waiting.
+   */
+  readonly connectMsMax?: number | undefined;
   readonly backoff?: Partial<BackoffOptions>;
   readonly keepalive?: Partial<ClientKeepaliveOptions>;
   /**

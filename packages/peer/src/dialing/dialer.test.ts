@@ -43,3 +43,13 @@ test("a request fails if the response changes to another protocol (N10)", async 
   dialer.close();
   server.close();
 });
+
+test("the dial after one that has timed out gets a longer timeout", async () => {
+  const lookups = { forSocket: () => ({ lookup: () => undefined, whyLate: () => undefined }) };
+  const dialer = new Dialer({ dialTimeoutMs: 20, lookups });
+  const dial = () => dialer.start("http://slow.invalid:2380", "GET", "/", {}, new ResponseSplitter()).end();
+  await expect(once(dial(), "response")).rejects.toThrow("i/o timeout");
+  const second = dial().on("error", () => undefined);
+  onTestFinished(() => void second.destroy());
+  expect((await once(second, "socket"))[0].timeout).toBe(4000);
+});

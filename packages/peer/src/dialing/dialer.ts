@@ -8,6 +8,7 @@ import {
 import { Agent as SecureAgent, request as secureRequest } from "node:https";
 import { connect, isIP, type Socket, type TcpNetConnectOpts } from "node:net";
 import { type ConnectionOptions, connect as secureConnect } from "node:tls";
+import { deadlinesFor } from "@quorate/base";
 import { clientTlsOptions, type HostLookups, hostLookups, type TlsPolicy } from "@quorate/platform";
 import type { ResponseSplitter } from "../streams/response-splitter.ts";
 import { parseTarget, type UrlTarget } from "./urls.ts";
@@ -19,6 +20,9 @@ import { parseTarget, type UrlTarget } from "./urls.ts";
 const reuseWithinMs = 4_500;
 /** The dial timeout is for TCP. A busy machine needs longer for TLS, and a new attempt would only add to its work. */
 const handshakeTimeoutMs = 5000;
+/** The dial timeout after one has passed. Questions give the same time to a machine that accepts no connection. */
+const slowDialMs = deadlinesFor({}).lastMs / 2;
+const slowUrlsMax = 256;
 /** The same as in etcd. */
 const tcpKeepAliveMs = 30_000;
 
@@ -82,6 +86,8 @@ export class Dialer {
   readonly #lookups: HostLookups;
   readonly #plain: PlainAgent;
   readonly #secure: SecureAgent;
+  /** The last dial of these URLs has timed out. */
+  readonly #slowUrls: Set<string> = new Set();
 
   constructor(options: DialSettings & DialerOptions) {
     this.#tls = options.tls;
@@ -124,13 +130,17 @@ export class Dialer {
       method,
       path,
       headers: { ...headers, Host: target.authority },
-      timeout: this.#dialTimeoutMs,
+      timeout: Math.max(this.#dialTimeoutMs, this.#slowUrls.has(url) ? slowDialMs : 0),
       ...(target.socketPath === undefined
         ? { hostname: target.hostname, ...this.#route(target.port) }
         : { socketPath: target.socketPath }),
     };
     const request = this.#request(target, common, connection);
-    const tooLate = (): void => void request.destroy(new Error(`dial ${url}: ${name.whyLate() ?? "i/o timeout"}`));
+    const tooLate = (): void => {
+      if (this.#slowUrls.size >= slowUrlsMax) this.#slowUrls.clear();
+      if (name.whyLate() === undefined) this.#slowUrls.add(url);
+      request.destroy(new Error(`dial ${url}: ${name.whyLate() ?? "i/o timeout"}`));
+    };
     if (this.#dialTimeoutMs > 0) request.once("timeout", tooLate);
     // Without this listener, Node would close the connection and report nothing, so the caller would wait forever.
     request.once("upgrade", (_response, socket: Socket) => {
@@ -140,6 +150,7 @@ export class Dialer {
     request.once("socket", (socket) => {
       const connected = (): void => {
         request.off("timeout", tooLate);
+        if (!request.reusedSocket) this.#slowUrls.delete(url);
         socket.setTimeout(0);
       };
       socket.setNoDelay(true);
@@ -154,7 +165,7 @@ export class Dialer {
 
   #request(target: UrlTarget, common: RequestOptions, connection: "kept" | "own" | ResponseSplitter): ClientRequest {
     if (typeof connection === "object") {
-      const createConnection = (): Socket => this.#connectWithSplitter(target, connection, common.lookup);
+      const createConnection = (): Socket => this.#connectWithSplitter(target, connection, common);
       return (target.secure ? secureRequest : plainRequest)({ ...common, createConnection });
     }
     if (!target.secure) return plainRequest({ ...common, agent: connection === "own" ? false : this.#plain });
@@ -162,10 +173,10 @@ export class Dialer {
     return secureRequest({ ...common, agent, ...this.#tlsOptions() });
   }
 
-  #connectWithSplitter(target: UrlTarget, splitter: ResponseSplitter, lookup: RequestOptions["lookup"]): Socket {
+  #connectWithSplitter(target: UrlTarget, splitter: ResponseSplitter, { lookup, timeout }: RequestOptions): Socket {
     const { hostname, port, socketPath } = target;
     const where = socketPath === undefined ? { host: hostname, lookup, ...this.#route(port) } : { path: socketPath };
-    const options = { ...where, timeout: this.#dialTimeoutMs, onread: splitter.onread };
+    const options = { ...where, timeout, onread: splitter.onread };
     const name = hostname === "" ? target.authority : hostname;
     const socket = target.secure
       ? secureConnect({

@@ -1,7 +1,7 @@
 import { Dialer, type DialSettings } from "../dialing/dialer.ts";
 import type { PeerBinaryAnswer } from "../host.ts";
 
-/** After this time, another member may already be the leader. */
+/** After this time, another member may already be the leader. The next dial gets longer. */
 const dialTimeoutMs = 1000;
 
 /** The response can contain all keys of a lease. */
