@@ -31,14 +31,15 @@ test("quoratectl doctor ends with 0 at once if nothing needs action", async () =
 });
 
 test.each([
-  [[], 2000],
-  [["--dial-timeout=1s"], 2000],
-  [["--dial-timeout=3s"], 3000],
-])("quoratectl doctor %j gives a member %i ms, looks three times, and ends with 1", async (args, timeoutMs) => {
+  [[], 5],
+  [["--command-timeout=60s"], 60],
+  [["--dial-timeout=1s", "--command-timeout=1s"], 2],
+  [["--dial-timeout=7s"], 7],
+])("quoratectl doctor %j gives a member up to %i s, looks three times, and ends with 1", async (args, seconds) => {
   const { code, out, ms } = await quoratectl(args);
   expect([code, ms]).toEqual([1, 4000]);
   expect(out).toContain(
-    `CRITICAL: no endpoint answers (no-answer)\n  - ${endpoint}: no answer within ${timeoutMs} ms\n`,
+    `CRITICAL: the state of the cluster is unknown (no-answer)\n  - ${endpoint}: did not answer within ${seconds} s\n`,
   );
 });
 

@@ -27,6 +27,9 @@ export class Caller {
   readonly #failover: Failover;
   readonly #login: Login | undefined;
   readonly #closing = new AbortController();
+  readonly #forStatus: Map<string, StreamTransport> = new Map();
+  /** Set by an owner that reads the status again and again. @internal */
+  keepsStatusConnections = false;
   /** Explains why members close new connections. `Client` sets it. */
   explainOutage: ((endpoint: string) => Explained | undefined) | undefined;
 
@@ -83,6 +86,13 @@ export class Caller {
   /** Opens a separate connection, which a member accepts also before it is ready. The caller closes it. */
   connectForStatus(endpoint: Endpoint): StreamTransport {
     return this.#failover.dialer.dial(endpoint, { isForStatus: true }, () => undefined);
+  }
+
+  /** Like `connectForStatus`, but the connection is shared, and closes with the client. @internal */
+  keptForStatus(endpoint: Endpoint): StreamTransport {
+    const transport = this.#forStatus.get(endpoint.text) ?? this.connectForStatus(endpoint);
+    this.#forStatus.set(endpoint.text, transport);
+    return transport;
   }
 
   /** Reads the member list, and adds the addresses of members that answer. */
@@ -239,6 +249,8 @@ export class Caller {
   /** Refuses new calls, waits for the running ones, and closes all connections. Idempotent. */
   async close(): Promise<void> {
     this.#closing.abort();
+    // A paused member never closes its side, so nothing waits for these.
+    for (const transport of this.#forStatus.values()) transport.close().catch(() => undefined);
     await this.#failover.close();
   }
 }

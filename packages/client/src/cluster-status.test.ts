@@ -15,8 +15,10 @@ import {
 } from "@quorate/api";
 import { toClusterId, toMemberId } from "@quorate/base";
 import { describe, expect, test } from "vitest";
+import { Client } from "./client.ts";
 import { parseEndpoint } from "./endpoint.ts";
 import { addressesOf } from "./etcd-status.ts";
+import { withMembers } from "./testing/test-members.ts";
 import {
   answer,
   hang,
@@ -44,6 +46,7 @@ describe("clusterStatus", () => {
     ["quorum@Infinity down@0 quorum@10", "c", 10],
     ["none@0 quorum@499", "b", 499],
     ["quorum@501 none@0", "b", 500],
+    ["quorum@3000 none@2000", "a", 3000],
     ["none@20 none@10 down@30", "a", 30],
   ])(
     "of the endpoints %j, the status of %s counts after %i ms",
@@ -133,6 +136,58 @@ describe("clusterStatus", () => {
       const before = net.calls.length;
       await expect(net.client().clusterStatus()).rejects.toMatchObject({ code: "userEmpty" });
       expect(net.calls).toHaveLength(before + 1);
+    }),
+  );
+});
+
+describe("slow answers", () => {
+  test(
+    "a late endpoint leaves the status unknown, and a console asks again over the same connection",
+    inNetwork(async (net) => {
+      net.serve("a", () => net.sleep(4500).then(() => status({ hasQuorum: true })));
+      const client = new Client(Object.assign(net.caller(), { keepsStatusConnections: true }));
+      await expect(client.clusterStatus({ timeoutMs: 4000 })).rejects.toMatchObject({
+        explanation: expect.stringMatching(/^The status is unknown.*\n.*a:2379: did not answer within 4 s$/),
+      });
+      expect([(await client.clusterStatus()).hasQuorum, net.dials.length]).toEqual([true, 1]);
+    }),
+  );
+
+  test.each([
+    [2000, 5000, true, /^$/],
+    [6000, 20_000, true, /^$/],
+    [60_000, 5000, false, /^m1: did not answer within [\d.]+ s; m2: .*; m3: /],
+  ])(
+    "a learner whose questions take %i ms denies no quorum within %i ms",
+    withMembers(3, async (members, delayMs, timeoutMs, hasQuorum, doubt) => {
+      const { net, etcd } = members;
+      await net.sleep(6000);
+      await etcd.client.memberAdd(["http://m4:2380"], true);
+      await members.join("m4");
+      await net.sleep(2000);
+      members.statusDelayMs = delayMs;
+      const found = await net.client({ endpoints: ["m4"], timeoutMs }).clusterStatus();
+      expect(found).toMatchObject({ hasQuorum, quorumDoubt: expect.stringMatching(doubt) });
+    }),
+  );
+
+  test(
+    "a voter without a leader reports the lost quorum at the first call, also if the others are silent",
+    withMembers(3, async (members) => {
+      for (const name of ["m2", "m3"]) members.kill(name);
+      members.statusDelayMs = 60_000;
+      await members.net.sleep(3000);
+      expect(await members.net.client().clusterStatus()).toMatchObject({ hasQuorum: false, quorumDoubt: "" });
+      expect(members.net.callsOf("Membership/Status").filter(({ host }) => host === "m1")).toHaveLength(1);
+    }),
+  );
+
+  test(
+    "members of etcd that need 1.5 s are asked again with a longer deadline",
+    inNetwork(async (net) => {
+      for (const method of ["Maintenance/Status", "KV/Range"])
+        net.on(method, (call) => net.sleep(1500).then(call.forward));
+      expect(statesOf(await serveEtcd(net, [{}, {}, {}])())).toBe("healthy healthy healthy");
     }),
   );
 });

@@ -6,6 +6,7 @@ import {
   MembershipMethods,
   Status,
 } from "@quorate/api";
+import { timedOut } from "@quorate/base";
 import type { Caller } from "./caller.ts";
 import type { CallerRequest } from "./calling/options.ts";
 import type { Endpoint } from "./endpoint.ts";
@@ -14,7 +15,7 @@ import { statusFromEtcd, withLagFromEtcd } from "./etcd-status.ts";
 import { throwIfAborted } from "./signals.ts";
 import { StatusCalls } from "./status-calls.ts";
 
-/** After an answer without a quorum, the other endpoints have this time to show one. */
+/** After an answer without a quorum, the other endpoints have as long again to show one, and at least this time. */
 const graceMs = 500;
 /** Pause before all endpoints are asked again. A member that has just started opens its port a little later. */
 const retryMs = 200;
@@ -33,17 +34,24 @@ async function askAll(caller: Caller, calls: StatusCalls): Promise<ClusterStatus
   await new Promise<unknown>((resolve) => {
     const asked = calls.endpoints.map(async (endpoint, at) => {
       try {
-        const answer = await askEndpoint(calls, endpoint);
-        answers[at] = answer;
+        let answer = (answers[at] = await askEndpoint(calls, endpoint));
+        // The member keeps asking the others meanwhile.
+        while (answer.quorumDoubt !== "" && Number.isFinite(calls.leftMs) && calls.leftMs > retryMs) {
+          await calls.pause(retryMs);
+          answer = answers[at] = await askEndpoint(calls, endpoint);
+        }
         if (answer.hasQuorum) resolve(undefined);
-        else caller.pause(graceMs, calls.signal).then(resolve, resolve);
+        else caller.pause(Math.max(graceMs, calls.elapsedMs), calls.signal).then(resolve, resolve);
       } catch (error) {
         errors.push(error);
       }
     });
     Promise.all(asked).then(resolve, resolve);
   });
-  return answers.find((answer) => answer?.hasQuorum) ?? answers.find((answer) => answer !== undefined) ?? errors;
+  const all = answers.filter((answer) => answer !== undefined);
+  return (
+    all.find(({ hasQuorum }) => hasQuorum) ?? all.find(({ quorumDoubt }) => quorumDoubt === "") ?? all[0] ?? errors
+  );
 }
 
 /**
@@ -63,15 +71,22 @@ export async function readClusterStatus(caller: Caller, request: CallerRequest =
     const [first = noEndpointsError()] = result;
     const lasting = result.filter((error) => !isTemporary(error));
     if (lasting.length === result.length || timeoutMs === Number.POSITIVE_INFINITY) throw first;
-    if (caller.nowMs() + retryMs >= deadlineMs) throw lasting.length > 0 ? lasting[0] : noAnswer(caller, result);
+    if (caller.nowMs() + retryMs >= deadlineMs)
+      throw lasting.length > 0 ? lasting[0] : noAnswer(caller, result, timeoutMs);
     await caller.pause(retryMs, request.signal);
   }
 }
 
-function noAnswer(caller: Caller, errors: readonly unknown[]): ClientError {
+function noAnswer(caller: Caller, errors: readonly unknown[], timeoutMs: number): ClientError {
   const failures = errors.filter((error) => error instanceof ClientError);
-  const causes = failures.map(({ endpoint, message }) => `\n  ${endpoint}: ${message}`).join("");
-  const explanation = `No endpoint answers. Start a member, or give the client URL of one that runs.${causes}`;
+  const isLate = ({ status }: ClientError): boolean => status === Status.deadlineExceeded;
+  const causes = failures.map(
+    (one) => `\n  ${one.endpoint}: ${isLate(one) ? timedOut(timeoutMs, false).why : one.message}`,
+  );
+  const summary = failures.some(isLate)
+    ? "The status is unknown. Ask again, with a longer timeout or at another endpoint."
+    : "No endpoint answers. Start a member, or give the client URL of one that runs.";
+  const explanation = summary + causes.join("");
   const unsent = failures.find((error) => failureOf(error)?.unsent);
   return deadlineError(failures[0]?.endpoint, {
     explanation,

@@ -18,16 +18,24 @@ import {
   newMemberHealth,
   ProtoError,
   quorumOf,
+  Status,
   type StatusResponse,
 } from "@quorate/api";
-import { type ClusterId, emptyBytes, type MemberId, noMember, utf8Encode } from "@quorate/base";
+import {
+  answered,
+  type Asked,
+  type ClusterId,
+  emptyBytes,
+  type MemberId,
+  noMember,
+  timedOut,
+  utf8Encode,
+} from "@quorate/base";
 import { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
 import { codeOfMessage, toError } from "./errors.ts";
 import type { StatusCalls } from "./status-calls.ts";
 import type { Outcome } from "./transport.ts";
 
-/** A member that needs longer for its own status counts as unreachable. */
-const probe = { timeoutMs: 1000 } as const;
 /** Members answer at different moments, so a busy cluster always shows some lag. */
 const lagEntriesMax = 1000;
 /** The pauses between the looks at a member that is behind. */
@@ -79,7 +87,7 @@ async function askListed(
   const anonymous = await calls.send(to, path, emptyBytes, { timeoutMs, isAnonymous: true });
   if (anonymous.ok || codeOfMessage(anonymous.message) !== "userEmpty") return anonymous;
   // An empty transaction needs no user. A learner refuses it, and has no other way to show its cluster.
-  const empty = await calls.send(to, KVMethods.txn, emptyBytes, { ...probe, isAnonymous: true });
+  const empty = await calls.send(to, KVMethods.txn, emptyBytes, { timeoutMs, isAnonymous: true });
   const isLearner = !empty.ok && codeOfMessage(empty.message) === "notSupportedForLearner";
   if (!isLearner && decoded(empty, decodeTxnResponse)?.header?.clusterId !== clusterId) return anonymous;
   const outcome = await calls.send(to, path, emptyBytes, { timeoutMs });
@@ -90,7 +98,7 @@ async function askListed(
 }
 
 async function statusAt(calls: StatusCalls, to: Endpoint, clusterId: ClusterId): Promise<StatusResponse | undefined> {
-  const outcome = await askListed(calls, to, clusterId, MaintenanceMethods.status, probe.timeoutMs);
+  const outcome = await askListed(calls, to, clusterId, MaintenanceMethods.status, calls.probeMs);
   const status = decoded(outcome, decodeStatusResponse);
   return status?.header?.clusterId === clusterId ? status : undefined;
 }
@@ -130,16 +138,18 @@ async function quorateStatusAt(
   clusterId: ClusterId,
 ): Promise<ClusterStatusResponse | undefined> {
   // The member itself waits up to a second for a silent one.
-  const outcome = await askListed(calls, to, clusterId, MembershipMethods.status, 2 * probe.timeoutMs);
+  const outcome = await askListed(calls, to, clusterId, MembershipMethods.status, calls.probeMs + 1000);
   const status = decoded(outcome, decodeClusterStatusResponse);
   return status?.header?.clusterId === clusterId ? status : undefined;
 }
 
 /** A linearizable read proves a quorum, also if this machine reaches only one member. */
-async function canRead(calls: StatusCalls, from: Endpoint): Promise<boolean> {
+async function tryRead(calls: StatusCalls, from: Endpoint): Promise<Asked<boolean>> {
   const request = encodeRangeRequest({ key: utf8Encode("health"), countOnly: true });
-  const outcome = await calls.send(from, KVMethods.range, request, probe);
-  return outcome.ok || codeOfMessage(outcome.message) === "permissionDenied";
+  const timeoutMs = calls.probeMs;
+  const outcome = await calls.send(from, KVMethods.range, request, { timeoutMs });
+  if (!outcome.ok && outcome.status === Status.deadlineExceeded) return timedOut(timeoutMs, true);
+  return answered(outcome.ok || codeOfMessage(outcome.message) === "permissionDenied");
 }
 
 function judge(member: Member, status: Observed | undefined, lag: number, hasLeader: boolean): [MemberState, string] {
@@ -192,11 +202,12 @@ export async function statusFromEtcd(calls: StatusCalls, from: Endpoint): Promis
   const list = decodeMemberListResponse(listed.message);
   const clusterId = list.header?.clusterId ?? (0n as ClusterId);
   const addresses = addressesOf(from, list.members);
-  const [statuses, isReadable, better] = await Promise.all([
+  const [statuses, read, better] = await Promise.all([
     statusesAt(calls, addresses, clusterId),
-    canRead(calls, from),
+    tryRead(calls, from),
     Promise.all(addresses.map((to) => quorateStatusAt(calls, to, clusterId))),
   ]);
+  const isReadable = read.kind === "answer" && read.value;
   const best = better.find((status) => status?.hasQuorum) ?? (isReadable ? undefined : better.find(Boolean));
   if (best !== undefined) return withLag(best, statuses);
 
@@ -207,6 +218,7 @@ export async function statusFromEtcd(calls: StatusCalls, from: Endpoint): Promis
   const leader = newest[0]?.leader ?? noMember;
   const followers = voters.filter(({ id }) => leader !== noMember && statuses.get(id)?.leader === leader);
   const hasQuorum = isReadable || followers.length >= quorumOf(voters.length);
+  const isKnown = hasQuorum || voters.some(({ id }) => statuses.get(id)?.leader === noMember);
   const commitIndex = highestCommit(statuses);
   const members = list.members.map((member): MemberHealth => {
     const status = statuses.get(member.id);
@@ -229,6 +241,7 @@ export async function statusFromEtcd(calls: StatusCalls, from: Endpoint): Promis
     header: list.header,
     leader: hasQuorum ? leader : noMember,
     ...countVoters(members, hasQuorum),
+    quorumDoubt: isKnown || read.kind !== "unknown" ? "" : `a read at ${from.text}: ${read.why}`,
     members,
     commitIndex,
     missingGuarantees: [...missingGuarantees],

@@ -5,8 +5,12 @@ const freshMs = 2000;
 /** Timeout of the question. A member needs two seconds if others are paused. */
 export const outageTimeoutMs = 3000;
 
-function explainOutage({ header, members }: ClusterStatusResponse, endpoint: string): Explained | undefined {
+function explainOutage(
+  { header, members, quorumDoubt }: ClusterStatusResponse,
+  endpoint: string,
+): Explained | undefined {
   const stalled = members.find(({ id, state }) => id === header?.memberId && state === "stalled");
+  if (stalled === undefined && quorumDoubt !== "") return undefined;
   if (stalled === undefined) return header && explainQuorum(members, header.memberId, [endpoint]);
   const explanation = `${memberText(stalled)} serves no clients, because ${stalled.reason}. Use another member.`;
   return { explanation, reason: "DISK_STALLED" };

@@ -1,4 +1,5 @@
 /** The connections and calls of one attempt to read the status of a cluster. */
+import { deadlinesFor } from "@quorate/base";
 import type { Caller } from "./caller.ts";
 import type { CallerRequest } from "./calling/options.ts";
 import type { Endpoint } from "./endpoint.ts";
@@ -21,6 +22,7 @@ export class StatusCalls {
   readonly #caller: Caller;
   readonly #request: CallerRequest;
   readonly #deadlineMs: number;
+  readonly #startedMs: number;
   readonly #transports = new Map<string, Transport>();
   readonly #closing = new AbortController();
   readonly #end: ReturnType<typeof firstOf>;
@@ -30,6 +32,7 @@ export class StatusCalls {
     this.#caller = caller;
     this.#request = request;
     this.#deadlineMs = deadlineMs;
+    this.#startedMs = caller.nowMs();
     this.#end = firstOf(this.#closing.signal, caller.closing, request.signal);
     expectManyListeners(this.signal);
   }
@@ -37,6 +40,19 @@ export class StatusCalls {
   /** Fires when the attempt ends. */
   get signal(): AbortSignal {
     return this.#end.signal;
+  }
+
+  get elapsedMs(): number {
+    return this.#caller.nowMs() - this.#startedMs;
+  }
+
+  get leftMs(): number {
+    return Math.max(1, this.#deadlineMs - this.#caller.nowMs());
+  }
+
+  /** The deadline for a listed member. It grows by the time that the earlier questions have taken. */
+  get probeMs(): number {
+    return Math.min(this.leftMs, deadlinesFor({}).firstMs + this.elapsedMs);
   }
 
   pause(ms: number): Promise<void> {
@@ -54,9 +70,10 @@ export class StatusCalls {
 
   #send(to: Endpoint, path: string, message: Uint8Array, options: SendOptions): Promise<Outcome> {
     throwIfAborted(this.signal);
-    const transport = this.#transports.get(to.text) ?? this.#caller.connectForStatus(to);
-    this.#transports.set(to.text, transport);
-    const leftMs = Math.max(1, this.#deadlineMs - this.#caller.nowMs());
+    const kept = this.#caller.keepsStatusConnections ? this.#caller.keptForStatus(to) : undefined;
+    const transport = kept ?? this.#transports.get(to.text) ?? this.#caller.connectForStatus(to);
+    if (kept === undefined) this.#transports.set(to.text, transport);
+    const { leftMs } = this;
     const timeoutMs = Math.min(leftMs, options.timeoutMs ?? leftMs);
     const metadata = options.isAnonymous === true ? [] : this.#caller.metadataWith(this.#request.metadata ?? []);
     return new Promise((resolve) =>

@@ -89,7 +89,7 @@ function App(): JSX.Element {
             Asking the cluster…
           </p>
         )}
-        {error === undefined && state?.hasQuorum === false && screen !== "quorum" && (
+        {error === undefined && state?.hasQuorum === false && state.quorumDoubt === "" && screen !== "quorum" && (
           <p class="problem" role="alert">
             The cluster has no quorum, so it can neither write nor read current data.{" "}
             <a href="#quorum">See what to do.</a>

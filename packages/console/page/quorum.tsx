@@ -29,9 +29,13 @@ function Verdict({ state, alarms }: { state: ClusterState; alarms: readonly stri
             ? "The cluster writes"
             : state.hasQuorum
               ? "An alarm stops all writes"
-              : "No quorum: the cluster cannot write"}
+              : state.quorumDoubt !== ""
+                ? "The quorum is unknown"
+                : "No quorum: the cluster cannot write"}
         </h1>
-        <p class="lead">{state.hasQuorum ? `Can lose ${canLoseText(canLose, hasZones(state))}` : count}</p>
+        <p class="lead">
+          {state.hasQuorum ? `Can lose ${canLoseText(canLose, hasZones(state))}` : state.quorumDoubt || count}
+        </p>
         {alarms.map((alarm) => (
           <p>
             Alarm: {alarm}. See <a href="#space">Space</a>.

@@ -34,11 +34,11 @@ export interface Backend {
 }
 
 const actions: Actions = { ...keyActions, ...clusterActions };
-const statusTimeoutMs = 3000;
 
 export function openBackend({ options, diagnosis, commandStart }: Target, allowsChanges: boolean): Backend {
-  const monitor = new Monitor(diagnosis);
   const caller = new Caller({ ...options, followMembers: true, oneCluster: true });
+  caller.keepsStatusConnections = true;
+  const monitor = new Monitor(diagnosis, caller.timeoutMs);
   const client = new Client(caller);
   const lockSearch = new LockSearch(
     (id) => lockNamesOf(client, id),
@@ -71,7 +71,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
     return (actions[change.kind] as (tools: Tools, change: Change) => Action)(tools, change);
   };
   const statusNow = async (): Promise<ClusterStatusResponse> => {
-    const status = await client.clusterStatus({ timeoutMs: statusTimeoutMs });
+    const status = await client.clusterStatus();
     // The client learns the other members now, so that it outlives its endpoints.
     if (client.endpoints.length < status.members.length) client.findMembers().catch(() => undefined);
     return status;
@@ -97,6 +97,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
         leader,
         policy,
         hasQuorum,
+        quorumDoubt,
         canLose = { members: 0, zones: 0 },
         members,
         operation: id,
@@ -116,6 +117,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
         clusterId: hexId(header?.clusterId ?? 0n),
         allowsChanges,
         hasQuorum,
+        quorumDoubt,
         canLose,
         members: rows,
         operation: operation && operationRow(operation),

@@ -66,6 +66,8 @@ export interface ClusterState {
   readonly clusterId: string;
   readonly allowsChanges: boolean;
   readonly hasQuorum: boolean;
+  /** The missing answers, if they leave the quorum unknown. */
+  readonly quorumDoubt: string;
   readonly canLose: CanLose;
   readonly members: readonly MemberRow[];
   /** Those of the healthy voters. */

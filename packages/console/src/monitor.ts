@@ -10,7 +10,6 @@ const pointsMax = 300;
 const gapMs = 30_000;
 /** Each member reads its whole database for a comparison of the data. */
 const compareMs = 600_000;
-const hashTimeoutMs = 5000;
 
 /** Returns how much a counter has grown. Undefined if the member has restarted. */
 function growth(name: string, now: Patient, before: Look): number | undefined {
@@ -43,6 +42,7 @@ export class Monitor {
   /** Undefined before the first one. */
   look: Look | undefined;
   readonly #diagnosis: Diagnosis;
+  readonly #hashTimeoutMs: number;
   readonly #points: Point[] = [];
   #health: Promise<Health> | undefined;
   #staleAtMs = 0;
@@ -51,7 +51,8 @@ export class Monitor {
   /** From the last comparison. */
   #differences: readonly Finding[] = [];
 
-  constructor(diagnosis: Diagnosis) {
+  constructor(diagnosis: Diagnosis, hashTimeoutMs: number) {
+    this.#hashTimeoutMs = hashTimeoutMs;
     this.#diagnosis = diagnosis;
   }
 
@@ -66,7 +67,9 @@ export class Monitor {
 
   async #examine(): Promise<Health> {
     const compares = this.look !== undefined && performance.now() >= this.#compareAtMs;
-    const { look, report, isSettled, suspected } = await this.#diagnosis.next(compares ? hashTimeoutMs : undefined);
+    const { look, report, isSettled, suspected } = await this.#diagnosis.next(
+      compares ? this.#hashTimeoutMs : undefined,
+    );
     const isDifference = ({ code }: Finding): boolean => code === "data-differs";
     if (compares) {
       this.#differences = report.findings.filter(isDifference);

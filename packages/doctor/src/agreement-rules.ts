@@ -189,6 +189,20 @@ function addressFindings({ look }: Case): Finding[] {
       ];
       return [critical("no-answer", "", { title, evidence: failed.map(evidenceOf), steps })];
     }
+    if (failed.some(({ late }) => late !== undefined)) {
+      const steps = [
+        {
+          text: "Run doctor again with a higher --command-timeout. Check the endpoints, the network, and the load of the machines.",
+        },
+      ];
+      return [
+        critical("no-answer", "", {
+          title: "the state of the cluster is unknown",
+          evidence: failed.map(evidenceOf),
+          steps,
+        }),
+      ];
+    }
     const steps = [
       {
         text: "Check the endpoints. For TLS, they need https:// and --cacert, and perhaps --cert and --key. With a cluster key, they need --credentials or --cluster-key.",

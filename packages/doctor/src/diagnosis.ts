@@ -73,7 +73,9 @@ function summaryOf({ members, status, own }: Look): string {
   const leader = members.find(({ id }) => id === status.leader)?.label ?? "being elected";
   const state = status.hasQuorum
     ? `the leader is ${leader}, and it can lose ${counted(status.canLose?.members ?? 0, "member")}`
-    : "it has no quorum";
+    : status.quorumDoubt === ""
+      ? "it has no quorum"
+      : "its quorum is unknown";
   return `Cluster ${hexId(own[0]?.clusterId ?? 0n)} has ${counted(members.length, "member")}; ${state}.`;
 }
 
@@ -153,6 +155,8 @@ export class Diagnosis {
       look.members.some(
         ({ view }) => (view?.status?.raftAppliedIndex ?? Number.POSITIVE_INFINITY) < look.status.commitIndex,
       );
+    // A port that has accepted the connection may answer within the next, longer deadline.
+    const isSlow = [...look.views, ...look.members.flatMap(({ peers }) => peers)].some(({ late }) => late?.isOpen);
     this.#findings = all;
     if (this.#looks.push(look) > pausesMs.length + 1) this.#looks.shift();
     const report = {
@@ -161,7 +165,12 @@ export class Diagnosis {
       findings,
       unchecked: uncheckedIn(look, hashTimeoutMs !== undefined),
     };
-    return { look, report, suspected: all, isSettled: !mayLag && !all.some(({ code }) => passing.has(code)) };
+    return {
+      look,
+      report,
+      suspected: all,
+      isSettled: !mayLag && !isSlow && !all.some(({ code }) => passing.has(code)),
+    };
   }
 
   /** Looks once at a healthy cluster, and up to three times at another one. */

@@ -3,7 +3,7 @@ import type { X509Certificate } from "node:crypto";
 import { get, type RequestOptions } from "node:http";
 import { connect, isIP, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { errorText, withoutOpensslPrefix } from "@quorate/base";
+import { errorText, timedOut, type Unknown, withoutOpensslPrefix } from "@quorate/base";
 import { type Endpoint, type TlsOptions, toNodeTls } from "@quorate/client";
 import { hostLookups, readSystemAuthorities } from "@quorate/platform";
 
@@ -16,6 +16,8 @@ export interface HttpAnswer {
   readonly isRefused: boolean;
   readonly certificate: X509Certificate | undefined;
   readonly error: string;
+  /** Set if the deadline has passed. */
+  readonly late?: Unknown | undefined;
   /** By the `Date` header, the clock of the server is at least so far ahead of this machine, or behind if negative. */
   readonly clockAheadMs?: number | undefined;
 }
@@ -41,7 +43,7 @@ export function getText(
   const sentMs = Date.now();
   let clockAheadMs: number | undefined;
   let certificate: X509Certificate | undefined;
-  let isAlive = false;
+  let [isAlive, isOpen] = [false, false];
   const createConnection = (): Socket => {
     if (!endpoint.tls) return connect(where);
     const ca = tls?.ca ?? (tls?.insecureSkipVerify === true ? undefined : readSystemAuthorities());
@@ -55,10 +57,8 @@ export function getText(
   return new Promise((resolve) => {
     const finish = (body: string | undefined, error: unknown): void => {
       const { code = "" } = (error ?? {}) as NodeJS.ErrnoException;
-      const text =
-        code === "ABORT_ERR"
-          ? (dns.whyLate() ?? `no answer within ${timeoutMs} ms`)
-          : withoutOpensslPrefix(errorText(error ?? ""));
+      const late = code === "ABORT_ERR" ? timedOut(timeoutMs, isOpen) : undefined;
+      const text = late === undefined ? withoutOpensslPrefix(errorText(error ?? "")) : (dns.whyLate() ?? late.why);
       resolve({
         body,
         // An alert during the handshake fails the waiting write. Then only the text names it.
@@ -66,6 +66,7 @@ export function getText(
         isRefused: code === "ECONNREFUSED",
         certificate,
         error: text,
+        late,
         clockAheadMs,
       });
     };
@@ -73,7 +74,7 @@ export function getText(
       host: endpoint.unix ? "localhost" : host,
       port,
       path,
-      createConnection,
+      createConnection: () => createConnection().once("connect", () => void (isOpen = true)),
       signal: AbortSignal.timeout(timeoutMs),
     };
     try {

@@ -136,7 +136,7 @@ export async function lookAt(prober: Prober, hashTimeoutMs?: number): Promise<Lo
       const view = own.find(({ id }) => id === member.id);
       const isHashed = hashTimeoutMs !== undefined && view !== undefined && reachesQuorum(view) && revisions.length > 1;
       const secure = own.every(checksConnections) ? undefined : endpointsIn(member.peerUrls).find(({ tls }) => tls);
-      const [peers, hash, trust] = await Promise.all([
+      const [peers, hash] = await Promise.all([
         Promise.all(
           endpointsIn(member.peerUrls).map(async (endpoint) => ({
             url: endpoint.text,
@@ -144,8 +144,8 @@ export async function lookAt(prober: Prober, hashTimeoutMs?: number): Promise<Lo
           })),
         ),
         isHashed ? prober.hash(view, Math.min(...revisions), hashTimeoutMs) : undefined,
-        secure && prober.trust(secure),
       ]);
+      const trust = secure && peers.some(({ late }) => late === undefined) ? await prober.trust(secure) : undefined;
       const lag = {
         lagEntries: commitIndex - (view?.status?.raftAppliedIndex ?? 0),
         isLagUnknown: view?.status === undefined,
@@ -156,11 +156,13 @@ export async function lookAt(prober: Prober, hashTimeoutMs?: number): Promise<Lo
   );
   members.sort((a, b) => a.label.localeCompare(b.label, "en", { numeric: true }));
   const leader = hasQuorum ? (health?.leader ?? sorted[0]?.status?.leader ?? noMember) : noMember;
+  const doubts = own.map(({ quorumDoubt = "" }) => quorumDoubt);
   const status = {
     ...newClusterStatusResponse(),
     header: sorted[0]?.status?.header,
     ...health,
     ...countVoters(members, hasQuorum),
+    quorumDoubt: hasQuorum || doubts.includes("") ? "" : (doubts[0] ?? ""),
     leader,
     commitIndex,
     members,

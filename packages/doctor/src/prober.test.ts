@@ -21,7 +21,7 @@ import {
   MembershipMethods,
   Status,
 } from "@quorate/api";
-import { emptyBytes } from "@quorate/base";
+import { emptyBytes, timedOut } from "@quorate/base";
 import { parseEndpoint } from "@quorate/client";
 import { failed } from "@quorate/client/testing";
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
@@ -89,7 +89,7 @@ describe("the prober", () => {
     vi.mocked(getText).mockImplementation(async (_, path) => pages[path] ?? page(undefined));
     const prober = new Prober(
       { endpoints: [endpoint], connect: open, user: { name: "root", password: "p" }, tls },
-      2000,
+      { firstMs: 2000, lastMs: 5000 },
     );
     onTestFinished(() => prober.close());
     const count = (wanted) => calls.filter(({ name }) => name === wanted).length;
@@ -121,7 +121,7 @@ describe("the prober", () => {
   });
 
   test.each([
-    ["is late", late, "no answer within 2000 ms"],
+    ["is late", late, "did not answer within 2 s"],
     [
       "refuses the connection",
       failed(14, 'connection error: desc = "transport: Error while dialing: refused"'),
@@ -136,6 +136,17 @@ describe("the prober", () => {
     });
     expect(await view()).toMatchObject({ error, id: undefined, isDenied: false, canRead: false, isReadDenied: false });
     expect(calls.length).toBe(1);
+  });
+
+  test.each([
+    [1n, [2000, 4000, 5000], "a read at http://m1:2379: did not answer within 5 s"],
+    [0n, [2000, 2000, 2000], undefined],
+  ])("at a member with the leader %s, a late read gets %j ms", async (leader, deadlines, quorumDoubt) => {
+    const { view, calls } = setUp({
+      anonymous: { status: ok(encodeStatusResponse({ header, leader })), health: late, read: late },
+    });
+    expect([await view(), await view(), await view()][2]).toMatchObject({ quorumDoubt });
+    expect(calls.filter(({ name }) => name === "read").map(({ timeoutMs }) => timeoutMs)).toEqual(deadlines);
   });
 
   test("a learner of etcd has a status, but no list, no health and no read", async () => {
@@ -257,7 +268,7 @@ describe("the prober", () => {
   });
 
   test("an endpoint that is given twice counts once, and has no TLS without options for it", () => {
-    const prober = new Prober({ endpoints: ["m1:1", "m2:1", "m1:1"], connect: vi.fn() }, 1);
+    const prober = new Prober({ endpoints: ["m1:1", "m2:1", "m1:1"], connect: vi.fn() }, { firstMs: 1, lastMs: 1 });
     onTestFinished(() => prober.close());
     expect(prober.given.map(({ text, tls }) => `${text} ${tls}`)).toEqual(["m1:1 false", "m2:1 false"]);
   });
@@ -325,7 +336,11 @@ describe("the HTTP probe", () => {
   test("the probe gives up on a silent server after its timeout", async () => {
     const timer = new AbortController();
     const timeout = vi.spyOn(AbortSignal, "timeout").mockReturnValue(timer.signal);
-    expect(await probeOf(() => timer.abort())).toEqual({ ...silent, error: "no answer within 30000 ms" });
+    expect(await probeOf(() => timer.abort())).toEqual({
+      ...silent,
+      error: "did not answer within 30 s",
+      late: timedOut(30_000, true),
+    });
     expect(timeout).toHaveBeenCalledWith(30_000);
   });
 

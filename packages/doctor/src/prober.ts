@@ -1,4 +1,7 @@
-/** Asks single addresses what they know. Each question has one attempt, and needs no quorum unless it says so. */
+/**
+ * Asks single addresses what they know. Each question has one attempt in a look, and a longer deadline in the next look if
+ * it was late. It needs no quorum unless it says so.
+ */
 import type { X509Certificate } from "node:crypto";
 import {
   ClusterMethods,
@@ -20,7 +23,20 @@ import {
   Status,
   type StatusResponse,
 } from "@quorate/api";
-import { emptyBytes, errorText, type MemberId, parseHexId, toMemberId, utf8Encode } from "@quorate/base";
+import {
+  answered,
+  Asker,
+  type Deadlines,
+  emptyBytes,
+  errorText,
+  type MemberId,
+  noMember,
+  parseHexId,
+  timedOut,
+  toMemberId,
+  type Unknown,
+  utf8Encode,
+} from "@quorate/base";
 import {
   Caller,
   type CallerOptions,
@@ -29,7 +45,6 @@ import {
   type Outcome,
   parseEndpoint,
   type TlsOptions,
-  type Transport,
 } from "@quorate/client";
 import { getText, type HttpAnswer } from "./http-probe.ts";
 import { Metrics } from "./metrics.ts";
@@ -40,6 +55,10 @@ export interface View {
   readonly endpoint: Endpoint;
   /** Why it has told no status. Empty if it has. */
   readonly error: string;
+  /** Set if its status or its metrics have not arrived within the deadline. */
+  readonly late?: Unknown | undefined;
+  /** The missing answers, if they leave it unknown whether this member reaches a quorum. */
+  readonly quorumDoubt?: string | undefined;
   /** The member runs, but tells its status only to a user with more rights. */
   readonly isDenied: boolean;
   readonly id: MemberId | undefined;
@@ -75,6 +94,9 @@ const needsRights = (outcome: Outcome): boolean =>
     codeOfMessage(outcome.message) ?? "",
   );
 
+const isLate = (outcome: Outcome | undefined): boolean =>
+  outcome?.ok === false && outcome.status === Status.deadlineExceeded;
+
 function argsIn(vars: string | undefined): string[] {
   try {
     const { cmdline } = JSON.parse(vars ?? "") as { cmdline?: unknown };
@@ -94,28 +116,31 @@ export class Prober {
   /** Why the user could not log in. */
   loginError = "";
   readonly #caller: Caller;
-  readonly #timeoutMs: number;
-  readonly #transports: Map<string, Transport> = new Map();
+  readonly #asker: Asker;
   #login: Promise<void> | undefined;
   #isStale = false;
 
-  /** @param timeoutMs of each question. */
-  constructor(options: CallerOptions, timeoutMs: number) {
+  constructor(options: CallerOptions, deadlines: Deadlines) {
     this.tls = options.tls;
     this.given = [...new Set(options.endpoints)].map((text) => parseEndpoint(text, options.tls !== undefined));
-    this.#caller = new Caller({ ...options, followMembers: false, timeoutMs });
-    this.#timeoutMs = timeoutMs;
+    this.#caller = new Caller({ ...options, followMembers: false, timeoutMs: deadlines.lastMs });
+    this.#asker = new Asker(this.#caller, deadlines);
   }
 
-  #send(
-    to: Endpoint,
-    path: string,
-    message: Uint8Array,
-    hasToken: boolean,
-    timeoutMs = this.#timeoutMs,
-  ): Promise<Outcome> {
-    const transport = this.#transports.get(to.text) ?? this.#caller.connectForStatus(to);
-    this.#transports.set(to.text, transport);
+  /** Returns the result also if it is late, because its other parts are evidence too. */
+  #paced<T extends Pick<View, "late">>(question: string, send: (ms: number) => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const attempt = async (ms: number) => {
+        const result = await send(ms);
+        resolve(result);
+        return result.late ?? answered(result);
+      };
+      this.#asker.ask(question, attempt).catch(reject);
+    });
+  }
+
+  #send(to: Endpoint, path: string, message: Uint8Array, hasToken: boolean, timeoutMs: number): Promise<Outcome> {
+    const transport = this.#caller.keptForStatus(to);
     const options = {
       metadata: hasToken ? this.#caller.metadataWith([]) : [],
       timeoutMs,
@@ -125,13 +150,7 @@ export class Prober {
   }
 
   /** A login needs a quorum, so it comes only after a member has asked for it. */
-  async #ask(
-    to: Endpoint,
-    isTrusted: boolean,
-    path: string,
-    message: Uint8Array = emptyBytes,
-    timeoutMs?: number,
-  ): Promise<Outcome> {
+  async #ask(to: Endpoint, isTrusted: boolean, path: string, message: Uint8Array, timeoutMs: number): Promise<Outcome> {
     const anonymous = await this.#send(to, path, message, false, timeoutMs);
     if (!isTrusted || !needsRights(anonymous)) return anonymous;
     this.#login ??= this.#caller.logIn().then(
@@ -157,45 +176,57 @@ export class Prober {
 
   /** @param clusterId an address that the user has not given gets a token only if it belongs to this cluster. */
   async view(endpoint: Endpoint, clusterId?: bigint): Promise<View> {
-    const askHttp = (): Promise<[HttpAnswer, HttpAnswer, HttpAnswer | undefined]> =>
+    const askHttp = (ms: number): Promise<[HttpAnswer, HttpAnswer, HttpAnswer | undefined]> =>
       Promise.all([
-        getText(endpoint, "/metrics", this.tls, this.#timeoutMs),
-        getText(endpoint, "/debug/vars", this.tls, this.#timeoutMs),
-        endpoint.tls ? this.knock(endpoint) : undefined,
+        getText(endpoint, "/metrics", this.tls, ms),
+        getText(endpoint, "/debug/vars", this.tls, ms),
+        endpoint.tls ? getText(endpoint, "/version", unverified, ms) : undefined,
       ]);
-    const http = askHttp();
-    let answer = await this.#send(endpoint, MaintenanceMethods.status, emptyBytes, false);
+    const { ms, first, told, late } = await this.#paced(endpoint.text, async (ms) => {
+      const [first, told] = await Promise.all([
+        askHttp(ms),
+        this.#send(endpoint, MaintenanceMethods.status, emptyBytes, false, ms),
+      ]);
+      return { ms, first, told, late: first[0].late ?? (isLate(told) ? timedOut(ms, true) : undefined) };
+    });
+    let answer = told;
     let { header } = decoded(answer, decodeStatusResponse) ?? {};
     let isTrusted = clusterId === undefined || header?.clusterId === clusterId;
     if (needsRights(answer)) {
       // An empty transaction needs no user. A learner refuses it, and has no other way to show its cluster.
-      const empty = await this.#send(endpoint, KVMethods.txn, emptyBytes, false);
+      const empty = await this.#send(endpoint, KVMethods.txn, emptyBytes, false, ms);
       header = decoded(empty, decodeTxnResponse)?.header;
       isTrusted ||= empty.ok
         ? header?.clusterId === clusterId
         : codeOfMessage(empty.message) === "notSupportedForLearner";
-      answer = await this.#ask(endpoint, isTrusted, MaintenanceMethods.status);
+      answer = await this.#ask(endpoint, isTrusted, MaintenanceMethods.status, emptyBytes, ms);
     }
     const status = decoded(answer, decodeStatusResponse);
     const isDenied = needsRights(answer);
     const read = encodeRangeRequest({ key: utf8Encode("health"), countOnly: true });
+    // Only a member with a leader can answer a read later.
+    const isLed = status !== undefined && status.leader !== noMember;
+    const askRead = async (grownMs: number) => {
+      const readMs = Math.max(ms, grownMs);
+      const outcome = await this.#ask(endpoint, isTrusted, KVMethods.range, read, readMs);
+      return { outcome, late: isLed && isLate(outcome) ? timedOut(readMs, true) : undefined };
+    };
     const [list, health, range] =
       status === undefined && !isDenied
         ? []
         : await Promise.all([
-            this.#ask(endpoint, isTrusted, ClusterMethods.memberList),
+            this.#ask(endpoint, isTrusted, ClusterMethods.memberList, emptyBytes, ms),
             this.#ask(
               endpoint,
               isTrusted,
               MembershipMethods.status,
               encodeClusterStatusRequest({ checkConnections: true }),
-              this.#timeoutMs + 1000,
+              ms + 1000,
             ),
-            this.#ask(endpoint, isTrusted, KVMethods.range, read),
+            isLed ? this.#paced(`read ${endpoint.text}`, askRead) : askRead(ms),
           ]);
-    const first = await http;
     // The member may have started between the two kinds of questions.
-    const [scrape, vars, handshake] = first[0].isRefused && answer.ok ? await askHttp() : first;
+    const [scrape, vars, handshake] = first[0].isRefused && answer.ok ? await askHttp(ms) : first;
     const metrics = scrape.body === undefined ? undefined : new Metrics(scrape.body);
     const named = isDenied ? parseHexId(metrics?.samples("etcd_server_id")[0]?.labels["server_id"] ?? "") : undefined;
     header = status?.header ?? header;
@@ -203,19 +234,22 @@ export class Prober {
       ? status === undefined
         ? "it does not speak etcd's API"
         : ""
-      : this.#errorOf(answer, scrape);
+      : this.#errorOf(answer, scrape, ms);
     const wait = metrics?.samples("quorate_machine_waiting_info")[0]?.labels["reason"];
+    const cluster = decoded(health, decodeClusterStatusResponse);
     return {
       endpoint,
+      late,
+      quorumDoubt: cluster?.quorumDoubt ?? (range?.late && `a read at ${endpoint.text}: ${range.late.why}`),
       error: wait === undefined ? error : `this machine waits for its cluster. ${wait}`,
       isDenied,
       id: header?.memberId ?? (named === undefined ? undefined : toMemberId(named)),
       clusterId: header?.clusterId,
       status,
       members: decoded(list, decodeMemberListResponse)?.members,
-      health: decoded(health, decodeClusterStatusResponse),
-      canRead: range?.ok === true,
-      isReadDenied: range !== undefined && needsRights(range),
+      health: cluster,
+      canRead: range?.outcome.ok === true,
+      isReadDenied: range !== undefined && needsRights(range.outcome),
       metrics,
       args: argsIn(vars.body),
       certificate: handshake?.certificate,
@@ -223,19 +257,19 @@ export class Prober {
     };
   }
 
-  #errorOf({ status, message }: Extract<Outcome, { ok: false }>, http: HttpAnswer): string {
+  #errorOf({ status, message }: Extract<Outcome, { ok: false }>, http: HttpAnswer, ms: number): string {
     if (status === Status.deadlineExceeded && connectionFaultOf(http.error) === "name") return http.error;
-    return status === Status.deadlineExceeded ? `no answer within ${this.#timeoutMs} ms` : causeOf(message);
+    return status === Status.deadlineExceeded ? timedOut(ms, true).why : causeOf(message);
   }
 
   /** Tells whether something answers at a URL, and with which certificate. Sends no credentials. */
   knock(endpoint: Endpoint): Promise<HttpAnswer> {
-    return getText(endpoint, "/version", unverified, this.#timeoutMs);
+    return this.#paced(endpoint.text, (ms) => getText(endpoint, "/version", unverified, ms));
   }
 
-  /** Tells which authorities a peer port with TLS trusts. */
+  /** Tells which authorities a peer port with TLS trusts. Ask only a port that has answered. */
   trust(endpoint: Endpoint): Promise<PortTrust | undefined> {
-    return readTrust(endpoint, this.#timeoutMs);
+    return readTrust(endpoint, this.#asker.deadlines.lastMs);
   }
 
   /** The member reads its whole database for this. */
@@ -249,6 +283,5 @@ export class Prober {
   /** Does not wait for the connections, because a paused member never closes its side. */
   async close(): Promise<void> {
     this.#caller.close().catch(() => undefined);
-    for (const transport of this.#transports.values()) transport.close().catch(() => undefined);
   }
 }

@@ -11,7 +11,7 @@ import {
   Storage,
   whyNotAside,
 } from "@quorate/member";
-import { checkConnection, type DialSettings, peerMemory, PeerTransport } from "@quorate/peer";
+import { checkConnection, type DialSettings, peerMemory, PeerTransport, statusCaller } from "@quorate/peer";
 import { NodeClock, NodeDisk, NodeRandom, peerConnectionsMax, processors, type ZapLogger } from "@quorate/platform";
 import { admitHttpAdmin } from "./auth/login.ts";
 import { Passwords, startPasswordThread } from "./auth/passwords.ts";
@@ -143,10 +143,10 @@ export class QuorateServer {
     this.#diskMetrics = new DiskMetrics(ports.disk, detector, config);
     this.#status = new StatusMonitor(this.member, {
       logger,
-      post: (...request) => ports.directory.lease(...request),
+      post: statusCaller(dial),
       activeSince: (id) => this.#transport.activeSince(id),
       dialError: (id) => this.#transport.dialError(id),
-      checkConnection: (url) => checkConnection(url, dial),
+      checkConnection: (url, timeoutMs) => checkConnection(url, dial, timeoutMs),
       diskState: () => detector.state,
     });
     const stalls = new StallHandler(this.member, {

@@ -480,6 +480,7 @@ export interface ClusterStatusResponse {
   operation: string;
   connections: ConnectionCheck[];
   policy: PolicyStatus | undefined;
+  quorumDoubt: string;
 }
 
 /** Returns a `ClusterStatusResponse` with every field at its default. */
@@ -497,11 +498,13 @@ export function newClusterStatusResponse(): ClusterStatusResponse {
     operation: "",
     connections: [],
     policy: undefined,
+    quorumDoubt: "",
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeClusterStatusResponse(w: Writer, m: Partial<ClusterStatusResponse>): void {
+  w.stringField(106, m.quorumDoubt);
   if (m.policy !== undefined) {
     const end = w.mark();
     writePolicyStatus(w, m.policy);
@@ -600,11 +603,14 @@ export function readClusterStatusResponse(r: Reader, end: number): ClusterStatus
       case 98:
         m.policy = readPolicyStatus(r, r.lengthEnd());
         break;
+      case 106:
+        m.quorumDoubt = r.string();
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]);
     }
     fields += 1;
-    if (fields > 9) r.countExtraField();
+    if (fields > 10) r.countExtraField();
   }
   r.expectEnd(end);
   return m;

@@ -3,8 +3,8 @@ import { type CommandStart, Diagnosis, Prober, type Report, withLargestPrefix } 
 import { type Context, toCommandError } from "./context.ts";
 import { readUsage } from "./usage-read.ts";
 
-/** A member that needs longer for its status counts as silent, unless --dial-timeout is higher. */
-const answerMs = 2000;
+/** The first deadline of a question, unless --dial-timeout is higher. It reaches --command-timeout in the third look. */
+const firstMsMin = 2000;
 /** The time to find the largest prefix, unless --command-timeout is given. */
 const usageMs = 120_000;
 
@@ -18,7 +18,8 @@ export const commandStartOf =
 export async function diagnosisOf(c: Context): Promise<Diagnosis> {
   const options = await c.callerOptions();
   try {
-    const prober = c.own(new Prober(options, Math.max(answerMs, c.options.number("dial-timeout"))));
+    const firstMs = Math.max(firstMsMin, c.options.number("dial-timeout"), c.timeoutMs / 4);
+    const prober = c.own(new Prober(options, { firstMs, lastMs: Math.max(firstMs, c.timeoutMs) }));
     return new Diagnosis(prober, commandStartOf(c));
   } catch (error) {
     throw toCommandError(error);

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { resolve } from "node:path";
+import { Asker, deadlinesFor } from "@quorate/base";
 import { Client, grpcConnect } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";
 import { systemText } from "../node-io.ts";
@@ -33,7 +34,6 @@ ETCDCTL_ENDPOINTS, and its exit code is that of quorate dev.
 `;
 
 const pollMs = 500;
-const statusTimeoutMs = 400;
 const ctrlC = "\x03";
 
 function isFree(port: number): Promise<boolean> {
@@ -100,7 +100,6 @@ class DevCluster {
           followMembers: false,
           endpoints: [`127.0.0.1:${clientPort}`],
           connect: grpcConnect,
-          timeoutMs: statusTimeoutMs,
         }),
     );
     this.#states = plan.members.map(({ name }) => ({ name, pid: undefined, status: undefined, ended: undefined }));
@@ -151,10 +150,14 @@ class DevCluster {
   }
 
   async #poll(stopping: Promise<void>): Promise<void> {
+    const asker = new Asker({ nowMs: () => performance.now() }, deadlinesFor({}));
     while (!this.#stopped) {
       await Promise.all(
         this.#plan.members.map(async (member, at) => {
-          const status = await statusOf(this.#clients[at] as Client, clientUrl(member));
+          const asked = await asker.ask(member.name, (ms) =>
+            statusOf(this.#clients[at] as Client, clientUrl(member), ms),
+          );
+          const status = asked.kind === "answer" ? asked.value : undefined;
           const [pid, ended] = [this.#members.pid(member), this.#members.ended(member)];
           if (status?.isLeader === true) this.#leader = member.name;
           this.#states[at] = { name: member.name, pid, status, ended };

@@ -1,10 +1,11 @@
 import { KvError } from "@quorate/api";
+import { answered, type Asked, brokenOff, errorText, timedOut } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import type { MemberState } from "./view.ts";
 
 /** Metrics need no user. */
-async function statusFromMetrics(url: string): Promise<MemberState["status"]> {
-  const text = await (await fetch(`${url}/metrics`, { signal: AbortSignal.timeout(1000) })).text();
+async function statusFromMetrics(url: string, signal: AbortSignal): Promise<MemberState["status"]> {
+  const text = await (await fetch(`${url}/metrics`, { signal })).text();
   const metric = (name: string): number => Number(new RegExp(`^etcd_${name} (.*)`, "m").exec(text)?.[1] ?? 0);
   return {
     isLeader: metric("server_is_leader") === 1,
@@ -14,18 +15,20 @@ async function statusFromMetrics(url: string): Promise<MemberState["status"]> {
   };
 }
 
-/** Returns undefined if the member has stopped or is still starting. */
-export async function statusOf(client: Client, url: string): Promise<MemberState["status"]> {
+/** Makes one attempt, so that a member that has stopped or is still starting costs no time. */
+export async function statusOf(client: Client, url: string, ms: number): Promise<Asked<MemberState["status"]>> {
+  const signal = AbortSignal.timeout(ms);
+  const unknown = (error: unknown) => (signal.aborted ? timedOut(ms, false) : brokenOff(errorText(error), false));
   try {
-    const { leader, header, dbSize } = await client.status();
-    return {
+    const { leader, header, dbSize } = await client.status({ signal, timeoutMs: Number.POSITIVE_INFINITY });
+    return answered({
       isLeader: leader !== 0n && leader === header?.memberId,
       hasLeader: leader !== 0n,
       revision: header?.revision ?? 0,
       dbSize,
-    };
+    });
   } catch (error) {
-    if (!(error instanceof KvError && error.code === "userEmpty")) return undefined;
-    return await statusFromMetrics(url).catch(() => undefined);
+    if (!(error instanceof KvError && error.code === "userEmpty")) return unknown(error);
+    return await statusFromMetrics(url, signal).then(answered, unknown);
   }
 }

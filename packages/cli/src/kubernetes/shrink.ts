@@ -36,7 +36,7 @@ export async function shrink({ io, api, name }: Release, size: Size, access: rea
     case "no-quorum":
       throw new CommandError(
         Exit.error,
-        `the pods that would stay reach no quorum, so the cluster cannot shrink from ${replicasNow} to ${size.replicas}`,
+        `the pods that would stay have not shown a quorum, so the cluster cannot shrink from ${replicasNow} to ${size.replicas}`,
         `Nothing was changed. Repair the cluster first, and keep replicas=${replicasNow} until then.`,
       );
     case "apply": {

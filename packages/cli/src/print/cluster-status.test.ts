@@ -50,3 +50,11 @@ test("without a quorum, member status advises no removal, and no forced cluster 
   expect(textFor("unstarted")).toContain("Next: start 1 of the missing voters.");
   expect(textFor("unstarted")).not.toContain("--force-new-cluster");
 });
+
+test("member status names the missing answers, and advises no recovery, while the quorum is unknown", () => {
+  const quorumDoubt = "m2: did not answer within 4 s";
+  const status = { ...statusOf(false, { role: "learner" }, { state: "unreachable" }), quorumDoubt };
+  expect(statusText(status, invocation)).toContain(`The quorum is unknown (${quorumDoubt}).`);
+  expect(statusText(status, invocation)).not.toMatch(/NO QUORUM|recover|force-new-cluster/);
+  expect(JSON.parse(statusJson(status))).toMatchObject({ hasQuorum: false, quorumDoubt });
+});

@@ -36,6 +36,7 @@ export function statusJson(status: ClusterStatusResponse): string {
     clusterId: hexId(header?.clusterId ?? 0n),
     leader: leader === noMember ? "" : hexId(leader),
     hasQuorum,
+    ...(status.quorumDoubt !== "" && { quorumDoubt: status.quorumDoubt }),
     voters,
     quorum,
     canLose: { members: canLose?.members ?? 0, zones: canLose?.zones ?? 0 },
@@ -104,7 +105,13 @@ export function statusText(
   const rows = sorted.map((member) => rowOf(member, status));
   const from = sorted.find(({ id }) => id === status.header?.memberId);
   const title = `Cluster ${hexId(status.header?.clusterId ?? 0n)}${from === undefined ? "" : `, as ${nameOf(from)} reports it`}\n`;
-  const { missingGuarantees } = status;
+  const table = invocation.isBoxed ? asciiTable(header, rows) : columns([header, ...rows]);
+  const { missingGuarantees, quorumDoubt } = status;
+  if (quorumDoubt !== "") {
+    const next =
+      "Ask a voter, or raise --command-timeout. If the voters stay silent, `quoratectl doctor` prints the steps.";
+    return [title, table, `The quorum is unknown (${escapeControls(quorumDoubt)}).`, `${next}\n`].join("\n");
+  }
   const paragraphs = [
     verdict({ ...status, members: sorted }),
     ...(status.operation === ""
@@ -119,6 +126,5 @@ export function statusText(
       ? []
       : [["Missing guarantees:", ...missingGuarantees.map((text) => `  ${escapeControls(text)}`)]]),
   ].filter((lines) => lines.length > 0);
-  const table = invocation.isBoxed ? asciiTable(header, rows) : columns([header, ...rows]);
   return [title, table, ...paragraphs.map((lines) => `${lines.join("\n")}\n`)].join("\n");
 }

@@ -57,6 +57,8 @@ export async function planSingleSteps(
   options?: RequestOptions,
 ): Promise<KnownPlan> {
   const status = await readClusterStatus(caller, options);
+  if (status.quorumDoubt !== "")
+    throw new KvError("noLeader", { explanation: `The quorum is unknown (${status.quorumDoubt}).` });
   if (!status.hasQuorum) {
     throw new KvError("noLeader", explainQuorum(status.members, status.header?.memberId ?? noMember, caller.endpoints));
   }

@@ -1,6 +1,14 @@
 /** Real members with all their services, as the servers of a `TestNetwork`. Their hosts are `m1`, `m2`, and so on. */
 import { decodeStatusDetails } from "@quorate/api";
-import { type Call as ServerCall, concatBytes, type MemberId, type StreamCall, type UnaryCall } from "@quorate/base";
+import {
+  answered,
+  timedOut,
+  type Call as ServerCall,
+  concatBytes,
+  type MemberId,
+  type StreamCall,
+  type UnaryCall,
+} from "@quorate/base";
 import { MemoryDisk } from "@quorate/base/testing";
 import type { ServerStream, UnaryHandler } from "@quorate/grpc";
 import type { Member, MemberOptions } from "@quorate/member";
@@ -93,6 +101,8 @@ export class TestMembers {
   readonly cluster: TestCluster;
   /** A client of all members. */
   readonly etcd: Etcd;
+  /** The time that members need to tell each other their status. */
+  statusDelayMs = 0;
   readonly #served: Map<Member, ServedMember> = new Map();
 
   constructor(cluster: TestCluster) {
@@ -108,11 +118,12 @@ export class TestMembers {
     const isUp = (id: MemberId): boolean => cluster.up().some((other) => other.id === id);
     const served = ServedMember.around(member, cluster.clock, {
       activeSince: (id) => (isUp(id) ? 1 : 0),
-      post: async ([url]) => {
+      post: async (url, report, timeoutMs) => {
+        if (this.statusDelayMs > 0) await net.sleep(Math.min(this.statusDelayMs, timeoutMs));
+        if (this.statusDelayMs >= timeoutMs) return timedOut(timeoutMs, true);
         const other = [...cluster.nodes.values()].find((node) => node.url === url)?.member;
-        const body = other && this.#served.get(other)?.status.ownView();
-        if (body === undefined) throw new Error("no member answers");
-        return { status: 200, body };
+        const bytes = other && this.#served.get(other)?.status.ownView(report);
+        return bytes === undefined ? { kind: "closed" } : answered({ status: 200, bytes });
       },
     });
     this.#served.set(member, served);

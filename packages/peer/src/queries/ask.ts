@@ -3,6 +3,7 @@ import type { ClientRequest } from "node:http";
 import { answered, type Asked, brokenOff, timedOut } from "@quorate/base";
 import { dialFailure } from "@quorate/platform";
 import { DeadlineError, Dialer, type DialSettings, type ExchangeOptions, type HttpAnswer } from "../dialing/dialer.ts";
+import { statusPath } from "../host.ts";
 
 export interface AskOptions extends DialSettings {
   /** The time limit for each URL, from the start of the connection to the end of the response. */
@@ -45,6 +46,15 @@ export async function askAt(url: string, question: HttpQuestion, options: AskOpt
   } finally {
     if (kept === undefined) dialer.close();
   }
+}
+
+/** Returns a function that asks for the status. Its connections have no age limit, so that the status has no gaps. */
+export function statusCaller(
+  dial: DialSettings,
+): (url: string, body: Uint8Array, timeoutMs: number) => Promise<Asked<HttpAnswer>> {
+  const [kept, headers] = [new Dialer({ ...dial, dialTimeoutMs: 0 }), { "Content-Type": "application/protobuf" }];
+  const question = { method: "POST", path: statusPath, headers, answerBytesMax: 16 * 1024 * 1024 };
+  return (url, body, timeoutMs) => askAt(url, { ...question, body }, { timeoutMs, kept });
 }
 
 /** Returns the result for a machine from those for its URLs. It has refused only if all of them have. */

@@ -9,7 +9,7 @@ import {
   type MemberHealth,
   type MemberRole,
 } from "@quorate/api";
-import { type LogIndex, type MemberId, noMember } from "@quorate/base";
+import { hexId, type LogIndex, type MemberId, noMember } from "@quorate/base";
 import {
   isPendingVoter,
   isSpare,
@@ -23,9 +23,8 @@ import type { ProgressStatus } from "@quorate/raft";
 import type { DiskState } from "../disk/stall-detector.ts";
 import { type Evidence, judge } from "./health.ts";
 import { PeerRecords } from "./peer-records.ts";
+import type { PeerAnswer } from "./peer-views.ts";
 
-/** What a member has answered on its peer port. `foreign` means that it does not have the path. */
-export type PeerAnswer = ClusterStatusResponse | "foreign" | "silent";
 export type PeerAnswers = ReadonlyMap<MemberId, PeerAnswer>;
 
 type KnownMember = RemoteMember & { readonly zone?: string };
@@ -43,8 +42,11 @@ interface Findings extends Pick<Evidence, "fence" | "silence" | "stall"> {
 /** Voters that answer count as a quorum for this many election timeouts without a leader. */
 const electionTimeouts = 4;
 
+export const viewIn = (answer: PeerAnswer | undefined): ClusterStatusResponse | undefined =>
+  answer?.kind === "answer" && answer.value !== "foreign" ? answer.value : undefined;
+
 const rowIn = (answer: PeerAnswer | undefined, id: MemberId): MemberHealth | undefined =>
-  typeof answer === "object" ? answer.members.find((row) => row.id === id) : undefined;
+  viewIn(answer)?.members.find((row) => row.id === id);
 
 /** A member with an empty directory does not know that the others have ever started. Their answers tell it. */
 function withAttributes(one: RemoteMember, answers: PeerAnswers): KnownMember {
@@ -61,6 +63,29 @@ function missingGuarantees(rows: readonly MemberHealth[]): string[] {
     "They are not fenced after a wiped disk or an older copy, and they fence nobody.",
     "While one of them is a voter, a new voter counts for the quorum as soon as it is added.",
   ];
+}
+
+/**
+ * Names the voters without an answer if they may complete a quorum. Otherwise the text is empty. It is empty too if a voter
+ * has no leader, because that is the verdict of Raft, and not of a question.
+ */
+export function quorumDoubt(
+  rows: readonly MemberHealth[],
+  answers: PeerAnswers,
+  own: { id: MemberId; leader: MemberId },
+): string {
+  const voters = rows.filter(({ role, state }) => role === "voter" && state !== "fenced");
+  if (voters.some(({ id }) => (id === own.id ? own : viewIn(answers.get(id)))?.leader === noMember)) return "";
+  const mayVote = (row: MemberHealth) => ({
+    zone: "",
+    isHealthy: voters.includes(row) && answers.get(row.id)?.kind !== "closed",
+  });
+  if (!hasQuorum(halvesOf(rows).map((half) => half.map(mayVote)))) return "";
+  const texts = voters.flatMap(({ id, name }) => {
+    const answer = answers.get(id);
+    return answer?.kind === "unknown" ? `${name || hexId(id)}: ${answer.why}` : [];
+  });
+  return texts.sort().join("; ");
 }
 
 export class LocalView {
@@ -152,6 +177,7 @@ export class LocalView {
       header: { clusterId: member.clusterId, memberId: member.id, revision: 0, raftTerm: raft.term },
       leader: isQuorate || leader !== member.id ? leader : noMember,
       ...countVoters(rows, isQuorate),
+      quorumDoubt: isQuorate ? "" : quorumDoubt(rows, answers, { id: member.id, leader }),
       members: rows,
       commitIndex,
       missingGuarantees: missingGuarantees(rows),
@@ -199,16 +225,17 @@ export class LocalView {
   #ofPeer(id: MemberId, progress: ProgressStatus | undefined, answers: PeerAnswers): Findings {
     const record = this.records.of(id);
     const answer = answers.get(id);
-    const own = rowIn(answer, id);
+    const [view, own] = [viewIn(answer), rowIn(answer, id)];
     const { leader } = this;
     // Any program can answer 404. Only a member has Raft's connections.
-    const hasAnswered = typeof answer === "object" || (answer === "foreign" && this.#activeSince(id) > 0);
+    const hasAnswered = view !== undefined || (answer?.kind === "answer" && this.#activeSince(id) > 0);
     record.contactMs = Math.max(record.contactMs, hasAnswered ? this.#member.clock.nowMs() : this.#heardMs(id));
     let silence: string | undefined;
     if (progress !== undefined || id === leader)
       silence = this.#isHeard(id) ? undefined : "it does not answer the leader";
+    else if (answer?.kind === "unknown" && answer.isLate) silence = answer.why;
     else if (!hasAnswered) silence = `it does not answer ${this.#member.options.name}`;
-    else if (leader !== noMember && typeof answer === "object" && answer.leader === noMember) {
+    else if (leader !== noMember && view?.leader === noMember) {
       silence = "it runs, but it has no contact with the leader";
     }
     const { standing, card, hasConflict } = this.#member.identity.peer(id);
@@ -218,7 +245,7 @@ export class LocalView {
     // A new leader knows no position until the member has answered.
     else if (progress !== undefined && progress.match > 0) index = progress.match;
     else if (id === leader) index = this.#member.committed;
-    else if (typeof answer === "object" && own !== undefined) index = answer.commitIndex - own.lagEntries;
+    else if (view !== undefined && own !== undefined) index = view.commitIndex - own.lagEntries;
     const fence = this.#fenceOf(id) ?? this.#fenceIn(answers, id);
     // The log of a fenced member does not grow, so its card stays right.
     const { lastTerm = 0, lastIndex = 0 } = own ?? (fence === undefined ? undefined : card) ?? {};

@@ -9,36 +9,31 @@ import {
   type ClusterStatusResponse,
   type ConnectionCheck,
   countVoters,
-  decodeClusterStatusResponse,
   decodeMemberHealth,
   encodeClusterStatusResponse,
   encodeMemberHealth,
   type MemberHealth,
   ProtoError,
 } from "@quorate/api";
-import { errorText, type Logger, type LogIndex, type MemberId, noMember } from "@quorate/base";
-import type { ClusterDirectory, Member, RemoteMember } from "@quorate/member";
-import { statusPath } from "@quorate/peer";
+import { deadlinesFor, errorText, type Logger, type LogIndex, type MemberId, noMember } from "@quorate/base";
+import type { Member } from "@quorate/member";
 import type { DiskState } from "../disk/stall-detector.ts";
 import { type Repeated, repeat } from "../upkeep/repeat.ts";
-import { LocalView, type PeerAnswer } from "./local-view.ts";
+import { LocalView, viewIn } from "./local-view.ts";
+import { type PeerAnswer, PeerViews, type PostStatus } from "./peer-views.ts";
 import { ToleranceLog } from "./tolerance-log.ts";
 
 const roundMs = 1000;
-/** A member that needs longer does not answer. The status call waits for this at most twice. */
-const askTimeoutMs = 900;
 /** A follower of an idle cluster asks in one of this many rounds. After a longer pause, it would need a new connection. */
 const calmRoundsPerLook = 4;
-const noBody = new Uint8Array(0);
 
 export interface MonitorParts {
   readonly logger: Logger;
-  /** Posts to a peer URL over a connection that stays open. */
-  readonly post: ClusterDirectory["lease"];
+  readonly post: PostStatus;
   activeSince(id: MemberId): number;
   readonly dialError: (id: MemberId) => string | undefined;
   /** Opens a new connection, and returns its error or an empty text. */
-  readonly checkConnection: (peerUrl: string) => Promise<string>;
+  readonly checkConnection: (peerUrl: string, timeoutMs: number) => Promise<string>;
   readonly diskState: () => DiskState;
 }
 
@@ -46,6 +41,7 @@ export class StatusMonitor {
   readonly #member: Member;
   readonly #parts: MonitorParts;
   readonly #view: LocalView;
+  readonly #peers: PeerViews;
   #latest: ClusterStatusResponse | undefined;
   #running: Promise<ClusterStatusResponse> | undefined;
   #checking: Promise<ConnectionCheck[]> | undefined;
@@ -57,6 +53,7 @@ export class StatusMonitor {
   constructor(member: Member, parts: MonitorParts) {
     this.#member = member;
     this.#parts = parts;
+    this.#peers = new PeerViews(member, parts.post);
     this.#view = new LocalView(member, (id) => parts.activeSince(id), parts.diskState, parts.dialError);
   }
 
@@ -68,7 +65,7 @@ export class StatusMonitor {
       this.#view.onRound();
       if (this.#maySkipRound()) return;
       const status = await this.read();
-      if (this.#rounds !== undefined) log.onStatus(status, clock.nowMs());
+      if (this.#rounds !== undefined && status.quorumDoubt === "") log.onStatus(status, clock.nowMs());
     });
   }
 
@@ -122,7 +119,7 @@ export class StatusMonitor {
       ...(disk.kind === "stalled" && { state: "stalled", reason: disk.reason }),
     });
     const others = this.#view.members.filter((one) => one.id !== id);
-    const answers = await Promise.all(others.map(async (one) => [one.id, await this.#ask(one, report)] as const));
+    const answers = await Promise.all(others.map(async (one) => [one.id, await this.#peers.ask(one, report)] as const));
     return this.#view.status(new Map(answers)).members;
   }
 
@@ -134,12 +131,15 @@ export class StatusMonitor {
     return this.#running;
   }
 
-  /** Like `read`, and tries a new connection to each other member. */
-  async readWithConnections(): Promise<ClusterStatusResponse> {
+  /** Like `read`, and tries a new connection to each other member. That may take half of the caller's time. */
+  async readWithConnections(deadlineMs: number = Number.POSITIVE_INFINITY): Promise<ClusterStatusResponse> {
+    const { clock, options } = this.#member;
+    const { lastMs } = deadlinesFor(options);
+    const timeoutMs = Math.max(1, Math.min(lastMs, (deadlineMs - clock.nowMs()) / 2));
     const urls = this.#view.members.flatMap(({ id, peerUrls }) => (id === this.#member.id ? [] : peerUrls));
     const check = async (peerUrl: string): Promise<ConnectionCheck> => ({
       peerUrl,
-      error: await this.#parts.checkConnection(peerUrl),
+      error: await this.#parts.checkConnection(peerUrl, timeoutMs),
     });
     this.#checking ??= Promise.all(urls.map(check)).finally(() => {
       this.#checking = undefined;
@@ -167,9 +167,14 @@ export class StatusMonitor {
     if (leader === this.#member.id) return this.#view.status();
     const answers = new Map<MemberId, PeerAnswer>();
     const others = members.filter(({ id }) => id !== this.#member.id);
-    for (const group of [others.filter(({ id }) => id === leader), others.filter(({ id }) => id !== leader)]) {
-      await Promise.all(group.map(async (one) => answers.set(one.id, await this.#ask(one))));
-      const ofLeader = [...answers.values()].filter(isOfLeader).sort((a, b) => termOf(b) - termOf(a))[0];
+    const isOpen = (id: MemberId): boolean => (answers.get(id)?.kind ?? "unknown") === "unknown";
+    for (const isAsked of [(id: MemberId) => id === leader, isOpen]) {
+      const group = others.filter(({ id }) => isAsked(id));
+      await Promise.all(group.map(async (one) => answers.set(one.id, await this.#peers.ask(one))));
+      const ofLeader = [...answers.values()]
+        .map(viewIn)
+        .filter(isOfLeader)
+        .sort((a, b) => termOf(b) - termOf(a))[0];
       if (ofLeader !== undefined) return this.#adopt(ofLeader);
     }
     const status = this.#view.status(answers);
@@ -186,18 +191,6 @@ export class StatusMonitor {
     );
     return { ...ofLeader, header, members: rows, ...countVoters(rows, true) };
   }
-
-  async #ask({ id, peerUrls }: RemoteMember, report: Uint8Array = noBody): Promise<PeerAnswer> {
-    const answers = peerUrls.map(async (url): Promise<PeerAnswer> => {
-      const { status, body } = await this.#parts.post([url], statusPath, report, askTimeoutMs);
-      if (status === 404) return "foreign";
-      if (typeof body === "string") throw new Error(`status ${status}`);
-      const view = decodeClusterStatusResponse(body);
-      if (view.header?.clusterId === this.#member.clusterId && view.header.memberId === id) return view;
-      throw new Error("another member has taken over the URL");
-    });
-    return await Promise.any(answers).catch(() => "silent" as const);
-  }
 }
 
 function reportIn(body: Uint8Array): MemberHealth | undefined {
@@ -211,5 +204,5 @@ function reportIn(body: Uint8Array): MemberHealth | undefined {
 
 const termOf = ({ header }: ClusterStatusResponse): number => header?.raftTerm ?? 0;
 
-const isOfLeader = (answer: PeerAnswer): answer is ClusterStatusResponse =>
-  typeof answer === "object" && answer.hasQuorum && answer.leader === answer.header?.memberId;
+const isOfLeader = (answer: ClusterStatusResponse | undefined): answer is ClusterStatusResponse =>
+  answer?.hasQuorum === true && answer.leader === answer.header?.memberId;

@@ -7,10 +7,14 @@ import { hexId } from "@quorate/base";
  *
  * @param fence its own fence, which can be newer than the status.
  */
-export function whyNotReady({ header, hasQuorum, members }: ClusterStatusResponse, fence?: string): string {
+export function whyNotReady(
+  { header, hasQuorum, quorumDoubt, members }: ClusterStatusResponse,
+  fence?: string,
+): string {
   const self = members.find(({ id }) => id === header?.memberId);
   const reason = fence ?? (self?.state === "fenced" ? self.reason : undefined);
   if (reason !== undefined) return `this member is fenced: ${reason}`;
+  if (quorumDoubt !== "") return `the quorum is unknown; ${quorumDoubt}`;
   if (!hasQuorum) {
     const missing = members.filter(({ role, state }) => role === "voter" && state !== "healthy");
     const names = missing

@@ -160,7 +160,7 @@ const noLink: PeerLink = {
 
 type Peers = Pick<MonitorParts, "post" | "activeSince">;
 
-const noPeers: Peers = { post: () => Promise.reject(new Error("this member has no peer port")), activeSince: () => 0 };
+const noPeers: Peers = { post: async () => ({ kind: "closed" }), activeSince: () => 0 };
 
 /** A single member with all services for clients. Its disk is in memory, and its clock stands still between calls. */
 export class ServedMember {

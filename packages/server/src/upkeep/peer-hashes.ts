@@ -1,10 +1,20 @@
-import { type ClusterId, errorText, type Logger, type MemberId, silentLogger, whyUnanswered } from "@quorate/base";
+import {
+  Asker,
+  deadlinesFor,
+  type ClusterId,
+  errorText,
+  type Logger,
+  type MemberId,
+  silentLogger,
+  whyUnanswered,
+} from "@quorate/base";
 import { type DialSettings, fetchHashKv } from "@quorate/peer";
 import type { MemberRecord } from "@quorate/state";
 import type { PeerHash } from "./corruption-check.ts";
 
-/** Time that a member has to hash its data. */
-const timeoutMs = 7000;
+/** Time that a member has to hash its data, in addition to the deadline of a question. */
+const workMs = 6000;
+const asker = new Asker({ nowMs: () => performance.now() }, deadlinesFor({}));
 
 interface HashJson {
   readonly header?: { readonly revision?: number };
@@ -17,13 +27,14 @@ const compactRevisionOf = (value: number | undefined): number => (value === unde
 
 async function hashOf(
   { id, peerUrls }: MemberRecord,
-  clusterId: ClusterId,
+  { clusterId, dial }: HashSource,
   revision: number,
-  dial: DialSettings,
 ): Promise<PeerHash> {
   const none = (problem: string): PeerHash => ({ id, hash: undefined, storeRevision: 0, problem });
   try {
-    const result = await fetchHashKv(peerUrls, clusterId, revision, { timeoutMs, logger: silentLogger, ...dial });
+    const send = (timeoutMs: number) =>
+      fetchHashKv(peerUrls, clusterId, revision, { timeoutMs, logger: silentLogger, ...dial });
+    const result = await asker.ask(peerUrls.join(), send, { workMs });
     if (result.kind !== "answer") return none(whyUnanswered(result));
     const answer = result.value;
     if (answer.status !== 200) return none(answer.body.trim());
@@ -47,7 +58,6 @@ export interface HashSource {
 
 /** Asks all other members for the hash of their keys up to `revision`. */
 export async function fetchPeerHashes(source: HashSource, revision: number): Promise<PeerHash[]> {
-  const { memberId, clusterId, dial } = source;
-  const others = source.members().filter(({ id }) => id !== memberId);
-  return await Promise.all(others.map((member) => hashOf(member, clusterId, revision, dial)));
+  const others = source.members().filter(({ id }) => id !== source.memberId);
+  return await Promise.all(others.map((member) => hashOf(member, source, revision)));
 }

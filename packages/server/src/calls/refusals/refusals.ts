@@ -134,13 +134,15 @@ export class Refusals {
     const member = this.#member;
     const atMs = member.clock.nowMs();
     if (this.#last !== undefined && atMs - this.#last.atMs < viewMs) return this.#last;
+    const { members, quorumDoubt } = this.#status.latest;
     // The status of a follower is a second old, but it knows at once when a connection has ended.
-    const rows = this.#status.latest.members.map((row) =>
+    const rows = members.map((row) =>
       row.id === member.id || isMissing(row) || this.#status.isConnected(row.id)
         ? row
         : { ...row, state: "unreachable" },
     );
-    const noQuorum = explainQuorum(rows, member.id, member.options.advertiseClientUrls.slice(0, 1));
+    const noQuorum =
+      quorumDoubt === "" ? explainQuorum(rows, member.id, member.options.advertiseClientUrls.slice(0, 1)) : undefined;
     this.#last = { member, rows, noQuorum, atMs };
     return this.#last;
   }

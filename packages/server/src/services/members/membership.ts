@@ -38,8 +38,8 @@ async function sendChanges(
 export function registerMembership(routes: ServiceRoutes, context: CallContext, monitor: StatusMonitor): void {
   const { member, streams } = context;
   const { operations } = member;
-  routes.async(MembershipMethods.status, ({ checkConnections }) =>
-    checkConnections ? monitor.readWithConnections() : monitor.read(),
+  routes.async(MembershipMethods.status, ({ checkConnections }, { call }) =>
+    checkConnections ? monitor.readWithConnections(call.deadlineMs) : monitor.read(),
   );
   routes.async(MembershipMethods.plan, ({ edits }, { signal }) => operations.plan(edits, signal));
   routes.async(MembershipMethods.apply, (request, { signal, call, who }) =>

@@ -1,0 +1,91 @@
+/** Asks other members for their views. A question outlives the status call that has caused it, so slow answers arrive too. */
+import { type ClusterStatusResponse, decodeClusterStatusResponse } from "@quorate/api";
+import {
+  answered,
+  type Asked,
+  Asker,
+  brokenOff,
+  deadlinesFor,
+  errorText,
+  findFastest,
+  type MemberId,
+  timedOut,
+} from "@quorate/base";
+import type { Member, RemoteMember } from "@quorate/member";
+import { mostTelling } from "@quorate/peer";
+
+/** `foreign`: the server does not have the path. `closed` also stands for a URL at which something else answers. */
+export type PeerAnswer = Asked<ClusterStatusResponse | "foreign">;
+
+/** Posts to a peer URL over a connection that stays open. */
+export type PostStatus = (
+  url: string,
+  body: Uint8Array,
+  timeoutMs: number,
+) => Promise<Asked<{ readonly status: number; readonly bytes: Uint8Array }>>;
+
+/** After this time, the caller goes on with `unknown`. A status call waits for it at most twice. */
+const waitMs = 900;
+/** An answer that has come after the wait counts for this time, which includes the next round. */
+const freshMs = 2000;
+
+interface Question {
+  readonly startedMs: number;
+  readonly result: Promise<PeerAnswer>;
+  staleAtMs: number;
+}
+
+export class PeerViews {
+  readonly #member: Member;
+  readonly #post: PostStatus;
+  readonly #asker: Asker;
+  readonly #open: Map<MemberId, Question> = new Map();
+
+  constructor(member: Member, post: PostStatus) {
+    const { lastMs } = deadlinesFor(member.options);
+    this.#member = member;
+    this.#post = post;
+    // No caller waits for the whole deadline, so the first one can be long.
+    this.#asker = new Asker(member.clock, { firstMs: lastMs / 2, lastMs });
+  }
+
+  /** @param report about the disk of this member. It is sent also while an earlier question is open. */
+  async ask(peer: RemoteMember, report: Uint8Array = new Uint8Array(0)): Promise<PeerAnswer> {
+    const { clock } = this.#member;
+    for (const [id, { staleAtMs }] of this.#open) if (clock.nowMs() >= staleAtMs) this.#open.delete(id);
+    const question = (report.length === 0 ? this.#open.get(peer.id) : undefined) ?? this.#start(peer, report);
+    if (report.length === 0) this.#open.set(peer.id, question);
+    const result = await new Promise<PeerAnswer | undefined>((resolve, reject) => {
+      const timer = clock.startTimer(waitMs, () => resolve(undefined));
+      question.result.finally(() => timer.cancel()).then(resolve, reject);
+    });
+    if (result !== undefined) question.staleAtMs = 0;
+    return result ?? timedOut(clock.nowMs() - question.startedMs, false);
+  }
+
+  #start({ id, peerUrls }: RemoteMember, report: Uint8Array): Question {
+    const { clock } = this.#member;
+    const result = this.#asker.ask(peerUrls.join(), async (ms) => {
+      const calls = peerUrls.map((url) => this.#askAt(url, id, report, ms));
+      const first = await findFastest(calls, async (call) => (await call).kind === "answer");
+      question.staleAtMs = first === undefined ? 0 : clock.nowMs() + freshMs;
+      return first ?? mostTelling(await Promise.all(calls));
+    });
+    const question: Question = { startedMs: clock.nowMs(), result, staleAtMs: Number.POSITIVE_INFINITY };
+    return question;
+  }
+
+  async #askAt(url: string, id: MemberId, report: Uint8Array, timeoutMs: number): Promise<PeerAnswer> {
+    const result = await this.#post(url, report, timeoutMs);
+    if (result.kind !== "answer") return result;
+    const { status, bytes } = result.value;
+    if (status === 404) return answered("foreign");
+    try {
+      const view = status === 200 ? decodeClusterStatusResponse(bytes) : undefined;
+      const isItself = view?.header?.clusterId === this.#member.clusterId && view.header.memberId === id;
+      return isItself ? answered(view) : { kind: "closed" };
+    } catch (error) {
+      return brokenOff(errorText(error), true);
+    }
+  }
+}
