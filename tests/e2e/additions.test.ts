@@ -71,7 +71,7 @@ describe.skipIf(realBinary("etcdctl-3.4") === undefined)("additions and their re
     await follow(await refused(first, add, /too many learner members[^]*does not run at/), "remove");
     const printed = await accepted(first, add);
     const id = await idOf(first, learner);
-    const notRunning = await refused(first, `member promote ${id}`, /has not started. Start it at/);
+    const notRunning = await refused(first, `member promote ${id}`, /has not started. Start it with the peer URL/);
     startAsPrinted(learner, printed);
     await learner.process.waitForOutput(/ready to serve client requests/);
     const other = `member add m3 --learner ${await nowhere()}`;

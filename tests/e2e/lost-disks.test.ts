@@ -68,7 +68,7 @@ test("a member that is repaired with a backup takes no entry, stops, and names t
     m3.flags.push(...flags);
     m3.start();
     expect(await stopsWith(m3, 81)).toMatch(
-      /restored backup.*move --data-dir away, and start this member with --rejoin/,
+      /restored backup.*move --data-dir away and keep it, and start this member with --rejoin/,
     );
     expect(m3.process.output).not.toContain("elected leader");
   }

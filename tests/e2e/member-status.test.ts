@@ -113,7 +113,7 @@ describe("member status", { timeout: 120_000 }, () => {
     const add = ["member", "add", "m2", "--learner", `--peer-urls=${learner.peerUrl}`];
     await ctlOk(add, { program, endpoints });
     await statusWith(endpoints, { m1: "healthy", "": "unstarted" });
-    await runAdvice("added by mistake", endpoints.join());
+    await runAdvice("added by mistake, remove \\w+", endpoints.join());
     await ctlOk(add, { program, endpoints });
     learner.flags.push("--zone=a");
     learner.start();

@@ -2,6 +2,7 @@
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { doctorOfDirectories, follow } from "../doctor/support.ts";
 import { clientOfTest, scopeOfTest } from "../library/support.ts";
 import { ctlOk, ownBinary, runProgram, ServerCluster, type ServerMember, serverCommand } from "../support/index.ts";
 
@@ -97,6 +98,21 @@ test(
     expect(await valueAt(m1)).toBe("kept");
   },
 );
+
+test("doctor's steps for the last directory of quorate start need only the usual line and recover", long, async () => {
+  const cluster = await waitingMachines(2);
+  const [m1, m2] = cluster.members;
+  await succeed("init", cluster.members);
+  await cluster.ready();
+  await clientOf(m1).keyspace("").put("k", "kept");
+  await m2.kill();
+  await m1.stop();
+  const { recovery } = await doctorOfDirectories(m1.dataDir);
+  expect(JSON.stringify(recovery)).not.toMatch(/--rejoin|--initial-cluster|member add/);
+  await follow(recovery, cluster);
+  await m2.ready(60_000);
+  expect(await valueAt(m2)).toBe("kept");
+});
 
 test("one line serves a member after damage and a removal, until two folders lie aside", long, async () => {
   const { members } = await waitingMachines(3);

@@ -119,10 +119,10 @@ describe.skipIf(process.platform === "win32")("refusals of three members", () =>
       await client.alarm({ action: AlarmAction.ACTIVATE, alarm: AlarmType.CORRUPT, ...(memberId && { memberId }) });
     });
     const text = await refusal(at(first.clientUrl, "put k v"), "corrupt cluster");
-    expect(text).toMatch(/the data of m2 .* Move its data directory away and keep it/);
+    expect(text).toMatch(/the data of m2 .* move its data directory away and keep it/);
     await odd.stop();
     renameSync(odd.dataDir, `${odd.dataDir}.kept`);
-    odd.flags.push(/Start that member with `(.*?)`/.exec(text)?.[1] ?? "");
+    odd.flags.push(/start it with (--[a-z]+)/.exec(text)?.[1] ?? "");
     await odd.start().waitForOutput(/ready to serve client requests/, 60_000);
     await follow(text);
     await cluster.ready();

@@ -36,6 +36,7 @@ export function countVoters(
 
 /** A weakness of the configuration that exists also while all voters are healthy. */
 export interface LayoutWarning {
+  readonly code: "even-voters" | "lopsided-zones";
   readonly problem: string;
   readonly advice: string;
 }
@@ -46,14 +47,14 @@ export function layoutWarnings(members: readonly Pick<MemberHealth, "role" | "zo
   const warnings: LayoutWarning[] = [];
   if (count > 0 && count % 2 === 0) {
     const advice = `${count} voters survive no more failures than ${count - 1}. Add or remove one voter.`;
-    warnings.push({ problem: "the cluster has an even number of voters", advice });
+    warnings.push({ code: "even-voters", problem: "the cluster has an even number of voters", advice });
   }
   const [largest] = zoneSizes(voters);
   if (largest !== undefined && isLopsided(voters)) {
     const effect = count - largest.voters < quorumOf(count) ? ", so its failure stops the cluster" : "";
     const fact = `Zone ${JSON.stringify(largest.zone)} has ${largest.voters} of ${count} voters${effect}.`;
     const advice = `${fact} Spread the voters evenly over at least three zones.`;
-    warnings.push({ problem: "the voters are lopsided across zones", advice });
+    warnings.push({ code: "lopsided-zones", problem: "the voters are lopsided across zones", advice });
   }
   return warnings;
 }

@@ -28,9 +28,10 @@ export * from "./policy-text.ts";
 export type { UpperSnake } from "./reasons.ts";
 export * from "./refusal-details.ts";
 export * from "./remedy/holder.ts";
-export * from "./remedy/peer-commands.ts";
+export * from "./remedy/machine.ts";
+export * from "./remedy/member-advice.ts";
+export * from "./remedy/printer.ts";
 export * from "./remedy/remedy.ts";
-
 export * from "./remedy/remedy-text.ts";
 export * from "./remedy/status-holders.ts";
 export * from "./status-details.ts";

@@ -5,10 +5,7 @@ import { halvesOf } from "./cluster-status.ts";
 import { connectionErrorOf } from "./connection-faults.ts";
 import type { Explained } from "./errors.ts";
 import type { MemberHealth } from "./gen/quorate.gen.ts";
-import { recoverCommandIn } from "./remedy/peer-commands.ts";
-import { lastResortText } from "./remedy/remedy-text.ts";
-import { remedyFor } from "./remedy/remedy.ts";
-import { statusHolders } from "./remedy/status-holders.ts";
+import { lastResortOf } from "./remedy/remedy-text.ts";
 import { quorumOf } from "./tolerance.ts";
 
 /** Tells whether the vote of a member is missing. A member that is behind, or restarts often, still votes. */
@@ -54,7 +51,7 @@ export function explainQuorum(
       ? []
       : [`Start ${startable.length > needed ? `${needed} of ` : ""}${names}, or repair the network.`]),
     `${ctlAdvice(endpoints, "member", "status")} shows who is back.`,
-    `Only if they are lost for good: ${lastResortText(remedyFor(statusHolders(members)), ({ row }) => memberText(row), recoverCommandIn(members))}.`,
+    `Only if they are lost for good: ${lastResortOf(members, memberText)}.`,
   ];
   const idsOf = (some: readonly MemberHealth[]): string => some.map(({ id }) => hexId(id)).join();
   return {

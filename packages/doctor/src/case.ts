@@ -1,10 +1,16 @@
 /** What the rules for a running cluster work with. */
-import { newMachineWords, shellWord, usesStartLine } from "@quorate/api";
-import { hexId } from "@quorate/base";
+import {
+  type Action,
+  adviceSteps,
+  type Machine,
+  machineIn,
+  memberAdvice,
+  replacementOf,
+  shellWord,
+} from "@quorate/api";
 import type { Step } from "./finding.ts";
 import type { Look, Patient } from "./look.ts";
 import type { View } from "./prober.ts";
-import { type Machine, moveAway, rejoinStep, service, startStep } from "./recovery.ts";
 
 /** Returns the start of a command for these endpoints, with the options of the user. */
 export type CommandStart = (endpoints: readonly string[]) => string;
@@ -46,77 +52,27 @@ export class Case {
       (member) => member !== without && member.role === "voter" && member.state === "healthy",
     );
     const views = working.flatMap(({ view }) => view ?? []);
-    return [
-      this.#start((views.length > 0 ? views : given).map(({ endpoint }) => endpoint.text)),
-      ...words.map(shellWord),
-    ].join(" ");
+    const endpoints = (views.length > 0 ? views : given).map(({ endpoint }) => endpoint.text);
+    return [this.#start(endpoints), ...words.map(shellWord)].join(" ");
   }
 
   machine(member: Patient): Machine {
     const seen = [member, ...this.earlier.flatMap(({ members }) => members.filter(({ id }) => id === member.id))];
     const dataDir = seen.map(({ view }) => view && flagOf(view, "data-dir")).find((path) => path?.startsWith("/"));
-    return { name: member.label, isEtcd: member.isForeign, peerUrls: member.peerUrls, dataDir };
+    return { ...machineIn(this.look.members, member, member.label, this.ctl([], member)), dataDir };
   }
 
-  removal(member: Patient, onlyIf: string): Step {
-    return { text: "Remove it.", command: this.ctl(["member", "remove", hexId(member.id)], member), onlyIf };
+  steps(member: Patient, ...actions: readonly Action[]): Step[] {
+    return adviceSteps(this.machine(member), [{ actions }]);
   }
 
-  /** Gives the place of a lost machine to a new one. A removal alone would leave the cluster smaller. */
-  succession(member: Patient): Step[] {
-    const onlyIf = "the machine is gone for good";
-    if (member.role !== "voter") return [this.removal(member, onlyIf)];
-    const working = this.look.members.filter(({ role, state }) => role === "voter" && state === "healthy");
-    if (working.every(({ isForeign }) => isForeign) && member.isForeign) {
-      const text = "Add a new machine, with its name and peer URL. Start it with the settings that this prints.";
-      return [
-        this.removal(member, onlyIf),
-        { text, command: this.ctl(["member", "add", "NAME", "--peer-urls=URL"], member), onlyIf },
-      ];
-    }
-    const shrink = this.removal(member, "the cluster should stay smaller");
-    const zone = member.zone === "" ? [] : [`--zone=${member.zone}`];
-    if (usesStartLine(this.look.members)) {
-      const command = [...newMachineWords(this.look.members, []), `--name=${member.name}`, ...zone]
-        .map(shellWord)
-        .join(" ");
-      return [
-        {
-          text: "Replace it. Start a new machine under its name, with the flags of the other members.",
-          command,
-          onlyIf,
-        },
-        shrink,
-      ];
-    }
-    const urls = working.flatMap(({ clientUrls }) => clientUrls).join();
-    const words = ["quorate", "join", urls, "--name", "NAME", "--replace", hexId(member.id), ...zone];
-    return [
-      {
-        text: "Replace it. Run this on a new machine, with its name and --data-dir. Add the flags for TLS and --user if the cluster needs them.",
-        command: words.map(shellWord).join(" "),
-        onlyIf,
-      },
-      shrink,
-    ];
+  /** @param state what doctor has found, if the cluster tells another one. */
+  advice(member: Patient, state: string = member.state): Step[] {
+    const { members, status } = this.look;
+    return adviceSteps(this.machine(member), memberAdvice(members, { ...member, state }, status.hasQuorum));
   }
 
-  /** Lets a member return as a new one with the data of the others. Its directory is kept. */
   replacement(member: Patient): Step[] {
-    const machine = this.machine(member);
-    const on = machine.name;
-    const stop = [{ text: "Stop it.", command: service(machine, "stop"), on }, ...moveAway(machine)];
-    if (!member.isForeign && usesStartLine(this.look.members)) return [...stop, startStep(on)];
-    const canRejoin = this.look.members.some((other) => other !== member && !other.isForeign);
-    if (!member.isForeign && canRejoin) return [...stop, rejoinStep(machine)];
-    return [
-      ...stop,
-      { text: "Remove its old identity.", command: this.ctl(["member", "remove", hexId(member.id)], member) },
-      {
-        text: "Add it again.",
-        command: this.ctl(["member", "add", `--peer-urls=${member.peerUrls.join()}`, "--", on], member),
-      },
-      { text: "Start it with the settings that this has printed.", on },
-    ];
+    return this.steps(member, ...replacementOf(this.look.members, member));
   }
 }

@@ -1,17 +1,21 @@
 /** The remedy for stopped directories, as steps. */
 import {
+  type Action,
+  actionSteps,
   type History,
   isRecoverable,
   type LastResort,
+  type Machine,
   ranked,
   recoverCommand,
   type Remedy,
+  shellCommand,
   shellWord,
+  type StartLine,
 } from "@quorate/api";
 import { type FreeSpace, hexId, type MemberId } from "@quorate/base";
 import { type DirectoryHolder, type DirectoryInspection, partsOf } from "@quorate/member";
 import { counted, type Report, type Step } from "./finding.ts";
-import { addAgain, continueFrom, type Machine, moveAway, rejoinStep, startStep, trustStep } from "./recovery.ts";
 
 export interface Directory extends DirectoryInspection {
   readonly path: string;
@@ -31,34 +35,37 @@ const recordIn = (one: Held, id: MemberId | undefined): MemberRecord | undefined
 export const nameOf = (one: Held): string =>
   recordIn(one, one.id)?.name || (one.id === undefined ? one.directory.path : hexId(one.id));
 
-/** @param guide a directory that knows the members, because a damaged one may not. */
-function machineOf(one: Held, guide: Held = one): Machine {
-  const { path, walDir, identity } = one.directory;
-  const record = recordIn(guide, one.id) ?? recordIn(one, one.id);
-  return {
-    name: record?.name || nameOf(one),
-    isEtcd: identity === undefined,
-    peerUrls: record?.peerUrls ?? [],
-    dataDir: path,
-    ...(walDir !== `${path}/member/wal` && { walDir }),
-  };
+/** Returns the start line of a member as this directory knows it. Only `quorate start` publishes a reserve. */
+function lineIn(directory: DirectoryInspection, id: MemberId | undefined): StartLine {
+  const profile = id && partsOf(directory).database?.own?.profiles.get(id);
+  if (profile) return profile.reserve === undefined ? "flags" : "start";
+  return directory.identity === undefined ? "etcd" : "unknown";
 }
+
+const ctlOf = (one: Held): string =>
+  shellCommand("quoratectl", "--endpoints", recordIn(one, one.id)?.clientUrls.join() || "CLIENT_URL");
+
+/** @param guide a directory of the cluster that goes on. It knows the members, while a damaged one may not. */
+export function machineOf(one: Held, guide: Held = one): Machine {
+  const { id, directory } = one;
+  const source = recordIn(guide, id) === undefined ? one : guide;
+  const { name, peerUrls = [] } = recordIn(source, id) ?? {};
+  const walDir = directory.walDir === `${directory.path}/member/wal` ? undefined : directory.walDir;
+  const line = lineIn(source.directory, id);
+  return { id, name: name || nameOf(one), line, peerUrls, dataDir: directory.path, walDir, ctl: ctlOf(guide) };
+}
+
+const forEach = (all: readonly Held[], act: Action): Step[] => all.flatMap((one) => actionSteps(machineOf(one), [act]));
+const giveUp = "Keep the other machines off. Writes that only they had are lost.";
 
 /** Returns the machines of the voters that have ever started. */
 function votersOf(best: Held, all: readonly Held[]): Machine[] {
   const started = membersOf(best).filter(({ isLearner, name }) => !isLearner && name !== "");
   return started.map(({ id, name, peerUrls }) => {
     const own = started.length === 1 && best.id === undefined ? best : [best, ...all].find((one) => one.id === id);
-    return { dataDir: undefined, ...(own && machineOf(own)), name, peerUrls, isEtcd: machineOf(best).isEtcd };
+    return { ...(own && machineOf(own)), name, peerUrls, line: lineIn(best.directory, id), ctl: ctlOf(best) };
   });
 }
-
-const ctlOf =
-  (one: Held) =>
-  (...words: string[]): string =>
-    ["quoratectl", "--endpoints", recordIn(one, one.id)?.clientUrls.join() || "CLIENT_URL", ...words]
-      .map(shellWord)
-      .join(" ");
 
 /** Returns the steps that bring the machines of unusable directories into the cluster of `kept`. */
 function replacementSteps(kept: readonly Held[], replace: readonly Held[]): Step[] {
@@ -69,18 +76,14 @@ function replacementSteps(kept: readonly Held[], replace: readonly Held[]): Step
     ({ id, isLearner }) => !isLearner && [...kept, ...replace].every((one) => one.id !== id),
   );
   const isAdding = unused.some((one) => recordIn(guide, one.id) === undefined && machineOf(one).peerUrls.length > 0);
-  const removals = (isAdding ? absent : []).map(({ id, name }) => ({
-    text: `Remove ${name}, because no member can be added while a voter is missing.`,
-    command: ctlOf(guide)("member", "remove", hexId(id)),
-    onlyIf: `${name} is lost for good`,
-  }));
+  // No member can be added while a voter is missing.
+  const removals = (isAdding ? absent : []).flatMap(({ id, name }) =>
+    actionSteps({ ...machineOf(guide), id, name }, ["remove"], `${name} is lost for good`),
+  );
   const returns = unused.flatMap((one) => {
     const machine = machineOf(one, guide);
-    const record = recordIn(guide, one.id);
-    if (record === undefined) return machine.peerUrls.length === 0 ? [] : addAgain(machine, ctlOf(guide));
-    if (!machineOf(guide).isEtcd) return [...moveAway(machine), rejoinStep(machine)];
-    const command = ctlOf(guide)("member", "remove", hexId(record.id));
-    return [{ text: `Remove the old identity of ${machine.name}.`, command }, ...addAgain(machine, ctlOf(guide))];
+    const back = recordIn(guide, one.id) === undefined ? "add" : "rejoin";
+    return machine.peerUrls.length === 0 ? [] : actionSteps(machine, ["move-away", back]);
   });
   return [...removals, ...returns];
 }
@@ -91,10 +94,10 @@ function recoverSteps(survivors: readonly Held[]): Step[] | undefined {
   const peerUrls = machines.flatMap((machine) => machine.peerUrls).filter((url) => url.startsWith("http"));
   const isTls = peerUrls[0]?.startsWith("https") === true;
   const command = recoverCommand({ peerUrls, accessFlags: isTls ? ["--cluster-key", "FILE"] : ["--insecure"] });
-  if (command === undefined || machines.some(({ isEtcd }) => isEtcd)) return undefined;
+  if (command === undefined || machines.some(({ line }) => line === "etcd")) return undefined;
   const files = isTls ? " Without a cluster key, give it the --peer-… flags for TLS of a member." : "";
   const text = `Continue with what runs. This shows its plan, and asks.${files}`;
-  return [...machines.map(({ name }) => startStep(name)), { text, command }];
+  return [...forEach(survivors, "start"), { text, command }];
 }
 
 function forceSteps(best: Held, all: readonly Held[], recover: readonly Step[] | undefined): Step[] {
@@ -105,13 +108,10 @@ function forceSteps(best: Held, all: readonly Held[], recover: readonly Step[] |
   };
   const others = votersOf(best, all).filter(({ name }) => name !== machine.name);
   return [
-    {
-      text: `Keep the other machines off. Writes that only they had are lost. Continue from ${machine.name}, which holds the most.`,
-    },
-    ...(machine.isEtcd && doubtful > 0 ? [dropped] : []),
-    ...(recover === undefined
-      ? continueFrom(machine, others, ctlOf(best))
-      : [...recover, ...others.flatMap((other) => addAgain(other, ctlOf(best)))]),
+    { text: `${giveUp} Continue from ${machine.name}, which holds the most.` },
+    ...(machine.line === "etcd" && doubtful > 0 ? [dropped] : []),
+    ...(recover ?? actionSteps(machine, ["keep-copy", "force"])),
+    ...others.flatMap((other) => actionSteps(other, ["move-away", "add"])),
   ];
 }
 
@@ -119,26 +119,25 @@ const salvaged = "salvaged.db";
 
 function salvageCommand(databasePath: string | undefined, walDir: string | undefined): string {
   const option = (name: string, value: string | undefined): string[] => (value === undefined ? [] : [name, value]);
-  return ["quorateutl", "salvage", salvaged, ...option("--database", databasePath), ...option("--wal-dir", walDir)]
-    .map(shellWord)
-    .join(" ");
+  const sources = [...option("--database", databasePath), ...option("--wal-dir", walDir)];
+  return shellCommand("quorateutl", "salvage", salvaged, ...sources);
 }
 
 function restoreSteps(backup: string, machines: readonly Machine[]): Step[] {
   const cluster = machines.flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`)).join();
-  const init = {
-    text: "Move all data directories away, and start the machines. Then run this with their --peers and key, in place of all further steps.",
-    command: `quorate init --from ${backup}`,
-    onlyIf: "the members run `quorate start`",
-  };
+  const text = "Move all data directories away, and start the machines. Then run this with their --peers and key";
+  const command = `quorate init --from ${backup}`;
+  const mayInit = machines.every(({ line }) => line === "start" || line === "unknown");
+  if (mayInit && machines.some(({ line }) => line === "start")) return [{ text: `${text}.`, command }];
+  const onlyIf = "the members run `quorate start`";
   return [
-    ...(machines.some(({ isEtcd }) => isEtcd) ? [] : [init]),
+    ...(mayInit ? [{ text: `${text}, in place of all further steps.`, command, onlyIf }] : []),
     {
       text: "Print the commands that restore all members from it, and copy the file to their machines.",
       command: `quorateutl snapshot restore ${backup} --cluster ${shellWord(cluster || "NAME=PEER_URL")}`,
     },
     ...machines.flatMap((machine) => [
-      ...moveAway(machine),
+      ...actionSteps(machine, ["move-away"]),
       { text: "Run its printed command, and add its --data-dir, and its --wal-dir if it has one.", on: machine.name },
     ]),
     { text: "Start the members as usual." },
@@ -167,22 +166,19 @@ function lastResortSteps(remedy: LastResort<Held>, all: readonly Held[]): Step[]
     return [...strandedSteps(all, 0), take, ...restoreSteps("BACKUP", [])];
   }
   if (remedy.kind === "trust-copy") {
-    return [
-      { text: "Keep the other machines off. Writes that only they had are lost." },
-      ...(recoverSteps([...remedy.trust, ...remedy.start]) ?? [
-        ...remedy.start.map((one) => startStep(nameOf(one))),
-        ...remedy.trust.map((one) => trustStep(machineOf(one))),
-      ]),
-      ...replacementSteps([...remedy.trust, ...remedy.start], remedy.replace),
-    ];
+    const kept = [...remedy.trust, ...remedy.start];
+    const starts = recoverSteps(kept) ?? [...forEach(remedy.start, "start"), ...forEach(remedy.trust, "trust-copy")];
+    return [{ text: giveUp }, ...starts, ...replacementSteps(kept, remedy.replace)];
   }
   const { from } = remedy;
   const stranded = strandedSteps(
     all.filter(({ history }) => history === from.history),
     from.last.index,
   );
-  if (remedy.kind === "force")
-    return [...stranded, ...forceSteps(from, all, isRecoverable(remedy) ? recoverSteps([from]) : undefined)];
+  const recover = isRecoverable(remedy) ? recoverSteps([from]) : undefined;
+  // `quorate start` refuses a forced start.
+  if (remedy.kind === "force" && (recover !== undefined || machineOf(from).line !== "start"))
+    return [...stranded, ...forceSteps(from, all, recover)];
   return [
     ...stranded,
     {
@@ -248,7 +244,7 @@ export function choiceSteps(histories: readonly History<Held>[]): Step[] {
       .filter((other) => other !== history)
       .map(writesOf)
       .join(", and in ")}.`,
-    command: ["quorateutl", "doctor", ...pathsOf(history)].map(shellWord).join(" "),
+    command: shellCommand("quorateutl", "doctor", ...pathsOf(history)),
     onlyIf: `the data in ${pathsOf(history).join(", ")} is meant`,
   }));
 }

@@ -188,7 +188,8 @@ test.each([
 const unreadable = (part, problem) => ({ [part]: { problem, text: `${part}: ${problem}` } });
 const [log, database] = ["log", "database"].map((part) => (problem) => unreadable(part, problem));
 const mount = "Check the path, and that its volumes are mounted…";
-const rejoin = "if the others have a quorum: Move it away and keep it…";
+const rejoin =
+  "if the others have a quorum: Let the member return as a new one: move its data directory away and keep it…";
 const keep = [keepCopy("/d1"), rejoin];
 const recover = "Take the steps at the end of this report.";
 
@@ -263,6 +264,25 @@ test.each([
       "Start the members as usual.",
     ],
   });
+});
+
+const published = (reserve) => {
+  const profiles = new Map(records(3).map(({ id }) => [id, { reserve }]));
+  return { own: { clusterId: 0xc1n, spans: [], disks: new Map(), forcedOut: [], profiles } };
+};
+
+test.each([
+  ["a damaged member", (db) => [dir(1, { db, ...database("damaged") }), dir(2, { db }), dir(3, { db })], "as usual"],
+  ["a lost quorum", (db) => [dir(1, { db })], "quorate recover"],
+  ["a fenced survivor", (db) => [dir(1, { db, isFenced: true })], "quorate init --from"],
+  ["a damaged survivor", (db) => [dir(1, { db: { ...db, index: 101 } })], "quorate init --from"],
+])("the steps for %s fit the start line that the directories tell", (_, directories, way) => {
+  const [start, flags] = ["spare", undefined].map((reserve) =>
+    JSON.stringify(reportOf(directories(published(reserve)))),
+  );
+  expect(start).toContain(way);
+  expect(start).not.toMatch(/--rejoin|--initial-cluster|--force-new|member add|snapshot restore/);
+  expect(flags).not.toMatch(/quorate (start|init)/);
 });
 
 test.each([

@@ -1,5 +1,15 @@
 /** Finds what is wrong with the directories of stopped members, and ranks them by what they hold. */
-import { AlarmType, ranked, type Remedy, remedyFor, shellWord } from "@quorate/api";
+import {
+  type Action,
+  actionSteps,
+  AlarmType,
+  clauseFor,
+  type Machine,
+  ranked,
+  type Remedy,
+  remedyFor,
+  shellWord,
+} from "@quorate/api";
 import { hexId } from "@quorate/base";
 import {
   clusterIdOf,
@@ -11,10 +21,9 @@ import {
   partsOf,
   type Unreadable,
 } from "@quorate/member";
-import { choiceSteps, type Directory, type Held, nameOf, recoveryOf } from "./directory-recovery.ts";
+import { choiceSteps, type Directory, type Held, machineOf, nameOf, recoveryOf } from "./directory-recovery.ts";
 import { asideFindings, freeSpaceFindings } from "./disk-rules.ts";
 import { bySeverity, critical, type Finding, groupsOf, type Report, sizeText, type Step, warning } from "./finding.ts";
-import { keepCopy } from "./recovery.ts";
 import { isWasteful } from "./space-rules.ts";
 
 /** A directory whose member could start. */
@@ -30,12 +39,14 @@ export const isWhole = (one: Directory): one is Whole => one.remains === undefin
 
 const pathsOf = (group: readonly Directory[]): string => group.map(({ path }) => path).join(", ");
 
-const rejoin: Step = {
-  text: "Move it away and keep it, and let the member return as a new one: with `quorate start`, with --rejoin, or with `member remove` and `member add`.",
-  onlyIf: "the others have a quorum",
-};
+/** A finding describes the way in one sentence, because the end of the report has its steps. */
+function returnStep(machine: Machine, actions: Action[] = ["move-away", "rejoin"], lead = "Let the member"): Step {
+  const ofEtcd = machine.line === "unknown" ? " etcd needs `member remove` and `member add` instead." : "";
+  const text = `${lead} return as a new one: ${clauseFor(machine, ...actions)}.${ofEtcd}`;
+  return { text, onlyIf: "the others have a quorum" };
+}
 
-function damageOf(one: Directory, wayBack: readonly Step[]): Finding {
+function damageOf(one: Directory, machine: Machine, remedy: Remedy<Held>): Finding {
   const { path, log, database } = one;
   const parts = [database, log].filter(isUnreadable);
   const evidence = parts.map(({ text }) => text);
@@ -57,24 +68,11 @@ function damageOf(one: Directory, wayBack: readonly Step[]): Finding {
     text: "Check the path, and that its volumes are mounted. Pass a separate directory of the log with --wal-dir.",
   };
   if (parts.length === 2 && parts.every(({ problem }) => problem === "missing")) {
-    return critical("directory-empty", path, {
-      title: `${path} holds no member`,
-      evidence,
-      steps: [
-        mount,
-        {
-          ...rejoin,
-          text: "Do not start a member here as if nothing had happened. Let it return as a new one, with `quorate start` or with --rejoin.",
-        },
-      ],
-    });
+    const steps = [mount, returnStep(machine, ["rejoin"], "Do not start a member here with its old ID. Let it")];
+    return critical("directory-empty", path, { title: `${path} holds no member`, evidence, steps });
   }
-  const copy = keepCopy({ name: path, isEtcd: false, peerUrls: [], dataDir: path });
-  const steps = [
-    ...(has("missing") ? [mount] : []),
-    ...copy.map(({ text, command = "" }) => ({ text, command })),
-    ...wayBack,
-  ];
+  const copy = actionSteps(machine, ["keep-copy"]).map(({ text, command = "" }) => ({ text, command }));
+  const steps = [...(has("missing") ? [mount] : []), ...copy, ...wayBackIn(remedy, machine)];
   if (!isUnreadable(log) && !isUnreadable(database)) {
     const ahead = [`the database has entry ${database.index}, but the log ends at ${log.last.index}`];
     return critical("log-truncated", path, { title: `the log in ${path} has lost its end`, evidence: ahead, steps });
@@ -84,14 +82,11 @@ function damageOf(one: Directory, wayBack: readonly Step[]): Finding {
   return critical(`${part}-${problem}`, path, { title: `the ${part} in ${path} is ${problem}`, evidence, steps });
 }
 
-function stateFindings(one: Held, { path, log, database }: Whole, wayBack: readonly Step[]): Finding[] {
+function stateFindings(one: Held, { path, log, database }: Whole, remedy: Remedy<Held>): Finding[] {
   const findings: Finding[] = [];
   if (one.condition === "removed") {
-    const steps = [
-      {
-        text: "Do not start it. To use the machine again, run `quorate join` with an empty directory. With `quorate start`, add it again with `member apply`.",
-      },
-    ];
+    const again = "run `quorate join` with an empty directory. With `quorate start`, add it again with `member apply`";
+    const steps = [{ text: `Do not start it. To use the machine again, ${again}.` }];
     findings.push(
       warning("member-removed", path, {
         title: `${nameOf(one)} was removed from its cluster`,
@@ -105,7 +100,7 @@ function stateFindings(one: Held, { path, log, database }: Whole, wayBack: reado
       warning("member-fenced", path, {
         title: `${nameOf(one)} is fenced`,
         evidence: ["the cluster knows another disk for this member"],
-        steps: wayBack,
+        steps: wayBackIn(remedy, machineOf(one)),
       }),
     );
   }
@@ -175,7 +170,7 @@ function historyFindings(holders: readonly Held[], remedy: Remedy<Held>): Findin
   return evidence.length === 0 ? [] : [critical("split-cluster", "", { title, evidence, steps })];
 }
 
-function dataFindings(all: readonly Whole[], hashes: Hashes): Finding[] {
+function dataFindings(all: readonly Whole[], hashes: Hashes, machine: Machine): Finding[] {
   const [comparable = []] = groupsOf(
     all.filter((one) => hashes.has(one)),
     (one) => hashes.get(one)?.compactRevision,
@@ -187,7 +182,7 @@ function dataFindings(all: readonly Whole[], hashes: Hashes): Finding[] {
     critical("data-differs", "", {
       title: "the directories hold different keys at the same revision",
       evidence,
-      steps: [choose, rejoin],
+      steps: [choose, returnStep(machine)],
     }),
   ];
 }
@@ -206,7 +201,8 @@ function twinFindings(holders: readonly Held[]): Finding[] {
 }
 
 /** A member that cannot start returns as a new one only if others hold the data, or may do so. */
-function wayBackIn({ kind }: Remedy<Held>): Step[] {
+function wayBackIn({ kind }: Remedy<Held>, machine: Machine): Step[] {
+  const rejoin = returnStep(machine);
   if (kind === "start") return [rejoin];
   if (kind === "choose") return [{ text: "Choose a history first." }];
   const recover = { text: "Take the steps at the end of this report." };
@@ -222,18 +218,23 @@ export function directoryReport(directories: readonly Directory[], hashes: Hashe
   const whole = directories.filter(isWhole);
   const holders = holdersOf(directories.filter((one) => !isUnseen(one)));
   const remedy = remedyFor(holders);
-  const wayBack = wayBackIn(remedy);
+  const guide = ranked(holders).find(({ directory }) => isWhole(directory));
+  const some: Machine = { name: "NAME", peerUrls: [], line: guide === undefined ? "unknown" : machineOf(guide).line };
+  const machineAt = (one: Directory): Machine => {
+    const held = holders.find(({ directory, id }) => directory === one && id !== undefined);
+    return held === undefined ? { ...some, dataDir: one.path } : machineOf(held, guide);
+  };
   const histories = historyFindings(holders, remedy);
-  const data = histories.length === 0 ? dataFindings(whole, hashes) : [];
+  const data = histories.length === 0 ? dataFindings(whole, hashes, some) : [];
   const comparisons = [...histories, ...data];
   const findings = [
     // The other steps need space.
     ...directories.flatMap((one) =>
       freeSpaceFindings(one.path, one.freeSpace ?? [], partsOf(one).database?.bytes ?? 0),
     ),
-    ...directories.filter((one) => !isWhole(one)).map((one) => damageOf(one, wayBack)),
+    ...directories.filter((one) => !isWhole(one)).map((one) => damageOf(one, machineAt(one), remedy)),
     ...(comparisons.length > 0 ? comparisons : twinFindings(holders)),
-    ...holders.flatMap((one) => (isWhole(one.directory) ? stateFindings(one, one.directory, wayBack) : [])),
+    ...holders.flatMap((one) => (isWhole(one.directory) ? stateFindings(one, one.directory, remedy) : [])),
     ...directories.flatMap(({ path, aside = [] }) => asideFindings(path, aside)),
   ];
   const isDecided = data.length === 0 && (remedy.kind === "start" || !directories.some(isUnseen));

@@ -1,15 +1,8 @@
 /** What doctor reports. Scripts get the same objects as JSON. */
+import type { AdviceStep as Step } from "@quorate/api";
 import type { CodeOf, Severity } from "./codes.ts";
 
-export interface Step {
-  readonly text: string;
-  /** For a POSIX shell. Missing if it depends on things that doctor cannot see. */
-  readonly command?: string;
-  /** The member on whose machine the step happens. Missing for any machine. */
-  readonly on?: string;
-  /** The step is an alternative for this case. */
-  readonly onlyIf?: string;
-}
+export type { Step };
 
 export interface Finding {
   /** Stable, for scripts. */

@@ -1,5 +1,8 @@
 /** The remedy for a running cluster without a quorum, as steps. */
 import {
+  actionSteps,
+  compareDirectories,
+  directoryWord,
   isRecoverable,
   ranked,
   recoverCommand,
@@ -14,90 +17,62 @@ import type { Case } from "./case.ts";
 import { connectionFindings, isRunning, obstaclesIn } from "./connection-rules.ts";
 import { counted, critical, type Finding, type Step } from "./finding.ts";
 import type { Patient } from "./look.ts";
-import { addAgain, continueFrom, directoryOf, service, trustStep } from "./recovery.ts";
 
 type Survivor = StatusHolder<Patient>;
 
-export const compareDirectories: Step = {
-  text: "Stop all members, and compare their data directories. This prints the next steps.",
-  command: "quorateutl doctor DIR…",
-};
-
-const stop = (c: Case, member: Patient): Step => ({
-  text: "Stop it.",
-  command: service(c.machine(member), "stop"),
-  on: member.label,
-});
-
+const ifLost = (step: Step): Step => ({ ...step, onlyIf: "they are lost for good" });
 const giveUp = "Keep those machines off. Writes that only they had are lost.";
 const unlessFiles =
   "If files of theirs are left, even damaged ones, give all directories to `quorateutl doctor` instead.";
 
-function forceSteps(c: Case, best: Patient, survivors: readonly Patient[]): Step[] {
-  const { members } = c.look;
-  const endpoint = best.view?.endpoint.text ?? best.clientUrls.join();
-  const others = members
-    .filter((member) => member.id !== best.id && member.name !== "" && member.role === "voter")
-    .map((member) => c.machine(member));
-  const fenced = members.filter((member) => member.state === "fenced" && !survivors.includes(member));
+const startedVoters = ({ look }: Case, without: readonly Patient[]): Patient[] =>
+  look.members.filter(({ id, name, role }) => name !== "" && role === "voter" && without.every((one) => one.id !== id));
+
+/** Returns the steps that add a stopped machine to the cluster of `best`. */
+function addAgain(c: Case, member: Patient, best: Patient): Step[] {
+  const ctl = c.ctlAt(best.view?.endpoint.text ?? best.clientUrls.join());
+  return actionSteps({ ...c.machine(member), ctl }, ["move-away", "add"]);
+}
+
+function forceSteps(c: Case, best: Patient, holders: readonly Survivor[]): Step[] {
+  const survivors = holders.map(({ row }) => row);
+  const fenced = c.look.members.filter((member) => member.state === "fenced" && !survivors.includes(member));
   return [
     { text: `${giveUp} Continue from ${best.label}, which holds the most. ${unlessFiles}` },
-    ...[...survivors, ...fenced].map((one) => stop(c, one)),
+    ...[...survivors, ...fenced].flatMap((one) => c.steps(one, "stop")),
     // A member of etcd tells only what it knows to be committed.
     ...(survivors.length < 2 || survivors.every(({ lastTerm }) => lastTerm > 0) ? [] : survivors).map((one) => ({
       text: `Read its last entry. If that of another survivor has a higher term or index than that of ${best.label}, continue from that one.`,
-      command: `quorateutl doctor ${directoryOf(c.machine(one))}`,
+      command: `quorateutl doctor ${directoryWord(c.machine(one).dataDir)}`,
       on: one.label,
     })),
-    ...continueFrom(c.machine(best), others, (...words) => c.ctlAt(endpoint, ...words)),
+    ...c.steps(best, "keep-copy", "force"),
+    ...startedVoters(c, [best]).flatMap((one) => addAgain(c, one, best)),
   ];
 }
-
-const askAgain: Step = {
-  text: "When the cluster has a leader, run doctor again. It tells how to replace the lost members.",
-};
 
 /** Returns how the members come back that `quorate recover` has removed. */
 function returnSteps(c: Case, from: Patient, survivors: readonly Patient[]): Step[] {
-  const { members } = c.look;
-  if (usesStartLine(members))
+  if (usesStartLine(c.look.members))
     return [{ text: "Then start those machines, or new ones, with the usual line. They join by themselves." }];
-  const lost = members.filter(
-    ({ id, name, role }) => name !== "" && role === "voter" && survivors.every((one) => one.id !== id),
-  );
-  const ctl = (...words: string[]): string => c.ctlAt(from.view?.endpoint.text ?? from.clientUrls.join(), ...words);
-  return lost.flatMap((one) => (one.isForeign ? addAgain(c.machine(one), ctl) : c.replacement(one)));
+  return startedVoters(c, survivors).flatMap((one) => (one.isForeign ? addAgain(c, one, from) : c.replacement(one)));
 }
 
-/** Undefined if a survivor runs etcd or an earlier release. */
-function recoverSteps(c: Case, remedy: Remedy<Survivor>, holders: readonly Survivor[]): Step[] | undefined {
-  const survivors = holders.filter(({ history }) => history === 0).map(({ row }) => row);
-  const [[from], commands] = [survivors, survivors.map(recoverCommand)];
-  if (!isRecoverable(remedy) || from === undefined || commands[0] === undefined || commands.includes(undefined))
-    return undefined;
-  return [
-    { text: `${giveUp} ${unlessFiles}` },
-    { text: "Continue with the running members. This shows its plan, and asks.", command: commands[0], on: from.label },
-    ...(remedy.kind === "force" ? returnSteps(c, from, survivors) : [askAgain]),
-  ];
-}
-
-function lastResortSteps(c: Case, remedy: Remedy<Survivor>, survivors: readonly Survivor[]): Step[] {
+function lastResortSteps(c: Case, remedy: Remedy<Survivor>, holders: readonly Survivor[]): Step[] {
   const last = withoutMissing(remedy);
-  const steps = recoverSteps(c, last, survivors);
-  if (steps !== undefined) return steps;
-  if (last.kind === "force")
-    return forceSteps(
-      c,
-      last.from.row,
-      survivors.map(({ row }) => row),
-    );
-  if (last.kind !== "trust-copy") return last.kind === "start" || survivors.length === 0 ? [] : [compareDirectories];
-  return [
-    { text: `${giveUp} The running members keep all that they hold. ${unlessFiles}` },
-    ...last.trust.flatMap(({ row }) => [stop(c, row), trustStep(c.machine(row))]),
-    askAgain,
-  ];
+  const again = { text: "When the cluster has a leader, run doctor again. It tells how to replace the lost members." };
+  const survivors = holders.filter(({ history }) => history === 0).map(({ row }) => row);
+  const [[from], [command]] = [survivors, survivors.map(recoverCommand)];
+  // A survivor lacks the command if it runs etcd or an earlier release.
+  if (isRecoverable(last) && from !== undefined && command !== undefined && survivors.every(recoverCommand)) {
+    const text = "Continue with the running members. This shows its plan, and asks.";
+    const after = last.kind === "force" ? returnSteps(c, from, survivors) : [again];
+    return [{ text: `${giveUp} ${unlessFiles}` }, { text, command, on: from.label }, ...after];
+  }
+  if (last.kind === "force" && c.machine(last.from.row).line !== "start") return forceSteps(c, last.from.row, holders);
+  if (last.kind !== "trust-copy") return last.kind === "start" || holders.length === 0 ? [] : [compareDirectories];
+  const trust = last.trust.flatMap(({ row }) => c.steps(row, "stop", "trust-copy"));
+  return [{ text: `${giveUp} The running members keep all that they hold. ${unlessFiles}` }, ...trust, again];
 }
 
 function survivorText({ row, last, condition }: Survivor, at: number): string {
@@ -127,7 +102,7 @@ function blockedQuorum(c: Case, voters: readonly Patient[], evidence: readonly s
   const unseen = usable.filter(isRunning).length >= status.quorum ? [] : usable.filter((one) => !isRunning(one));
   const otherwise = [
     { text: `Start ${labelsOf(unseen)} with the data.`, onlyIf: "they do not run" },
-    { ...compareDirectories, onlyIf: "they are lost for good" },
+    ifLost(compareDirectories),
   ];
   const first = `Follow the steps of the finding ${causes.map(({ code }) => code).join(" and ")}. Delete no data directory.`;
   return critical("no-quorum", "", {
@@ -165,9 +140,6 @@ export function lostQuorum(c: Case): Finding {
   const back = {
     text: `Bring back ${Math.min(lacking, absent.length)} of ${labelsOf(absent)} with the data. Then nothing is lost. Delete no data directory.`,
   };
-  const otherwise = lastResortSteps(c, remedy, survivors).map((step) => ({
-    ...step,
-    onlyIf: "they are lost for good",
-  }));
+  const otherwise = lastResortSteps(c, remedy, survivors).map(ifLost);
   return critical("no-quorum", "", { title, evidence, steps: [...(absent.length === 0 ? [] : [back]), ...otherwise] });
 }

@@ -130,7 +130,7 @@ test.each([
         name: "warning member-fenced m3",
         evidence: ["it has lost its disk"],
         steps: [
-          "if that still exists, for example on a volume that is not mounted: on m3: Start it with its old…",
+          "if its old data still exists, for example on a volume that is not mounted: on m3: Start it with its old…",
           ...rejoin,
         ],
       },
@@ -139,7 +139,10 @@ test.each([
   [
     "the only member of Quorate cannot rejoin among etcd",
     { m3: { ...quorate, ...told("fenced", "it has lost its disk") } },
-    [noTolerance, { name: "warning member-fenced m3", steps: ["if that still exists…", ...addAgain("quorate")] }],
+    [
+      noTolerance,
+      { name: "warning member-fenced m3", steps: ["if its old data still exists…", ...addAgain("quorate")] },
+    ],
   ],
   [
     "a fenced older copy keeps its directory",
@@ -416,7 +419,13 @@ test.each([
   [
     "members without a leader that list no members are stopped and ranked",
     { all: { ...leaderless, ...unlisted }, given: urlsOf("m1") },
-    [{ name: noQuorum, evidence: ["http://m1:2379 has no leader…"], steps: ["$ quorateutl doctor DIR…"] }],
+    [
+      {
+        name: noQuorum,
+        evidence: ["http://m1:2379 has no leader…"],
+        steps: ["Start the missing members.", "if they are lost for good: $ quorateutl doctor DIR…"],
+      },
+    ],
   ],
   ["one member with a leader disproves it", { all: unlisted, m2: leaderless }, []],
 ])("a lost quorum: %s", check);
@@ -465,7 +474,7 @@ test.each([
       {
         name: "warning member-fenced m3",
         steps: [
-          "if that still exists…",
+          "if its old data still exists…",
           "if its data is the one to keep…",
           ...when("its own writes up to revision 9 can be set aside", ["…", "…", "…"]),
         ],

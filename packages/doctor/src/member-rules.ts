@@ -1,22 +1,23 @@
 /** Finds members that do not work, and what the cluster cannot survive. */
 import {
+  actionSteps,
+  compareDirectories,
   connectionAdvice,
   connectionFaultOf,
   hungDiskAdvice,
-  isCopyReason,
+  lagAdvice,
   layoutWarnings,
   newMachineWords,
-  shellWord,
+  podAt,
+  shellCommand,
   usesStartLine,
-  writesAtStake,
 } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { Case } from "./case.ts";
 import { obstaclesIn } from "./connection-rules.ts";
 import { critical, type Finding, type Step, warning } from "./finding.ts";
 import { hasLeader, type Patient, processesIn, startOf, reachesQuorum } from "./look.ts";
-import { compareDirectories, lostQuorum } from "./lost-quorum.ts";
-import { service } from "./recovery.ts";
+import { lostQuorum } from "./lost-quorum.ts";
 
 /** So many lost connections to a member, seen by another one that has run no longer than `recentSeconds`, are no plan. */
 const disconnectsMax = 2;
@@ -37,12 +38,6 @@ function addressEvidence({ look }: Case, { clientUrls, peers, reason, view }: Pa
     ...peers.filter(({ isAlive }) => !isAlive).map(({ url, error }) => `peer URL ${url}: ${error}`),
   ];
 }
-
-const readLog = (member: Patient, why: string): Step => ({
-  text: `Read its log: ${why}.`,
-  command: `journalctl -u ${member.isForeign ? "etcd" : "quorate"} -n 100`,
-  on: member.label,
-});
 
 /** Without a quorum, no change of members works. */
 const withQuorum = ({ look }: Case, steps: readonly Step[]): readonly Step[] => (look.status.hasQuorum ? steps : []);
@@ -94,17 +89,12 @@ function stallOf(c: Case, member: Patient): string | undefined {
 
 function stalled(c: Case, member: Patient, evidence: string): Finding {
   const { label, isForeign } = member;
-  const stop = {
-    text: "Stop it, so that its clients move to other members.",
-    command: service(c.machine(member), "stop"),
-    on: label,
-    onlyIf: "the disk does not return soon",
-  };
+  const stop = actionSteps(c.machine(member), ["stop"], "the disk does not return soon");
   // A slow member of etcd moves between some looks and not between others, and its finding must keep one code.
   return warning(isForeign ? "member-lagging" : "member-stalled", label, {
     title: `${label} runs, but applies no entries`,
     evidence: [evidence],
-    steps: [{ text: hungDiskAdvice, on: label }, ...withQuorum(c, isForeign ? [stop] : [])],
+    steps: [{ text: hungDiskAdvice, on: label }, ...withQuorum(c, isForeign ? stop : [])],
   });
 }
 
@@ -119,15 +109,9 @@ function doubtOf({ look }: Case, member: Patient): string | undefined {
 
 function unstarted(c: Case, member: Patient): Finding {
   const isVoter = member.role === "voter";
-  const flag = usesStartLine(c.look.members)
-    ? ""
-    : ", and with --initial-cluster-state=existing if it was added to a running cluster";
-  const start = `Start it with the peer URL ${member.peerUrls.join()}${flag}.`;
   const doubt = doubtOf(c, member);
-  const steps =
-    doubt === undefined
-      ? [{ text: start, on: member.label }]
-      : [{ text: connectionAdvice(doubt) }, { text: start, on: member.label, onlyIf: "it does not run" }];
+  const steps = c.advice(member);
+  const unlessRunning = steps.map((step) => ({ onlyIf: "it does not run", ...step }));
   const what =
     doubt === undefined
       ? "has never started"
@@ -142,13 +126,12 @@ function unstarted(c: Case, member: Patient): Finding {
         : "it has no vote, but it can block the next addition",
       ...addressEvidence(c, member),
     ],
-    steps: [...steps, ...withQuorum(c, [c.removal(member, "it was added by mistake")])],
+    steps: doubt === undefined ? steps : [{ text: connectionAdvice(doubt) }, ...unlessRunning],
   });
 }
 
 function isolated(c: Case, member: Patient): Finding {
   const { label, peerUrls } = member;
-  const update = c.ctl(["member", "update", hexId(member.id), "--peer-urls=URL"], member);
   return warning("member-isolated", label, {
     title: `${label} runs, but has no contact with the others`,
     evidence: [
@@ -156,36 +139,11 @@ function isolated(c: Case, member: Patient): Finding {
       ...(member.state === "unstarted" ? ["the others have never heard from it"] : []),
     ],
     steps: [
-      readLog(member, "it names refused connections and certificates"),
+      ...c.steps(member, "read-log"),
       { text: `Let it listen at ${peerUrls.join()}, and open the network between all peer URLs.`, on: label },
-      ...withQuorum(c, [{ text: "Tell the cluster its new peer URL.", command: update, onlyIf: "it has moved" }]),
+      ...withQuorum(c, actionSteps(c.machine(member), ["update-url"], "it has moved")),
     ],
   });
-}
-
-function fencedSteps(c: Case, member: Patient): readonly Step[] {
-  const { label, reason, revision } = member;
-  if (isCopyReason(reason))
-    return [{ text: "Start the other members. It votes again when enough of them have told it their logs." }];
-  const atStake = writesAtStake(c.look.members, member);
-  if (atStake === "all")
-    return [
-      { text: `${label} has keys, and the other members have none. Keep its data directory in place.` },
-      compareDirectories,
-    ];
-  const old = {
-    text: "Start it with its old data directory.",
-    on: label,
-    onlyIf: "that still exists, for example on a volume that is not mounted",
-  };
-  const replacement = withQuorum(c, c.replacement(member));
-  if (atStake === "none") return [old, ...replacement];
-  const onlyIf = `its own writes up to revision ${revision} can be set aside`;
-  return [
-    old,
-    { ...compareDirectories, onlyIf: "its data is the one to keep" },
-    ...replacement.map((step) => ({ ...step, onlyIf })),
-  ];
 }
 
 function findingOf(c: Case, member: Patient): Finding | undefined {
@@ -200,33 +158,24 @@ function findingOf(c: Case, member: Patient): Finding | undefined {
     return warning("member-fenced", label, {
       title: `${label} is fenced, so its vote does not count`,
       evidence: [member.reason],
-      steps: fencedSteps(c, member),
+      steps: c.advice(member),
     });
   }
   if (flapping !== undefined) {
     return warning("member-flapping", label, {
       title: `${label} stops and starts again and again`,
       evidence: [flapping],
-      steps: [
-        readLog(member, "the last lines before each start tell why it stops"),
-        ...withQuorum(c, [c.removal(member, "it cannot be repaired")]),
-      ],
+      steps: c.advice(member, "crash-looping"),
     });
   }
   const stall = stallOf(c, member);
   if (stall !== undefined) return stalled(c, member, stall);
   if (state === "unreachable" && view !== undefined) return isolated(c, member);
   if (state === "unreachable") {
-    const start = {
-      text: "Start it, or repair the network to it.",
-      command: service(c.machine(member), "restart"),
-      on: label,
-    };
-    const lost = c.replacement(member).map((step) => ({ ...step, onlyIf: "its data is lost" }));
     return warning("member-dead", label, {
       title: `${label} does not answer`,
       evidence: addressEvidence(c, member),
-      steps: [start, ...withQuorum(c, [...lost, ...c.succession(member)])],
+      steps: c.advice(member),
     });
   }
   const lag = lagOf(c, member);
@@ -234,10 +183,7 @@ function findingOf(c: Case, member: Patient): Finding | undefined {
   return warning("member-lagging", label, {
     title: `${label} lags behind the others`,
     evidence: [`it lacks ${lag.toLocaleString("en-US")} committed entries`],
-    steps: [
-      readLog(member, "look for slow disks and a snapshot in progress"),
-      { text: "Wait while the lag shrinks. Otherwise give it a faster disk, more CPU or a better network.", on: label },
-    ],
+    steps: [...c.steps(member, "read-log"), { text: lagAdvice, on: label }],
   });
 }
 
@@ -245,30 +191,19 @@ function toleranceFindings(c: Case): Finding[] {
   const { members, status } = c.look;
   if (!status.hasQuorum) return [lostQuorum(c)];
   const ill = members.filter(({ role, state }) => role === "voter" && state !== "healthy").map(({ label }) => label);
-  const grow = {
-    text: "Add a voter. Run this on a new machine, with its name.",
-    command: `${newMachineWords(members, [c.look.own[0]?.endpoint.text ?? "URL"])
-      .map(shellWord)
-      .join(" ")} --name NAME`,
-  };
-  const layout = status.operation === "" ? layoutWarnings(members) : [];
-  const findings = layout.map(({ problem, advice }) => {
-    const isEven = problem.includes("even");
-    const move = usesStartLine(members)
-      ? {
-          text: "Replace a voter of that zone by one in another zone. Run this, and then start the new machine.",
-          command: c.ctl(["member", "apply", "--remove", "OLD", "--add", "NAME=PEER_URL@ZONE"]),
-        }
-      : {
-          text: "Replace a voter of that zone by one in another zone. Run this on the new machine.",
-          command: `${grow.command} --zone ZONE --replace OLD`,
-        };
-    return warning(isEven ? "even-voters" : "lopsided-zones", "", {
-      title: problem,
-      evidence: [advice],
-      steps: [isEven ? grow : move],
-    });
-  });
+  const command = shellCommand(...newMachineWords(members, [c.look.own[0]?.endpoint.text ?? "URL"]), "--name", "NAME");
+  const grow =
+    usesStartLine(members) && members.every(({ peerUrls }) => podAt(peerUrls) !== undefined)
+      ? { text: "Add a voter. Raise the number of replicas." }
+      : { text: "Add a voter. Run this on a new machine, with its name.", command };
+  const apply = c.ctl(["member", "apply", "--remove", "OLD", "--add", "NAME=PEER_URL@ZONE"]);
+  const replace = "Replace a voter of that zone by one in another zone. Run this";
+  const move = usesStartLine(members)
+    ? { text: `${replace}, and then start the new machine.`, command: apply }
+    : { text: `${replace} on the new machine.`, command: `${command} --zone ZONE --replace OLD` };
+  const findings = (status.operation === "" ? layoutWarnings(members) : []).map(({ code, problem, advice }) =>
+    warning(code, "", { title: problem, evidence: [advice], steps: [code === "even-voters" ? grow : move] }),
+  );
   // One voter is a choice, not a fault.
   if (status.voters < 2 || (status.canLose?.members ?? 0) > 0) return findings;
   const tolerance = critical("no-tolerance", "", {
@@ -284,11 +219,6 @@ export function memberFindings(c: Case): Finding[] {
   if (members.length > 0) return [...toleranceFindings(c), ...members.flatMap((member) => findingOf(c, member) ?? [])];
   if (own.length === 0 || own.some(hasLeader)) return [];
   const evidence = own.map(({ endpoint }) => `${endpoint.text} has no leader, and does not list the members`);
-  const steps = [
-    {
-      text: "Start the missing members. If they are lost, stop the others, and rank their directories.",
-      command: "quorateutl doctor DIR…",
-    },
-  ];
+  const steps = [{ text: "Start the missing members." }, { ...compareDirectories, onlyIf: "they are lost for good" }];
   return [critical("no-quorum", "", { title: "the cluster has no quorum, so it cannot write", evidence, steps })];
 }

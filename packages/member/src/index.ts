@@ -24,6 +24,8 @@ export {
   Storage,
   storedPeerUrls,
   toBootError,
+  adviseOther,
+  adviseSelf,
   whyNotAside,
 } from "./data-dir/index.ts";
 export type { DatabaseFacts } from "./inspection/database-facts.ts";

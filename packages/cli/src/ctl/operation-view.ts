@@ -7,7 +7,7 @@ import {
   type MemberHealth,
   newMachineWords,
   type Operation,
-  shellWord,
+  shellCommand,
   stateOfOperation,
   usesStartLine,
 } from "@quorate/api";
@@ -31,16 +31,14 @@ export function joinLine(
   const running = members.filter(({ role, state }) => role === "voter" && state === "healthy");
   const staying = running.filter((member) => !isLeaving(member));
   const urls = (staying.length > 0 ? staying : running).flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
-  return [
+  return shellCommand(
     ...newMachineWords(members, urls.length > 0 ? urls : endpoints),
     ...["--name", edit.member],
     ...["--initial-advertise-peer-urls", edit.peerUrls.join()],
     ...(edit.zone === "" ? [] : ["--zone", edit.zone]),
     // If the tool takes the steps, it also promotes the learner.
     ...((actionOf(edit) === "add-learner" || id === "") && !usesStartLine(members) ? ["--learner"] : []),
-  ]
-    .map(shellWord)
-    .join(" ");
+  );
 }
 
 function timeLeftText(seconds: number): string {

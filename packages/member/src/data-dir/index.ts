@@ -14,5 +14,6 @@ export { asideIn, whyNotAside } from "./removing.ts";
 export { storedPeerUrls } from "./stored-urls.ts";
 export { diskErrorText } from "./disk-error-text.ts";
 export { toBootError } from "./opening.ts";
+export { adviseOther, adviseSelf } from "./own-machine.ts";
 export { defragmentFile, hashOfFile, MigrationError, migrateStorage, type OfflinePorts } from "./offline.ts";
 export { clockRevision, isRecentRevision, restoredRevisionMax, revisionGap } from "./clock-revision.ts";

@@ -25,6 +25,7 @@ import { openOwnState } from "./own-bucket.ts";
 import { type DatabaseFiles, openReceivedDatabase } from "./received-database.ts";
 import { unfinishedRestore } from "./removing.ts";
 import { finishJump, unfinishedJump } from "./revision-jump.ts";
+import { adviseSelf } from "./own-machine.ts";
 
 export interface StorageParts {
   readonly memberId: MemberId;
@@ -228,8 +229,8 @@ function checkOwner(options: MemberOptions, opened: OpenedLog, machine: StateMac
   if (recorded.peerUrls.some((url) => options.advertisePeerUrls.includes(url))) return;
   throw new BootError(
     `--data-dir ${options.dataDir} belongs to member ${hexId(opened.memberId)} named "${recorded.name}" with peer URLs ` +
-      `${recorded.peerUrls.join(",")}, not to --name ${options.name}; to continue this member at other URLs, start with ` +
-      `--name ${shellWord(recorded.name)}, and run 'member update'`,
+      `${recorded.peerUrls.join(",")}, not to --name ${options.name}; to continue this member at other URLs, ` +
+      adviseSelf(options, { clause: `start with --name ${shellWord(recorded.name)}` }, "update-url"),
   );
 }
 
@@ -286,11 +287,12 @@ type Directories = Pick<MemberOptions, "dataDir"> & Partial<Pick<MemberOptions, 
  *
  * @param members by default those of the flags, because damaged files may not tell them.
  */
-function damageAdvice({ dataDir, walDir, initialCluster }: Directories, members = initialCluster?.size ?? 1): string {
+function damageAdvice(options: Directories, members = options.initialCluster?.size ?? 1): string {
+  const { dataDir, walDir } = options;
   const words = ["quorateutl", "doctor", dataDir, ...(walDir === undefined ? [] : ["--wal-dir", walDir])];
   const doctor = `keep the directory, and run \`${shellCommand(...words)}\`, which tells how to get the data back`;
   if (members <= 1) return doctor;
-  return `${doctor}; only if the other members have a quorum and hold the data, move --data-dir away, and start with --rejoin`;
+  return `${doctor}; only if the other members have a quorum and hold the data, ${adviseSelf(options, "move-away", "rejoin")}`;
 }
 
 /** Converts an expected error of a start to a `BootError` that names the data directory or file. */

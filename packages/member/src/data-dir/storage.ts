@@ -39,7 +39,7 @@ export class Storage {
   readonly defragmentation: Defragmentation;
   /** Announces each change of keys, also after the database was replaced. */
   readonly changes: ChangeFeed;
-  readonly #options: MemberOptions;
+  readonly options: MemberOptions;
   readonly #ports: StoragePorts;
   readonly #snapshotter: Snapshotter;
   readonly #databasePath: string;
@@ -68,7 +68,7 @@ export class Storage {
     this.initial = parts.initial;
     this.appliedTerm = parts.appliedTerm;
     this.remotes = parts.remotes;
-    this.#options = parts.options;
+    this.options = parts.options;
     this.#ports = parts.ports;
     this.#snapshotter = parts.snapshotter;
     this.#namedSnapshot = parts.snapshot?.metadata.index ?? 0;
@@ -135,7 +135,7 @@ export class Storage {
     // One at a time, because anybody can send databases that take long to check.
     const check = (path: string): Promise<void> => {
       const checked = this.#checking.then(async () => {
-        ({ revision, scan } = await checkReceivedDatabase(path, index, this.#options, this.#ports));
+        ({ revision, scan } = await checkReceivedDatabase(path, index, this.options, this.#ports));
       });
       this.#checking = checked.catch(() => undefined);
       return checked;
@@ -221,7 +221,7 @@ export class Storage {
 
   get #files(): DatabaseFiles {
     return {
-      options: this.#options,
+      options: this.options,
       ports: this.#ports,
       snapshotter: this.#snapshotter,
       databasePath: this.#databasePath,
@@ -236,8 +236,8 @@ export class Storage {
    * @returns whether more segments may be unneeded.
    */
   async purge(segmentsMax: number): Promise<boolean> {
-    const segments = await this.wal.purge(this.#options.walFilesMax, segmentsMax);
-    const { snapshotFilesMax } = this.#options;
+    const segments = await this.wal.purge(this.options.walFilesMax, segmentsMax);
+    const { snapshotFilesMax } = this.options;
     // Until a received database is in use, a start may need it.
     const databasesMax = this.#received.size === 0 ? snapshotFilesMax : 0;
     await this.#snapshotter.purge(snapshotFilesMax, databasesMax, this.#namedSnapshot);

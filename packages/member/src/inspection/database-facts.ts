@@ -29,6 +29,7 @@ import { type Incarnation, publishedDisk } from "../data-dir/identity-file.ts";
 import { type OfflinePorts, openOffline } from "../data-dir/offline.ts";
 import { originOf, ownTableOf } from "../data-dir/own-bucket.ts";
 import { forcedKey } from "../records/row-keys.ts";
+import { type Profile, profileOf } from "../records/profiles.ts";
 
 export interface DatabaseFacts {
   /** The last entry that it contains. */
@@ -53,6 +54,7 @@ interface OwnFacts {
   readonly clusterId: bigint;
   readonly spans: readonly Span[];
   readonly disks: ReadonlyMap<MemberId, Incarnation | undefined>;
+  readonly profiles: ReadonlyMap<MemberId, Profile | undefined>;
   /** The members that `--force-new-cluster` has removed. */
   readonly forcedOut: readonly MemberId[];
 }
@@ -66,6 +68,7 @@ function ownFactsOf(table: OwnTable, { index, term }: AppliedState, membership: 
     clusterId,
     spans: own.lineage.spans,
     disks: new Map(membership.list().map(({ id }) => [id, publishedDisk({ own }, id)])),
+    profiles: new Map(membership.list().map(({ id }) => [id, profileOf({ own }, id)])),
     forcedOut: membership.removed().filter((id) => own.get(forcedKey(id)) !== undefined),
   };
 }

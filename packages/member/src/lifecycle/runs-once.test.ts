@@ -21,7 +21,7 @@ test.each([
 );
 
 test.each([
-  ["quorate start at another URL", {}, "http://copy", /already runs at http:..m1/],
+  ["quorate start at another URL", {}, "http://copy", /already runs at http:..m1(?!.*member (add|update)).*as usual$/],
   ["quorate start at its own URL", {}, "http://m1", /started after 1000 ms/],
   ["etcd's flags", undefined, "http://copy", /started after 1000 ms/],
 ])("a start with %s meets an original that needs 3 s for an answer", async (_line, peers, url, outcome) => {
@@ -33,7 +33,7 @@ test.each([
   const ports = { clock, logger: silentLogger, peers, directory: { members: closed, identity: closed, runsAs } };
   const storage = { memberId: 1n, machine: { membership: { get: () => members[0], list: () => members } } };
   const startedMs = clock.nowMs();
-  const check = checkRunsOnce({ advertisePeerUrls: [url] }, ports, storage);
+  const check = checkRunsOnce({ advertisePeerUrls: [url], contacts: peers && "m2" }, ports, storage);
   expect(await clock.finish(check.then(() => `started after ${clock.nowMs() - startedMs} ms`, String))).toMatch(
     outcome,
   );

@@ -2,12 +2,14 @@
  * Refuses to start with a copy of a data directory if the original member runs. Otherwise both would vote with the same
  * identity, and each would get messages for the other.
  */
+import { clauseFor } from "@quorate/api";
 import { findFastest, hexId, sleep, type Unknown } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import { BootError } from "../data-dir/boot-error.ts";
 import type { Storage } from "../data-dir/storage.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
 import { startPortsOf } from "./start-ports.ts";
+import { ownMachine } from "../data-dir/own-machine.ts";
 
 /** The deadline for an address that accepts no connection has reached its maximum after this number of rounds. */
 const roundsMax = 3;
@@ -58,10 +60,11 @@ export async function checkRunsOnce(
     for (let round = 1; ; round++) {
       const result = await machines.runsAs([url], { clusterId, memberId });
       if (result.kind === "answer" && result.value) {
+        const machine = { ...ownMachine(options), id: memberId };
         throw new BootError(
           `member ${hexId(memberId)} already runs at ${url}, and --data-dir ${options.dataDir} is a copy of its data; ` +
-            "to add a member, run 'member add' and start with an empty --data-dir; to move this member, stop the other " +
-            `process, start this one, and run 'member update ${hexId(memberId)} --peer-urls=URL'`,
+            `to add a member, choose another --name, ${clauseFor({ ...machine, name: "NAME" }, "move-away", "add")}; ` +
+            `to move this member, ${clauseFor(machine, { clause: "stop the other process" }, "start", "update-url")}`,
         );
       }
       if (result.kind !== "unknown" || peers === undefined || options.advertisePeerUrls.includes(url)) return;

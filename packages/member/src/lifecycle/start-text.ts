@@ -1,14 +1,9 @@
 /** Tells an operator why an empty directory waits or does not start. */
-import { shellWord } from "@quorate/api";
+import { shellCommand } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { MemberOptions } from "../options.ts";
 import { startMemoryPath } from "../data-dir/start-memory.ts";
-import type { Contact, Obstacle } from "./start-verdict.ts";
-
-function joinCommand({ name }: MemberOptions, { cluster }: Contact): string {
-  const [url = "CLIENT_URL"] = cluster?.members.flatMap(({ clientUrls }) => clientUrls) ?? [];
-  return `\`quorate join ${shellWord(url)} --name ${shellWord(name)}\``;
-}
+import type { Obstacle } from "./start-verdict.ts";
 
 export function obstacleText(options: MemberOptions, obstacle: Obstacle): string {
   if (obstacle.kind === "no-place") {
@@ -16,6 +11,7 @@ export function obstacleText(options: MemberOptions, obstacle: Obstacle): string
   }
   const { contact } = obstacle;
   const other = `the member at ${contact.urls.join(",")}`;
+  const [url = "CLIENT_URL"] = contact.cluster?.members.flatMap(({ clientUrls }) => clientUrls) ?? [];
   switch (obstacle.kind) {
     case "added":
       return `a running cluster waits for this member: 'member add' gave it the ID ${hexId(obstacle.id)}; start with --initial-cluster-state=existing`;
@@ -35,7 +31,7 @@ export function obstacleText(options: MemberOptions, obstacle: Obstacle): string
     case "other-cluster":
       return (
         `${other} in --initial-cluster has the data of another cluster, so this empty member founds no second one. A longer ` +
-        `--initial-cluster adds no members. To add this member to that cluster, run ${joinCommand(options, contact)} with ` +
+        `--initial-cluster adds no members. To add this member to that cluster, run \`${shellCommand("quorate", "join", url, "--name", options.name)}\` with ` +
         "its other flags, but without those that begin with --initial-cluster. If the URL is wrong, correct the list"
       );
     case "silent-witness":

@@ -21,7 +21,7 @@ const headerTextMax = 256;
 
 const advice = {
   cluster:
-    "the two members belong to different clusters; compare their --initial-cluster and --initial-cluster-token, " +
+    "the two members belong to different clusters; compare the members and any cluster token in their flags, " +
     "then move the --data-dir of the wrong one away and keep it, and start that member with the right flags",
   version: "the versions of the two members are too far apart; upgrade the older one by one minor version at a time",
   unknown:
@@ -30,8 +30,7 @@ const advice = {
   removed:
     "the member was removed from the cluster; stop it; if it is needed, move its --data-dir away, and add it again",
   duplicate:
-    "another process was started with a copy of this member's data and asks whether this one runs; it refuses to start; " +
-    "add a new member with 'member add' and an empty --data-dir instead",
+    "another process was started with a copy of this member's data and asks whether this one runs; it refuses to start, and tells what to do",
   target:
     "another member runs at this URL; compare the peer URLs in 'member list' with --listen-peer-urls of each member",
 } as const;

@@ -9,6 +9,7 @@ import {
   KvError,
   type MemberEdit,
   type MemberHealth,
+  memberText,
   type Operation,
   outcomeText,
   shellCommand,
@@ -89,6 +90,7 @@ export class ClusterJoiner implements ServerJoiner {
   #client: Client | undefined;
   #answeredMs: number | undefined;
   #isReached = false;
+  #members: readonly MemberHealth[] = [];
 
   constructor(wish: JoinWish, parts: JoinParts) {
     this.#wish = wish;
@@ -155,29 +157,25 @@ export class ClusterJoiner implements ServerJoiner {
       if (isPatient && mayPass(error)) return { waitsFor: error.explanation ?? error.message };
       await client.close();
       if (!(error instanceof KvError || error instanceof ClientError)) throw error;
-      if (error instanceof KvError && ["userEmpty", "userNotFound", "permissionDenied"].includes(error.code)) {
-        const advice = "Pass a user with the role root in --user NAME:PASSWORD, or in QUORATE_USER.";
-        throw new BootError(`cannot join the cluster at ${this.#wish.endpoints.join()}: ${error.message}. ${advice}`, {
-          cause: error,
-        });
-      }
-      const advice = this.#adviceOn(error);
-      // The last sentence of these explanations names a flag of `member apply`.
-      const text =
-        advice === undefined
-          ? (error.explanation ?? error.message)
-          : `${error.explanation?.replace(/ (Choose another|If you want that).*/, "") ?? `${error.message}.`} ${advice}`;
+      const text = this.#explain(error);
       throw new BootError(`cannot join the cluster at ${this.#wish.endpoints.join()}: ${text}`, { cause: error });
     }
   }
 
-  #adviceOn({ reason, details }: KvError | ClientError): string | undefined {
+  /** The cluster explains some refusals with flags of `member apply`, so these are worded here, from their details. */
+  #explain(error: KvError | ClientError): string {
+    const { message, explanation, reason, details } = error;
+    if (error instanceof KvError && ["userEmpty", "userNotFound", "permissionDenied"].includes(error.code))
+      return `${message}. Pass a user with the role root in --user NAME:PASSWORD, or in QUORATE_USER.`;
     if (reason === "NAME_TAKEN" || reason === "PEER_URL_EXIST") {
+      const holder = this.#members.find(({ id }) => hexId(id) === details["member"]);
+      const fact = holder === undefined ? message : `${memberText(holder)} is at ${holder.peerUrls.join()} already`;
       const flag = reason === "NAME_TAKEN" ? "--name" : "peer URL";
-      return `Choose another ${flag}. If this machine takes the place of that member, add --replace ${details["member"] ?? "NAME"}.`;
+      return `${fact}. Choose another ${flag}. If this machine takes the place of that member, add --replace ${details["member"] ?? "NAME"}.`;
     }
-    if (reason !== "LOWERS_TOLERANCE") return undefined;
-    return `Check --zone. To go on anyway, run \`quoratectl member apply ${this.#editsText(this.#wish.replace)} --allow-lower-tolerance --no-wait\`, and then this line again.`;
+    if (reason !== "LOWERS_TOLERANCE") return explanation ?? message;
+    const fall = (what: string): string => `from ${details[`${what}Before`]} to ${details[`${what}After`]}`;
+    return `The members that the cluster can lose would go ${fall("members")}, and the zones ${fall("zones")}. Check --zone. To go on anyway, run \`quoratectl member apply ${this.#editsText(this.#wish.replace)} --allow-lower-tolerance --no-wait\`, and then this line again.`;
   }
 
   #editsText(replace: string | undefined): string {
@@ -222,6 +220,7 @@ export class ClusterJoiner implements ServerJoiner {
     const { config, logger } = this.#parts;
     const facts = await this.#readFacts(client);
     const { history, members } = facts;
+    this.#members = members;
     const running = history.find(isRunning);
     // It may be about to remove a learner with the URL of this machine.
     if (running !== undefined && running.ending !== "") throw new KvError("operationRunning");

@@ -3,6 +3,7 @@
  * with the same history have the same hash at the same revision, if they are also compacted to the same revision.
  */
 import { hexId, type Logger, type MemberId, noMember } from "@quorate/base";
+import { adviseOther, type MemberOptions } from "@quorate/member";
 
 /** The hash of a member's keys up to `revision`. */
 export interface KeysHash {
@@ -34,6 +35,7 @@ export interface LocalHashes {
 
 /** What the checks of the leader need in addition. */
 export interface CheckedCluster extends LocalHashes {
+  readonly advice: string;
   /** The newest revision of this member. */
   readonly storeRevision: number;
   /** Hashes that this member stored before its compactions, newest first. */
@@ -45,9 +47,8 @@ export interface CheckedCluster extends LocalHashes {
 }
 
 /** The member that differs can be the one that is right. */
-const advice =
-  "stop each member that differs from the majority; move its --data-dir away and keep it, because it may hold the " +
-  "only copy of a write; start it with --rejoin; then run 'quoratectl alarm disarm'";
+export const corruptionAdvice = (options: MemberOptions): string =>
+  `A member that differs from the majority may hold the only copy of a write. For each one, ${adviseOther(options, "replace")}.`;
 
 /** Tells whether the hashes must be equal. `own` is that of this member. */
 const isSameHistory = (own: KeysHash, other: KeysHash): boolean =>
@@ -79,7 +80,7 @@ export async function findDifferentPeers(local: LocalHashes): Promise<MemberId[]
 
 /** Compares the present data of all members. Only the leader calls it. */
 export async function checkPresentData(cluster: CheckedCluster): Promise<void> {
-  const { logger, memberId } = cluster;
+  const { advice, logger, memberId } = cluster;
   const first = await cluster.hash(0);
   const peers = await cluster.peerHashes(first.revision);
   await cluster.whenLinearizable();
@@ -155,7 +156,7 @@ export class CompactionCheck {
 
   /** The majority is right. Without one, the whole cluster is suspected. */
   async #accuse(own: KeysHash, membersOf: ReadonlyMap<number, readonly MemberId[]>, quorum: number): Promise<void> {
-    const { logger } = this.#cluster;
+    const { advice, logger } = this.#cluster;
     const groups = [...membersOf.values()];
     const majority = groups.find((members) => members.length >= quorum);
     const accused = majority === undefined ? [noMember] : groups.filter((group) => group !== majority).flat();

@@ -1,7 +1,7 @@
 /** Work that a server does regularly by itself: automatic compaction, and the comparison of data between members. */
 import { AlarmAction, AlarmType, encodeAlarmRequest, encodeCompactionRequest } from "@quorate/api";
 import type { Clock, Logger, MemberId } from "@quorate/base";
-import { anonymous, BootError, type Member, type Storage } from "@quorate/member";
+import { adviseSelf, anonymous, BootError, type Member, type Storage } from "@quorate/member";
 import type { DialSettings } from "@quorate/peer";
 import { RequestKind } from "@quorate/state";
 import type { ServerConfig } from "../flags/index.ts";
@@ -10,6 +10,7 @@ import {
   type CheckedCluster,
   checkPresentData,
   CompactionCheck,
+  corruptionAdvice,
   findDifferentPeers,
   type KeysHash,
 } from "./corruption-check.ts";
@@ -44,8 +45,8 @@ export async function checkInitialData(storage: Storage, logger: Logger, dial: D
   });
   if (different.length > 0) {
     throw new BootError(
-      "found data inconsistency with peers (InitialCorruptCheck); if the other members agree with each other, move this " +
-        "member's --data-dir away and keep it, because it may hold the only copy of a write; then start with --rejoin",
+      "found data inconsistency with peers (InitialCorruptCheck); this member may hold the only copy of a write; " +
+        `if the other members agree with each other, ${adviseSelf(storage.options, "move-away", "rejoin")}`,
     );
   }
   logger.log("info", "initial corruption checking passed; no corruption");
@@ -112,6 +113,7 @@ export function startUpkeep(
 
 /** Gives the corruption checks access to a running member. */
 class MemberCluster implements CheckedCluster {
+  readonly advice: string;
   readonly logger: Logger;
   readonly #member: Member;
   readonly #source: HashSource;
@@ -119,6 +121,7 @@ class MemberCluster implements CheckedCluster {
   constructor(member: Member, logger: Logger, dial: DialSettings) {
     this.#member = member;
     this.logger = logger;
+    this.advice = `${corruptionAdvice(member.options)} Then run 'quoratectl alarm disarm'.`;
     this.#source = hashSource(member.storage, logger, dial);
   }
 

@@ -1,7 +1,8 @@
 /** What a member tells its operator about other disks and histories. No advice destroys the last copy of a write. */
-import { forceFlags, isCopyReason, lastResortText, recoverCommand, remedyFor, withoutMissing } from "@quorate/api";
+import { type Action, isCopyReason, lastResortText, recoverCommand, remedyFor, withoutMissing } from "@quorate/api";
 import { hexId, type LogIndex, type MemberId, utf8Decode } from "@quorate/base";
 import { decodeKeyValue, revisionBound } from "@quorate/mvcc";
+import type { MemberOptions } from "../../options.ts";
 import type { CoreContext } from "../core-context.ts";
 import { rowsOf } from "../../data-dir/database.ts";
 import { cardHolder } from "../../asking/card-holders.ts";
@@ -9,6 +10,7 @@ import { type Card, isBlank, isEmpty } from "../../asking/card.ts";
 import type { Conflict } from "./conflict.ts";
 import { lastCommonRevision } from "../../asking/lineage.ts";
 import type { PeerState } from "./peer-state.ts";
+import { adviseOther, adviseSelf } from "../../data-dir/own-machine.ts";
 
 /** A member with which this one is in conflict. */
 export interface Opponent {
@@ -62,14 +64,12 @@ export function ownWrites(context: CoreContext, own: Card, other: Card, forkedAt
 const ownRecover = ({ options: { advertisePeerUrls, accessFlags = [] } }: CoreContext): string | undefined =>
   recoverCommand({ peerUrls: advertisePeerUrls, accessFlags });
 
-/** How a member gets back into the cluster of the others. */
-function wayBack({ options }: CoreContext, own: Card): string {
-  const walDir = options.walDir === undefined ? "" : " and --wal-dir";
-  if (options.contacts !== undefined) return `move --data-dir${walDir} away, and start this member again`;
-  const first = isEmpty(own) ? "" : `move --data-dir${walDir} away, and `;
-  const flags = options.initialCluster.size > 1 ? "--rejoin" : "--rejoin and an --initial-cluster with all members";
-  return `${first}start this member with ${flags}`;
-}
+/** `--rejoin` discards a directory without writes by itself. */
+const wayBack = ({ contacts }: MemberOptions, holdsNothing: boolean): Action[] =>
+  holdsNothing && contacts === undefined ? ["rejoin"] : ["move-away", "rejoin"];
+
+export const lostDataText = (advise: typeof adviseSelf, options: MemberOptions, holdsNothing: boolean): string =>
+  `If the old data still exists, ${advise(options, "start-old")}. Otherwise ${advise(options, ...wayBack(options, holdsNothing))}.`;
 
 /** Tells whether the remedy for two histories goes on with the data of `card`, because only that one has writes. */
 function prevails(card: Card, other: Card): boolean {
@@ -89,19 +89,18 @@ export function goingOnText({ membership, options }: CoreContext, own: Card, opp
   const [{ card, conflict }] = opponents as [Opponent];
   const names = namesOf(opponents);
   const keep = `It may hold the last copy of writes up to its revision ${card.revision}, so keep its data directory.`;
-  const [next, again] =
-    options.contacts === undefined ? ["Keep it stopped.", "with --rejoin"] : ["It gives way by itself.", "again"];
+  const next = options.contacts === undefined ? "Keep it stopped." : "It gives way by itself.";
   if (membership.isRemoved(card.id))
     return `${names} was removed, and has called from the old cluster. ${next} ${keep}`;
   if (isEmpty(card)) {
     const what = conflict.isOtherDiskLost
       ? "has lost its data, and runs with an empty directory"
       : "has an empty directory of another cluster";
-    return `${names} ${what}. It is fenced: its votes do not count. Start it with its old data directory, or with --rejoin.`;
+    return `${names} ${what}. It is fenced: its votes do not count. ${lostDataText(adviseOther, options, true)}`;
   }
   const back = prevails(card, own)
     ? "This cluster holds no write, so stop its members, and go on with that data; 'quorateutl doctor' prints the steps."
-    : `To bring it into this cluster, move its directory away, and start it ${again}.`;
+    : `To bring it into this cluster, ${adviseOther(options, "move-away", "rejoin")}.`;
   if (!conflict.isOwnDiskLost)
     return `${names} belongs to ${causeOf(own, { card, conflict })}. It is fenced. ${keep} ${back}`;
   return (
@@ -114,39 +113,31 @@ export function goingOnText({ membership, options }: CoreContext, own: Card, opp
 export function conflictText(context: CoreContext, own: Card, opponents: readonly Opponent[]): string {
   const [{ card, conflict }] = opponents as [Opponent];
   const names = namesOf(opponents);
-  const back = wayBack(context, own);
+  const { options } = context;
   const writes = (): string => ownWrites(context, own, card, conflict.forkedAt);
   if (conflict.isForcedOut) {
     return (
       `${names} has removed this member and goes on as a new cluster, as after 'quorate recover' or --force-new-cluster. ${writes()} ` +
-      "To join that cluster, move --data-dir away, run 'quoratectl member add' there, and start with the flags that it prints."
+      `To join that cluster, ${adviseSelf(options, "move-away", "add")}.`
     );
   }
   if (conflict.isOwnDiskLost) {
-    const now = isEmpty(own)
-      ? ""
-      : isBlank(own)
-        ? " This directory is a restored backup, and a backup cannot repair one member."
-        : conflict.isRelated
-          ? ""
-          : " This directory has started another history.";
-    const again = context.storage.identity.record.loss?.isFenced === true ? `once with ${forceFlags}` : "again";
-    const other = isEmpty(own)
-      ? ""
-      : ` If this directory is the one to keep, stop ${names} for good, and start ${again}.`;
-    return (
-      `The data of this member is lost: ${names} knew another disk for it.${now} ` +
-      `${isEmpty(own) ? "" : `${writes()} `}If the old data directory still exists, start with that one. Otherwise ${back}.${other}`
-    );
+    const again = adviseSelf(options, context.storage.identity.record.loss?.isFenced === true ? "force" : "start");
+    const lost = `The data of this member is lost: ${names} knew another disk for it.`;
+    const back = lostDataText(adviseSelf, options, isEmpty(own));
+    if (isEmpty(own)) return `${lost} ${back}`;
+    const related = conflict.isRelated ? "" : " This directory has started another history.";
+    const now = isBlank(own) ? " This directory is a restored backup, and a backup cannot repair one member." : related;
+    return `${lost}${now} ${writes()} ${back} If this directory is the one to keep, stop ${names} for good, and ${again}.`;
   }
   if (isEmpty(card)) return goingOnText(context, own, opponents);
   const cause = causeOf(own, opponents[0] as Opponent);
   const other = prevails(own, card)
     ? "The other side holds no write."
-    : `To go on with the data of the other side, ${back}.`;
-  const recover = context.options.contacts === undefined ? undefined : ownRecover(context);
-  const how = recover === undefined ? ` once with ${forceFlags}, and add new members` : `, and run \`${recover}\``;
-  return `${names} belongs to ${cause}. ${writes()} ${other} To go on with this data, stop the other side, start this member${how}.`;
+    : `To go on with the data of the other side, ${adviseSelf(options, ...wayBack(options, isEmpty(own)))}.`;
+  const run = options.contacts && ownRecover(context);
+  const how: Action[] = run ? ["start", { clause: "recover it", run }] : ["force", { clause: "add new members" }];
+  return `${names} belongs to ${cause}. ${writes()} ${other} To go on with this data, stop the other side, ${adviseSelf(options, ...how)}.`;
 }
 
 /** What this member knows about itself and the others. */
@@ -162,9 +153,10 @@ function lastResortIn(context: CoreContext, { own, peers }: Sight): string {
   );
   const remedy = remedyFor([cardHolder(own, 0), ...others]);
   // The cards do not show for which learners a single voter waits.
-  if (remedy.kind === "start" && isCopyReason(own.fence ?? "")) return "restart this member once with --trust-copy";
+  if (remedy.kind === "start" && isCopyReason(own.fence ?? "")) return adviseSelf(context.options, "trust-copy");
   const recover = peers.some(({ isForeign }) => isForeign) ? undefined : ownRecover(context);
-  return lastResortText(remedy, ({ card }) => labelOf(card.id, card.name), recover);
+  const isStart = context.options.contacts !== undefined;
+  return lastResortText(remedy, ({ card }) => labelOf(card.id, card.name), { recover, isStart });
 }
 
 /** Says who a cluster without a quorum waits for. */
@@ -177,9 +169,9 @@ export function waitingText(context: CoreContext, missing: readonly MemberId[], 
 /** Says what ends the wait of a copy. */
 export const copyWaitText = (context: CoreContext, sight: Sight): string =>
   "start these members, because they may hold writes that this copy lacks; if you know that the copy is complete, " +
-  `start this member once with --trust-copy; if they are lost for good, ${lastResortIn(context, sight)}`;
+  `${adviseSelf(context.options, "trust-copy")}; if they are lost for good, ${lastResortIn(context, sight)}`;
 
 /** Says what to do about a member that votes for nobody, because no voter has the log that it needs. */
 export const belowFloorText = (context: CoreContext, sight: Sight): string =>
   `start the missing voters; if they are lost for good, ${lastResortIn(context, sight)}; ` +
-  "if you accept the loss of these entries, start this member once with --trust-copy";
+  `if you accept the loss of these entries, ${adviseSelf(context.options, "trust-copy")}`;

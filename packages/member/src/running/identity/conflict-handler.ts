@@ -4,12 +4,13 @@ import { holdsClientWrite } from "../../data-dir/client-entries.ts";
 import { type Loss, publishedDisk } from "../../data-dir/identity-file.ts";
 import type { MemberOptions } from "../../options.ts";
 import type { CoreContext } from "../core-context.ts";
-import { conflictText, goingOnText, waitingText } from "./advice.ts";
+import { conflictText, goingOnText, lostDataText, waitingText } from "./advice.ts";
 import { inTheWayText, movedText, replacedText, stopText } from "./giving-way-text.ts";
 import { type Action, decideGivingWay, hasGivenUp, isInTheWay, type Rival, type Situation } from "./giving-way.ts";
 import type { Handshakes } from "./handshakes.ts";
 import type { OwnCard } from "./own-card.ts";
 import type { PeerState } from "./peer-state.ts";
+import { adviseSelf } from "../../data-dir/own-machine.ts";
 
 /** Why a member gives way to another disk or history. */
 export type GivingWay =
@@ -141,7 +142,7 @@ export class ConflictHandler {
   }
 
   #warnOfRivals({ own, voters, rivals, hasLeader: isLed }: Situation): void {
-    const { localId, storage } = this.#context;
+    const { localId, options, storage } = this.#context;
     const isFenced = storage.identity.record.loss?.isFenced === true;
     // A member that has stopped decides nothing, but is still worth a warning.
     const known = this.#rivals(this.#handshakes.all());
@@ -159,9 +160,8 @@ export class ConflictHandler {
       });
     }
     if (!isFenced || known.length > 0) return;
-    this.#warn("fenced", "this member is fenced, because the cluster knew another disk for it", localId, () => {
-      return `Its data is lost. Start it with its old data directory, or move --data-dir away and start with --rejoin.${waiting}`;
-    });
+    const advice = (): string => `Its data is lost. ${lostDataText(adviseSelf, options, false)}${waiting}`;
+    this.#warn("fenced", "this member is fenced, because the cluster knew another disk for it", localId, advice);
   }
 
   #isMissing(id: MemberId): boolean {

@@ -4,11 +4,7 @@ import type { CoreContext } from "../core-context.ts";
 import { conflictText, namesOf, ownWrites } from "./advice.ts";
 import type { Card } from "../../asking/card.ts";
 import type { Action, Rival } from "./giving-way.ts";
-
-const joinText = ({ options }: CoreContext): string =>
-  options.contacts !== undefined
-    ? "move --data-dir away and keep it, and start this member again"
-    : `move --data-dir away and keep it, and run \`quorate join CLIENT_URL --name ${shellWord(options.name)}\` with a client URL of that cluster`;
+import { adviseSelf } from "../../data-dir/own-machine.ts";
 
 export function stopText(context: CoreContext, own: Card, { rule, rivals }: Extract<Action, { kind: "stop" }>): string {
   const [{ card, conflict }] = rivals;
@@ -17,7 +13,7 @@ export function stopText(context: CoreContext, own: Card, { rule, rivals }: Extr
     return (
       `${names} runs another cluster, at revision ${card.revision}, and both clusters count the same machine as a member. Only one of ` +
       `them may take writes. ${ownWrites(context, own, card, conflict.forkedAt)} To go on with the data of the other side, ` +
-      `${joinText(context)}. To go on with this data, stop the other side for good, and start again.`
+      `${adviseSelf(context.options, "move-away", "join")}. To go on with this data, stop the other side for good, and start again.`
     );
   }
   const text = conflictText(context, own, rivals);
@@ -36,13 +32,13 @@ export function movedText({ name }: Card, witness: Card): string {
 export function replacedText(context: CoreContext, witness: Card): string {
   return (
     `This data directory is an older copy: its cluster has grown since, and ${witness.name} knows that this member was removed. ` +
-    `Start the current directory of this machine instead. If there is none, ${joinText(context)}.`
+    `Start the current directory of this machine instead. If there is none, ${adviseSelf(context.options, "move-away", "join")}.`
   );
 }
 
 export function inTheWayText(context: CoreContext, rival: Rival): string {
   return (
     `${namesOf([rival])} in --initial-cluster has the data of another cluster, so this empty member founds no second one. To add ` +
-    `it to that cluster, stop it, ${joinText(context)}. For a new, empty cluster, start all members with empty directories.`
+    `it to that cluster, stop it, ${adviseSelf(context.options, "move-away", "join")}. For a new, empty cluster, start all members with empty directories.`
   );
 }

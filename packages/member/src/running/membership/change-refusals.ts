@@ -7,6 +7,7 @@ import { command, idsOf, label, labels, type Refusal, urlsText } from "./advice.
 import {
   isReachable,
   notRunning,
+  notStarted,
   type ReconfigurationView,
   thenPromote,
   viewOf,
@@ -55,11 +56,11 @@ export const urlHolder = (
 
 function urlTaken(view: ReconfigurationView, code: KvErrorCode, holder: MemberRecord): Refusal {
   const remove = command(view, "remove", holder);
-  const absence = whyUnreached(view, holder) ?? "has not started.";
+  const absence = whyUnreached(view, holder) ?? notStarted(view, holder);
   const advice = isReachable(view, holder.id)
     ? `It is running. Choose another URL; ${command(view, "list")} shows those in use.`
     : holder.name === ""
-      ? `It was added, but ${absence} Start it with --initial-cluster-state=existing, or undo its addition with ${remove} and try again.`
+      ? `It was added, but ${absence} Or undo its addition with ${remove} and try again.`
       : `It is not reachable. Start it, or if its data is lost, run ${remove} and try again.`;
   return {
     code,

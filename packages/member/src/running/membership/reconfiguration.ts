@@ -1,10 +1,11 @@
-import { connectionAdvice, quorumOf } from "@quorate/api";
+import { adviceSentences, connectionAdvice, quorumOf, type StartLine } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { isSpare } from "../../records/spares.ts";
 import { type Contact, command, idsOf, label, labels, type Refusal, removals, urlsText } from "./advice.ts";
 import { isPendingVoter } from "../../records/pending-voters.ts";
+import { ownMachine } from "../../data-dir/own-machine.ts";
 
 /**
  * The strict checks before a change of members is proposed. They use etcd's formulas and the view of the contacted
@@ -17,6 +18,7 @@ export const healthyAfterMs = 5000;
 /** What the contacted member knows about the cluster. */
 export interface ReconfigurationView extends Contact {
   readonly local: MemberId;
+  readonly line?: StartLine;
   readonly members: readonly MemberRecord[];
   /** The learners that are pending voters. */
   readonly pending?: readonly MemberId[];
@@ -39,6 +41,7 @@ export function viewOf(context: MemberContext, nowMs: number = context.clock.now
   const members = membership.list();
   return {
     local: localId,
+    line: ownMachine(options).line,
     members,
     pending: members.map(({ id }) => id).filter((id) => isPendingVoter(storage.machine, id)),
     spares: members.map(({ id }) => id).filter((id) => isSpare(storage.machine, id)),
@@ -193,14 +196,13 @@ export const thenPromote = (view: ReconfigurationView, learner: MemberRecord): s
     ? "It gets its vote by itself when it has caught up."
     : `Then run ${command(view, "promote", learner)}.`;
 
+export const notStarted = ({ line = "flags" }: ReconfigurationView, { name, peerUrls }: MemberRecord): string =>
+  `has not started. ${adviceSentences({ name, line, peerUrls: [urlsText(peerUrls)] }, [{ actions: ["first-start"] }]).join()}`;
+
 /** The refusal to promote a learner that is not connected. */
 export function notRunning(view: ReconfigurationView, learner: MemberRecord): Refusal {
-  const at = urlsText(learner.peerUrls);
-  const start =
-    whyUnreached(view, learner) ??
-    (learner.name === ""
-      ? `has not started. Start it at ${at} with --initial-cluster-state=existing.`
-      : `is not connected. Start it at ${at}.`);
+  const stopped = `is not connected. Start it at ${urlsText(learner.peerUrls)}.`;
+  const start = whyUnreached(view, learner) ?? (learner.name === "" ? notStarted(view, learner) : stopped);
   return {
     code: "learnerNotReady",
     reason: "LEARNER_NOT_RUNNING",

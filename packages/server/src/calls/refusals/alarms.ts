@@ -3,6 +3,7 @@ import { AlarmType, ctlAdvice, type Explained } from "@quorate/api";
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import { isSpare, type Member } from "@quorate/member";
 import { adviceHere, endpointsOf, nameOf, presentVoters, type View } from "./members.ts";
+import { corruptionAdvice } from "../../upkeep/corruption-check.ts";
 
 /** Clients can raise a thousand alarms. */
 const shownAlarmsMax = 7;
@@ -78,8 +79,7 @@ export function explainCorruption(view: View): Explained {
       ? "The alarm CORRUPT refuses requests: no majority of the members has the same data."
       : `The alarm CORRUPT refuses requests: the data of ${names.join(", ")} differ from those of other members.`,
     `Compare the members with ${compare}.`,
-    "Stop each member that differs from the majority. Move its data directory away and keep it, because it may hold " +
-      "the only copy of a write. Start that member with `--rejoin`.",
+    corruptionAdvice(member.options),
     `Then run ${adviceHere(member, "alarm", "disarm")}.`,
   ];
   return { explanation: sentences.join(" "), details: { alarmIds: ids.map(hexId).join() } };

@@ -1,0 +1,51 @@
+/** The facts on which the words of a step depend: how a member starts, and where it runs. */
+import type { MemberId } from "@quorate/base";
+import { shellCommand } from "../advice.ts";
+import type { MemberHealth } from "../gen/quorate.gen.ts";
+
+/** `flags` is Quorate with etcd's flags or `quorate join`. `unknown` is Quorate, if damaged files do not tell its line. */
+export type StartLine = "etcd" | "flags" | "start" | "unknown";
+
+/** A step has a placeholder for each fact that is missing. */
+export interface Machine {
+  readonly name: string;
+  readonly line: StartLine;
+  readonly peerUrls: readonly string[];
+  readonly id?: MemberId | undefined;
+  readonly pod?: { readonly name: string; readonly namespace: string } | undefined;
+  readonly dataDir?: string | undefined;
+  /** A separate directory of the log. */
+  readonly walDir?: string | undefined;
+  /** The start of a command of `quoratectl` for the cluster that goes on. */
+  readonly ctl?: string | undefined;
+  /** Set if the member advises about itself. */
+  readonly own?: { readonly listsOthers: boolean };
+}
+
+/** A pod of a StatefulSet has the host name `POD.SERVICE.NAMESPACE.svc`. That is known also while it does not answer. */
+export function podAt([url = ""]: readonly string[]): Machine["pod"] {
+  const [, name, namespace] = /\/\/(\w[\w-]*)\.[\w-]+\.(\w[\w-]*)\.svc[.:]/.exec(url) ?? [];
+  return name === undefined || namespace === undefined ? undefined : { name, namespace };
+}
+
+export const usesStartLine = (rows: readonly MemberHealth[]): boolean => rows.some(({ contacts }) => contacts !== "");
+
+/** A member that has not told its flags is taken to start as the others do. */
+export function machineIn(rows: readonly MemberHealth[], row: MemberHealth, name: string, ctl: string): Machine {
+  const { id, peerUrls, isForeign, accessFlags, state } = row;
+  const isStart = usesStartLine(accessFlags.length > 0 ? [row] : rows) && (!isForeign || state === "unstarted");
+  return { id, name, peerUrls, ctl, pod: podAt(peerUrls), line: isStart ? "start" : isForeign ? "etcd" : "flags" };
+}
+
+/** Returns the command for the machine of this member, which names all others. Undefined if the member lacks it. */
+export function recoverCommand(member: Record<"peerUrls" | "accessFlags", readonly string[]>): string | undefined {
+  const [[url], flags] = [member.peerUrls, member.accessFlags];
+  return url && flags.length > 0 ? shellCommand("quorate", "recover", "--peers", url, ...flags) : undefined;
+}
+
+/** Returns the first words of the line for a new machine. @param clientUrls for `quorate join`. */
+export function newMachineWords(rows: readonly MemberHealth[], clientUrls: readonly string[]): string[] {
+  const model = rows.find(({ contacts }) => contacts !== "");
+  if (model === undefined) return ["quorate", "join", clientUrls.join()];
+  return ["quorate", "start", "--peers", model.contacts, ...model.startFlags];
+}

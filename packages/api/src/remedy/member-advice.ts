@@ -1,0 +1,63 @@
+/** Chooses what to do about one member that does not work. The status and doctor print the same verdict. */
+import { hexId } from "@quorate/base";
+import { shellCommand } from "../advice.ts";
+import type { MemberHealth } from "../gen/quorate.gen.ts";
+import { newMachineWords, podAt, usesStartLine } from "./machine.ts";
+import type { Action, Advice, AdviceStep } from "./printer.ts";
+import { isCopyReason, writesAtStake } from "./status-holders.ts";
+
+type Rows = readonly MemberHealth[];
+
+const when = (onlyIf: string, ...actions: Action[]): Advice => ({ onlyIf, actions });
+
+export const compareDirectories: AdviceStep = {
+  text: "Stop all members, and compare their data directories. This prints the next steps.",
+  command: "quorateutl doctor DIR…",
+};
+
+/** Lets a member return as a new one. Only another member of Quorate can grant `--rejoin`. */
+export function replacementOf(rows: Rows, { id }: MemberHealth): Action[] {
+  return rows.some((one) => one.id !== id && !one.isForeign) ? ["replace"] : ["stop", "move-away", "remove", "add"];
+}
+
+/** Gives the place of a lost machine to a new one. A removal alone would leave the cluster smaller. */
+function succession(rows: Rows, { id, name, role, zone, isForeign, peerUrls }: MemberHealth): Advice[] {
+  const gone = "the machine is gone for good";
+  if (role !== "voter") return [when(gone, "remove")];
+  const shrink = when("the cluster should stay smaller", "remove");
+  // Kubernetes finds another machine for a pod.
+  if (podAt(peerUrls) !== undefined) return [shrink];
+  const working = rows.filter((one) => one.role === "voter" && one.state === "healthy");
+  if (isForeign && working.every((one) => one.isForeign)) return [when(gone, "remove", "add-another")];
+  const urls = working.flatMap(({ clientUrls }) => clientUrls);
+  const [note, ...flags] = usesStartLine(rows)
+    ? ["Add the other flags of the members.", `--name=${name}`]
+    : ["Add its --data-dir, and the flags for TLS and --user if needed.", "--name", "NAME", "--replace", hexId(id)];
+  const run = shellCommand(...newMachineWords(rows, urls), ...flags, ...(zone === "" ? [] : [`--zone=${zone}`]));
+  return [when(gone, { clause: "replace it by running this on a new machine", note, run }), shrink];
+}
+
+function forFenced(rows: Rows, member: MemberHealth, hasQuorum: boolean): Advice[] {
+  if (isCopyReason(member.reason))
+    return [{ text: "Start the other members. It votes again by itself when enough of them have told it their logs." }];
+  const atStake = writesAtStake(rows, member);
+  const text = `${member.name || "It"} has keys, and the other members have none. Keep its data directory in place.`;
+  if (atStake === "all") return [{ text }, compareDirectories];
+  const old = when("its old data still exists, for example on a volume that is not mounted", "start-old");
+  const onlyIf = [
+    ...(hasQuorum ? [] : ["its old data is lost and the quorum is back"]),
+    ...(atStake === "none" ? [] : [`its own writes up to revision ${member.revision} can be set aside`]),
+  ].join(", and ");
+  const keep = atStake === "none" ? [] : [{ ...compareDirectories, onlyIf: "its data is the one to keep" }];
+  return [old, ...keep, when(onlyIf, ...replacementOf(rows, member))];
+}
+
+/** Empty for a state that needs no start and no change of members. Without a quorum, no such change works. */
+export function memberAdvice(rows: Rows, member: MemberHealth, hasQuorum: boolean): Advice[] {
+  const ways = (first: Action, ...changes: Advice[]): Advice[] => [{ actions: [first] }, ...(hasQuorum ? changes : [])];
+  if (member.state === "unstarted") return ways("first-start", when("it was added by mistake", "remove"));
+  if (member.state === "crash-looping") return ways("read-log", when("it cannot be repaired", "remove"));
+  if (member.state === "fenced") return forFenced(rows, member, hasQuorum);
+  if (member.state !== "unreachable") return [];
+  return ways("restart", when("its data is lost", ...replacementOf(rows, member)), ...succession(rows, member));
+}

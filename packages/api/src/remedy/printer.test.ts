@@ -1,0 +1,91 @@
+import { expect, test } from "vitest";
+import { newMemberHealth } from "../gen/quorate.gen.ts";
+import { type Machine, machineIn, podAt, type StartLine } from "./machine.ts";
+import { memberAdvice } from "./member-advice.ts";
+import { type ActionName, actionSteps, adviceSentences, adviceSteps, clauseFor } from "./printer.ts";
+import { lastResortOf } from "./remedy-text.ts";
+
+const urls = { host: "http://m1:2380", pod: "https://q-1.q.prod.svc:2380" };
+type Place = keyof typeof urls;
+
+const never: Record<StartLine | Place | "all", RegExp> = {
+  all: /undefined|\brm\b|delete pvc/,
+  etcd: /--rejoin|quorate (start|join|recover)|(stop|restart|-u) quorate/,
+  flags: /quorate start|(stop|restart|-u) etcd/,
+  start: /--initial-cluster|--rejoin|--force-new-cluster|quorate join|member (add --|update)/,
+  unknown: /(stop|restart|-u) etcd/,
+  host: /kubectl|\bpod\b|claim/,
+  pod: /systemctl|journalctl|\b(mv|cp) |quorate join/,
+};
+
+const [usual, added] = [/as usual/, /member add --peer-urls=\S+ -- m1.*has printed/];
+/** The start line chooses the pattern, then the place, and then `other`. */
+const wanted: Record<ActionName, Partial<Record<StartLine | Place, RegExp>> & { other: RegExp }> = {
+  stop: { pod: /pod stopped/, other: /systemctl stop/ },
+  restart: { pod: /persistent volume.*kubectl -n prod delete pod q-1/, other: /systemctl restart/ },
+  "read-log": { pod: /kubectl -n prod logs --tail=100 q-1/, other: /journalctl -u/ },
+  "move-away": { pod: /Retain, then delete its claim/, other: /mv \/d \/d.old.*mv \/w \/w.old/ },
+  "keep-copy": { pod: /copy of its volume/, other: /cp -a \/d .*cp -a \/w / },
+  start: { pod: /delete pod q-1/, other: usual },
+  "start-old": { pod: /old volume/, other: /old data directory/ },
+  "first-start": { start: /peer URL http/, other: /--initial-cluster-state=existing/ },
+  "trust-copy": { other: /once with --trust-copy/ },
+  force: { start: /quorateutl doctor \/d/, etcd: /--force-new-cluster\./, other: /cluster --jump-revision/ },
+  rejoin: { start: usual, etcd: /member remove a1.*member add/, other: /with --rejoin/ },
+  add: { start: usual, other: added },
+  join: { start: usual, etcd: added, unknown: added, pod: added, other: /quorate join CLIENT_URL --name m1/ },
+  replace: { pod: /^Keep its volume.*delete pod q-1$/, other: /^Stop it.* mv .*Start it/ },
+  "add-another": { other: /member add NAME/ },
+  remove: { other: /ctl member remove a1/ },
+  "update-url": { start: /^$/, other: /ctl member update a1/ },
+};
+
+const textOf = (steps): string => steps.map(({ text, command = "" }) => `${text} ${command}`).join(" ");
+const inPlaces = (...lines: StartLine[]) => lines.flatMap((line) => Object.keys(urls).map((place) => [line, place]));
+
+function expectFit(text: string, line: StartLine, place: Place): void {
+  for (const pattern of [never.all, never[line], never[place]]) expect(text).not.toMatch(pattern);
+}
+
+test.each(inPlaces("etcd", "flags", "start", "unknown"))("each action fits the line %s on a %s", (line, place) => {
+  const peerUrls = [urls[place]];
+  const paths = { dataDir: "/d", walDir: "/w" };
+  const machine: Machine = { id: 0xa1n, name: "m1", ctl: "ctl", line, peerUrls, pod: podAt(peerUrls), ...paths };
+  for (const [action, patterns] of Object.entries(wanted)) {
+    const text = textOf(actionSteps(machine, [action]));
+    expect(text, action).toMatch(patterns[line] ?? patterns[place] ?? patterns.other);
+    const own = clauseFor({ ...machine, own: { listsOthers: false } }, action);
+    expectFit([text, clauseFor(machine, action), own].join("\n"), line, place);
+  }
+});
+
+const row = (id: bigint, more = {}) => ({ ...newMemberHealth(), id, role: "voter", state: "healthy", ...more });
+
+test.each(inPlaces("etcd", "flags", "start"))("the advice for each state fits the line %s on a %s", (line, place) => {
+  const all = { peerUrls: [urls[place]], isForeign: line === "etcd" };
+  const told = { ...all, contacts: line === "start" ? "m" : "" };
+  for (const state of ["unstarted", "unreachable", "crash-looping", "fenced"]) {
+    const rows = [row(1n, { ...all, state }), row(2n, told), row(3n, told)];
+    const [machine, advice] = [machineIn(rows, rows[0], "m1", "ctl"), memberAdvice(rows, rows[0], true)];
+    expect(advice).not.toEqual([]);
+    expectFit(textOf(adviceSteps(machine, advice)) + adviceSentences(machine, advice).join(), line, place);
+  }
+});
+
+test("a member that tells etcd's flags gets their steps among members with quorate start", () => {
+  const rows = [row(1n, { accessFlags: ["--insecure"] }), row(2n, { contacts: "m" }), row(3n)];
+  expect(rows.map((one) => machineIn(rows, one, "", "").line)).toEqual(["flags", "start", "start"]);
+});
+
+test("the last resort for quorate start is no forced start, also if recover is not possible", () => {
+  const lost = [2n, 3n].map((id) => row(id, { state: "unreachable" }));
+  expect(lastResortOf([row(1n), ...lost], () => "m1")).toContain("--force-new-cluster");
+  expect(lastResortOf([row(1n, { contacts: "m" }), ...lost], () => "m1")).toMatch(/doctor`, which prints the steps$/);
+});
+
+test.each([
+  ["https://q-0.q.ns.svc.cluster.local:2380", { name: "q-0", namespace: "ns" }],
+  ["http://q.ns.svc:2380", undefined],
+  ["http://a.b.c.svcs.example:2380", undefined],
+  ["http://$(x).q.ns.svc:2380", undefined],
+])("the peer URL %s names the pod %j", (url, pod) => expect(podAt([url])).toEqual(pod));
