@@ -19,8 +19,10 @@ export const findingCodes = {
     "log-missing": "A directory has a database, but no log.",
     "log-truncated": "The log in a directory ends before the last entry that the database contains.",
     "members-disagree": "The members have different lists of members.",
-    "no-answer": "None of the given endpoints answers.",
-    "no-quorum": "The cluster has no quorum, so it cannot write.",
+    "no-answer":
+      "None of the given endpoints has told its status. The evidence says which ones have refused, and which ones were late.",
+    "no-quorum":
+      "The cluster has no quorum, so it cannot write. If the title says that the quorum is unknown, only answers are missing.",
     "no-tolerance":
       "The next failure of a voter stops the cluster. A cluster with a single voter does not get this finding.",
     "split-cluster": "The endpoints or directories have the same cluster ID, but different histories.",

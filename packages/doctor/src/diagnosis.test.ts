@@ -306,3 +306,17 @@ test("the text escapes the name of a member, and its commands quote it", async (
   expect(text).toContain("member add --peer-urls=http://m5:2380 -- 'm5\\x1b[2J'\\''`id`'\n");
   expect(text).toMatch(/\n1 finding needs action\.\n$/);
 });
+
+test.each([
+  ["late", "the quorum is unknown (late)"],
+  ["", "the cluster has no quorum, so it cannot write"],
+])(
+  "if two members doubt the quorum, and the doubt of the third is %j, doctor says that %s",
+  async (quorumDoubt, title) => {
+    const { report } = await examined({
+      all: { canRead: false, view: { quorumDoubt: "late" } },
+      m3: { view: { quorumDoubt } },
+    });
+    expect(report.findings[0]).toMatchObject({ code: "no-quorum", title });
+  },
+);

@@ -126,7 +126,10 @@ export function lostQuorum(c: Case): Finding {
     ...(missing.length === 0 ? [] : [`missing: ${labelsOf(missing)}`]),
     ...survivors.map(survivorText),
   ];
-  const title = "the cluster has no quorum, so it cannot write";
+  const title =
+    status.quorumDoubt === ""
+      ? "the cluster has no quorum, so it cannot write"
+      : `the quorum is unknown (${status.quorumDoubt})`;
   const blocked = blockedQuorum(c, voters, evidence);
   if (blocked !== undefined) return blocked;
   const remedy = remedyFor(holders);
