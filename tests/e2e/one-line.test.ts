@@ -100,17 +100,17 @@ test(
 );
 
 test("doctor's steps for the last directory of quorate start need only the usual line and recover", long, async () => {
-  const cluster = await waitingMachines(2);
-  const [m1, m2] = cluster.members;
+  const cluster = await waitingMachines(3);
+  const [m1, m2, m3] = cluster.members;
   await succeed("init", cluster.members);
   await cluster.ready();
   await clientOf(m1).keyspace("").put("k", "kept");
-  await m2.kill();
+  await Promise.all([m2.kill(), m3.kill()]);
   await m1.stop();
   const { recovery } = await doctorOfDirectories(m1.dataDir);
   expect(JSON.stringify(recovery)).not.toMatch(/--rejoin|--initial-cluster|member add/);
   await follow(recovery, cluster);
-  await m2.ready(60_000);
+  await Promise.all([m2.ready(60_000), m3.ready(60_000)]);
   expect(await valueAt(m2)).toBe("kept");
 });
 
