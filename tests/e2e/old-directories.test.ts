@@ -191,7 +191,7 @@ test("--rejoin keeps a directory that has only a role, and the advised forced st
   for (const member of [m1, m2]) member.start();
   await m1.ready();
   m3.start();
-  expect(await stopsWith(m3, 81)).toContain("start once with --force-new-cluster");
+  expect(await stopsWith(m3, 81)).toContain("start this member once with --force-new-cluster");
   await cluster.stop();
   m3.flags.push("--force-new-cluster");
   m3.start();

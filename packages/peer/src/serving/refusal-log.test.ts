@@ -43,7 +43,7 @@ describe("members that refuse to talk", () => {
         await untilLogged(member, message);
         const [fields] = fieldsOf(member, message);
         expect(fields).toMatchObject({ "local-member-cluster-id": own, "remote-peer-cluster-id": remote });
-        expect(fields?.["advice"]).toContain("--initial-cluster-token");
+        expect(fields?.["advice"]).toContain("any cluster token in their flags");
       }
     }
   });
