@@ -1,5 +1,8 @@
 import { errorText, type Clock, hexId, type Logger, type MemberId } from "@quorate/base";
 
+/** Two in each direction. */
+const streamsPerPeer = 4;
+
 /**
  * Whether a peer can be reached, by etcd's rules. Each peer has one record. Its streams, posts and snapshots share it.
  *
@@ -7,6 +10,8 @@ import { errorText, type Clock, hexId, type Logger, type MemberId } from "@quora
  * inactive --(stream opened, dial or post succeeded)--> active since now
  * active   --(write, dial, read or post failed)-------> inactive
  * ```
+ *
+ * Unlike in etcd, a failed post does not count while all streams are open. No later event would make the peer active again.
  */
 export class PeerActivity {
   /** Why the last stream could not be dialled. Undefined if the peer has answered, or if its port is closed. */
@@ -15,6 +20,7 @@ export class PeerActivity {
   readonly #logger: Logger;
   readonly #peerId: MemberId;
   #sinceMs = 0;
+  #openStreams = 0;
 
   constructor(clock: Clock, logger: Logger, peerId: MemberId) {
     this.#clock = clock;
@@ -32,6 +38,20 @@ export class PeerActivity {
     // 0 would mean "inactive", but a clock may start at 0.
     this.#sinceMs = Math.max(this.#clock.nowMs(), Number.MIN_VALUE);
     this.#logger.log("info", "peer became active", { "peer-id": hexId(this.#peerId) });
+  }
+
+  onStreamOpened(): void {
+    this.#openStreams += 1;
+    this.activate();
+  }
+
+  onStreamClosed(): void {
+    this.#openStreams -= 1;
+  }
+
+  /** Called for a message or a snapshot. */
+  onPostFailed(action: string, cause: unknown): void {
+    if (this.#openStreams < streamsPerPeer) this.deactivate(action, cause);
   }
 
   /** @param action what failed, for the log. */

@@ -72,6 +72,22 @@ describe("members without streams", () => {
     await untilStreaming([a, b]);
   });
 
+  test("a post that fails after all streams have opened leaves the peer active", async () => {
+    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+    const { memberId } = b.host;
+    const refusals: ((error: Error) => void)[] = [];
+    vi.spyOn(b.host, "step").mockImplementation(() => new Promise((_resolve, reject) => refusals.push(reject)));
+    a.transport.addPeer(memberId, [b.url]);
+    a.transport.send([messageWith({ type: MessageType.heartbeat, from: a.host.memberId, to: memberId })]);
+    await b.host.until(() => refusals.length > 0);
+    b.transport.addPeer(a.host.memberId, [a.url]);
+    await untilStreaming([a, b]);
+    const sinceMs = a.transport.activeSince(memberId);
+    for (const refuse of refusals) refuse(new Error("this member is starting"));
+    await a.host.until(() => a.host.unreachable.length > 0);
+    expect([sinceMs > 0, a.transport.activeSince(memberId)]).toEqual([true, sinceMs]);
+  });
+
   test("only a known member can report that this member was removed (S14)", async () => {
     const a = await scope.start(0xa1n);
     const posts: string[] = [];

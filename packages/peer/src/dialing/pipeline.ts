@@ -81,7 +81,7 @@ export class Pipeline {
       if (this.#stopped) return;
       if (url !== undefined) urls.unreachable(url);
       traffic.sendFailures += 1;
-      activity.deactivate(`failed to post to ${hexId(peerId)}`, errorText(cause));
+      activity.onPostFailed(`failed to post to ${hexId(peerId)}`, errorText(cause));
       host.reportUnreachable(peerId);
     } finally {
       if (request !== undefined) this.#requests.delete(request);

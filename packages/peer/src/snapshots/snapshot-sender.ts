@@ -54,7 +54,7 @@ export class SnapshotSender {
       logger.log("warn", "failed to send database snapshot", { ...fields, error: errorText(cause) });
       if (url !== undefined) urls.unreachable(url);
       if (!this.#stopped) {
-        activity.deactivate(`failed to send snapshot to ${hexId(peerId)}`, errorText(cause));
+        activity.onPostFailed(`failed to send snapshot to ${hexId(peerId)}`, errorText(cause));
         host.reportUnreachable(peerId);
       }
       host.reportSnapshot(peerId, false);

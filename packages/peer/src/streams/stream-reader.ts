@@ -162,11 +162,12 @@ export class StreamReader {
     const end = (text: string, quiet: boolean): void => {
       if (over) return;
       over = true;
+      this.#peer.activity.onStreamClosed();
       response.destroy();
       this.#log("warn", "lost TCP streaming connection with remote peer", text);
       onEnd({ text, quiet });
     };
-    this.#peer.activity.activate();
+    this.#peer.activity.onStreamOpened();
     this.#log("info", "established TCP streaming connection with remote peer");
     response.socket.once("timeout", () => end("i/o timeout", false));
     response.once("end", () => end("EOF", true));

@@ -84,7 +84,7 @@ export class StreamWriter {
       if (this.#socket === socket) this.#detach("its generation of the cluster key was dropped", true);
     });
     socket.on("drain", this.#flushSoon);
-    this.#peer.activity.activate();
+    this.#peer.activity.onStreamOpened();
     this.#log("info", "established TCP streaming connection with remote peer");
     this.heartbeat();
   }
@@ -172,6 +172,7 @@ export class StreamWriter {
     const socket = this.#socket;
     if (socket === undefined) return;
     this.#socket = undefined;
+    this.#peer.activity.onStreamClosed();
     socket.off("drain", this.#flushSoon);
     if (!socket.destroyed) this.#end(socket);
     const lost = this.#queue.length > this.#written || socket.destroyed;
