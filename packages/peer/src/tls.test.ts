@@ -76,9 +76,10 @@ test("appends with very many entries also arrive completely over TLS", async () 
   introduce([a, b]);
   await untilStreaming([a, b]);
   a.transport.send(appendsWith(a, b, [30_000, 30_000, 1]));
-  const indexes = (): number[] => b.host.received.flatMap(({ entries }) => entries.map(({ index }) => index));
-  await b.host.until(() => indexes().length === 60_001);
-  expect(indexes()).toEqual(Array.from({ length: 60_001 }, (_, i) => i + 1));
+  const { received } = b.host;
+  // The condition runs after each part, so it must be cheap.
+  await b.host.until(() => received.reduce((sum, { entries }) => sum + entries.length, 0) === 60_001, 50_000);
+  expect(received.flatMap(({ entries }) => entries).findIndex(({ index }, i) => index !== i + 1)).toBe(-1);
 });
 
 test("a member refuses a client without a certificate, or with one of another authority", async () => {
