@@ -40,13 +40,23 @@ export function parseContacts(text: string, isTls: boolean): Contact[] {
   return items.map((item) => parseContact(item, isTls));
 }
 
-/** Puts a list of peers together again that the shell has split at its spaces. */
+/** Makes one list of all `--peers`, also of those that the shell has split at their spaces. */
 export function withWholePeers(args: readonly string[]): string[] {
-  const at = args.findIndex((arg) => /^--?peers(=|$)/.test(arg));
-  const first = args[at]?.includes("=") === true ? at : at + 1;
-  const next = args.findIndex((arg, i) => i > at && arg.startsWith("-"));
-  const end = next < 0 ? args.length : next;
-  return at < 0 || first >= end ? [...args] : args.toSpliced(first, end - first, args.slice(first, end).join());
+  const others: string[] = [];
+  const items: string[] = [];
+  let first: number | undefined;
+  let isInList = false;
+  for (const [at, arg] of args.entries()) {
+    const flag = /^--?peers(?:=(.*))?$/s.exec(arg);
+    // The parser reports a flag without a value.
+    if (arg.startsWith("-"))
+      isInList = flag !== null && (flag[1] !== undefined || args[at + 1]?.startsWith("-") === false);
+    const item = flag === null ? arg : flag[1];
+    if (isInList) first ??= at;
+    if (!isInList) others.push(arg);
+    else if (item !== undefined) items.push(item);
+  }
+  return first === undefined ? others : others.toSpliced(first, 0, "--peers", items.join());
 }
 
 /** DNS may drop the queries for dead machines, which must not delay the others. */

@@ -24,6 +24,14 @@ test("a list that the shell has split is one list", () => {
   expect(withWholePeers(["--peers", "a", "b", "--name", "c"])).toEqual(["--peers", "a,b", "--name", "c"]);
 });
 
+test.each([
+  ["--peers a --peers b", "--peers a,b"],
+  ["init --peers=a b --yes -peers c d --name e", "init --peers a,b,c,d --yes --name e"],
+  ["--peers a --peers", "--peers a --peers"],
+])("the lists in `%s` add up", (line, expected) => {
+  expect(withWholePeers(line.split(" ")).join(" ")).toBe(expected);
+});
+
 const read = (line) =>
   readCommand(line.split(" "), {
     completeFlags: (flags) => completeStartFlags(flags, { host: "10.0.0.1", port: 2380 }),
