@@ -4,6 +4,8 @@ import type { Message } from "@quorate/raft";
 /** Settings of a member. Durations are in milliseconds, sizes in bytes. */
 export interface MemberOptions {
   readonly name: string;
+  /** Nobody has typed `name`, so a stored name outranks it. Run the member with the `options` of its `Storage`. */
+  readonly isNameDefault?: boolean;
   readonly dataDir: string;
   /** Undefined means `<dataDir>/member/wal`. */
   readonly walDir: string | undefined;
@@ -135,6 +137,8 @@ export interface Sha256 {
 export interface PeersPort {
   /** A removed member applies like a new machine, instead of staying out. */
   readonly rejoinsRemoved?: boolean;
+  /** Tells whether the caller must choose the options again. With it, each change ends `openMember` with `DirectoryChanged`. */
+  isOutdated?(): boolean;
   /** Returns the peer URLs that `--peers` stands for now. Never rejects. */
   contacts(): Promise<readonly string[]>;
   sha256(): Sha256;

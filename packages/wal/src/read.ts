@@ -1,9 +1,11 @@
 /** Reads a log without changing it, for tools. */
 import type { Disk, LogIndex } from "@quorate/base";
 import type { Entry, HardState } from "@quorate/raft";
-import type { RecordType } from "./frame.ts";
+import { WalError } from "./errors.ts";
+import { RecordType } from "./frame.ts";
 import { closeAll, openForReading, Replay, type TornRecord, walk } from "./replay.ts";
 import { checkSequence, listSegments, segmentsFrom } from "./segment-name.ts";
+import { SegmentReader } from "./segment-reader.ts";
 import type { LogPosition } from "./snapshot-record.ts";
 
 /** The content of a log after a position. */
@@ -30,6 +32,21 @@ export function readWal(disk: Disk, directory: string, from: LogPosition): WalCo
     const { torn } = walk(segments, (reader) => replay.visit(reader));
     const { metadata = new Uint8Array(0), hardState, entries, lastIndex, foundStart } = replay;
     return { metadata, hardState, entries, lastIndex, foundStart, torn };
+  } finally {
+    closeAll(segments);
+  }
+}
+
+/** Returns the metadata, and reads only the beginning of the oldest segment. @throws WalCorruptError, WalError, DiskError */
+export function readMetadata(disk: Disk, directory: string): Uint8Array {
+  const segments = openForReading(disk, directory, listSegments(disk, directory).slice(0, 1));
+  try {
+    for (const { file, path } of segments) {
+      const reader = new SegmentReader(file, path, 0);
+      while (reader.next() === "record")
+        if (reader.type === RecordType.metadata) return reader.buffer.subarray(reader.from, reader.to);
+    }
+    throw new WalError("missing", `${directory}: there is no metadata`);
   } finally {
     closeAll(segments);
   }

@@ -126,6 +126,12 @@ export class Snapshotter {
     }
   }
 
+  /** Returns the newest readable snapshot, whether the log names it or not. It renames no damaged file. */
+  newestWhole(): Snapshot | undefined {
+    const file = this.#snapshotFiles().findLast(({ at }) => this.hasWhole(at));
+    return file && this.#read(file.name);
+  }
+
   /** Reads one file. Returns undefined if it is damaged. */
   #read(name: string): Snapshot | undefined {
     const path = `${this.directory}/${name}`;

@@ -18,6 +18,8 @@ export interface EndedMark {
   readonly former: FormerMember;
   /** The peer URLs of the members that it knew. `--peers` may not have them. */
   readonly contacts: readonly string[];
+  /** Missing in the marks of earlier releases. */
+  readonly own?: { readonly name: string; readonly peerUrls: readonly string[] } | undefined;
 }
 
 const endedMarkIn = (dataDir: string): string => `${dataDir}/member/ended`;
@@ -26,7 +28,8 @@ export function readEndedMark(disk: Disk, dataDir: string): EndedMark | undefine
   const json = readCheckedJson(disk, endedMarkIn(dataDir));
   if (json === undefined) return undefined;
   const fields = new Fields(json);
-  return { former: fields.object("former", readFormerMember), contacts: fields.texts("contacts") };
+  const own = fields.optional("own", (f) => ({ name: f.text("name"), peerUrls: f.texts("peerUrls") }));
+  return { own, former: fields.object("former", readFormerMember), contacts: fields.texts("contacts") };
 }
 
 export async function writeEndedMark(disk: Disk, dataDir: string, mark: EndedMark): Promise<void> {

@@ -11,7 +11,7 @@ export {
   verifyBackup,
 } from "./restore.ts";
 export { asideIn, whyNotAside } from "./removing.ts";
-export { storedPeerUrls } from "./stored-urls.ts";
+export { missingVolume } from "./missing-volume.ts";
 export { diskErrorText } from "./disk-error-text.ts";
 export { toBootError } from "./opening.ts";
 export { adviseOther, adviseSelf } from "./own-machine.ts";

@@ -54,7 +54,10 @@ export interface OpeningSteps {
   afterState(opened: OpenedLog, machine: StateMachine): Promise<OpenedLog>;
 }
 
-export function pathsOf({ dataDir, walDir }: MemberOptions): Record<"walDir" | "snapDir" | "databasePath", string> {
+export function pathsOf({
+  dataDir,
+  walDir,
+}: Pick<MemberOptions, "dataDir" | "walDir">): Record<"walDir" | "snapDir" | "databasePath", string> {
   const snapDir = `${dataDir}/member/snap`;
   return { walDir: walDir ?? `${dataDir}/member/wal`, snapDir, databasePath: `${snapDir}/db` };
 }

@@ -14,7 +14,7 @@ export interface DirectoryHolder<Directory> extends Holder {
 
 const nothing: LogEnd = { term: 0, index: 0 };
 
-function idOf(one: DirectoryInspection): MemberId | undefined {
+export function idOf(one: DirectoryInspection): MemberId | undefined {
   const { log, database } = partsOf(one);
   const disks = [...(database?.own?.disks ?? [])];
   return log?.memberId ?? disks.find(([, disk]) => disk !== undefined && disk.name === one.identity?.disk.name)?.[0];

@@ -6,3 +6,4 @@ export type { RecoveryPlan } from "./recover-verdict.ts";
 export { planRecovery, recoverCluster } from "./recover.ts";
 export { checkRunsOnce } from "./runs-once.ts";
 export { openMember } from "./start-opening.ts";
+export { DirectoryChanged } from "./waiting-machine.ts";

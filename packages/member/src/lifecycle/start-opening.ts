@@ -6,10 +6,12 @@ import { holdsClientWrite } from "../data-dir/client-entries.ts";
 import { readEndedMark } from "../data-dir/ended-mark.ts";
 import type { BootstrapPlan } from "../data-dir/first-log.ts";
 import { makeDurableDirectory } from "../data-dir/log-opening.ts";
+import { missingVolume } from "../data-dir/missing-volume.ts";
 import { isDamage, pathsOf, prepareDirectory, toBootError } from "../data-dir/opening.ts";
 import { discard, setAside, unfinishedRestore } from "../data-dir/removing.ts";
 import { writeStartMemory } from "../data-dir/start-memory.ts";
 import { Storage } from "../data-dir/storage.ts";
+import { storedMember } from "../inspection/stored-member.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
 import { checkAttributes } from "./bootstrap.ts";
 import { findPlace } from "./first-start.ts";
@@ -32,25 +34,25 @@ function idleDirectory(options: MemberOptions, disk: Disk): IdleDirectory | unde
   const mark = readEndedMark(disk, dataDir);
   if (mark !== undefined) return { condition: "ended", text: "its cluster has gone on without it", ...mark };
   if (isHalfFounded(options, disk)) return emptyDirectory;
+  const unmounted = missingVolume(options, disk);
+  if (unmounted !== undefined) throw new BootError(unmounted);
   const exists = (path: string): boolean => disk.info(path) !== undefined;
   if (exists(walDir) && hasWal(disk, walDir)) return undefined;
   // An ordinary start refuses these, and says why.
   if (restored === true || trustCopy === true || exists(`${dataDir}/${unfinishedRestore}`)) return undefined;
   if (!exists(snapDir) || disk.list(snapDir).length === 0) return emptyDirectory;
-  const text = `${snapDir} has files, but ${walDir} has no log`;
-  if (options.walDir === undefined) return { condition: "damaged", text };
-  throw new BootError(`${text}; mount its volume, or move --data-dir away if the log is lost`);
+  return { condition: "damaged", text: `${snapDir} has files, but ${walDir} has no log` };
 }
 
 /** Notices another volume, and files of a member that come or go. */
-function watch(options: MemberOptions, disk: Disk, idle: IdleDirectory): WatchedDirectory {
+function watch(options: MemberOptions, { disk, peers }: MemberPorts, idle: IdleDirectory): WatchedDirectory {
   const { walDir, snapDir } = pathsOf(options);
   const namesIn = (path: string): string[] => (disk.info(path) === undefined ? [] : disk.list(path));
   const look = (): string => JSON.stringify([disk.fileIdentity?.(options.dataDir), namesIn(walDir), namesIn(snapDir)]);
   const judged = look();
   const hasChanged = (): boolean => {
     try {
-      return look() !== judged;
+      return look() !== judged || peers?.isOutdated?.() === true;
     } catch (error) {
       if (error instanceof DiskError) return true;
       throw error;
@@ -129,7 +131,7 @@ async function awaitPlace(
   idle: IdleDirectory,
 ): Promise<BootstrapPlan | undefined> {
   const { disk, peers } = ports;
-  const machine = new WaitingMachine(options, ports, watch(options, disk, idle));
+  const machine = new WaitingMachine(options, ports, watch(options, ports, idle));
   try {
     const plan = await findPlace(options, ports, machine);
     if (plan.kind === "join" || peers === undefined) {
@@ -174,9 +176,11 @@ async function openOrWait(options: MemberOptions, ports: StartPorts): Promise<St
 export async function openMember(options: MemberOptions, ports: MemberPorts): Promise<Storage> {
   checkAttributes(options);
   try {
-    return await openOrWait(options, startPortsOf(options, ports));
+    const stored = options.isNameDefault === true ? await storedMember(options, ports) : undefined;
+    return await openOrWait(stored?.name ? { ...options, name: stored.name } : options, startPortsOf(options, ports));
   } catch (error) {
-    if (!(error instanceof DirectoryChanged)) throw toBootError(options, error);
+    if (!(error instanceof DirectoryChanged) || ports.peers?.isOutdated !== undefined)
+      throw toBootError(options, error);
     ports.logger.log("warn", "the data directory has changed while this machine waited; reading it again", {
       "data-dir": options.dataDir,
     });

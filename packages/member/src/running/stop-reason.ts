@@ -14,7 +14,7 @@ type OnStop = (reason: StopReason) => void;
 
 /** With `quorate start`, the process outlives a member that was removed or given up. It then waits for a new place. */
 export function stayingUp(
-  { dataDir }: MemberOptions,
+  { dataDir, name, advertisePeerUrls }: MemberOptions,
   { disk, logger }: MemberPorts,
   storage: Storage,
   onStop: OnStop,
@@ -28,7 +28,11 @@ export function stayingUp(
     logger.log("warn", "the cluster has gone on without this member; its files are kept", { "data-dir": dataDir });
     const { clusterId, memberId: id, machine, remotes } = storage;
     const contacts = [...machine.membership.list(), ...remotes].flatMap(({ peerUrls }) => peerUrls);
-    writeEndedMark(disk, dataDir, { former: { clusterId, id }, contacts }).then(
+    writeEndedMark(disk, dataDir, {
+      former: { clusterId, id },
+      contacts,
+      own: { name, peerUrls: advertisePeerUrls },
+    }).then(
       () => onStop({ kind: "rejoin" }),
       (error: unknown) => onStop({ kind: "fatal", error }),
     );

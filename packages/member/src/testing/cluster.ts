@@ -165,7 +165,7 @@ export class TestCluster {
     await this.clock.until(() => storage !== undefined || failure !== undefined);
     if (storage === undefined) throw failure;
     node.stopped = undefined;
-    const member = new Member(options, ports, storage, this.#link(node), (reason) => {
+    const member = new Member(storage.options, ports, storage, this.#link(node), (reason) => {
       node.stopped = reason;
       node.member = undefined;
     });

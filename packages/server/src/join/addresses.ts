@@ -1,9 +1,8 @@
 /** The defaults of the URL flags of `quorate join` and `quorate start`. */
 import { createSocket } from "node:dgram";
 import { isIP } from "node:net";
-import { silentLogger } from "@quorate/base";
 import type { Endpoint } from "@quorate/client";
-import { storedPeerUrls } from "@quorate/member";
+import { storedMember } from "@quorate/member";
 import { hostLookups, NodeClock, NodeDisk } from "@quorate/platform";
 import {
   type CompleteFlags,
@@ -36,17 +35,20 @@ const isWildcard = ({ host }: MemberUrl): boolean => host === "0.0.0.0" || host 
 export const urlText = (scheme: string, host: string, port: number): string =>
   `${scheme}://${isIP(host) === 6 ? `[${host}]` : host}:${port}`;
 
+/** Returns the stored URLs that have a host and a port. */
+export function placesOf(urls: readonly string[] = []): MemberUrl[] {
+  try {
+    const parsed = urls.flatMap((url) => parseInitialCluster(`own=${url}`).get("own") ?? []);
+    return parsed.filter((url) => !isSocketFile(url));
+  } catch {
+    return [];
+  }
+}
+
 /** Returns a peer URL of the member in the data directory. Undefined if the directory is empty or cannot be read. */
 export async function storedPlace({ dataDir, walDir }: ServerConfig): Promise<MemberUrl | undefined> {
-  const ports = { disk: new NodeDisk(), clock: new NodeClock(), logger: silentLogger };
-  try {
-    const urls = await storedPeerUrls(dataDir, walDir || `${dataDir}/member/wal`, ports);
-    return parseInitialCluster(urls.map((url) => `own=${url}`).join())
-      .get("own")
-      ?.find((url) => !isSocketFile(url));
-  } catch {
-    return undefined;
-  }
+  const ports = { disk: new NodeDisk(), clock: new NodeClock() };
+  return placesOf((await storedMember({ dataDir, walDir: walDir || undefined }, ports))?.peerUrls)[0];
 }
 
 /** A server listens only at IP addresses. */

@@ -271,7 +271,7 @@ export class SimNode implements Host {
     if (this.mayForget) this.log.expectOlderState();
     openMember(options, ports).then(
       (storage) => {
-        if (process.alive) this.#start(options, ports, storage, process);
+        if (process.alive) this.#start(storage.options, ports, storage, process);
       },
       (error: unknown) => {
         if (process.alive) this.#refuse(error);

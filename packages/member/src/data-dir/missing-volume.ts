@@ -1,0 +1,21 @@
+/** With `--wal-dir`, a member has two volumes, and either of them may be mounted late. */
+import type { Disk } from "@quorate/base";
+import { hasWal } from "@quorate/wal";
+import type { MemberOptions } from "../options.ts";
+import { readEndedMark } from "./ended-mark.ts";
+import { pathsOf } from "./opening.ts";
+import { unfinishedRestore } from "./removing.ts";
+
+/** Returns a text for the operator if only one of the two directories has files. That is no proof of damage. */
+export function missingVolume(directories: Pick<MemberOptions, "dataDir" | "walDir">, disk: Disk): string | undefined {
+  const [{ dataDir }, { walDir, snapDir }] = [directories, pathsOf(directories)];
+  const exists = (path: string): boolean => disk.info(path) !== undefined;
+  if (directories.walDir === undefined || exists(`${dataDir}/${unfinishedRestore}`)) return undefined;
+  if (exists(walDir) && hasWal(disk, walDir)) {
+    if (exists(`${dataDir}/member`)) return undefined;
+    return `${walDir} has a log, but ${dataDir} has no member; mount its volume, or move --wal-dir away and keep it if the data directory is lost`;
+  }
+  if (!exists(snapDir) || disk.list(snapDir).length === 0 || readEndedMark(disk, dataDir) !== undefined)
+    return undefined;
+  return `${snapDir} has files, but ${walDir} has no log; mount its volume, or move --data-dir away if the log is lost`;
+}

@@ -1,0 +1,76 @@
+/** Finds the name and the peer URLs of a stopped member, also in damaged files. It changes nothing. */
+import { decodeMetadata } from "@quorate/api";
+import { BackendLockedError } from "@quorate/backend";
+import { InvariantError, type MemberId, runAtOnce, silentLogger } from "@quorate/base";
+import { decodeV2Store, type MemberRecord, Membership } from "@quorate/state";
+import { readMetadata, Snapshotter } from "@quorate/wal";
+import { readOnlyTablesOf } from "../data-dir/database.ts";
+import { readEndedMark } from "../data-dir/ended-mark.ts";
+import { type OfflinePorts, openOffline } from "../data-dir/offline.ts";
+import { pathsOf } from "../data-dir/opening.ts";
+import type { MemberOptions } from "../options.ts";
+import { idOf } from "./holders.ts";
+import { inspectDirectory } from "./inspection.ts";
+
+export interface StoredMember {
+  /** Empty if the member has not published it yet. */
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+  /** The peer URLs of the other members. */
+  readonly otherUrls: readonly string[];
+}
+
+/** The start that follows reports the damage. */
+async function unlessDamaged<T>(read: () => T | Promise<T>): Promise<T | undefined> {
+  try {
+    return await read();
+  } catch (error) {
+    if (error instanceof InvariantError || error instanceof BackendLockedError) throw error;
+    return undefined;
+  }
+}
+
+async function membersIn(databasePath: string, ports: OfflinePorts): Promise<readonly MemberRecord[]> {
+  const backend = await openOffline(databasePath, true, ports);
+  try {
+    const membership = new Membership(readOnlyTablesOf(backend), 1);
+    runAtOnce(membership.load());
+    return membership.list();
+  } finally {
+    await backend.close();
+  }
+}
+
+function among(members: readonly MemberRecord[] | undefined, id: MemberId | undefined): StoredMember | undefined {
+  const own = members?.find((member) => member.id === id);
+  const otherUrls = members?.flatMap((member) => (member === own ? [] : member.peerUrls)) ?? [];
+  return own && { name: own.name, peerUrls: own.peerUrls, otherUrls };
+}
+
+/**
+ * Asks the database, and if that does not tell, the whole log and the newest Raft snapshot.
+ *
+ * @returns undefined if no file tells. @throws BackendLockedError if `lockWaitMs` is set, and the member runs.
+ */
+export async function storedMember(
+  directories: Pick<MemberOptions, "dataDir" | "walDir">,
+  given: Omit<OfflinePorts, "logger">,
+): Promise<StoredMember | undefined> {
+  const [{ disk }, ports] = [given, { ...given, logger: silentLogger }];
+  const { walDir, snapDir, databasePath } = pathsOf(directories);
+  const logged = await unlessDamaged(() => decodeMetadata(readMetadata(disk, walDir)).nodeId);
+  const applied = among(await unlessDamaged(() => membersIn(databasePath, ports)), logged);
+  if (applied?.name) return applied;
+  // The lists of a removed member no longer have it.
+  const ended = await unlessDamaged(() => readEndedMark(disk, directories.dataDir));
+  if (ended?.own !== undefined) return { ...ended.own, otherUrls: ended.contacts };
+  const inspection = await unlessDamaged(() => inspectDirectory(directories.dataDir, walDir, ports));
+  const id = logged ?? (inspection && idOf(inspection));
+  const replayed = among(inspection?.members, id);
+  if (replayed?.name) return replayed;
+  const inSnapshot = await unlessDamaged(() => {
+    const snapshot = new Snapshotter(disk, snapDir).newestWhole();
+    return among(snapshot && decodeV2Store(snapshot.data)?.members, id);
+  });
+  return inSnapshot ?? replayed ?? applied;
+}
