@@ -446,7 +446,7 @@ export class QuorateServer {
     const clients = this.#listeners.close(this.member.requestTimeoutMs);
     // Waiting lock calls delete their keys first, because a leader that transfers its leadership refuses these writes.
     await Promise.race([this.#streams.whenWorkIsOver(), clients]);
-    await this.member.leadership.handOver();
+    await this.member.handOver();
     await clients;
     await this.member.stop();
     await this.#transport.close();

@@ -35,6 +35,10 @@ export interface Reach {
   readonly isLate: boolean;
 }
 
+/** `new` is the first start of a member. */
+export const phases = ["new", "restarted", "stopping"] as const;
+export type Phase = (typeof phases)[number];
+
 type Nothing = Readonly<Record<string, never>>;
 type Urls = readonly string[];
 type InCluster<More> = More & { readonly clusterId: bigint };
@@ -54,6 +58,7 @@ interface Questions {
   reach: [InCluster<{ urls: Urls; token: string }>, Reach];
   operation: [InCluster<{ call: OperationCall; request: string }>, ForwardedAnswer];
   leave: [AboutMember, Nothing];
+  votes: [AboutMember & { badge: string; phase: Phase }, { areSettled: boolean }];
   space: [AboutMember, { space: SpaceReport }];
   limits: [Nothing, { learnersMax: number }];
   token: [{ token: string }, { isSame: boolean }];
@@ -90,6 +95,7 @@ export const responseReaders: { readonly [Kind in QuestionKind]: (f: Fields) => 
     refusal: f.raw("refusal") as ForwardedAnswer["refusal"],
   }),
   leave: readNothing,
+  votes: (f) => ({ areSettled: f.flag("areSettled") }),
   space: (f) => ({ space: f.object("space", (one) => ({ isBusy: one.flag("isBusy"), hasRoom: one.flag("hasRoom") })) }),
   limits: (f) => ({ learnersMax: f.count("learnersMax") }),
   token: (f) => ({ isSame: f.flag("isSame") }),

@@ -6,6 +6,8 @@ import type { OwnRow, OwnState } from "@quorate/state";
 export interface Settings {
   /** Odd. */
   readonly voters: number;
+  /** An operator has set `voters`, perhaps to its default. */
+  readonly isVotersSet: boolean;
   /** Infinity pauses swaps. */
   readonly replaceAfterMs: number;
   /** Empty if any voter may lead. */
@@ -39,6 +41,7 @@ function toMs(text: string): number | undefined {
 
 export const settingsOf = (own: Pick<OwnState, "get">): Settings => ({
   voters: Number(textOf(own, "voters")),
+  isVotersSet: own.get(keyOf("voters")) !== undefined,
   replaceAfterMs: toMs(textOf(own, "replace-after")) ?? Number.POSITIVE_INFINITY,
   leaderZone: textOf(own, "leader-zone"),
 });

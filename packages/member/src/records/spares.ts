@@ -5,6 +5,7 @@
  * spare/<id>     it has joined as a spare, or has lost its vote. Other learners were added as learners, and stay so
  * pinned/<id>    "voter" or "learner": the role that an operator has chosen
  * pinned-term    the term of a leader that an operator has chosen
+ * stopping/<id>  the badge of a process that stops in order, and the end of the log when it said so
  * ```
  */
 import { actionOf, type MemberEdit } from "@quorate/api";
@@ -22,6 +23,19 @@ const pinnedKey = (id: MemberId): string => memberKey("pinned", id);
 
 /** @param role empty gives the member back to the policy. */
 export const pinRow = (id: MemberId, role: "voter" | "learner" | ""): OwnRow => ({ key: pinnedKey(id), value: role });
+
+const stoppingKey = (id: MemberId): string => memberKey("stopping", id);
+
+export const stoppingRow = (id: MemberId, badge: string, index: number): OwnRow => ({
+  key: stoppingKey(id),
+  value: `${badge} ${index}`,
+});
+
+/** Returns the index at which this process has announced its stop. The next one has another badge, so the row can stay. */
+export function stopIndexOf({ own }: Machine, id: MemberId, badge: string | undefined): number | undefined {
+  const [stored, index] = own.get(stoppingKey(id))?.split(" ") ?? [];
+  return stored !== undefined && stored === badge ? Number(index) : undefined;
+}
 
 export function isPinned({ membership, own }: Machine, id: MemberId): boolean {
   return own.get(pinnedKey(id)) === (membership.get(id)?.isLearner === true ? "learner" : "voter");

@@ -194,10 +194,17 @@ export class Member {
     return isPendingVoter(this.machine, this.id);
   }
 
-  /** Resolves when this member has published its attributes, and has its vote if it was added as a voter. */
+  /** Resolves when this member has published its attributes, and has each vote that is due to it. */
   async whenReady(): Promise<void> {
     await this.publisher.whenPublished();
     await this.#parts.promoter.whenNotPending();
+    await this.#parts.voteWait.beforeReady();
+  }
+
+  /** Call this before `stop`. Gives the vote of this member to a spare, and its leadership to a voter, if it can. */
+  async handOver(): Promise<void> {
+    await this.#parts.voteWait.beforeStop();
+    await this.leadership.handOver();
   }
 
   get applied(): LogIndex {
@@ -431,6 +438,7 @@ export class Member {
     this.#parts.requests.stop(stopped);
     this.#parts.changes.stop(stopped);
     this.#parts.promoter.stop();
+    this.#parts.voteWait.stop();
     this.#parts.driver.stop();
     this.#parts.addressChange.stop();
     this.leadership.stop(stopped);

@@ -31,6 +31,7 @@ import { OwnStateKeeper } from "./membership/own-state-keeper.ts";
 import { PeerUpdater } from "./membership/peer-updater.ts";
 import { ClusterSettings } from "./policy/cluster-settings.ts";
 import { Policy } from "./policy/policy.ts";
+import { VoteWait } from "./policy/vote-wait.ts";
 import { ProposalErrors } from "./requests/proposal-errors.ts";
 import { raftConfig } from "./raft-config.ts";
 import { Readiness } from "./membership/readiness.ts";
@@ -60,6 +61,7 @@ export class MemberParts implements LoopParts {
   readonly driver: OperationDriver;
   readonly operations: Operations;
   readonly policy: Policy;
+  readonly voteWait: VoteWait;
   readonly settings: ClusterSettings;
   readonly addressChange: AddressChange;
   /** Compares the start line with the cluster. */
@@ -125,7 +127,8 @@ export class MemberParts implements LoopParts {
     const { driver, readiness, replacement, snapshots } = this;
     const decisions = new Decisions(context, { driver, log, readiness, snapshots });
     this.operations = new Operations(context, { driver, log, decisions }, this.requests);
-    this.policy = new Policy(context, { driver, readiness, decisions, replacement });
+    this.policy = new Policy(context, { driver, readiness, decisions, replacement, requests: this.requests });
+    this.voteWait = new VoteWait(context, this.policy);
     this.settings = new ClusterSettings(context, this.requests, this.leadership);
     this.earlyElection = new EarlyElection(context);
     this.firstElection = new FirstElection(

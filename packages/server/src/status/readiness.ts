@@ -23,5 +23,7 @@ export function whyNotReady(
     return `the cluster has no quorum${names === "" ? "" : `; missing: ${names}`}`;
   }
   if (self?.state === "unreachable") return "the leader has no contact with this member";
+  if (self?.isSpare === true && !self.isStandby && self.state === "healthy")
+    return "this spare waits until the leader has given out the votes; `quoratectl member status` shows the policy";
   return self?.role === "pending-voter" ? "this member waits for its vote" : "this member is still catching up";
 }

@@ -25,7 +25,8 @@ export function checkPolicyAction(operation: Operation, lineOf: LineOf): void {
     "gives a vote to a standby",
   );
   // A spare of another zone is still better than a silent voter.
-  demand(id.startsWith("replace") || zonesOf(after) >= zonesOf(before), "survives fewer zones");
+  const zonesBefore = id.startsWith("hand-over") ? (plan.before?.canLose?.zones ?? 0) : zonesOf(before);
+  demand(id.startsWith("replace") || zonesOf(after) >= zonesBefore, "survives fewer zones");
   if (stateOfOperation(operation) === "running")
     demand(!plan.steps.some((step) => survivesLess(step, plan.before)), "has a step that lowers the tolerance");
 }

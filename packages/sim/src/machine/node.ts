@@ -446,7 +446,7 @@ export class SimNode implements Host {
     const { member, process } = this;
     if (member === undefined || process === undefined) return;
     try {
-      await member.leadership.handOver();
+      await member.handOver();
     } catch (error) {
       if (process.alive) this.#onStop({ kind: "fatal", error });
     }

@@ -35,7 +35,8 @@ function awaitsVotes(cluster: readonly Machine[]): boolean {
   return cluster.some(({ member }) => {
     const running = member?.operations.running;
     const voters = member?.machine.membership.confState().voters.length ?? 0;
-    return spares > voters % 2 || (running !== undefined && isByPolicy(running));
+    // From three voters to five, the policy waits for `replace-after`.
+    return (voters !== 3 && spares > voters % 2) || (running !== undefined && isByPolicy(running));
   });
 }
 

@@ -3,7 +3,13 @@ import { KvError, ProtoError } from "@quorate/api";
 import { fromHex } from "@quorate/base";
 import { readCard } from "../../asking/card.ts";
 import { readRecovery, readSeen } from "../../asking/orders.ts";
-import { type FoundingKind, operationCalls, type QuestionKind, type ResponseOf } from "../../asking/questions.ts";
+import {
+  type FoundingKind,
+  operationCalls,
+  phases,
+  type QuestionKind,
+  type ResponseOf,
+} from "../../asking/questions.ts";
 import { reach } from "../../asking/reach.ts";
 import { readApplicant } from "../../asking/rejoin-messages.ts";
 import { Fields, toJson } from "../../records/fields.ts";
@@ -106,6 +112,11 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
       if (isOwn) await prepareToLeave(context, () => listener.onLeaving());
       return {};
     };
+  },
+  votes: (request, { context, policy }) => {
+    const [id, badge, phase] = [request.id("id"), request.text("badge"), request.choice("phase", phases)];
+    const isOwn = (request.id("clusterId") as bigint) === context.clusterId;
+    return async () => (isOwn ? { areSettled: await policy.areVotesSettled(id, badge, phase) } : undefined);
   },
   space: (request, { context, space }) => {
     const isOwn = (request.id("clusterId") as bigint) === context.clusterId && request.id("id") === context.localId;

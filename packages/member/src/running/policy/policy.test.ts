@@ -1,73 +1,7 @@
-import { editText, isByPolicy, newApplyRequest, newMemberEdit } from "@quorate/api";
 import { noMember } from "@quorate/base";
 import { expect, test } from "vitest";
-import type { Member } from "../member.ts";
-import { Node, TestCluster } from "../../testing/cluster.ts";
-
-/** The letter of a name is its zone. Members in the zone `s` are standbys. */
-class Site extends TestCluster {
-  static async of(voters: string, settings: string, spares = ""): Promise<Site> {
-    const site = new Site();
-    for (const name of voters.split(" ")) site.add(name);
-    for (const name of voters.split(" ")) await site.boot(name);
-    await site.clock.until(() => site.up().every(({ publisher }) => publisher.isPublished));
-    await site.settle(site.lead.leadership.moveTo(site.up()[0]?.id ?? noMember));
-    await site.set(settings);
-    for (const name of spares.split(" ").filter(Boolean)) await site.join(name);
-    return site;
-  }
-
-  get lead(): Member {
-    return this.leader() ?? expect.unreachable("no leader");
-  }
-
-  get voters(): string {
-    return this.lead.machine.membership
-      .list()
-      .flatMap(({ name, isLearner }) => (isLearner ? [] : name))
-      .sort()
-      .join(" ");
-  }
-
-  get actions(): string[] {
-    return this.lead.operations.stored
-      .filter(isByPolicy)
-      .map(({ plan, state, reason }) => `${plan?.edits.map(editText).join(" ")}: ${state}: ${reason}`);
-  }
-
-  add(name: string): Node {
-    const node = new Node(name);
-    node.overrides = { zone: name.charAt(0), reserve: name.startsWith("s") ? "standby" : "spare" };
-    this.nodes.set(name, node);
-    return node;
-  }
-
-  async join(name: string, add = (urls: string[]) => this.lead.changes.addSpare(urls)): Promise<Member> {
-    await this.settle(add([this.add(name).url]));
-    await this.clock.advance(100);
-    const member = await this.boot(name, "existing");
-    await this.clock.advance(1500);
-    return member;
-  }
-
-  async set(text: string): Promise<void> {
-    const settings = text
-      .split(" ")
-      .map((word) => word.split("="))
-      .map(([name = "", value = ""]) => ({ name, value }));
-    await this.settle(this.lead.settings.set(settings));
-  }
-
-  async apply(text: string): Promise<void> {
-    const edits = text
-      .split(", ")
-      .map((one) => one.split(" "))
-      .map(([action = "", member = ""]) => ({ ...newMemberEdit(), action, member }));
-    const id = `op${this.lead.lastIndex}`;
-    await this.settle(this.lead.operations.apply({ ...newApplyRequest(), id, edits, allowLowerTolerance: true }));
-    await this.clock.advance(2000);
-  }
-}
+import { TestCluster } from "../../testing/cluster.ts";
+import { Site } from "../../testing/site.ts";
 
 test("a cluster grows from one to three to five voters, and gives none to standbys and further spares", async () => {
   const site = await Site.of("a1", "voters=5");

@@ -1,5 +1,6 @@
 import {
   isByPolicy,
+  KvError,
   leadAction,
   type MemberEdit,
   nameOrId,
@@ -13,6 +14,8 @@ import {
   survivesLess,
 } from "@quorate/api";
 import { invariant, type MemberId } from "@quorate/base";
+import type { Phase } from "../../asking/questions.ts";
+import type { Requests } from "../requests/requests.ts";
 import type { MemberContext } from "../context.ts";
 import type { Replacement } from "../membership/replacement.ts";
 import { profileOf } from "../../records/profiles.ts";
@@ -21,8 +24,16 @@ import { layoutOf } from "../operations/cluster-layout.ts";
 import type { DecisionParts, Decisions } from "../operations/decisions.ts";
 import { runningOperation, storedOperations } from "../../records/operation-store.ts";
 import { settingsOf } from "../../records/settings.ts";
-import { isPinned, isSpare, pinnedTermKey } from "../../records/spares.ts";
-import { actionText, decidePolicy, type PolicyAction, type PolicyMember, type PolicyVerdict } from "./verdict.ts";
+import { isPinned, isSpare, pinnedTermKey, stopIndexOf, stoppingRow } from "../../records/spares.ts";
+import {
+  actionText,
+  decidePolicy,
+  type PolicyAction,
+  type PolicyFacts,
+  type PolicyMember,
+  type PolicyVerdict,
+} from "./verdict.ts";
+import { mayBeReady, mayStop } from "./wait-verdict.ts";
 
 /** A member is steady after this number of election timeouts. Each recent action for it doubles that. */
 const steadyElections = 10;
@@ -34,6 +45,7 @@ const waitElections = { voters: 3, leader: 1.5 } as const;
 export interface PolicyParts extends Pick<DecisionParts, "driver" | "readiness"> {
   readonly decisions: Pick<Decisions, "begin">;
   readonly replacement: Pick<Replacement, "isReplacing">;
+  readonly requests: Pick<Requests, "proposeOwn">;
 }
 
 /** Collects the facts for `decidePolicy` while this member leads, and starts its actions as operations. */
@@ -43,6 +55,8 @@ export class Policy {
   /** Only the leader hears all members, so each term starts with an empty map. */
   #health: ReadonlyMap<MemberId, { readonly isHealthy: boolean; readonly sinceMs: number }> = new Map();
   #term = 0;
+  /** The new members that wait to become ready, with their processes and the times of their first questions. */
+  readonly #arrivals: Map<MemberId, { readonly badge: string; readonly sinceMs: number }> = new Map();
   /** The start of this member's last action. */
   #actedMs: number = Number.NEGATIVE_INFINITY;
 
@@ -53,7 +67,7 @@ export class Policy {
 
   onTick(): void {
     const { membership, node, storage } = this.#context;
-    if (node.role !== "leader") return;
+    if (node.role !== "leader") return this.#arrivals.clear();
     this.#observe();
     const hasChoice = membership.confState().learners.length > 0 || settingsOf(storage.machine.own).leaderZone !== "";
     if (!hasChoice || !this.#parts.driver.mayDecide || this.#parts.replacement.isReplacing) return;
@@ -69,10 +83,56 @@ export class Policy {
     return verdict && { ...action, notes: [...notes] };
   }
 
+  /** Answers a member that starts or stops. With false, it asks again, perhaps another leader. */
+  async areVotesSettled(id: MemberId, badge: string, phase: Phase): Promise<boolean> {
+    const { clock, identity, localId, membership, node, options, storage } = this.#context;
+    if (node.role !== "leader" || membership.get(id) === undefined || badge !== this.#badgeOf(id)) return false;
+    if (phase === "stopping" && !(await this.#recordStop(id, badge))) return false;
+    if (phase === "new" && !this.#isNew(id)) this.#arrivals.set(id, { badge, sinceMs: clock.nowMs() });
+    if (!this.#parts.driver.mayDecide || membership.joint !== undefined) return false;
+    const running = runningOperation(storage.machine.own);
+    const facts = this.#facts([]);
+    const self = facts.members.find((one) => one.id === id);
+    // The time of a message is known only to one tick.
+    const sinceMs = (this.#arrivals.get(id)?.sinceMs ?? 0) + 2 * options.heartbeatMs;
+    const others = facts.members.filter((one) => one.role === "voter" && one.isHealthy && one.id !== localId);
+    const areVotersHeard = others.every((one) => identity.peer(one.id).heardMs > sinceMs);
+    const mayGoOn =
+      self === undefined || (phase === "stopping" ? mayStop(facts, self) : mayBeReady(facts, self, areVotersHeard));
+    // An operator's change can wait for minutes, and perhaps for this member.
+    const areSettled = running === undefined ? mayGoOn : !isByPolicy(running);
+    if (areSettled) this.#arrivals.delete(id);
+    return areSettled;
+  }
+
+  /** The mark is replicated, because a later leader must not give a vote to this process either. */
+  async #recordStop(id: MemberId, badge: string): Promise<boolean> {
+    const { node, storage } = this.#context;
+    try {
+      if (stopIndexOf(storage.machine, id, badge) === undefined)
+        await this.#parts.requests.proposeOwn([stoppingRow(id, badge, node.lastIndex)]);
+      return true;
+    } catch (error) {
+      if (error instanceof KvError) return false;
+      throw error;
+    }
+  }
+
+  #badgeOf(id: MemberId): string | undefined {
+    const { identity, localId } = this.#context;
+    return id === localId ? identity.badge : identity.peer(id).card?.badge;
+  }
+
+  #isNew(id: MemberId): boolean {
+    const arrival = this.#arrivals.get(id);
+    return arrival !== undefined && arrival.badge === this.#badgeOf(id);
+  }
+
   #observe(): void {
     const { clock, membership, node } = this.#context;
     const before = node.term === this.#term ? this.#health : undefined;
     this.#term = node.term;
+    for (const id of this.#arrivals.keys()) if (!this.#isNew(id)) this.#arrivals.delete(id);
     this.#health = new Map(
       membership.list().map(({ id }) => {
         const [isHealthy, last] = [this.#parts.readiness.isHealthy(id), before?.get(id)];
@@ -95,6 +155,8 @@ export class Policy {
         isPinned: isPinned(storage.machine, id),
         isForeign: lacks(this.#context, member, "spares"),
         isReady: role !== "voter" && readiness.whyNotReady(id) === undefined,
+        isNew: this.#isNew(id),
+        stopIndex: stopIndexOf(storage.machine, id, this.#badgeOf(id)),
         forMs: health?.isHealthy === isHealthy ? clock.nowMs() - health.sinceMs : 0,
         // The first vote of a member is no sign that it flaps.
         steadyMs: this.#backOffMs(gains.length - 1),
@@ -102,12 +164,23 @@ export class Policy {
     });
   }
 
+  #facts(recent: readonly Operation[]): PolicyFacts {
+    const { localId, node, storage } = this.#context;
+    const { own } = storage.machine;
+    return {
+      members: this.#members(recent),
+      leader: localId,
+      isLeaderPinned: own.get(pinnedTermKey) === String(node.term),
+      settings: settingsOf(own),
+    };
+  }
+
   #backOffMs(doublings: number): number {
     return steadyElections * this.#context.options.electionMs * 2 ** Math.max(0, Math.min(doublingsMax, doublings));
   }
 
   #verdict(): PolicyVerdict | undefined {
-    const { clock, localId, membership, node, storage } = this.#context;
+    const { clock, localId, membership, storage } = this.#context;
     const { own } = storage.machine;
     if (membership.list().every(({ id }) => profileOf(storage.machine, id)?.reserve === undefined)) return undefined;
     const isChanging = runningOperation(own) !== undefined || membership.joint !== undefined;
@@ -115,12 +188,9 @@ export class Policy {
       return { next: undefined, notes: ["The policy waits while the members change."] };
     const isRecent = ({ startedAtMs }: Operation): boolean => Math.abs(clock.wallMs() - startedAtMs) < recentMs;
     const recent = storedOperations(own).filter((operation) => isByPolicy(operation) && isRecent(operation));
-    const { next, notes } = decidePolicy({
-      members: this.#members(recent),
-      leader: localId,
-      isLeaderPinned: own.get(pinnedTermKey) === String(node.term),
-      settings: settingsOf(own),
-    });
+    const { next, notes } = decidePolicy(this.#facts(recent));
+    // A member that stops cannot wait for the end of a pause.
+    if (next?.kind === "hand-over") return { next, notes };
     const failures =
       recent.length - 1 - recent.findLastIndex((operation) => stateOfOperation(operation) === "succeeded");
     const pauseMs = failures === 0 ? 0 : this.#actedMs + this.#backOffMs(failures - 1) - clock.nowMs();

@@ -4,11 +4,16 @@ import { expect, test } from "vitest";
 import { decideJoiningRole } from "../membership/joining-role.ts";
 import { checkSettings, type Settings } from "../../records/settings.ts";
 import { actionText, decidePolicy, type PolicyFacts, type PolicyMember } from "./verdict.ts";
+import { mayBeReady, mayStop } from "./wait-verdict.ts";
 
 const traits: Record<string, Partial<PolicyMember>> = {
   dead: { isHealthy: false, isReady: false, forMs: 300_000 },
   down: { isHealthy: false, isReady: false, forMs: 40_000 },
   fresh: { forMs: 4000 },
+  new: { isNew: true, forMs: 1000 },
+  stops: { stopIndex: 7 },
+  later: { stopIndex: 8 },
+  pod: { peerUrls: ["https://quorate-3.quorate.default.svc:2380"] },
   unready: { isReady: false },
   standby: { reserve: "standby" },
   flags: { reserve: undefined },
@@ -27,7 +32,7 @@ function factsOf(text: string, settings: Partial<Settings> = {}): PolicyFacts {
     const base = {
       ...{ id: toMemberId(BigInt(at + 1)), name, zone: name.replace(/m|\d/g, ""), peerUrls: [], half: "" },
       ...{ role: isSpare ? "learner" : "voter", isSpare, reserve: "spare", isPinned: false, isForeign: false },
-      ...{ isHealthy: true, isReady: true, forMs: 600_000, steadyMs: 10_000 },
+      ...{ isHealthy: true, isReady: true, forMs: 600_000, steadyMs: 10_000, isNew: false },
     };
     return word === "|" ? [] : [Object.assign(base, ...marks.map((mark) => traits[mark]))];
   });
@@ -35,7 +40,7 @@ function factsOf(text: string, settings: Partial<Settings> = {}): PolicyFacts {
     members,
     leader: toMemberId(1n),
     isLeaderPinned: false,
-    settings: { voters: 5, replaceAfterMs: 300_000, leaderZone: "", ...settings },
+    settings: { voters: 5, isVotersSet: "voters" in settings, replaceAfterMs: 300_000, leaderZone: "", ...settings },
   };
 }
 
@@ -46,7 +51,21 @@ test.each<[string, Partial<Settings>, string, number?]>([
   ["m1 | m2 m3", {}, "m2, m3 get votes"],
   ["m1 m2 | m3", {}, "m3 gets a vote"],
   ["m1 m2 m3 | m4 m5 m6 m7", {}, "m4, m5 get votes"],
-  ["m1 m2 m3 | m4 m5", { replaceAfterMs: Number.POSITIVE_INFINITY }, "m4, m5 get votes"],
+  ["m1 m2 m3 | m4 m5", { ...never, voters: 5 }, "m4, m5 get votes"],
+  ["m1 m2 m3 | m4 m5:fresh", {}, "m4, m5 get votes", 296_000],
+  ["m1 m2 m3 | m4:fresh m5:fresh", { voters: 5 }, "m4, m5 get votes"],
+  ["m1 m2 m3 | m4:fresh:pod m5:fresh:pod", {}, "m4, m5 get votes"],
+  ["m1 | m2:fresh m3:fresh m4:fresh m5:fresh", {}, "m2, m3 get votes"],
+  ["m1 m2 m3 m4 | m5:fresh", {}, "m5 gets a vote"],
+  ["m1 m2 m3:down | m4 m5", { voters: 5 }, "m4 takes the vote of m3", 260_000],
+  ["m1 m2 m3:down | m4:new", {}, "m4 takes the vote of m3"],
+  ["m1 m2 m3:down | m4 m5:new:standby", {}, "m4 takes the vote of m3", 260_000],
+  ["m1 m2 m3 m4:down m5:down | m6 m7:new", {}, "m6, m7 take the votes of m4, m5"],
+  ["m1:stops | m2", {}, "m2 takes the vote of m1"],
+  ["m1 m2 m3:stops:pinned | m4:stops m5 m6", {}, "m5 takes the vote of m3"],
+  ["m1 m2 m3:stops:down | m4", {}, "m4 takes the vote of m3", 260_000],
+  ["a1 b1:stops c1:stops | a2 c2", {}, "c2 takes the vote of c1"],
+  ["a1 b1:down c1:stops | a2", {}, "a2 takes the vote of c1"],
   ["a1 | a2 a3 b1 c1", three, "b1, c1 get votes"],
   ["a1 | b1 c1 d1", { voters: 3, leaderZone: "d" }, "b1, d1 get votes"],
   ["m1 m2 | m3:pending:dead m4", three, "m4 gets a vote"],
@@ -74,7 +93,14 @@ test.each<[string, Partial<Settings>, string]>([
   ["m1 | m2:standby m3:standby m4:learner m5:learner m6:unready m7:unready m8:flags m9:flags", {}, ""],
   ["m1 m2 | m3:pending:down m4", three, ""],
   ["a1 b1 c1 | a2 a3", {}, "would survive fewer zones"],
-  ["a1 b1 c1:down | a2 a3", { replaceAfterMs: Number.POSITIVE_INFINITY }, "would survive fewer zones"],
+  ["a1 b1 c1:down | a2 a3", { replaceAfterMs: Number.POSITIVE_INFINITY }, "these voters are missing: c1"],
+  ["m1 m2 m3 | m4 m5", { replaceAfterMs: Number.POSITIVE_INFINITY }, "cluster set voters=5"],
+  ["m1 m2 m3:down | m4:new", never, "replace-after is never"],
+  ["m1 m2 m3:stops | m4", never, ""],
+  ["m1 m2 m3:stops | m4:unready m5:stops", {}, ""],
+  ["m1 m2 m3:stops:standby | m4", {}, ""],
+  ["a1 b1 c1:stops | a2", {}, ""],
+  ["a1 b1:stops c1", { leaderZone: "b" }, "this zone has no healthy voter"],
   ["m1 m2 m3:dead | m4:standby m5:down", {}, "No spare can take the vote of m3."],
   ["m1 m2 m3:dead | m4", never, "replace-after is never"],
   ["m1 m2 m3:dead:flags | m4", three, ""],
@@ -91,6 +117,41 @@ test.each<[string, Partial<Settings>, string]>([
   const { next, notes } = decidePolicy(factsOf(text, settings));
   expect(next).toBeUndefined();
   expect(notes.join("\n")).toMatch(note === "" ? /^$/ : note);
+});
+
+test.each([
+  ["m1 m2 m3 | m4:new", true, true],
+  ["m1 m2 m3 | m4:new", false, false],
+  ["m1 m2 m3 | m4", false, true],
+  ["m1 m2 m3 | m4:unready", true, false],
+  ["m1 m2 m3 | m4:unready:pinned", true, true],
+  ["m1 m2 m3:etcd | m4:unready", true, true],
+  ["m1 m2 m3 | m4 m5:new", true, true],
+  ["m1 m2 m3:down | m4 m5:new", true, false],
+  ["m1 m2 m3:down | m4", true, true],
+  ["m1 m2 m3:dead | m4 m5:fresh", true, true],
+  ["m1 m2 | m3", true, false],
+  ["m1 | m2:unready m3:new", true, false],
+  ["m1 m2 m3:unready", false, true],
+])("with %s and voters that were heard: %s, the last member may be ready: %s", (text, areVotersHeard, expected) => {
+  const facts = factsOf(text);
+  expect(mayBeReady(facts, facts.members.at(-1) as PolicyMember, areVotersHeard)).toBe(expected);
+});
+
+test.each<[string, Partial<Settings>, boolean]>([
+  ["m1:stops m2 m3 | m4", {}, false],
+  ["m1:stops m2 m3 | m4:unready", {}, false],
+  ["m1:stops m2 m3 | m4:dead", {}, true],
+  ["m1:later m2:stops m3 | m4", never, true],
+  ["m1:later m2:stops m3:etcd | m4", {}, true],
+  ["m1:later m2:stops m3:stops | m4:stops", {}, true],
+  ["a1:stops b1:later c1 | b2", {}, false],
+  ["a1:stops b1:later c1 | c2", {}, true],
+  ["a1:later b1:stops c1 | c2", {}, false],
+  ["a1:later b1:stops c1 d1 e1 | c2", {}, true],
+])("with %s and %j, the first member may stop: %s", (text, settings, expected) => {
+  const facts = factsOf(text, settings);
+  expect(mayStop(facts, facts.members[0] as PolicyMember)).toBe(expected);
 });
 
 test("in random clusters, each change of voters raises the tolerance, and the changes end", () => {

@@ -3,14 +3,16 @@
  *
  * | action      | when                                                            | effect                     |
  * | ----------- | --------------------------------------------------------------- | -------------------------- |
- * | replace     | a voter is not healthy for `replace-after`                      | it swaps with a spare      |
- * | grow        | the spares are enough for the next odd number up to `voters`    | they get votes             |
+ * | hand-over   | a voter stops in order                                          | it swaps with a spare      |
+ * | replace     | a voter is silent for `replace-after`, or a new spare starts    | it swaps with a spare      |
+ * | grow        | no voter is silent, and the spares suffice for more voters      | they get votes             |
  * | rebalance   | all voters are healthy, and other ones would survive more zones | voters swap with spares    |
  * | move-leader | the leader is outside of `leader-zone`                          | a voter of that zone leads |
  *
- * The first three raise the tolerance, and the last one leaves it. So without new faults, the actions end.
+ * The first and the last do not lower the tolerance, and the others raise it. A process that stops gets no vote. So without
+ * new faults and stops, the actions end.
  */
-import { type LayoutMember, nameOrId, namesOf, type Tolerance, toleranceOf } from "@quorate/api";
+import { type LayoutMember, nameOrId, namesOf, podAt, type Tolerance, toleranceOf } from "@quorate/api";
 import { durationText, type MemberId } from "@quorate/base";
 import type { Reserve } from "../../options.ts";
 import type { Settings } from "../../records/settings.ts";
@@ -27,6 +29,10 @@ export interface PolicyMember extends LayoutMember {
   readonly isForeign: boolean;
   /** A vote for it would not weaken the cluster. */
   readonly isReady: boolean;
+  /** It runs for the first time, and waits to become ready. */
+  readonly isNew: boolean;
+  /** Set if its process stops in order. It is lower for an earlier stop. */
+  readonly stopIndex: number | undefined;
   /** How long `isHealthy` has had its value, as this leader has seen it. */
   readonly forMs: number;
   /** How long it must be healthy before it takes the place of a healthy member. */
@@ -42,7 +48,7 @@ export interface PolicyFacts {
 }
 
 export interface PolicyAction {
-  readonly kind: "replace" | "grow" | "rebalance" | "move-leader";
+  readonly kind: "hand-over" | "replace" | "grow" | "rebalance" | "move-leader";
   /** They get a vote, or the leadership. */
   readonly gaining: readonly PolicyMember[];
   readonly losing: readonly PolicyMember[];
@@ -76,6 +82,37 @@ const whenHealthy = (voters: readonly PolicyMember[]): Tolerance =>
 const untilSteady = (members: readonly PolicyMember[]): number =>
   Math.max(0, ...members.map(({ steadyMs, forMs }) => steadyMs - forMs));
 
+const isStopping = ({ stopIndex }: PolicyMember): boolean => stopIndex !== undefined;
+const stays = (one: PolicyMember): boolean => one.isHealthy && !isStopping(one);
+
+/** Chooses one spare for each voter in `losing`, by preference in its zone. */
+function heirsOf(
+  losing: readonly PolicyMember[],
+  voters: readonly PolicyMember[],
+  candidates: readonly PolicyMember[],
+): PolicyMember[] {
+  const heirs: PolicyMember[] = [];
+  for (const { zone } of losing) {
+    const near = candidates.find((one) => zone !== "" && one.zone === zone && !heirs.includes(one));
+    if (near !== undefined) heirs.push(near);
+  }
+  const staying = [...voters.filter((one) => !losing.includes(one)), ...heirs];
+  const others = candidates.filter((one) => !heirs.includes(one));
+  return [...heirs, ...spread(staying, others, losing.length - heirs.length)];
+}
+
+const handOver: Rule = ({ voters, candidates, settings }) => {
+  if (candidates.length === 0 || !Number.isFinite(settings.replaceAfterMs)) return undefined;
+  // The restart of a standby must not move its vote to another site.
+  for (const from of voters.filter((one) => one.isHealthy && isStopping(one) && one.reserve === "spare")) {
+    const gaining = heirsOf([from], voters, candidates);
+    const after = [...voters.filter((one) => one !== from), ...gaining];
+    if (toleranceOf([after]).zones >= toleranceOf([voters]).zones)
+      return { kind: "hand-over", gaining, losing: [from], reason: `${nameOrId(from)} stops`, inMs: 0 };
+  }
+  return undefined;
+};
+
 const replace: Rule = ({ voters, candidates, settings: { replaceAfterMs } }) => {
   const ill = voters.filter(({ isHealthy, reserve }) => !isHealthy && reserve !== undefined);
   const [longest] = ill.sort((a, b) => b.forMs - a.forMs);
@@ -83,18 +120,24 @@ const replace: Rule = ({ voters, candidates, settings: { replaceAfterMs } }) => 
   if (candidates.length === 0) return `No spare can take the vote of ${list(ill)}.`;
   if (!Number.isFinite(replaceAfterMs))
     return `No spare takes the vote of ${list(ill)}, because replace-after is never.`;
-  const losing = ill.filter((one) => one === longest || one.forMs >= replaceAfterMs).slice(0, candidates.length);
-  const gaining: PolicyMember[] = [];
-  for (const { zone } of losing) {
-    const near = candidates.find((one) => zone !== "" && one.zone === zone && !gaining.includes(one));
-    if (near !== undefined) gaining.push(near);
-  }
-  const staying = [...voters.filter((one) => !losing.includes(one)), ...gaining];
-  const others = candidates.filter((one) => !gaining.includes(one));
-  gaining.push(...spread(staying, others, losing.length - gaining.length));
-  const reason = `${list(losing)} ${losing.length === 1 ? "is" : "are"} silent for ${durationText(replaceAfterMs)}`;
-  return { kind: "replace", gaining, losing, reason, inMs: Math.max(0, replaceAfterMs - longest.forMs) };
+  const arrived = candidates.filter(({ isNew }) => isNew);
+  const afterMs = arrived.length > 0 ? 0 : replaceAfterMs;
+  const losing = ill.filter((one) => one === longest || one.forMs >= afterMs).slice(0, candidates.length);
+  const when = arrived.length > 0 ? `at the first start of ${list(arrived)}` : `for ${durationText(afterMs)}`;
+  const reason = `${list(losing)} ${losing.length === 1 ? "is" : "are"} silent ${when}`;
+  const gaining = heirsOf(losing, voters, candidates);
+  return { kind: "replace", gaining, losing, reason, inMs: Math.max(0, afterMs - longest.forMs) };
 };
+
+/**
+ * New machines often come shortly before old ones go. So the quorum rises above two only with spares that have stayed. A
+ * single new voter does not raise the quorum, and a StatefulSet never runs a pod next to its successor.
+ */
+function untilGrowth(count: number, gaining: readonly PolicyMember[], settings: Settings): number {
+  if (settings.isVotersSet || count <= 3 || gaining.length === 1) return 0;
+  const machines = gaining.filter(({ peerUrls }) => podAt(peerUrls) === undefined);
+  return Math.max(0, ...machines.map(({ forMs }) => settings.replaceAfterMs - forMs));
+}
 
 const grow: Rule = ({ members, voters, candidates, settings }) => {
   if (voters.length > settings.voters) {
@@ -104,16 +147,26 @@ const grow: Rule = ({ members, voters, candidates, settings }) => {
   if (members.some(({ role, isHealthy, forMs }) => role === "pending-voter" && (isHealthy || forMs < pendingMs)))
     return undefined;
   const most = largestOdd(Math.min(settings.voters, voters.length + candidates.length));
+  const missing = voters.filter((one) => !stays(one));
+  if (missing.length > 0)
+    return most > voters.length
+      ? `The cluster does not grow while these voters are missing: ${list(missing)}.`
+      : undefined;
+  const actions: PolicyAction[] = [];
   for (let count = most; count > voters.length; count -= 2) {
     const gaining = spread(voters, candidates, count - voters.length);
     const after = [...voters, ...gaining];
-    // A voter that is down for a reboot must not hide that the result is lopsided.
     const keepsZones =
       whenHealthy(after).zones >= whenHealthy(voters).zones &&
       toleranceOf([after]).zones >= toleranceOf([voters]).zones;
     const reason = `the members are enough for ${count} voters`;
-    if (keepsZones) return { kind: "grow", gaining, losing: [], reason, inMs: 0 };
+    if (keepsZones)
+      actions.push({ kind: "grow", gaining, losing: [], reason, inMs: untilGrowth(count, gaining, settings) });
   }
+  const [first] = actions.sort((a, b) => a.inMs - b.inMs);
+  if (first?.inMs === Number.POSITIVE_INFINITY)
+    return `The cluster does not grow, because replace-after is never. \`quoratectl cluster set voters=${settings.voters}\` allows it.`;
+  if (first !== undefined) return first;
   if (most > voters.length)
     return `With ${most} voters, the cluster would survive fewer zones. Start a member in another zone.`;
   if (candidates.length === 0 || voters.length === settings.voters) return undefined;
@@ -121,7 +174,7 @@ const grow: Rule = ({ members, voters, candidates, settings }) => {
 };
 
 const rebalance: Rule = ({ voters, candidates, leader, settings }) => {
-  if (!Number.isFinite(settings.replaceAfterMs) || voters.some(({ isHealthy }) => !isHealthy)) return undefined;
+  if (!Number.isFinite(settings.replaceAfterMs) || !voters.every(stays)) return undefined;
   // A standby has its vote from an operator.
   const movable = voters.filter(({ reserve, isPinned }) => reserve === "spare" && !isPinned);
   const [gaining, losing]: [PolicyMember[], PolicyMember[]] = [[], []];
@@ -148,7 +201,7 @@ const moveLeader: Rule = ({ voters, leader, isLeaderPinned, settings: { leaderZo
   if (leaderZone === "" || inZone.some(({ id }) => id === leader)) return undefined;
   const setting = `leader-zone is ${JSON.stringify(leaderZone)}`;
   if (isLeaderPinned) return `${setting}, but an operator has chosen this leader. Set leader-zone again to move it.`;
-  const [heir] = inZone.filter(({ isHealthy }) => isHealthy).sort((a, b) => untilSteady([a]) - untilSteady([b]));
+  const [heir] = inZone.filter(stays).sort((a, b) => untilSteady([a]) - untilSteady([b]));
   if (heir === undefined) return `${setting}, but this zone has no healthy voter.`;
   return { kind: "move-leader", gaining: [heir], losing: [], reason: setting, inMs: untilSteady([heir]) };
 };
@@ -159,6 +212,9 @@ const pinnedSpares: Rule = ({ members, settings }) => {
   return `An operator has demoted ${list(pinned)}, so the policy gives no vote there. \`quoratectl cluster set voters=${settings.voters}\` allows it again.`;
 };
 
+export const mayGetVote = (one: PolicyMember): boolean =>
+  one.isSpare && one.reserve === "spare" && !one.isPinned && stays(one);
+
 export function decidePolicy(facts: PolicyFacts): PolicyVerdict {
   const { members, settings } = facts;
   const foreign = members.filter(({ isForeign }) => isForeign);
@@ -168,10 +224,10 @@ export function decidePolicy(facts: PolicyFacts): PolicyVerdict {
   }
   const mayLead = ({ zone }: PolicyMember): number => Number(zone !== "" && zone === settings.leaderZone);
   const candidates = members
-    .filter((one) => one.isSpare && one.reserve === "spare" && !one.isPinned && one.isHealthy && one.isReady)
+    .filter((one) => mayGetVote(one) && one.isReady)
     .sort((a, b) => mayLead(b) - mayLead(a) || b.forMs - a.forMs || (nameOrId(a) < nameOrId(b) ? -1 : 1));
   const cluster = { ...facts, candidates, voters: members.filter(({ role }) => role === "voter") };
-  const results = [replace, grow, rebalance, moveLeader, pinnedSpares].map((rule) => rule(cluster));
+  const results = [handOver, replace, grow, rebalance, moveLeader, pinnedSpares].map((rule) => rule(cluster));
   const [next] = results.filter((result) => typeof result === "object").sort((a, b) => a.inMs - b.inMs);
   return { next, notes: results.filter((result) => typeof result === "string") };
 }

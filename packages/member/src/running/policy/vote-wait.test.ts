@@ -1,0 +1,124 @@
+import { expect, test } from "vitest";
+import { Site } from "../../testing/site.ts";
+
+const namesFrom = (first: number, count: number): string[] =>
+  Array.from({ length: count }, (_, at) => `m${first + at}`);
+
+async function expectWrite(site: Site): Promise<void> {
+  await site.clock.until(() => site.leader() !== undefined);
+  expect(await site.settle(site.put(site.lead, "k", "v"))).toMatchObject({ kind: "put" });
+}
+
+test.each([
+  [1, 12],
+  [2, 3],
+  [3, 2],
+])("a cluster keeps three running voters while %i at a time are replaced %i times", async (count, rounds) => {
+  const site = await Site.of("m1 m2 m3", "");
+  for (let oldest = 1; oldest <= count * rounds; oldest += count) {
+    await site.arrive(...namesFrom(oldest + 3, count));
+    await site.stop(...namesFrom(oldest, count));
+    expect(site.voters).toBe(
+      namesFrom(oldest + count, 3)
+        .sort()
+        .join(" "),
+    );
+    await expectWrite(site);
+  }
+});
+
+test("a cluster keeps its quorum while an old machine is killed after each new one is ready", async () => {
+  const site = await Site.of("m1 m2 m3", "");
+  for (let oldest = 1; oldest <= 6; oldest++) {
+    await site.arrive(`m${oldest + 3}`);
+    expect(site.voters).toBe(namesFrom(oldest, 3).join(" "));
+    site.kill(`m${oldest}`);
+    await expectWrite(site);
+  }
+  expect(site.actions[0]).toBe("--promote m4 --demote m1: succeeded: m1 is silent at the first start of m5");
+});
+
+test("a new machine is not ready before the swap of a voter that has just frozen with open connections", async () => {
+  const site = await Site.of("m1 m2 m3", "");
+  site.node("m3").running.abandon();
+  await site.arrive("m4");
+  expect(site.voters).toBe("m1 m2 m4");
+});
+
+test("a spare that restarts during the reboot of a voter moves no vote", async () => {
+  const site = await Site.of("m1 m2 m3", "", "m4");
+  await site.stop("m4");
+  site.kill("m3");
+  await site.settle((await site.boot("m4")).whenReady());
+  expect(site.actions).toEqual([]);
+});
+
+test.each([
+  ["m1", "m2", "m1", "m2"],
+  ["a1 b1 c1", "a2", "c1", "a1 b1 c1"],
+  ["a1 b1 c1", "c2", "a1 b1", "a1 c1 c2"],
+])("with the voters %s and the spare %s, a stop of %s leaves the voters %s", async (voters, spare, stopped, after) => {
+  const site = await Site.of(voters, "", spare);
+  await site.stop(...stopped.split(" "));
+  await expectWrite(site);
+  expect(site.voters).toBe(after);
+});
+
+test("in a rolling restart with a spare, all voters run at each time", async () => {
+  const site = await Site.of("m1 m2 m3", "", "m4");
+  for (const name of namesFrom(1, 4)) {
+    await site.stop(name);
+    expect(site.voters).not.toContain(name);
+    await site.settle((await site.boot(name)).whenReady());
+  }
+  expect([site.voters, site.actions.length]).toEqual(["m1 m2 m3", 4]);
+});
+
+test("members that all stop together move no vote, and do not wait for their time limit", async () => {
+  const site = await Site.of("m1 m2 m3", "", "m4");
+  const sinceMs = site.clock.nowMs();
+  await site.stop(...namesFrom(1, 4));
+  expect(site.clock.nowMs() - sinceMs).toBeLessThan(2000);
+  for (const name of namesFrom(1, 4)) await site.boot(name);
+  await site.settle(Promise.all(site.up().map((member) => member.whenReady())));
+  expect(site.actions).toEqual([]);
+});
+
+test("a voter stops although its leader does not answer", async () => {
+  const site = await Site.of("m1 m2 m3", "", "m4");
+  site.connectMs = 60_000;
+  await site.stop("m3");
+  expect(site.actions).toEqual([]);
+});
+
+test("members start and stop under a leader that does not know the question", async () => {
+  const site = await Site.of("m1 m2 m3", "");
+  const answer = site.lead.answerIdentity.bind(site.lead);
+  site.lead.answerIdentity = (body) => answer(body.replace('{"votes"', '{"unknown"'));
+  await site.arrive("m4");
+  const sinceMs = site.clock.nowMs();
+  await site.stop("m3");
+  expect(site.clock.nowMs() - sinceMs).toBeLessThan(1000);
+});
+
+test("a machine that completes three voters has its vote when it is ready", async () => {
+  const site = await Site.of("m1 m2", "");
+  await site.arrive("m3");
+  expect(site.voters).toBe("m1 m2 m3");
+});
+
+test("a cluster grows beyond three voters when the spares have stayed for replace-after", async () => {
+  const site = await Site.of("m1 m2 m3", "replace-after=5s", "m4 m5");
+  await site.clock.advance(3000);
+  expect(site.voters).toBe("m1 m2 m3");
+  await site.clock.advance(1500);
+  expect(site.voters).toBe("m1 m2 m3 m4 m5");
+});
+
+test("with replace-after=never, a cluster grows beyond three voters after the advised command", async () => {
+  const site = await Site.of("m1 m2 m3", "replace-after=never", "m4 m5");
+  const [, advised = ""] = /`quoratectl cluster set (.*)`/.exec(site.lead.policy.status()?.notes.join() ?? "") ?? [];
+  await site.set(advised);
+  await site.clock.advance(1000);
+  expect(site.voters).toBe("m1 m2 m3 m4 m5");
+});

@@ -1,0 +1,71 @@
+import { quorumOf } from "@quorate/api";
+import { type MemberId, sleep } from "@quorate/base";
+import type { Phase } from "../../asking/questions.ts";
+import { isSpare } from "../../records/spares.ts";
+import type { MemberContext } from "../context.ts";
+import type { Policy } from "./policy.ts";
+
+/** Lets a member that starts or stops wait until the leader has moved the votes. `wait-verdict.ts` has the leader's rules. */
+export class VoteWait {
+  readonly #context: MemberContext;
+  readonly #policy: Pick<Policy, "areVotesSettled">;
+  #phase: Phase;
+  #isStopped = false;
+
+  constructor(context: MemberContext, policy: Pick<Policy, "areVotesSettled">) {
+    this.#context = context;
+    this.#policy = policy;
+    // A member gets the list of the others only at the start at which it joins.
+    this.#phase = context.storage.remotes.length > 0 ? "new" : "restarted";
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** Call this after the member has published its attributes. Never resolves if the member stops before. */
+  async beforeReady(): Promise<void> {
+    const { localId, membership, options, storage } = this.#context;
+    const mayGetVote = isSpare(storage.machine, localId) || membership.halfOf(localId) === "incoming";
+    if (options.reserve !== "spare" || !mayGetVote) return;
+    await this.#askWhile(() => true);
+    if (this.#isStopped) await new Promise<never>(() => undefined);
+  }
+
+  /** Waits at most as long as for the open requests of clients. */
+  async beforeStop(): Promise<void> {
+    const { clock, link, localId, membership, options, requestTimeoutMs, storage } = this.#context;
+    const runs = (id: MemberId): boolean => id === localId || link.activeSince(id) > 0;
+    const mayChange = (): boolean => {
+      const { voters, learners } = membership.confState();
+      const hasSpare =
+        membership.joint !== undefined || learners.some((id) => isSpare(storage.machine, id) && runs(id));
+      return hasSpare && voters.filter(runs).length >= quorumOf(voters.length);
+    };
+    if (options.reserve !== "spare" || !mayChange()) return;
+    this.#phase = "stopping";
+    await new Promise<void>((resolve, reject) => {
+      const timer = clock.startTimer(requestTimeoutMs, resolve);
+      this.#askWhile(mayChange)
+        .finally(() => timer.cancel())
+        .then(resolve, reject);
+    });
+    this.stop();
+  }
+
+  async #askWhile(isUseful: () => boolean): Promise<void> {
+    const { clock, options } = this.#context;
+    while (!this.#isStopped && isUseful() && !(await this.#areSettled())) await sleep(clock, options.heartbeatMs);
+  }
+
+  async #areSettled(): Promise<boolean> {
+    const { clusterId, identity, lead, localId: id, machines, membership } = this.#context;
+    const [{ badge }, phase] = [identity, this.#phase];
+    if (lead === id) return await this.#policy.areVotesSettled(id, badge, phase);
+    const urls = membership.get(lead)?.peerUrls;
+    if (urls === undefined) return false;
+    const result = await machines.ask(urls, "votes", { clusterId, id, badge, phase });
+    // A leader of etcd or of an earlier release moves no vote for this member.
+    return result.kind === "foreign" || (result.kind === "answer" && result.value.areSettled);
+  }
+}
