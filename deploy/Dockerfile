@@ -17,6 +17,7 @@ ENV PATH=/opt/quorate/bin:$PATH
 USER 1000:1000
 # Without --data-dir, the data is in NAME.etcd below this directory.
 WORKDIR /var/lib/quorate
+ENV XDG_STATE_HOME=/tmp
 VOLUME /var/lib/quorate
 EXPOSE 2379 2380
 ENTRYPOINT ["quorate"]

@@ -1,6 +1,7 @@
 /** Loaded before every test file. */
-import { appendFileSync, readFileSync } from "node:fs";
-import { relative } from "node:path";
+import { appendFileSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, relative } from "node:path";
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, vi } from "vitest";
 import { repositoryRoot } from "./support/binaries.ts";
@@ -28,6 +29,11 @@ if (costsFile !== undefined && process.platform === "linux") {
     };
   });
 }
+
+// `quorate start` notes its default directory in the home of the user.
+const stateHome = join(tmpdir(), `quorate-state-${process.pid}`);
+process.env["XDG_STATE_HOME"] = stateHome;
+afterAll(() => rmSync(stateHome, { recursive: true, force: true }));
 
 // The next file may run in the same process.
 afterAll(() => void vi.useRealTimers().restoreAllMocks().unstubAllEnvs().unstubAllGlobals());

@@ -1,6 +1,7 @@
 export { ConnectionBudget, peerConnectionsMax } from "./connection-budget.ts";
 export { decodeText } from "./decode-text.ts";
-export { hostName, localAddresses } from "./host.ts";
+export { hostName, localAddresses, localNetworks, stateHome } from "./host.ts";
+export { PinnedDisk } from "./pinned-disk.ts";
 export { HttpConnections, keepWhileAnswering } from "./http-connections.ts";
 export { InputBudget } from "./input-budget.ts";
 export { mapKeyOf } from "./map-key.ts";

@@ -1,6 +1,6 @@
 /** What `quorate join` and `quorate start` add to the start of a server. */
-import type { Logger, Scheduler } from "@quorate/base";
-import type { Joiner, PeersPort } from "@quorate/member";
+import type { Disk, Logger, Scheduler } from "@quorate/base";
+import type { Joiner, MemberPorts, PeersPort, StopReason } from "@quorate/member";
 import type { CompleteFlags, ServerCommand, ServerConfig } from "./flags/index.ts";
 import type { RemovedMember } from "./join/decisions.ts";
 import type { TlsPolicies } from "./tls/policies.ts";
@@ -22,7 +22,28 @@ export interface ServerJoiner extends Joiner {
   isAddedAgain(clusterId: bigint, removed: RemovedMember): Promise<boolean>;
 }
 
+/** One attempt to start a server. */
+export interface Attempt {
+  readonly config: ServerConfig;
+  readonly disk: Disk;
+  /** The settings were chosen again, so the options that the last member has asked for no longer apply. */
+  readonly isChanged: boolean;
+  readonly onStop: (reason: StopReason) => void;
+  /** Called before the data directory is opened. If the machine lacks an address or a volume, it waits, and then rejects. */
+  readonly hold: (ports: Pick<MemberPorts, "listen">) => Promise<void>;
+}
+
+export interface Supervised {
+  readonly isClosing: boolean;
+}
+
 export interface Joining {
+  /** Starts the server with the settings that fit the machine now. When they no longer fit, `onStop` asks for a new start. */
+  supervise?<Server extends Supervised>(
+    logger: Logger,
+    onStop: (reason: StopReason) => void,
+    attempt: (given: Attempt) => Promise<Server>,
+  ): Promise<Server>;
   /** Reads the settings with the defaults of the command. It may call `read` several times. */
   readCommand(read: (completeFlags: CompleteFlags) => ServerCommand): Promise<ServerCommand>;
   /** Replaces the files of the TLS flags, unless it returns undefined. */

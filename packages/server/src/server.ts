@@ -27,13 +27,14 @@ import { StallHandler } from "./disk/stall-handler.ts";
 import { etcdVersion, type ServerConfig } from "./flags/index.ts";
 import { Gateway } from "./gateway/gateway.ts";
 import { Router } from "./http/router.ts";
-import type { ServerJoiner } from "./joining.ts";
+import type { Attempt, ServerJoiner } from "./joining.ts";
 import { checkAddresses } from "./listen-addresses.ts";
 import { localAddress, logLocalAddress } from "./local-address.ts";
 import { hasLog, memberOptions } from "./member-options.ts";
 import { DiskMetrics } from "./metrics/disk.ts";
 import { ServerMetrics } from "./metrics/server-metrics.ts";
 import { slowCallLog, slowRequestLog } from "./metrics/slow-requests.ts";
+import { warnOfNoFlock } from "./no-flock.ts";
 import { MemberPeerHost } from "./peer-host.ts";
 import { registerServices } from "./services/register.ts";
 import { openWaitingPorts } from "./start/waiting-ports.ts";
@@ -49,9 +50,6 @@ import { checkInitialData, defragmentAtStart, startUpkeep } from "./upkeep/upkee
 const removedGraceMs = 500;
 
 const passwordThreadsMax = 4;
-
-const noFlockAdvice =
-  "the lock keeps out a second Quorate, but not etcd; do not start etcd with this --data-dir meanwhile";
 
 /** Logs a warning if other users can open the data directory. */
 function warnOfMode(dataDir: string, disk: Disk, logger: ZapLogger): void {
@@ -250,11 +248,25 @@ export class QuorateServer {
    * @param onStop called once if the member stops by itself.
    * @throws BootError or the listener's error, one line for the operator.
    */
-  static async start(
+  static start(
     config: ServerConfig,
     logger: ZapLogger,
     onStop: (reason: StopReason) => void,
     around: Surroundings = {},
+  ): Promise<QuorateServer> {
+    const attempt = ({ disk, isChanged, ...given }: Attempt): Promise<QuorateServer> => {
+      const once = isChanged ? undefined : around.once;
+      return QuorateServer.#start(given.config, logger, given.onStop, { disk, ...around, once }, given.hold);
+    };
+    return around.joining?.supervise?.(logger, onStop, attempt) ?? QuorateServer.#start(config, logger, onStop, around);
+  }
+
+  static async #start(
+    config: ServerConfig,
+    logger: ZapLogger,
+    onStop: (reason: StopReason) => void,
+    around: Surroundings,
+    hold?: Attempt["hold"],
   ): Promise<QuorateServer> {
     const { joining, portFor, clock = new NodeClock() } = around;
     await checkAddresses(config);
@@ -273,9 +285,7 @@ export class QuorateServer {
       clock,
       scheduler,
       random: new NodeRandom(),
-      disk:
-        around.disk ??
-        new NodeDisk(() => logger.log("warn", "locked the data directory without flock", { advice: noFlockAdvice })),
+      disk: around.disk ?? new NodeDisk(() => warnOfNoFlock(logger)),
       logger: logger.for("etcdserver/server.go:1", "raft"),
       directory: createDirectory(scheduler, logger, dial) satisfies ClusterDirectory,
       observer: metrics.store.observer,
@@ -286,6 +296,7 @@ export class QuorateServer {
         return listening;
       },
     };
+    await hold?.(ports);
     warnOfMode(config.dataDir, ports.disk, logger);
     const isNew = !hasLog(config, ports.disk);
     const discovers =
@@ -399,6 +410,10 @@ export class QuorateServer {
     return { client: this.#listeners.port, peer: this.#peerPort };
   }
 
+  get isClosing(): boolean {
+    return this.#closing !== undefined;
+  }
+
   isConnected(id: MemberId): boolean {
     return this.#status.isConnected(id);
   }
@@ -448,10 +463,14 @@ export class QuorateServer {
     await Promise.race([this.#streams.whenWorkIsOver(), clients]);
     await this.member.handOver();
     await clients;
-    await this.member.stop();
-    await this.#transport.close();
-    this.#certificates.stop();
-    this.#passwords.close();
+    try {
+      await this.member.stop();
+    } finally {
+      // This process may start another server at the same ports.
+      await this.#transport.close();
+      this.#certificates.stop();
+      this.#passwords.close();
+    }
     this.#logger.log("info", "closed etcd server", facts);
   }
 }

@@ -76,7 +76,12 @@ export class NextSegment {
     this.#ready = undefined;
     if (ready === undefined) return;
     ready.file.close();
-    this.#disk.remove(ready.path);
+    try {
+      this.#disk.remove(ready.path);
+    } catch (error) {
+      // The log must still release its locks. The next start replaces the file.
+      if (!(error instanceof DiskError)) throw error;
+    }
   }
 }
 

@@ -8,14 +8,15 @@ Runs a member. The line is the same on each machine, for its whole life. With da
 it joins the cluster of its contacts, or waits for 'quorate init'. It never founds a cluster by itself.
 
   --peers LIST         Contacts: hosts, host:port or peer URLs. One DNS name may stand for many machines. The list may
-                       include this machine, and may be out of date. Also QUORATE_PEERS.
+                       include this machine, and may be out of date. Several lists add up. Also QUORATE_PEERS.
   --cluster-key FILE   The file from 'quorateutl cluster-key new'. Also QUORATE_CLUSTER_KEY.
   --insecure           Use no TLS between the members. Also QUORATE_INSECURE=true.
 
 The flags of 'quorate --help' apply, such as --data-dir and --zone, but not --initial-cluster. These have other defaults:
 
-  --name                          the host name
-  --initial-advertise-peer-urls   --listen-peer-urls, the entry of --peers for this machine, or its address towards them
+  --name                          the name in the data directory, or else the host name
+  --data-dir                      the directory of an earlier start, or else NAME.etcd
+  --initial-advertise-peer-urls   --listen-peer-urls, the stored URL, the own entry of --peers, or the address towards them
   --listen-peer-urls              the advertised peer URLs
   --advertise-client-urls         --listen-client-urls, or the host of the peer URL, at the port below the peer port
   --listen-client-urls            the advertised client URLs, and 127.0.0.1

@@ -130,7 +130,7 @@ async function awaitPlace(
   ports: StartPorts,
   idle: IdleDirectory,
 ): Promise<BootstrapPlan | undefined> {
-  const { disk, peers } = ports;
+  const { peers } = ports;
   const machine = new WaitingMachine(options, ports, watch(options, ports, idle));
   try {
     const plan = await findPlace(options, ports, machine);

@@ -30,8 +30,7 @@ export interface GenerationInUse {
   readonly clients: number;
 }
 
-async function load(machine: Machine): Promise<Loaded> {
-  const key = readClusterKey(machine.file);
+async function load(machine: Machine, key: ClusterKey = readClusterKey(machine.file)): Promise<Loaded> {
   return {
     key,
     members: await materialFor(key, "members", machine),
@@ -42,7 +41,7 @@ async function load(machine: Machine): Promise<Loaded> {
 export class KeyRing {
   /** The file has changed, but the previous key stays in force. */
   isFileRefused = false;
-  readonly #machine: Machine;
+  #machine: Machine;
   readonly #logger: Logger;
   readonly #visitors: Set<Visitor> = new Set();
   #loaded: Loaded;
@@ -60,6 +59,16 @@ export class KeyRing {
     ring.#announce();
     followFile(machine.file, stamp, () => ring.#reload());
     return ring;
+  }
+
+  /** Issues the certificates again, if the machine has another name or other hosts. */
+  async reissue({ name, hosts }: Pick<Machine, "name" | "hosts">): Promise<void> {
+    if (name === this.#machine.name && hosts.join() === this.#machine.hosts.join()) return;
+    this.#machine = { ...this.#machine, name, hosts };
+    const before = this.#loaded;
+    const loaded = await load(this.#machine, before.key);
+    // The file may have changed meanwhile.
+    this.#loaded = this.#loaded === before ? loaded : await load(this.#machine, this.#loaded.key);
   }
 
   policy(side: Side): TlsPolicy {

@@ -7,7 +7,7 @@ export const ownFlags: readonly FlagDefinition[] = [
       "peers",
       "string",
       "",
-      "The contacts of quorate start: hosts, host:port or peer URLs. One DNS name may stand for many machines.",
+      "The contacts of quorate start: hosts, host:port or peer URLs. One DNS name may stand for many machines. Several lists add up.",
     ],
     [
       "cluster-key",

@@ -26,10 +26,16 @@ function hostsOf(config: ServerConfig): string[] {
     .filter(isHost);
 }
 
-/** @throws Error of one line if the file cannot be used. */
-export async function openKeyPolicies(config: ServerConfig, logger: Logger): Promise<TlsPolicies> {
+/** @param earlier from the last start in this process. @throws Error of one line if the file cannot be used. */
+export async function openKeyPolicies(
+  config: ServerConfig,
+  logger: Logger,
+  earlier?: TlsPolicies,
+): Promise<TlsPolicies> {
   const { KeyRing } = await import("@quorate/platform/cluster-key");
   const machine = { file: config.clusterKey, name: config.name, hosts: hostsOf(config), versions: versionsOf(config) };
+  await earlier?.ring?.reissue(machine);
+  if (earlier !== undefined) return earlier;
   const ring = await KeyRing.open(machine, logger).catch((cause: unknown) => {
     throw new Error(`--cluster-key: ${errorText(cause)}`, { cause });
   });

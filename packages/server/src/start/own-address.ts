@@ -1,5 +1,10 @@
-/** Chooses where the others reach a machine with `quorate start`, unless its flags say so. */
-import { isIP } from "node:net";
+/**
+ * Chooses where the others reach a machine with `quorate start`, unless its flags say so.
+ *
+ * During a boot, a machine may have only the address of a bridge, or of a second network. So an address counts only if the
+ * disk or `--peers` names it, or if another machine has answered a connection from it.
+ */
+import { BlockList, isIP } from "node:net";
 
 export interface Place {
   readonly host: string;
@@ -12,39 +17,96 @@ export interface ResolvedPlace extends Place {
 }
 
 export interface AddressFacts {
-  /** `--name`, and the host name. */
+  /** A typed `--name`, and the host name. */
   readonly names: readonly string[];
-  /** Of all interfaces. */
-  readonly localAddresses: readonly string[];
+  /** The addresses of all interfaces, such as `10.0.0.1/24`. */
+  readonly networks: readonly string[];
   readonly contacts: readonly ResolvedPlace[];
   /** The peer URL in the data directory. */
   readonly stored: ResolvedPlace | undefined;
-  /** The addresses from which this machine reaches its contacts. */
+  /** The data directory knows no other member. */
+  readonly isAlone: boolean;
+  /** The addresses from which a contact or a stored member has answered. */
   readonly routes: readonly string[];
 }
 
 export const isLoopback = (host: string): boolean => /^(127\.|::1$|localhost$)/.test(host);
 
-const firstLabel = (name: string): string => name.toLowerCase().replace(/\..*/s, "");
+export const addressIn = (network: string): string => network.replace(/\/.*/, "");
 
-/** The first rule that fits decides. A name is better than an address, because it survives a move. */
-export function ownAddress({ names, localAddresses, contacts, stored, routes }: AddressFacts): Place | undefined {
-  const isLocal = (address: string): boolean => isLoopback(address) || localAddresses.includes(address);
-  // DNS may not know a machine that is starting.
-  const mayBeHere = ({ addresses }: ResolvedPlace): boolean => addresses.every(isLocal);
-  const isHere = (one: ResolvedPlace): boolean => one.addresses.length > 0 && mayBeHere(one);
-  const hasOwnName = ({ host }: Place): boolean => isIP(host) === 0 && names.map(firstLabel).includes(firstLabel(host));
+/** `a` and `a.lan` name one machine, but `etcd.dc1` and `etcd.dc2` do not. */
+export function isSameHost(a: string, b: string): boolean {
+  const dotted = (name: string): string => name.toLowerCase().replace(/\.?$/, ".");
+  return dotted(a).startsWith(dotted(b)) || dotted(b).startsWith(dotted(a));
+}
+
+function contains(network: string, address: string): boolean {
+  const [own = "", bits] = network.split("/");
+  if (bits === undefined || isIP(own) !== isIP(address)) return false;
+  const [subnet, family] = [new BlockList(), isIP(own) === 4 ? "ipv4" : "ipv6"] as const;
+  subnet.addSubnet(own, Number(bits), family);
+  return subnet.check(address, family);
+}
+
+const isLocal = ({ networks }: AddressFacts, address: string): boolean =>
+  isLoopback(address) || networks.map(addressIn).includes(address);
+
+/** DNS may not know a machine that is starting. */
+const mayBeHere = (facts: AddressFacts, { addresses }: ResolvedPlace): boolean =>
+  addresses.every((address) => isLocal(facts, address));
+
+const hasOwnName = ({ names }: AddressFacts, { host }: Place): boolean =>
+  isIP(host) === 0 && names.some((name) => isSameHost(name, host));
+
+function entriesHere(facts: AddressFacts): ResolvedPlace[] {
   // The only name in a list may stand for all members, of which DNS knows only this one so far.
-  const singles = contacts.filter(({ host }) => contacts.length > 1 || isIP(host) !== 0);
-  const found =
-    (stored !== undefined && (mayBeHere(stored) || hasOwnName(stored)) ? stored : undefined) ??
-    contacts.find(hasOwnName) ??
-    singles.find(isHere);
-  if (found !== undefined) return { host: found.host, port: found.port };
-  const host =
-    routes.find((address) => !isLoopback(address)) ??
-    routes[0] ??
-    localAddresses.find((address) => isIP(address) === 4 && !isLoopback(address)) ??
-    stored?.host;
-  return host === undefined ? undefined : { host, port: stored?.port ?? contacts[0]?.port ?? 2380 };
+  const singles = facts.contacts.filter(
+    (one) => facts.contacts.length > 1 || isIP(one.host) !== 0 || hasOwnName(facts, one),
+  );
+  return singles.filter((one) => one.addresses.length > 0 && mayBeHere(facts, one));
+}
+
+/** Returns the entry with the name of this machine. It may resolve to another address, as with NAT. */
+function entryByName(facts: AddressFacts): Place | undefined {
+  const named = facts.contacts.filter((one) => hasOwnName(facts, one));
+  const exact = named.find(({ host }) => facts.names.some((name) => name.toLowerCase() === host));
+  const singles = named.filter((one) => one.addresses.length <= 1 || mayBeHere(facts, one));
+  return exact ?? (new Set(singles.map(({ host }) => host)).size === 1 ? singles[0] : undefined);
+}
+
+/** Returns the addresses that a name for many machines has for this one, and then those that were answered. */
+function provenAddresses(facts: AddressFacts): string[] {
+  const inDns = facts.contacts.flatMap(({ addresses }) => addresses).filter((address) => isLocal(facts, address));
+  return [...[...inDns, ...facts.routes].filter((address) => !isLoopback(address)), ...facts.routes];
+}
+
+function placeOfMember(facts: AddressFacts, stored: ResolvedPlace): Place | undefined {
+  const { contacts, networks, isAlone } = facts;
+  const isListed = contacts.some(({ host, addresses }) => [host, ...addresses].includes(stored.host));
+  const isAddress = ({ host }: Place): boolean => isIP(host) !== 0 && !isLoopback(host);
+  const here = entriesHere(facts);
+  // The member has had to do without its listed address. A list with one address may name a floating one.
+  const regained = !isListed && isAddress(stored) && contacts.length > 1 ? here.find(isAddress) : undefined;
+  if (regained?.port === stored.port) return regained;
+  if (mayBeHere(facts, stored) || hasOwnName(facts, stored)) return stored;
+  const entry = here.find(({ host }) => !isLoopback(host));
+  if (entry !== undefined) return entry;
+  const nextTo = (places: readonly ResolvedPlace[]): string[] =>
+    networks
+      .filter((one) => places.some(({ addresses }) => addresses.some((address) => contains(one, address))))
+      .map(addressIn);
+  const proven = provenAddresses(facts).filter((address) => !isLoopback(address));
+  // An address in a network that the list does not know is no sign that the listed one stays away.
+  const host = contacts.some((one) => one.host === stored.host)
+    ? proven.find((address) => isAddress(stored) && nextTo(contacts).includes(address))
+    : (proven[0] ?? (isAlone ? nextTo([stored])[0] : undefined));
+  return host === undefined ? undefined : { host, port: stored.port };
+}
+
+/** A name is better than an address, because it survives a move. @returns undefined while each choice would be a guess. */
+export function ownAddress(facts: AddressFacts): Place | undefined {
+  if (facts.stored !== undefined) return placeOfMember(facts, facts.stored);
+  const [host] = provenAddresses(facts);
+  const proven = host === undefined ? undefined : { host, port: facts.contacts[0]?.port ?? 2380 };
+  return entryByName(facts) ?? entriesHere(facts)[0] ?? proven;
 }

@@ -102,8 +102,11 @@ function peersProblem(flags: GivenFlags, isTls: boolean): Problem {
   }
 }
 
-/** @param place where the others reach this machine, if that is known. */
-export function completeStartFlags(flags: GivenFlags, place: Place | undefined): Problem {
+/**
+ * @param place where the others reach this machine.
+ * @param isAbsent the machine does not have this address now. It listens at 127.0.0.1 instead, for probes and tools.
+ */
+export function completeStartFlags(flags: GivenFlags, place: Place, isAbsent = false): Problem {
   for (const [name, why] of Object.entries(replaced)) {
     if (flags.isGiven(name))
       return { flag: `--${name}`, message: `quorate start takes no --${name}, because ${why}; remove the setting` };
@@ -114,6 +117,7 @@ export function completeStartFlags(flags: GivenFlags, place: Place | undefined):
   if (message !== undefined) return { flag: "--insecure", message };
   if (!flags.isGiven("name") || flags.string("name") === "") flags.set("name", hostName());
   const hasClientUrls = flags.isGiven("listen-client-urls") || flags.isGiven("advertise-client-urls");
+  const defaults = ["listen-peer-urls", "listen-client-urls"].filter((name) => !flags.isGiven(name));
   const isClientTls = hasKey || flags.string("cert-file") !== "" || flags.bool("auto-tls");
   const problem =
     (hasKey ? keyProblem(flags) : undefined) ??
@@ -125,6 +129,10 @@ export function completeStartFlags(flags: GivenFlags, place: Place | undefined):
   // The tools ask 127.0.0.1 by default. With a host name, the member listens at all addresses.
   if (!hasClientUrls && client !== undefined && isIP(client.host) !== 0 && !isLoopback(client.host))
     flags.set("listen-client-urls", `${client.text},${urlText(client.scheme, "127.0.0.1", client.port)}`);
+  for (const name of isAbsent ? defaults : []) {
+    const urls = flags.urls(name).map(({ scheme, port }) => urlText(scheme, "127.0.0.1", port));
+    flags.set(name, [...new Set(urls)].join());
+  }
   if (!flags.isGiven("auto-defrag")) flags.set("auto-defrag", "true");
   flags.set("initial-cluster-state", "existing");
   return undefined;

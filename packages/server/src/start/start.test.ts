@@ -6,6 +6,7 @@ import { readCommand } from "../read-command.ts";
 import { startFlagsOf } from "../status/advised-flags.ts";
 import { parseContacts, withWholePeers } from "./contacts.ts";
 import { ownAddress } from "./own-address.ts";
+import { ownDirectories } from "./own-directory.ts";
 import { completeStartFlags } from "./start-flags.ts";
 
 test.each([
@@ -78,7 +79,70 @@ test.each([
   ["a stored name, while DNS is down", [], at("alias"), "alias"],
   ["a stored address that it has lost", [at("b", there)], at("10.0.0.9", "10.0.0.9"), here],
 ])("a machine finds its address with %s", (_, contacts, stored, expected) => {
-  expect(ownAddress({ names: ["a"], localAddresses: [here], routes: [here], contacts, stored })?.host).toBe(expected);
+  expect(ownAddress({ names: ["a"], networks: [`${here}/24`], routes: [here], contacts, stored })?.host).toBe(expected);
+});
+
+const ip = (address) => at(address, address);
+const [lost, bridge] = ["10.0.0.9", "172.17.0.1"];
+const booting = { networks: [`${bridge}/16`] };
+const listed = { contacts: [ip(lost), ip(there)], stored: ip(lost) };
+const sites = [at("etcd.dc1"), at("etcd.dc2"), at("etcd.dc3")];
+
+test.each([
+  ["is empty, and has only a bridge", { ...booting, contacts: listed.contacts }, undefined],
+  ["is empty, and DNS knows no contact", { contacts: [at("all")] }, undefined],
+  ["is listed, and has only a bridge", { ...booting, ...listed }, undefined],
+  ["is listed, and is answered in another network", { ...booting, ...listed, routes: [bridge] }, undefined],
+  ["is listed, and has an unanswered address in its network", listed, undefined],
+  ["is listed, and has an answered address in its network", { ...listed, routes: [here] }, here],
+  ["is listed at a new address", { contacts: [ip(there), ip(here)], stored: ip(lost) }, here],
+  ["is listed, and has stored a bridge", { contacts: [ip(there), ip(here)], stored: ip(bridge) }, here],
+  ["has two listed addresses", { contacts: [ip(bridge), ip(here)], stored: ip(here) }, here],
+  ["holds the floating address of all", { contacts: [ip(bridge)], stored: ip(here) }, here],
+  ["has only a listed loopback address", { contacts: [ip("127.0.0.1"), ip(there)], stored: ip(lost) }, undefined],
+  ["is a new pod that DNS knows", { contacts: [at("all", there, here)], stored: ip(lost) }, here],
+  [
+    "is a new pod, while DNS has the old one",
+    { networks: [`${here}/32`], contacts: [at("all", there, lost)], stored: ip(lost), routes: [here] },
+    here,
+  ],
+  [
+    "has a listed name that resolves to its late address",
+    { contacts: [at("x", lost)], stored: at("x", lost), routes: [here] },
+    undefined,
+  ],
+  ["is the only member, with a new address in its network", { stored: ip(lost), isAlone: true }, here],
+  ["is the only member, and has only a bridge", { ...booting, stored: ip(lost), isAlone: true }, undefined],
+  ["is one of several members, and reaches nobody", { stored: ip(lost) }, undefined],
+  ["is named etcd.dc2", { names: ["etcd.dc2"], contacts: sites }, "etcd.dc2"],
+  ["is named etcd.dc4", { names: ["etcd.dc4"], contacts: sites }, undefined],
+  ["is named etcd, like all entries", { names: ["etcd"], contacts: sites }, undefined],
+  [
+    "is named etcd, and one entry resolves to it",
+    { names: ["etcd"], contacts: sites.with(1, at("etcd.dc2", here)) },
+    "etcd.dc2",
+  ],
+  ["is named etcd.dc2, while etcd stands for all", { names: ["etcd.dc2"], contacts: [at("etcd", there, here)] }, here],
+])("a machine guesses no address if it %s", (_, facts, expected) => {
+  const usual = { names: ["a"], networks: [`${bridge}/16`, `${here}/24`], contacts: [], routes: [] };
+  expect(ownAddress({ ...usual, ...facts })?.host).toBe(expected);
+});
+
+const folderOf = (path, more) => ({ path, hasOwnName: false, isInWorkingDirectory: true, ran: "unknown", ...more });
+
+test.each([
+  ["one has its name", [folderOf("a", { hasOwnName: true }), folderOf("b")], "a"],
+  ["a noted one has its address", [folderOf("a", { ran: "here", isInWorkingDirectory: false }), folderOf("b")], "a"],
+  [
+    "one has its name, and one its address",
+    [folderOf("a", { hasOwnName: true }), folderOf("b", { ran: "here" })],
+    "a,b",
+  ],
+  ["only the working directory speaks for them", [folderOf("a"), folderOf("b")], "a,b"],
+  ["only a note speaks for one", [folderOf("a", { isInWorkingDirectory: false })], ""],
+  ["one belongs to another machine", [folderOf("a", { ran: "elsewhere" })], ""],
+])("a machine tells which directories may be its own if %s", (_, candidates, expected) => {
+  expect(ownDirectories(candidates).join()).toBe(expected);
 });
 
 test("--auto-defrag is on only with quorate start, and --standby needs that line", () => {

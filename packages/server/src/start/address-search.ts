@@ -1,0 +1,79 @@
+/** Collects the facts for `ownAddress`. */
+import { connect, isIP } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+import { findFastest } from "@quorate/base";
+import { localNetworks } from "@quorate/platform";
+import { localAddressTo } from "../join/addresses.ts";
+import { addressesOf } from "./contacts.ts";
+import { isLoopback, ownAddress, type Place, type ResolvedPlace } from "./own-address.ts";
+
+/** A round waits this long. A later answer counts in the next one. */
+const roundMs = 1000;
+const connectMs = 10_000;
+
+export const resolved = async ({ host, port }: Place): Promise<ResolvedPlace> => ({
+  host,
+  port,
+  addresses: isIP(host) === 0 ? await addressesOf(host) : [host],
+});
+
+/** Returns the local address of a connection that was accepted or refused. Either shows that packets return to it. */
+function answeredFrom(place: Place): Promise<string | undefined> {
+  const socket = connect({ ...place, timeout: connectMs });
+  return new Promise<string | undefined>((resolve) => {
+    socket.once("connect", () => resolve(socket.localAddress));
+    socket.once("timeout", () => resolve(undefined));
+    socket.on("error", ({ code }: NodeJS.ErrnoException) =>
+      resolve(code === "ECONNREFUSED" ? localAddressTo({ ...place, unix: false }) : undefined),
+    );
+  }).finally(() => socket.destroy());
+}
+
+export interface AddressQuestion {
+  readonly names: readonly string[];
+  readonly contacts: readonly Place[];
+  readonly stored: Place | undefined;
+  /** The other stored members. Undefined if they are unknown. */
+  readonly others: readonly Place[] | undefined;
+}
+
+export class AddressSearch {
+  #networks = "";
+  /** The answers since the addresses of this machine have last changed. */
+  #routes: Set<string> = new Set();
+
+  async find(question: AddressQuestion): Promise<Place | undefined> {
+    const networks = localNetworks();
+    if (networks.join() !== this.#networks) [this.#networks, this.#routes] = [networks.join(), new Set()];
+    const stored = question.stored && (await resolved(question.stored));
+    const decide = (contacts: readonly ResolvedPlace[]): Place | undefined =>
+      ownAddress({
+        names: question.names,
+        networks,
+        contacts,
+        stored,
+        isAlone: question.others?.length === 0,
+        routes: [...this.#routes],
+      });
+    // A member that is at its place does not wait for the names of its contacts.
+    const typed = question.contacts.map((one) => ({ ...one, addresses: isIP(one.host) === 0 ? [] : [one.host] }));
+    if (stored !== undefined && decide(typed) === stored) return stored;
+    const contacts = await Promise.all(question.contacts.map(resolved));
+    if (decide(contacts) === undefined && this.#routes.size === 0)
+      await this.#call([...contacts, ...(await Promise.all((question.others ?? []).map(resolved)))]);
+    return decide(contacts);
+  }
+
+  async #call(places: readonly ResolvedPlace[]): Promise<void> {
+    const routes = this.#routes;
+    const targets = places.flatMap(({ addresses, port }) => addresses.map((host) => ({ host, port })));
+    // A name of this machine may resolve to a loopback address, which the others cannot use.
+    const remote = targets.filter(({ host }) => !isLoopback(host));
+    const first = findFastest(remote.length > 0 ? remote : targets, async (target) => {
+      const route = await answeredFrom(target);
+      if (route !== undefined) routes.add(route);
+      return route !== undefined;
+    });
+    await Promise.race([first, sleep(roundMs)]);
+  }
+}

@@ -1,0 +1,116 @@
+/** Looks at the machine in each round, and starts the server again when its `Choice` no longer holds. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { errorText, InvariantError, type Logger } from "@quorate/base";
+import { BootError, DirectoryChanged, type MemberPorts, type StopReason } from "@quorate/member";
+import type { ServerConfig } from "../flags/index.ts";
+import type { Attempt, Supervised } from "../joining.ts";
+import { warnOfNoFlock } from "../no-flock.ts";
+import { Choice, type ReadCommand } from "./choice.ts";
+import { noteDirectory } from "./directory-notes.ts";
+
+const roundMs = 1000;
+const roundsPerWarning = 10;
+
+export class Restarts {
+  readonly #read: ReadCommand;
+  #choice: Choice;
+  #config: ServerConfig;
+  #watched: Choice | undefined;
+  /** Ends what runs with the present choice. A machine that waits for its cluster asks `isOutdated` instead. */
+  #onChange: (() => void) | undefined;
+
+  constructor(read: ReadCommand, choice: Choice, config: ServerConfig) {
+    this.#read = read;
+    this.#choice = choice;
+    this.#config = config;
+  }
+
+  get isOutdated(): boolean {
+    return this.#choice.change !== undefined;
+  }
+
+  /** See `Joining.supervise`. */
+  async start<Server extends Supervised>(
+    logger: Logger,
+    onStop: (reason: StopReason) => void,
+    attempt: (given: Attempt) => Promise<Server>,
+  ): Promise<Server> {
+    let isStopped = false;
+    const stop = (reason: StopReason): void => {
+      if (isStopped) return;
+      isStopped = true;
+      // After a mount, the member fails at its next new file.
+      const isHidden = reason.kind === "fatal" && this.#choice.disk.replacedPath() !== undefined;
+      onStop(isHidden ? { kind: "rejoin" } : reason);
+    };
+    for (let isChanged = this.isOutdated; ; isChanged = true) {
+      this.#onChange = undefined;
+      if (isChanged) await this.#chooseAgain(logger);
+      if (this.#watched !== this.#choice) await this.#begin(logger);
+      try {
+        const hold: Attempt["hold"] = (ports) => this.#hold(ports);
+        const server = await attempt({ config: this.#config, disk: this.#choice.disk, onStop: stop, hold, isChanged });
+        this.#onChange = () => void (server.isClosing || stop({ kind: "rejoin" }));
+        return server;
+      } catch (error) {
+        if (error instanceof InvariantError || !(error instanceof DirectoryChanged || this.isOutdated)) throw error;
+      }
+    }
+  }
+
+  async #chooseAgain(logger: Logger): Promise<void> {
+    const reason = this.#choice.change ?? "the data directory has changed while this machine waited";
+    const { command, choice } = await Choice.make(this.#read);
+    if (command.kind !== "serve" || choice === undefined) {
+      const problems = command.kind === "refused" ? command.problems : [];
+      throw new BootError([reason, ...problems.map(({ message }) => message)].join("; "));
+    }
+    [this.#choice, this.#config] = [choice, command.config];
+    const { name, dataDir, initialAdvertisePeerUrls } = command.config;
+    const fields = { reason, name, "data-dir": dataDir, "peer-urls": initialAdvertisePeerUrls.map(({ text }) => text) };
+    logger.log("warn", "this machine starts again", fields);
+  }
+
+  async #begin(logger: Logger): Promise<void> {
+    const [choice, { dataDir }] = [this.#choice, this.#config];
+    this.#watched = choice;
+    choice.onNoFlock = () => warnOfNoFlock(logger);
+    if (choice.line.isDirectoryDefault) await noteDirectory(dataDir, choice.line.contacts, logger);
+    if (choice.unused.length > 0) {
+      const fields = { "data-dir": dataDir, unused: choice.unused, advice: "set --data-dir to the right one" };
+      logger.log("warn", "several directories hold a member of this machine", fields);
+    }
+    this.#watch(choice, logger).catch((error: unknown) =>
+      logger.log("error", "stopped looking at this machine", { error: errorText(error) }),
+    );
+  }
+
+  async #watch(choice: Choice, logger: Logger): Promise<void> {
+    for (let round = 0; choice === this.#choice; round++) {
+      const warn = (message: string, reason: string | undefined): void => {
+        if (reason !== undefined && round % roundsPerWarning === 0) logger.log("warn", message, { reason });
+      };
+      warn("this machine waits for its cluster", choice.obstacle);
+      if (choice.obstacle === undefined) warn("this member lacks its address", choice.absence);
+      await sleep(roundMs, undefined, { ref: false });
+      await choice.look().catch((error: unknown) => warn("cannot look at this machine", errorText(error)));
+      if (this.isOutdated) this.#onChange?.();
+    }
+  }
+
+  async #hold(ports: Pick<MemberPorts, "listen">): Promise<void> {
+    const reason = this.#choice.obstacle;
+    if (reason === undefined) return;
+    // For `quorate init`, an answer without a report means that the machine is starting, and not that it is empty.
+    const listening = await ports.listen?.({
+      reason,
+      answer: async () => "{}",
+      receive: async () => ({ status: 409, body: reason }),
+    });
+    await new Promise<void>((resolve) => {
+      this.#onChange = resolve;
+    });
+    await listening?.close();
+    throw new DirectoryChanged();
+  }
+}
