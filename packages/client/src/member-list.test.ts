@@ -174,6 +174,23 @@ test("a client does not use learners", async () => {
   expect(puts).toEqual(["1 at a:1", "2 at c:1"]);
 });
 
+test.each([
+  ["has become the only voter", "b"],
+  ["knows the only voter", "c"],
+])("a client without calls finds its cluster through a learner that %s", async (_, voter) => {
+  const servers: Record<string, Server> = {
+    "a:1": up("http://a:1", "learner http://gone:1", "learner http://other:1", "learner http://b:1"),
+    "other:1": { ...up("http://other:1"), clusterId: 8 },
+    "b:1": up(`http://${voter}:1`),
+    "c:1": up("http://c:1"),
+  };
+  const { put, puts, stop, credentials } = clientOf(servers);
+  await put("1");
+  stop("a:1");
+  await put("2");
+  expect([puts, credentials.has("other:1")]).toEqual([["1 at a:1", `2 at ${voter}:1`], false]);
+});
+
 test("a client with TLS uses no learnt address without TLS", async () => {
   const servers = { "a:1": up("http://b:1", "https://c:1"), "b:1": up("http://b:1"), "c:1": up("https://c:1") };
   const { put, puts } = clientOf(servers, { tls: {}, endpoint: "https://a:1" });

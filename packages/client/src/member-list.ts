@@ -5,7 +5,7 @@ import {
   encodeMemberListRequest,
   type MemberListResponse,
 } from "@quorate/api";
-import type { ClusterId, Timer } from "@quorate/base";
+import { type ClusterId, findFastest, type Timer } from "@quorate/base";
 import { askCluster } from "./cluster-guard.ts";
 import type { Connection, Connections } from "./connections.ts";
 import { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
@@ -25,11 +25,11 @@ const idleIntervalMs = 10_000;
  */
 const lossIntervalMs = 200;
 
-/** Returns the client addresses of all members that can serve any request. */
-function addressesIn({ members }: MemberListResponse, isTls: boolean): Endpoint[] {
+/** Returns the client addresses of the voters or of the learners. */
+function addressesIn({ members }: MemberListResponse, isTls: boolean, of: "voters" | "learners"): Endpoint[] {
   const endpoints: Endpoint[] = [];
   for (const { isLearner, clientUrls } of members) {
-    if (isLearner) continue;
+    if (isLearner !== (of === "learners")) continue;
     for (const url of clientUrls) {
       try {
         const endpoint = parseEndpoint(url);
@@ -59,6 +59,8 @@ export class MemberList {
   /** Known from an address that the user gave. */
   #clusterId: ClusterId | undefined = undefined;
   #addresses: readonly Endpoint[] = [];
+  /** Calls do not go there. But a learner may be the only voter by the time of the next list. */
+  #learners: readonly Endpoint[] = [];
   #readAtMs = Number.NEGATIVE_INFINITY;
   #isReading = false;
   #timer: Timer | undefined;
@@ -86,7 +88,7 @@ export class MemberList {
 
   /** Tells whether the last list had several addresses. */
   get hasSeveral(): boolean {
-    return this.#addresses.length > 1;
+    return this.#addresses.length + this.#learners.length > 1;
   }
 
   /** Tells whether a member has answered recently. Its list is read every two seconds while the client is in use. */
@@ -151,8 +153,17 @@ export class MemberList {
   async #search(): Promise<void> {
     await this.#addKnown();
     // A member that was added just now may know newer ones.
-    await this.#read(this.#connections.fromCurrent());
+    if (!(await this.#read(this.#connections.fromCurrent())))
+      await findFastest(this.#learners, (endpoint) => this.#readAtLearner(endpoint));
     await this.#addKnown();
+  }
+
+  async #readAtLearner(endpoint: Endpoint): Promise<boolean> {
+    if (this.#closing.signal.aborted || this.#connections.has(endpoint)) return false;
+    const connection = this.#connections.prepare(endpoint);
+    const hasRead = (await this.#clusterIdAt(connection)) === this.#clusterId && (await this.#read([connection]));
+    connection.close().catch(() => undefined);
+    return hasRead;
   }
 
   /** Cancels the requests of this object. */
@@ -162,8 +173,8 @@ export class MemberList {
     this.#closing.abort();
   }
 
-  /** Reads the list from the first of these connections that answers. */
-  async #read(connections: readonly Connection[]): Promise<void> {
+  /** Reads the list from the first of these connections that answers. Returns false if none does. */
+  async #read(connections: readonly Connection[]): Promise<boolean> {
     this.#readAtMs = this.#time.nowMs();
     for (const connection of connections) {
       const list = await this.#listAt(connection);
@@ -174,12 +185,14 @@ export class MemberList {
       if (connection.isGiven) this.#clusterId = clusterId;
       if (clusterId !== this.#clusterId) continue;
       const before = textsOf(this.#addresses);
-      this.#addresses = addressesIn(list, connection.endpoint.tls);
+      this.#addresses = addressesIn(list, connection.endpoint.tls, "voters");
+      this.#learners = addressesIn(list, connection.endpoint.tls, "learners");
       this.#connections.keepLearnt(this.#addresses);
       const after = textsOf(this.#addresses);
       if (after.join() !== before.join()) this.#onChange?.(after);
-      return;
+      return true;
     }
+    return false;
   }
 
   /** Uses the addresses of the list that answer with the right cluster ID. */

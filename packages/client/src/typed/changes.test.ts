@@ -406,12 +406,32 @@ describe("follow", () => {
   );
 
   test(
-    "a follower whose first list fails has ended, and its loop throws the error",
+    "followers of keys and of a service that start before their cluster report that once, and then fill",
+    withMember(async ({ etcd, net }) => {
+      await write(etcd, "k/a=1");
+      net.stop("m1");
+      const errors: Error[] = [];
+      const onError = (error: Error) => errors.push(error);
+      const copy = etcd.keyspace("k/").follow({ onError });
+      const instances = collect(etcd.services.follow("api", { onError }));
+      await net.sleep(30_000);
+      expect([errors.length, copy.isStale]).toEqual([2, true]);
+      net.start("m1");
+      await copy.ready;
+      await net.sleep(5000);
+      expect([[...copy.current.keys()], copy.isStale, instances.items]).toEqual([["a"], false, [[]]]);
+    }),
+  );
+
+  test(
+    "a follower whose first list is refused reports that and ends, and its loop throws the error",
     withMember(async ({ etcd, net }) => {
       net.on("KV/Range", refusal("permissionDenied"), 1);
       const { signal } = new AbortController();
-      const copy = etcd.keyspace("k/").follow({ signal });
+      const errors: Error[] = [];
+      const copy = etcd.keyspace("k/").follow({ signal, onError: (error) => errors.push(error) });
       await net.sleep(500);
+      expect(errors).toMatchObject([{ code: "permissionDenied" }]);
       await expect(copy.ready).rejects.toMatchObject({ code: "permissionDenied" });
       await expect(copy[Symbol.asyncIterator]().next()).rejects.toMatchObject({ code: "permissionDenied" });
       expect([net.streams, listenersOf(signal)]).toEqual([[], 0]);

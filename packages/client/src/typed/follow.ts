@@ -10,7 +10,7 @@ import type { WatchEvent } from "../watch/watcher.ts";
 import type { Calls } from "./calls.ts";
 import { type Entry, entryOrError, keyOf, printable, rangeIn, type Space } from "./entries.ts";
 import { InvalidValueError, RestoredError } from "./errors.ts";
-import { notify, report } from "./handlers.ts";
+import { notify, report, reportingOnce } from "./handlers.ts";
 import { History, type KnownKeys } from "./history.ts";
 import { type CallLimits, checkFunction, checkOptions, checkText, limitNames } from "./input.ts";
 import { pagesOf } from "./listing.ts";
@@ -21,8 +21,8 @@ export interface FollowOptions extends CallLimits {
   /** Only keys that begin with this text. */
   readonly prefix?: string | undefined;
   /**
-   * Receives each `InvalidValueError`, and refusals such as a lost permission. The copy goes on in both cases. By
-   * default, they are warnings of the process.
+   * Receives each `InvalidValueError`, refusals such as a lost permission, and the first error of an outage before
+   * `ready`. The copy goes on, unless its first list is refused. By default, they are warnings of the process.
    */
   readonly onError?: ((error: Error) => unknown) | undefined;
   /** Called when `isStale` changes, between the first list and the end. */
@@ -41,7 +41,7 @@ interface Reader<Value> {
 
 /** A copy of a keyspace that stays current. `keyspace.follow()` creates it. */
 export class Follower<Value> implements AsyncIterable<Changes<Value>>, AsyncDisposable {
-  /** Resolves when `current` has the first list. If it rejects, the follower has ended. */
+  /** Resolves when `current` has the first list, however long the cluster is down. If it rejects, the follower has ended. */
   readonly ready: Promise<void>;
   readonly #calls: Calls;
   readonly #space: Space<Value>;
@@ -81,13 +81,16 @@ export class Follower<Value> implements AsyncIterable<Changes<Value>>, AsyncDisp
     this.#options = options;
     const end = firstOf(options.signal, calls.closing, this.#closing.signal);
     this.#end = end.signal;
-    const first = this.#list();
+    const first = calls.persist(this.#end, () => this.#list(), reportingOnce(options.onError));
     this.ready = first.then(() => undefined);
     this.ready.catch(() => undefined);
     this.#ended = first
       .then(
         (known) => this.#run(known),
-        () => this.#closing.abort(),
+        (error: unknown) => {
+          if (!this.#end.aborted) report(options.onError, error as Error);
+          this.#closing.abort();
+        },
       )
       .finally(() => {
         end.release();
