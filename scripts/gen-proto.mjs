@@ -41,6 +41,7 @@ const identities = {
   ClusterID: "ClusterId",
   "Member.ID": "MemberId",
   "MemberHealth.ID": "MemberId",
+  "MemberHealth.cut_from": "MemberId",
   "MemberEdit.ID": "MemberId",
   "MemberRemoveRequest.ID": "MemberId",
   "MemberUpdateRequest.ID": "MemberId",
@@ -226,8 +227,9 @@ function writeField(f) {
   if (f.repeated) {
     const packed = wireTypeOf(f) === 0;
     if (packed) {
+      const write = f.brand ? `w.bigVarint(${at}[i] as bigint)` : `w.varint(${at}[i] as number)`;
       lines.push(`if (${at} !== undefined && ${at}.length > 0) {`, "  const end = w.mark();");
-      lines.push(`  for (let i = ${at}.length - 1; i >= 0; i--) w.varint(${at}[i] as number);`);
+      lines.push(`  for (let i = ${at}.length - 1; i >= 0; i--) ${write};`);
       lines.push("  w.uvarint(end - w.mark());", `  w.uvarint(${(f.id << 3) | 2});`, "}");
       return lines;
     }

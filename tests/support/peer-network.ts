@@ -23,6 +23,7 @@ export class PeerNetwork {
   readonly #advertised = new Map<ServerMember, string>();
   readonly #links = new Set<Link>();
   #cutOff: string | undefined;
+  #onlyFrom: string | undefined;
   readonly #delaysMs = new Map<string | undefined, number>();
 
   /** Inserts proxies between members that were prepared but not started. */
@@ -102,11 +103,13 @@ export class PeerNetwork {
   }
 
   #isCut({ from, to }: Link): boolean {
+    if (this.#onlyFrom !== undefined && from !== this.#onlyFrom && to !== this.#onlyFrom) return false;
     return this.#cutOff !== undefined && (from === this.#cutOff || to === this.#cutOff);
   }
 
-  /** Cuts off a member from all others. */
-  cutOff(member: ServerMember): void {
+  /** Cuts off a member from all others, or only from one. */
+  cutOff(member: ServerMember, onlyFrom?: ServerMember): void {
+    this.#onlyFrom = onlyFrom && this.#advertised.get(onlyFrom);
     this.#cutOff = this.#advertised.get(member);
   }
 

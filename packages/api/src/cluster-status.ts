@@ -28,7 +28,12 @@ export function countVoters(
   members: readonly MemberHealth[],
   hasQuorum: boolean,
 ): Pick<ClusterStatusResponse, "hasQuorum" | "voters" | "quorum" | "canLose"> {
-  const toVoter = ({ zone, state }: MemberHealth): Voter => ({ zone, isHealthy: hasQuorum && state === "healthy" });
+  const toVoter = ({ id, cutFrom, zone, state }: MemberHealth): Voter => ({
+    id,
+    cutFrom,
+    zone,
+    isHealthy: hasQuorum && state === "healthy",
+  });
   const sets = halvesOf(members).map((half) => half.map(toVoter));
   const voters = sets[0]?.length ?? 0;
   return { hasQuorum, voters, quorum: quorumOf(voters), canLose: toleranceOf(sets) };

@@ -60,3 +60,20 @@ test("voters are lopsided if one zone can take the quorum or has two voters more
   const layouts = ["a", "ab", "---", "abc", "aabbc", "aab", "aa-", "aaa", "aabb", "aaabc", "aaabbbc"];
   expect(layouts.filter((text) => isLopsided(votersOf(text)))).toEqual(layouts.slice(5));
 });
+
+test.each([
+  ["abc", "12", true, 0, 0],
+  ["Abc", "12", false, 0, 0],
+  ["abcdE", "14", true, 1, 1],
+  ["abcde", "12", true, 1, 1],
+  ["abcde", "12 13 14", true, 1, 1],
+  ["aabbc", "12", true, 1, 0],
+  ["abcde", "12 13 14 23 24 34", true, 0, 0],
+])(
+  "the voters %s with the cut links %s have a quorum: %s, and can lose %i members or %i zones",
+  (text, cuts, isQuorate, members, zones) => {
+    const cutFrom = (at: number) => cuts.split(" ").flatMap((pair) => (pair.startsWith(`${at}`) ? pair.slice(1) : []));
+    const sets = [votersOf(text).map((one, at) => ({ ...one, id: `${at}`, cutFrom: cutFrom(at) }))];
+    expect([hasQuorum(sets), toleranceOf(sets)]).toEqual([isQuorate, { members, zones }]);
+  },
+);

@@ -4,6 +4,9 @@ export interface Voter {
   /** Empty if the voter is a zone of its own. */
   readonly zone: string;
   readonly isHealthy: boolean;
+  readonly id?: bigint | string;
+  /** The IDs of the members to which it has no connection. */
+  readonly cutFrom?: readonly (bigint | string)[] | undefined;
 }
 
 /** The voters of a configuration: one list, or both halves of a joint configuration. Empty lists are ignored. */
@@ -41,20 +44,40 @@ function spareZonesOf(voters: readonly Voter[]): number {
   return zones;
 }
 
-/** Tells whether the healthy voters are a majority of each set. False if there is no voter. */
+const names = ({ cutFrom }: Voter, { id }: Voter): boolean => id !== undefined && cutFrom?.includes(id) === true;
+
+/** Tells whether two healthy members have no connection to each other. */
+export const areCut = (a: Voter, b: Voter): boolean => a.isHealthy && b.isHealthy && (names(a, b) || names(b, a));
+
+const without = (sets: VoterSets, isLost: (voter: Voter) => boolean): VoterSets =>
+  sets.map((voters) => voters.map((one) => (isLost(one) ? { ...one, isHealthy: false } : one)));
+
+/** Tells whether a healthy voter reaches a majority of each set. False if there is no voter. */
 export function hasQuorum(sets: VoterSets): boolean {
   const used = sets.filter((voters) => voters.length > 0);
-  return used.length > 0 && used.every((voters) => spareOf(voters) >= 0);
+  const mayLead = (leader: Voter): boolean =>
+    leader.isHealthy && without(used, (one) => areCut(one, leader)).every((voters) => spareOf(voters) >= 0);
+  return used.flat().some(mayLead);
 }
 
 /**
  * Returns what may fail, in any combination, while each set keeps its majority. Both numbers are 0 without a quorum.
+ *
+ * With cut links, only the best group of voters that all reach each other counts. Any of them may have the longest log,
+ * and must then be able to win the election.
  *
  * Source: Raft dissertation §4.3 for the two halves.
  */
 export function toleranceOf(sets: VoterSets): Tolerance {
   if (!hasQuorum(sets)) return { members: 0, zones: 0 };
   const used = sets.filter((voters) => voters.length > 0);
+  const all = used.flat();
+  const cut = all.find((one) => one.cutFrom?.length && all.some((other) => areCut(one, other)));
+  if (cut !== undefined) {
+    const a = toleranceOf(without(used, (one) => one === cut || (one.id !== undefined && one.id === cut.id)));
+    const b = toleranceOf(without(used, (one) => areCut(one, cut)));
+    return { members: Math.max(a.members, b.members), zones: Math.max(a.zones, b.zones) };
+  }
   return { members: Math.min(...used.map(spareOf)), zones: Math.min(...used.map(spareZonesOf)) };
 }
 

@@ -16,7 +16,12 @@ function Verdict({ state, alarms }: { state: ClusterState; alarms: readonly stri
   const ill = members.filter((member) => !isWorking(member));
   const [voters = []] = halvesOf(members);
   const writes = state.hasQuorum && alarms.length === 0;
-  const level = writes ? (ill.length > 0 || (canLose.members === 0 && voters.length > 1) ? "warn" : "good") : "bad";
+  const hasCuts = members.some(({ cutFrom }) => cutFrom !== undefined);
+  const level = writes
+    ? ill.length > 0 || hasCuts || (canLose.members === 0 && voters.length > 1)
+      ? "warn"
+      : "good"
+    : "bad";
   const count = `${voters.filter(isWorking).length} of ${voters.length} voters work, and ${quorumOf(voters.length)} are needed.`;
   return (
     <section class={`verdict ${level}`} role="status">
@@ -66,7 +71,7 @@ function WhatIf({ state }: { state: ClusterState }): JSX.Element {
       ),
     );
   const sets = halvesOf(state.members).map((half) =>
-    half.map((member) => ({ zone: member.zone, isHealthy: isWorking(member) && !clicked.has(member.id) })),
+    half.map((member) => ({ ...member, isHealthy: isWorking(member) && !clicked.has(member.id) })),
   );
   const result =
     state.hasQuorum && hasQuorum(sets)

@@ -24,6 +24,8 @@ export interface MemberRow {
   readonly zone: string;
   readonly state: string;
   readonly reason: string;
+  /** The IDs of the running members to which it has no connection, if there are any. */
+  readonly cutFrom?: readonly string[];
   readonly isLeader: boolean;
   readonly lagEntries: number | undefined;
   readonly lagMs: number;

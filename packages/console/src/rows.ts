@@ -38,6 +38,7 @@ export function memberRow(member: MemberHealth, leader: bigint, more: Pick<Membe
     zone,
     state,
     reason,
+    ...(member.cutFrom.length > 0 && { cutFrom: member.cutFrom.map(hexId) }),
     isLeader: id === leader,
     lagEntries,
     lagMs: member.lagMs,

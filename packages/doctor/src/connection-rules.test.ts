@@ -28,6 +28,15 @@ test.each([
     { all: dialing({ m3: noName }) },
     [{ name: unresolved, evidence: [`from m1, m2 to m3: ${noName}`], steps: ["Restart no member…", "Make these…"] }],
   ],
+  [
+    "a cut link between followers takes the tolerance",
+    { all: quorate, m2: { health: { cutFrom: [0xa3n] } } },
+    [
+      { name: "critical no-tolerance", steps: ["Repair the cut links first…"] },
+      { name: "warning link-cut", evidence: ["m2 and m3 have no connection"] },
+    ],
+  ],
+  ["a link that is cut once is no finding", [{}, { all: quorate, m2: { health: { cutFrom: [0xa3n] } } }], []],
   ["a name that fails once is no finding", [{}, { all: dialing({ m3: noName }) }], []],
   [
     "one working URL is enough",

@@ -20,6 +20,7 @@ const passing: ReadonlySet<string> = new Set([
   "data-differs",
   "endpoint-unreachable",
   "learner-unstarted",
+  "link-cut",
   "member-dead",
   "member-fenced",
   "member-isolated",

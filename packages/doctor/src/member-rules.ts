@@ -4,8 +4,11 @@ import {
   compareDirectories,
   connectionAdvice,
   connectionFaultOf,
+  cutLinkAdvice,
+  cutLinksIn,
   hungDiskAdvice,
   lagAdvice,
+  layoutOfStatus,
   layoutWarnings,
   newMachineWords,
   podAt,
@@ -204,12 +207,23 @@ function toleranceFindings(c: Case): Finding[] {
   const findings = (status.operation === "" ? layoutWarnings(members) : []).map(({ code, problem, advice }) =>
     warning(code, "", { title: problem, evidence: [advice], steps: [code === "even-voters" ? grow : move] }),
   );
+  const cuts = cutLinksIn(layoutOfStatus(status).members);
+  if (cuts.length > 0) {
+    const title = "members reach the leader, but not each other";
+    findings.push(warning("link-cut", "", { title, evidence: cuts, steps: [{ text: cutLinkAdvice }] }));
+  }
+  const broken = cuts.length === 0 ? ill : [...ill, "the cut links"];
   // One voter is a choice, not a fault.
   if (status.voters < 2 || (status.canLose?.members ?? 0) > 0) return findings;
   const tolerance = critical("no-tolerance", "", {
     title: "the next failure of a voter stops the cluster",
-    evidence: [`${status.voters - ill.length} of ${status.voters} voters are healthy, and ${status.quorum} are needed`],
-    steps: [ill.length === 0 ? grow : { text: `Repair ${ill.join(", ")} first. Until then, restart no other member.` }],
+    evidence: [
+      `${status.voters - ill.length} of ${status.voters} voters are healthy, and ${status.quorum} are needed`,
+      ...cuts,
+    ],
+    steps: [
+      broken.length === 0 ? grow : { text: `Repair ${broken.join(", ")} first. Until then, restart no other member.` },
+    ],
   });
   return [tolerance, ...findings];
 }

@@ -63,7 +63,7 @@ export interface PeerHost {
   /**
    * Answers `statusPath` in protobuf. Without this method, it has the status 404.
    *
-   * @param report what the asking member tells about itself. Mostly empty.
+   * @param report what the asking member tells about itself. It can be empty.
    */
   statusView?(report: Uint8Array): Uint8Array;
   /** Answers `/quorate/identity` with JSON, or with undefined if the request is malformed. */

@@ -1,6 +1,6 @@
 // Generated from proto/quorate.proto by `npm run gen`. Do not edit.
 import type { MemberId } from "@quorate/base";
-import { type Reader, startReader, startWriter, type Writer } from "../wire.ts";
+import { numbersMax, type Reader, startReader, startWriter, type Writer } from "../wire.ts";
 import { type ResponseHeader, readResponseHeader, writeResponseHeader } from "./rpc.gen.ts";
 
 /** `quoratepb.ClusterStatusRequest` */
@@ -203,6 +203,7 @@ export interface MemberHealth {
   isStandby: boolean;
   lagMs: number;
   startFlags: string[];
+  cutFrom: MemberId[];
 }
 
 /** Returns a `MemberHealth` with every field at its default. */
@@ -232,11 +233,18 @@ export function newMemberHealth(): MemberHealth {
     isStandby: false,
     lagMs: 0,
     startFlags: [],
+    cutFrom: [],
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberHealth(w: Writer, m: Partial<MemberHealth>): void {
+  if (m.cutFrom !== undefined && m.cutFrom.length > 0) {
+    const end = w.mark();
+    for (let i = m.cutFrom.length - 1; i >= 0; i--) w.bigVarint(m.cutFrom[i] as bigint);
+    w.uvarint(end - w.mark());
+    w.uvarint(202);
+  }
   if (m.startFlags !== undefined) {
     for (let i = m.startFlags.length - 1; i >= 0; i--) {
       w.string(m.startFlags[i] as string);
@@ -369,8 +377,16 @@ export function readMemberHealth(r: Reader, end: number): MemberHealth {
       case 194:
         m.startFlags.push(r.string());
         continue;
+      case 202: {
+        const packedEnd = r.lengthEnd();
+        while (r.at < packedEnd) if (m.cutFrom.push(r.bigUint64() as MemberId) > numbersMax) r.countExtraField();
+        break;
+      }
+      case 200:
+        m.cutFrom.push(r.bigUint64() as MemberId);
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25]);
     }
     fields += 1;
     if (fields > 20) r.countExtraField();

@@ -2,11 +2,12 @@
 import { crc32cUpdate, hexId, type MemberId, utf8Encode } from "@quorate/base";
 import { halvesOf } from "../cluster-status.ts";
 import type { ClusterStatusResponse, MemberHealth, PlanStep } from "../gen/quorate.gen.ts";
-import { quorumOf, toleranceOf } from "../tolerance.ts";
+import { areCut, hasQuorum, quorumOf, toleranceOf } from "../tolerance.ts";
 
 export interface LayoutMember extends Readonly<Pick<MemberHealth, "id" | "name" | "role" | "half" | "zone">> {
   readonly peerUrls: readonly string[];
   readonly isHealthy: boolean;
+  readonly cutFrom?: readonly MemberId[] | undefined;
 }
 
 export interface Layout {
@@ -35,12 +36,24 @@ export function namesOf(members: readonly LayoutMember[]): string[] {
   return members.map(nameOrId).sort((a, b) => a.length - b.length || (a < b ? -1 : 1));
 }
 
+/** Returns a sentence without its end for each cut link between healthy members. */
+export function cutLinksIn(members: readonly LayoutMember[]): string[] {
+  const pairs = members.flatMap((a, at) => members.slice(at + 1).flatMap((b) => (areCut(a, b) ? [[a, b]] : [])));
+  return pairs.map((pair) => `${namesOf(pair).join(" and ")} have no connection`).sort();
+}
+
+export const cutLinkAdvice =
+  "Open the network between their peer URLs, in both directions. Until then, restart no voter.";
+
 /** Describes a configuration as a step without an action. */
 export function stateOf(members: readonly LayoutMember[]): PlanStep {
   const halves = halvesOf(members);
   const tight = halves
     .map((half) => half.filter(({ isHealthy }) => isHealthy))
     .filter((up, at) => up.length <= quorumOf(halves[at]?.length ?? 0));
+  const isNeeded = (voter: LayoutMember): boolean =>
+    !hasQuorum(halves.map((half) => half.map((one) => (one === voter ? { ...one, isHealthy: false } : one))));
+  if (cutLinksIn(members).length > 0) tight.push(halves.flat().filter((one) => one.isHealthy && isNeeded(one)));
   return {
     action: "",
     description: "",

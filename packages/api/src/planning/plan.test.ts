@@ -29,6 +29,19 @@ describe("the planner", () => {
     expect(plan.missingGuarantees).toEqual([]);
   });
 
+  test("with a cut link between two followers, a plan needs the leader, and may replace only a follower", () => {
+    const whole = layout("a b c");
+    const [m1, m2, m3] = whole.members;
+    const cut = { ...whole, members: [m1, { ...m2, cutFrom: [m3.id] }, m3] };
+    expect(makePlan(cut, swap)).toMatchObject({
+      before: { canLose: { members: 0 }, mustBeUp: ["m1"] },
+      after: { canLose: { members: 1 } },
+    });
+    expect(() => makePlan(cut, [edit("remove", "m1")])).toThrow(
+      expect.objectContaining({ explanation: expect.stringContaining("m2 and m3 have no connection") }),
+    );
+  });
+
   test("a zone swap in single steps names its weaker moment", () => {
     const plan = makePlan(layout("a b c", { isSingleSteps: true }), swap);
     expect(brief(plan.steps)).toEqual(["add-learner 1/1", "catch-up 1/1", "promote 1/0 final", "remove 1/1 final"]);

@@ -3,7 +3,17 @@ import { hexId, type MemberId } from "@quorate/base";
 import { KvError } from "../errors.ts";
 import type { ApplyRequest, MemberEdit, Plan, PlanStep } from "../gen/quorate.gen.ts";
 import { resolveEdits } from "./edits.ts";
-import { canLoseText, configurationOf, type Layout, nameOrId, namesOf, stateOf, survivesLess } from "./layout.ts";
+import {
+  canLoseText,
+  configurationOf,
+  cutLinkAdvice,
+  cutLinksIn,
+  type Layout,
+  nameOrId,
+  namesOf,
+  stateOf,
+  survivesLess,
+} from "./layout.ts";
 import type { KnownEdit, KnownPlan } from "./states.ts";
 import { type Step, stepsFor } from "./steps.ts";
 
@@ -49,10 +59,15 @@ export function makePlan(layout: Layout, given: readonly MemberEdit[]): KnownPla
   const fatal = stepsFor(layout, edits).find(({ keepsQuorum }) => !keepsQuorum);
   if (fatal === undefined) return planFor(layout, edits);
   const down = namesOf(layout.members.filter(({ role, isHealthy }) => role === "voter" && !isHealthy)).join(", ");
+  const cuts = cutLinksIn(layout.members).join("; ");
+  const repairs = [
+    ...(cuts === "" ? [] : [`${cuts}. ${cutLinkAdvice}`]),
+    ...(down === "" ? [] : [`Not healthy: ${down}. Start these members, or remove them too.`]),
+  ];
   const advice =
     fatal.voters.length === 0
       ? "Give the new member another peer URL, so that the old one can stay until it has caught up."
-      : `Not healthy: ${down}. Start these members, or remove them too.`;
+      : repairs.join(" ");
   const explanation = `The step "${fatal.description}" would leave no quorum. ${advice}`;
   throw new KvError("notEnoughStarted", { reason: "PLAN_TAKES_QUORUM", explanation });
 }

@@ -23,6 +23,7 @@ export function statusJson(status: ClusterStatusResponse): string {
     ...(member.isStandby && { standby: true }),
     zone: member.zone,
     state: member.state,
+    ...(member.cutFrom.length > 0 && { cutFrom: member.cutFrom.map(hexId) }),
     lagEntries: member.lagEntries,
     ...(member.isSpare && { lagSeconds: member.lagMs / 1000 }),
     isLagKnown: !member.isLagUnknown,

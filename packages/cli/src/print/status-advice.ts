@@ -4,9 +4,12 @@ import {
   type ClusterStatusResponse,
   connectionAdvice,
   connectionErrorOf,
+  cutLinkAdvice,
+  cutLinksIn,
   hungDiskAdvice,
   lagAdvice,
   lastResortOf,
+  layoutOfStatus,
   layoutWarnings,
   machineIn,
   memberAdvice,
@@ -79,8 +82,10 @@ export function adviceOn(status: ClusterStatusResponse, invocation: Invocation):
     return steps.length === 0 ? [] : [[`${nameOf(member)} is ${what}${reason}.`, ...steps.map((step) => `  ${step}`)]];
   });
   if (!status.hasQuorum) return [...ofMembers, withoutQuorum(status)];
+  const cuts = cutLinksIn(layoutOfStatus(status).members).map((text) => `Warning: ${escapeControls(text)}.`);
   return [
     ...ofMembers,
+    ...(cuts.length === 0 ? [] : [[...cuts, `  ${cutLinkAdvice}`]]),
     ...layoutWarnings(status.members).map(({ problem, advice }) => [
       `Warning: ${problem}.`,
       `  ${escapeControls(advice)}`,

@@ -19,6 +19,7 @@ import { WatchHub } from "@quorate/watch";
 import type { AttributePublisher } from "./membership/attribute-publisher.ts";
 import type { MembershipChanges } from "./membership/changes.ts";
 import type { CommitTimes } from "./membership/commit-times.ts";
+import type { Links } from "./membership/links.ts";
 import { isPendingVoter, listedForPeers } from "../records/pending-voters.ts";
 import type { Storage } from "../data-dir/index.ts";
 import type { EarlyElection } from "./elections/early-election.ts";
@@ -50,6 +51,7 @@ export class Member {
   readonly policy: Pick<Policy, "status">;
   readonly settings: ClusterSettings;
   readonly commitTimes: Pick<CommitTimes, "after">;
+  readonly links: Links;
   /** Publishes this member's name and client URLs. */
   readonly publisher: AttributePublisher;
   /** Finds out whether all members support a kind of entry. */
@@ -114,6 +116,7 @@ export class Member {
     this.policy = parts.policy;
     this.settings = parts.settings;
     this.commitTimes = parts.readiness.commits;
+    this.links = parts.readiness.links;
     this.identity = parts.context.identity;
     this.publisher = parts.publisher;
     this.features = parts.requests.features;

@@ -298,6 +298,7 @@ export class LocalView {
       lagMs: Math.round(this.#lagMs(id, found)),
       isSpare: isSpare(member.machine, id),
       isStandby: isStandby(member.machine, id),
+      cutFrom: member.links.cutFrom(id),
       isLagUnknown: found.index === undefined,
       lastContactMs: isMet ? Math.max(0, Math.round(nowMs - record.contactMs)) : -1,
       reconnections: Math.max(record.reconnections, restartsMs.length),

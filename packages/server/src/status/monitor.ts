@@ -76,7 +76,9 @@ export class StatusMonitor {
     const before = this.#evidence;
     this.#evidence = [leader, term, committed, ...members.map((one) => this.#parts.activeSince(one.id))].join();
     const isHealthy =
-      this.#latest?.hasQuorum === true && this.#latest.members.every(({ state }) => state === "healthy");
+      this.#latest?.hasQuorum === true &&
+      this.#latest.members.every(({ state }) => state === "healthy") &&
+      this.#member.links.missing.length === 0;
     this.#calmRounds = isHealthy && leader !== id && this.#evidence === before ? this.#calmRounds + 1 : 0;
     // The log reports a finding after its second round.
     return this.#calmRounds > 2 && this.#calmRounds % calmRoundsPerLook !== 0;
@@ -102,24 +104,35 @@ export class StatusMonitor {
     return this.#latest?.commitIndex ?? 0;
   }
 
-  /** The answer to another member. It asks nobody. @param report the body of `reportDisk`, or no bytes. */
+  /** The answer to another member. It asks nobody. @param report its `#report`. Earlier releases mostly send no bytes. */
   ownView(report: Uint8Array): Uint8Array {
     const row = reportIn(report);
-    if (row !== undefined && this.#view.members.some(({ id }) => id === row.id))
+    if (row !== undefined && this.#view.members.some(({ id }) => id === row.id)) {
       this.#view.records.of(row.id).onReport(row, this.#member.clock.nowMs());
+      this.#member.links.onReport(row.id, row.cutFrom);
+    }
     return encodeClusterStatusResponse(this.#view.status());
+  }
+
+  /** What only this member knows about itself. */
+  #report(): Uint8Array {
+    const { id, links } = this.#member;
+    const disk = this.#parts.diskState();
+    return encodeMemberHealth({
+      id,
+      cutFrom: links.missing,
+      ...(disk.kind === "stalled" && { state: "stalled", reason: disk.reason }),
+    });
   }
 
   /** Tells all others whether the disk of this member hangs, which they cannot see. Returns the members as they answer. */
   async reportDisk(): Promise<readonly MemberHealth[]> {
     const { id } = this.#member;
-    const disk = this.#parts.diskState();
-    const report = encodeMemberHealth({
-      id,
-      ...(disk.kind === "stalled" && { state: "stalled", reason: disk.reason }),
-    });
+    const report = this.#report();
     const others = this.#view.members.filter((one) => one.id !== id);
-    const answers = await Promise.all(others.map(async (one) => [one.id, await this.#peers.ask(one, report)] as const));
+    const answers = await Promise.all(
+      others.map(async (one) => [one.id, await this.#peers.ask(one, report, true)] as const),
+    );
     return this.#view.status(new Map(answers)).members;
   }
 
@@ -170,7 +183,7 @@ export class StatusMonitor {
     const isOpen = (id: MemberId): boolean => (answers.get(id)?.kind ?? "unknown") === "unknown";
     for (const isAsked of [(id: MemberId) => id === leader, isOpen]) {
       const group = others.filter(({ id }) => isAsked(id));
-      await Promise.all(group.map(async (one) => answers.set(one.id, await this.#peers.ask(one))));
+      await Promise.all(group.map(async (one) => answers.set(one.id, await this.#peers.ask(one, this.#report()))));
       const ofLeader = [...answers.values()]
         .map(viewIn)
         .filter(isOfLeader)
@@ -183,6 +196,8 @@ export class StatusMonitor {
 
   /** Takes the view of the leader. Only this member may know that it is fenced or stalled. */
   #adopt(ofLeader: ClusterStatusResponse): ClusterStatusResponse {
+    // This member may be the next leader.
+    for (const { id, cutFrom } of ofLeader.members) this.#member.links.onReport(id, cutFrom);
     const { header, members } = this.#view.status();
     const self = members.find(({ id, state }) => id === this.#member.id && (state === "fenced" || state === "stalled"));
     if (self === undefined) return { ...ofLeader, header };

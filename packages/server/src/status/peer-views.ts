@@ -49,12 +49,15 @@ export class PeerViews {
     this.#asker = new Asker(member.clock, { firstMs: lastMs / 2, lastMs });
   }
 
-  /** @param report about the disk of this member. It is sent also while an earlier question is open. */
-  async ask(peer: RemoteMember, report: Uint8Array = new Uint8Array(0)): Promise<PeerAnswer> {
+  /**
+   * @param report about the disk and the connections of this member.
+   * @param isUrgent sends the report also while an earlier question is open.
+   */
+  async ask(peer: RemoteMember, report: Uint8Array, isUrgent = false): Promise<PeerAnswer> {
     const { clock } = this.#member;
     for (const [id, { staleAtMs }] of this.#open) if (clock.nowMs() >= staleAtMs) this.#open.delete(id);
-    const question = (report.length === 0 ? this.#open.get(peer.id) : undefined) ?? this.#start(peer, report);
-    if (report.length === 0) this.#open.set(peer.id, question);
+    const question = (isUrgent ? undefined : this.#open.get(peer.id)) ?? this.#start(peer, report);
+    if (!isUrgent) this.#open.set(peer.id, question);
     const result = await new Promise<PeerAnswer | undefined>((resolve, reject) => {
       const timer = clock.startTimer(waitMs, () => resolve(undefined));
       question.result.finally(() => timer.cancel()).then(resolve, reject);

@@ -3,6 +3,7 @@ import type { LogIndex, MemberId } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
 import type { MemberOptions } from "../../options.ts";
 import { CommitTimes } from "./commit-times.ts";
+import { Links } from "./links.ts";
 import { healthyAfterMs } from "./reconfiguration.ts";
 
 /** What the leader knows about a member. */
@@ -52,11 +53,13 @@ export function whyNotReady(evidence: ReadyEvidence, timing: Timing): string | u
 export class Readiness {
   readonly #context: MemberContext;
   readonly commits: CommitTimes = new CommitTimes();
+  readonly links: Links;
   /** For each learner, the start of its last connection, and the number of earlier ones. */
   readonly #connections: Map<MemberId, { readonly sinceMs: number; readonly earlier: number }> = new Map();
 
   constructor(context: MemberContext) {
     this.#context = context;
+    this.links = new Links(context);
   }
 
   onTick(): void {

@@ -15,12 +15,16 @@ export function lackingSupport(context: MemberContext, edits: readonly KnownEdit
 
 export function layoutOf(
   context: MemberContext,
-  readiness: Pick<Readiness, "isHealthy">,
+  readiness: Pick<Readiness, "isHealthy" | "links">,
   edits: readonly KnownEdit[],
 ): Layout {
   const members = recordedMembers(context.storage.machine);
   return {
-    members: members.map((member) => ({ ...member, isHealthy: readiness.isHealthy(member.id) })),
+    members: members.map((member) => ({
+      ...member,
+      isHealthy: readiness.isHealthy(member.id),
+      cutFrom: readiness.links.cutFrom(member.id),
+    })),
     leader: context.localId,
     isSingleSteps: lackingSupport(context, edits).length > 0,
   };

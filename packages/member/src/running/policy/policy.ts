@@ -1,4 +1,5 @@
 import {
+  cutLinksIn,
   isByPolicy,
   KvError,
   leadAction,
@@ -209,6 +210,8 @@ export class Policy {
     const { clock, node, options } = this.#context;
     const plan = this.#planOf(action);
     const isSafe = plan.steps.every((step) => !survivesLess(step, plan.before));
+    // With cut links, a joint configuration can survive less than each of its halves.
+    if (!isSafe && cutLinksIn(layoutOf(this.#context, this.#parts.readiness, []).members).length > 0) return;
     invariant(isSafe, "an action of the policy lowers the tolerance", () => ({ action: actionText(action) }));
     this.#actedMs = clock.nowMs();
     this.#parts.decisions.begin(plan, {

@@ -12,7 +12,7 @@
  * The first and the last do not lower the tolerance, and the others raise it. A process that stops gets no vote. So without
  * new faults and stops, the actions end.
  */
-import { type LayoutMember, nameOrId, namesOf, podAt, type Tolerance, toleranceOf } from "@quorate/api";
+import { areCut, type LayoutMember, nameOrId, namesOf, podAt, type Tolerance, toleranceOf } from "@quorate/api";
 import { durationText, type MemberId } from "@quorate/base";
 import type { Reserve } from "../../options.ts";
 import type { Settings } from "../../records/settings.ts";
@@ -83,6 +83,8 @@ const untilSteady = (members: readonly PolicyMember[]): number =>
   Math.max(0, ...members.map(({ steadyMs, forMs }) => steadyMs - forMs));
 
 const isStopping = ({ stopIndex }: PolicyMember): boolean => stopIndex !== undefined;
+const isCutFromAny = (one: PolicyMember, others: readonly PolicyMember[]): boolean =>
+  others.some((other) => areCut(one, other));
 const stays = (one: PolicyMember): boolean => one.isHealthy && !isStopping(one);
 
 /** Chooses one spare for each voter in `losing`, by preference in its zone. */
@@ -175,6 +177,7 @@ const grow: Rule = ({ members, voters, candidates, settings }) => {
 
 const rebalance: Rule = ({ voters, candidates, leader, settings }) => {
   if (!Number.isFinite(settings.replaceAfterMs) || !voters.every(stays)) return undefined;
+  if (voters.some((one) => isCutFromAny(one, voters))) return undefined;
   // A standby has its vote from an operator.
   const movable = voters.filter(({ reserve, isPinned }) => reserve === "spare" && !isPinned);
   const [gaining, losing]: [PolicyMember[], PolicyMember[]] = [[], []];
@@ -201,7 +204,9 @@ const moveLeader: Rule = ({ voters, leader, isLeaderPinned, settings: { leaderZo
   if (leaderZone === "" || inZone.some(({ id }) => id === leader)) return undefined;
   const setting = `leader-zone is ${JSON.stringify(leaderZone)}`;
   if (isLeaderPinned) return `${setting}, but an operator has chosen this leader. Set leader-zone again to move it.`;
-  const [heir] = inZone.filter(stays).sort((a, b) => untilSteady([a]) - untilSteady([b]));
+  const [heir] = inZone
+    .filter((one) => stays(one) && !isCutFromAny(one, voters))
+    .sort((a, b) => untilSteady([a]) - untilSteady([b]));
   if (heir === undefined) return `${setting}, but this zone has no healthy voter.`;
   return { kind: "move-leader", gaining: [heir], losing: [], reason: setting, inMs: untilSteady([heir]) };
 };
@@ -223,10 +228,14 @@ export function decidePolicy(facts: PolicyFacts): PolicyVerdict {
     return { next: undefined, notes: [note] };
   }
   const mayLead = ({ zone }: PolicyMember): number => Number(zone !== "" && zone === settings.leaderZone);
-  const candidates = members
+  const voters = members.filter(({ role }) => role === "voter");
+  const ready = members
     .filter((one) => mayGetVote(one) && one.isReady)
     .sort((a, b) => mayLead(b) - mayLead(a) || b.forMs - a.forMs || (nameOrId(a) < nameOrId(b) ? -1 : 1));
-  const cluster = { ...facts, candidates, voters: members.filter(({ role }) => role === "voter") };
+  // A vote behind a cut link could lower the tolerance.
+  const candidates: PolicyMember[] = [];
+  for (const one of ready) if (!isCutFromAny(one, [...voters, ...candidates])) candidates.push(one);
+  const cluster = { ...facts, candidates, voters };
   const results = [handOver, replace, grow, rebalance, moveLeader, pinnedSpares].map((rule) => rule(cluster));
   const [next] = results.filter((result) => typeof result === "object").sort((a, b) => a.inMs - b.inMs);
   return { next, notes: results.filter((result) => typeof result === "string") };
