@@ -24,7 +24,7 @@ async function openWatch({ clientUrl }: ServerMember) {
 }
 
 describe.skipIf(!canTrace)("a disk that hangs", () => {
-  const started = shared((scope) => startCluster({ program: "quorate" }, scope));
+  const started = shared((scope) => startCluster({ program: "quorate", syncs: true }, scope));
 
   test.each(["follower", "leader"])("a %s with a hung disk sends its clients away, and returns", long, async (role) => {
     const { cluster, trio } = started();
@@ -79,7 +79,7 @@ describe.skipIf(!canTrace)("a disk that hangs", () => {
   });
 
   test.skipIf(kinds.length < 2)("the status and doctor find a member of etcd whose disk hangs", long, async () => {
-    const { cluster, trio } = await startCluster({ program: kinds[1] });
+    const { cluster, trio } = await startCluster({ program: kinds[1], syncs: true });
     const leader = await cluster.leader();
     const [hung] = trio.filter((member) => member !== leader);
     await delaySyncs(hung, forEverMs);

@@ -165,7 +165,7 @@ describe.each(kinds)("%s", (program) => {
 
 describe.each(kinds)("one member of %s", (program) => {
   // Each test leaves it healthy, apart from the last one.
-  const started = shared((scope) => startCluster({ program, members: 1 }, scope));
+  const started = shared((scope) => startCluster({ program, members: 1, syncs: true }, scope));
 
   test("doctor names a clock that is two days off", long, async () => {
     const shift = "const { now } = Date; Date.now = () => now() - 2 * 86_400_000;";

@@ -70,8 +70,13 @@ export interface Started {
   readonly etcd: Etcd;
 }
 
-export async function startCluster(options: ClusterOptions, scope: Scope = scopeOfTest()): Promise<Started> {
-  const cluster = await ServerCluster.start(scope, options);
+/** The members sync only with `syncs`. On a busy machine, doctor would rightly find their disk slow. */
+export async function startCluster(
+  { syncs = false, ...options }: ClusterOptions & { readonly syncs?: boolean },
+  scope: Scope = scopeOfTest(),
+): Promise<Started> {
+  const flags = [...(options.flags ?? []), ...(syncs ? [] : ["--unsafe-no-fsync"])];
+  const cluster = await ServerCluster.start(scope, { ...options, flags });
   // After a second check, the member that was ready first has also applied what the last one has published.
   await cluster.ready();
   const etcd = connect({ endpoints: cluster.endpoints, timeoutMs: 20_000 });
