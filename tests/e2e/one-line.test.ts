@@ -2,7 +2,7 @@
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { doctorOfDirectories, follow } from "../doctor/support.ts";
+import { doctor, doctorOfDirectories, follow } from "../doctor/support.ts";
 import { clientOfTest, scopeOfTest } from "../library/support.ts";
 import { ctlOk, ownBinary, runProgram, ServerCluster, type ServerMember, serverCommand } from "../support/index.ts";
 
@@ -137,6 +137,14 @@ test("one line serves a member after damage and a removal, until two folders lie
   expect(await m3.process.waitForExit()).toMatchObject({ code: 1 });
   expect(m3.process.tail()).toContain("move one of them away");
   expect(await idsAt(m1)).toEqual(ids);
+
+  const [advised] = (await doctor([m1.clientUrl])).find("machine-blocked").evidence;
+  expect((await doctorOfDirectories(m3.dataDir)).find("files-aside").steps[0].text).toContain("Move one of them");
+  const [, dir, folder] = /^(.*) holds (\S+) and .* move one of them away/.exec(advised);
+  renameSync(join(dir, folder), `${dir}.old`);
+  m3.start();
+  expect(await valueAt(m3)).toBe("kept");
+  expect(await (await fetch(`${m1.clientUrl}/metrics`)).text()).not.toContain("quorate_machine_blocked_info{");
 });
 
 test(

@@ -46,6 +46,7 @@ export const findingCodes = {
       "A learner was added, but has never started or cannot be reached. It can block the next addition.",
     "link-cut": "Two members reach the leader, but not each other, so they cannot elect the next one together.",
     "lopsided-zones": "The voters are spread unevenly, so one zone has more of them than it should.",
+    "machine-blocked": "A machine stops instead of joining, because it cannot set aside a third folder.",
     "member-dead": "A member answers neither the other members nor doctor.",
     "member-fenced": "A member is fenced because its disk is in doubt, so its vote does not count.",
     "member-flapping": "A member stops and starts again and again.",

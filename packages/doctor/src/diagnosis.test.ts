@@ -61,7 +61,12 @@ test.each([
   ["a slow restart", [dead, dead, { size: 5 }], [1500, 2500], []],
   ["a dead member", [{ ...dead, m1: wasteful }], [1500, 2500], ["member-dead", "free-space"]],
   ["a death at the third look", [dead, dead, { size: 5, m4: down }], [1500, 2500, 1500], ["member-dead"]],
-  ["a new fault at each look", [dead, { size: 5, m4: down }, dead, { size: 5, m4: down }], [1500, 2500, 1500], []],
+  [
+    "a new fault at each look",
+    [dead, { size: 5, m4: down }, dead, { size: 5, m4: down }],
+    [1500, 2500, 1500],
+    ["member-dead"],
+  ],
 ])("an examination of %s pauses only as long as it must", async (_, looks, pausesMs, codes) => {
   const prober = new FakeProber(looks[0]);
   const slept = [];
@@ -320,3 +325,11 @@ test.each([
     expect(report.findings[0]).toMatchObject({ code: "no-quorum", title });
   },
 );
+
+test.each([
+  ["is no member", "m9", ["machine-blocked"]],
+  ["has joined since", "m3", []],
+])("a blocked machine that %s, with the name %s, gives the findings %j", async (_, name, codes) => {
+  const metrics = { [`quorate_machine_blocked_info{name="${name}",reason="no room"}`]: 1 };
+  expect(codesOf((await examined([{ all: { metrics } }])).report.findings)).toEqual(codes);
+});

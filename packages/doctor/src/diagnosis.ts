@@ -6,6 +6,7 @@ import { agreementFindings } from "./agreement-rules.ts";
 import { Case, type CommandStart } from "./case.ts";
 import { clockFindings } from "./clock-rules.ts";
 import { connectionFindings } from "./connection-rules.ts";
+import { blockedFindings } from "./disk-rules.ts";
 import { bySeverity, counted, type Finding, type Report, warning } from "./finding.ts";
 import { keyFindings } from "./key-rules.ts";
 import { type Look, lookAt } from "./look.ts";
@@ -144,7 +145,7 @@ export class Diagnosis {
     const { findings: agreement, isOneCluster } = agreementFindings(c);
     const all = [
       // Causes come before their effects.
-      ...(isOneCluster ? [...clockFindings(c), ...connectionFindings(c)] : []),
+      ...(isOneCluster ? [...clockFindings(c), ...connectionFindings(c), ...blockedFindings(c)] : []),
       ...agreement,
       ...(isOneCluster ? [...memberFindings(c), ...spaceFindings(c), ...setupFindings(c), ...keyFindings(c)] : []),
       ...accessFindings(look, this.#prober, look.wallMs),
@@ -184,6 +185,8 @@ export class Diagnosis {
       await sleep(pauseMs);
       last = await this.next(hashTimeoutMs);
     }
-    return last.report;
+    // A fault in the last look counts also if each look has seen another one.
+    const isUnconfirmed = last.report.findings.length === 0;
+    return isUnconfirmed ? { ...last.report, findings: bySeverity([...last.suspected]) } : last.report;
   }
 }

@@ -39,11 +39,31 @@ export function freeSpaceFindings(
   return [warning("disk-nearly-full", subject, { title: `the disk of ${subject} is nearly full`, evidence, steps })];
 }
 
+const mayHoldWrites = "They may hold writes that the cluster lacks, which `quorateutl salvage` reads.";
+
+/** Such a machine does not run, and may be no member. The members that it has asked tell about it. */
+export function blockedFindings({ look }: Case): Finding[] {
+  const samples = look.own.flatMap(({ metrics }) => metrics?.samples("quorate_machine_blocked_info") ?? []);
+  const reasons = new Map(samples.map(({ labels }) => [labels["name"] ?? "", labels["reason"] ?? ""]));
+  const text = `Move one of these folders out of the data directory, and start the machine again. ${mayHoldWrites}`;
+  return [...reasons]
+    .filter(([name]) => !look.members.some((one) => one.name === name && one.state === "healthy"))
+    .map(([name, reason]) =>
+      warning("machine-blocked", name, {
+        title: `${name} cannot set its old files aside, and so cannot join again`,
+        evidence: [reason],
+        steps: [{ text, on: name }],
+      }),
+    );
+}
+
 /** @param on the member, if doctor runs on another machine. */
 export function asideFindings(subject: string, paths: readonly string[], on?: string): Finding[] {
   if (paths.length === 0) return [];
   const text =
-    "They may hold writes that the cluster lacks, which `quorateutl salvage` reads. When the cluster is healthy, move them out of the data directory. With two of them, the member cannot replace itself again.";
+    paths.length > 1
+      ? `${mayHoldWrites} Move one of them out of the data directory now. Until then, the member cannot replace itself again.`
+      : `${mayHoldWrites} When the cluster is healthy, move them out of the data directory. With two of them, the member cannot replace itself again.`;
   const title = `${subject} has set aside the files of ${counted(paths.length, "former member")}`;
   return [
     warning("files-aside", subject, { title, evidence: paths, steps: [{ text, ...(on !== undefined && { on }) }] }),

@@ -9,6 +9,8 @@ interface StartClaim {
   readonly former: FormerMember | undefined;
   /** It joins although an operator has removed its former member. */
   readonly rejoinsRemoved?: boolean | undefined;
+  /** Why it cannot set its old files aside. It then stops instead of joining. */
+  readonly obstacle?: string | undefined;
 }
 
 /** A member without a log that asks who it is. */
@@ -51,6 +53,7 @@ export const readApplicant = (f: Fields): Applicant => ({
     token: one.text("token"),
     former: one.optional("former", readFormerMember),
     rejoinsRemoved: one.flag("rejoinsRemoved"),
+    obstacle: one.has("obstacle") ? one.text("obstacle") : undefined,
   })),
   isStandby: f.flag("isStandby"),
 });

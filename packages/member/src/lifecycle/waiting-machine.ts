@@ -64,7 +64,9 @@ export class WaitingMachine implements WaitingHost {
   get applicant(): Applicant {
     const [{ name, advertisePeerUrls: peerUrls, reserve }, { peers }] = [this.#options, this.#ports];
     const start = peers && { token: this.token, former: this.directory.former, rejoinsRemoved: peers.rejoinsRemoved };
-    return { name, peerUrls, start, isStandby: reserve === "standby" };
+    const obstacle =
+      this.directory.condition === "empty" ? undefined : whyNotAside(this.#ports.disk, this.#options.dataDir);
+    return { name, peerUrls, start: start && { ...start, obstacle }, isStandby: reserve === "standby" };
   }
 
   /** Opens the ports, unless they are open. */

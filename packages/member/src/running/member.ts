@@ -17,6 +17,7 @@ import type { Message, MessageChannel, Status } from "@quorate/raft";
 import { memberJson, type Outcome, reportedVersion, type Requester, type StateMachine } from "@quorate/state";
 import { WatchHub } from "@quorate/watch";
 import type { AttributePublisher } from "./membership/attribute-publisher.ts";
+import type { BlockedMachines } from "./membership/blocked-machines.ts";
 import type { MembershipChanges } from "./membership/changes.ts";
 import type { CommitTimes } from "./membership/commit-times.ts";
 import type { Links } from "./membership/links.ts";
@@ -51,6 +52,7 @@ export class Member {
   readonly policy: Pick<Policy, "status">;
   readonly settings: ClusterSettings;
   readonly commitTimes: Pick<CommitTimes, "after">;
+  readonly blocked: Pick<BlockedMachines, "list">;
   readonly links: Links;
   /** Publishes this member's name and client URLs. */
   readonly publisher: AttributePublisher;
@@ -116,6 +118,7 @@ export class Member {
     this.policy = parts.policy;
     this.settings = parts.settings;
     this.commitTimes = parts.readiness.commits;
+    this.blocked = parts.blocked;
     this.links = parts.readiness.links;
     this.identity = parts.context.identity;
     this.publisher = parts.publisher;

@@ -2,6 +2,7 @@ import { RawNode } from "@quorate/raft";
 import { Applier } from "./applying/applier.ts";
 import { AttributePublisher } from "./membership/attribute-publisher.ts";
 import { AddressChange } from "./membership/address-change.ts";
+import { BlockedMachines } from "./membership/blocked-machines.ts";
 import { FlagComparison } from "./membership/flag-comparison.ts";
 import { ChangeQueue } from "./membership/change-queue.ts";
 import { MembershipChanges } from "./membership/changes.ts";
@@ -68,6 +69,7 @@ export class MemberParts implements LoopParts {
   readonly startLine: FlagComparison | ContactWatch;
   readonly recovery: RecoveryOrders;
   readonly replacement: Replacement;
+  readonly blocked: BlockedMachines;
   readonly applier: Applier;
   readonly snapshots: Snapshots;
   readonly space: SpaceKeeper;
@@ -119,6 +121,7 @@ export class MemberParts implements LoopParts {
     this.changes = new ChangeQueue(context);
     this.changeRequests = new MembershipChanges(context, this.changes, this.requests, this.leadership);
     this.replacement = new Replacement(context, this.changeRequests, this.requests);
+    this.blocked = new BlockedMachines(ports.clock);
     this.promoter = new VoterPromoter(context, this.changeRequests, this.readiness);
     this.applier = new Applier(context, this);
     this.snapshots = new Snapshots(context, this.applier, this.requests.proposals);

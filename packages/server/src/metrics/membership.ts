@@ -5,7 +5,7 @@ import { flag, type MetricsWriter } from "./exposition.ts";
 /** What the cluster can lose, as this member knows it, and whether this member is fenced. */
 export function membershipMetrics(
   w: MetricsWriter,
-  { identity }: Member,
+  { blocked, identity }: Member,
   { canLose, hasQuorum, members }: ClusterStatusResponse,
 ): void {
   w.own("quorate_cluster_can_lose_members", canLose?.members ?? 0);
@@ -13,6 +13,10 @@ export function membershipMetrics(
   w.own("quorate_cluster_has_quorum", flag(hasQuorum));
   const spares = members.filter(({ isSpare }) => isSpare);
   w.own("quorate_cluster_spares", spares.filter(({ isStandby, state }) => !isStandby && state === "healthy").length);
+  w.own(
+    "quorate_machine_blocked_info",
+    blocked.list().map(({ name, reason }) => [{ name, reason }, 1]),
+  );
   w.own("quorate_machine_waiting", 0);
   w.own("quorate_machine_waiting_info", []);
   w.own("quorate_member_fenced", flag(identity.fence !== undefined));

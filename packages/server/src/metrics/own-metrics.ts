@@ -27,6 +27,11 @@ const table = {
     help: "Whether this member neither votes nor acknowledges, because its disk is in doubt. 1 if so, 0 otherwise.",
   },
   quorate_member_fenced_total: { type: "counter", help: "The number of times that this process was fenced." },
+  quorate_machine_blocked_info: {
+    type: "gauge",
+    help: "1 for each machine that has told this member in the last hour that it cannot set its old files aside to join.",
+    labels: ["name", "reason"],
+  },
   quorate_machine_waiting: {
     type: "gauge",
     help: "Whether this machine runs no member, and waits for its cluster. If it is 1, the metrics of a member are missing.",

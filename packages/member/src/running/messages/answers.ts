@@ -66,7 +66,7 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
     const applicant = readApplicant(request);
     return () => replacement.decide(applicant);
   },
-  report: (request, { context, recovery, replacement, startLine }) => {
+  report: (request, { blocked, context, recovery, replacement, startLine }) => {
     const [applicant, confirms] = [request.optional("applicant", readApplicant), request.flag("confirm")];
     const from = request.has("from") ? request.texts("from") : [];
     return async () => {
@@ -76,6 +76,7 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
       if (card === undefined) return undefined;
       const { connected, recoversFrom } = recovery;
       const [members, finding] = [context.membership.list(), applicant && replacement.find(applicant)];
+      if (applicant !== undefined && finding !== undefined) blocked.onAsked(applicant, finding);
       return {
         kind: "member",
         card,
