@@ -37,7 +37,7 @@ test("a cluster keeps three voters and its data while all machines are replaced"
   const votersAt = async (member: ServerMember): Promise<string> => {
     const rows: Record<string, string>[] = JSON.parse(await ctl(member, "member", "status", "-w", "json")).members;
     return rows
-      .flatMap(({ name, role }) => (role === "voter" ? name : []))
+      .flatMap(({ name, role }) => (role === "voter" ? [name] : []))
       .sort()
       .join(" ");
   };
