@@ -282,13 +282,16 @@ describe("a directory without its oldest segments", () => {
     expect((await refused(twice.image)).about).toContain(`two segments have the sequence number ${hex(sequence)}`);
   });
 
-  test("D10 a member without a readable raft snapshot refuses to start when its log does not reach back to the beginning", async () => {
+  test("D10 a member without a readable raft snapshot starts from the record in its log, and loses nothing", async () => {
     const snapshots = baseline.image.files().filter((path) => path.startsWith(snapDir) && path.endsWith(".snap"));
     expect(snapshots.length).toBeGreaterThan(0);
     for (const at of [0, 1, 7, 100]) {
       const damaged = baseline.image.fork();
       for (const path of snapshots) damaged.fileAt(path)?.resize(at);
-      expect((await refused(damaged)).about).toContain(walDir);
+      expect(await judgeDamage(damaged, baseline)).toMatchObject({
+        verdict: "repaired",
+        lastIndex: baseline.lastIndex,
+      });
     }
   });
 });

@@ -1,9 +1,10 @@
 import { decodeMetadata, encodeMetadata } from "@quorate/api";
 import { type ClusterId, type Disk, DiskError, hexId, LongStep, type MemberId } from "@quorate/base";
 import type { Entry, HardState, Snapshot } from "@quorate/raft";
-import { Snapshotter, validSnapshots, Wal, type WalOptions } from "@quorate/wal";
+import { logStart, Snapshotter, validSnapshots, Wal, type WalOptions } from "@quorate/wal";
 import type { MemberOptions, RemoteMember, StoragePorts } from "../options.ts";
 import { type BootstrapPlan, initialLog } from "./first-log.ts";
+import { loggedSnapshot } from "./logged-snapshot.ts";
 
 /** An open log with its content. */
 export interface OpenedLog {
@@ -112,9 +113,11 @@ export async function reopenLog(
   snapshotter: Snapshotter,
 ): Promise<OpenedLog> {
   const { disk, logger } = ports;
-  const snapshot = await withProgress(ports, "looking for snapshots in the write-ahead log", (onRead) =>
-    snapshotter.load(validSnapshots(disk, walDir, onRead)),
+  const records = await withProgress(ports, "looking for snapshots in the write-ahead log", (onRead) =>
+    validSnapshots(disk, walDir, onRead),
   );
+  const withFile = snapshotter.load(records);
+  const snapshot = loggedSnapshot(disk, walDir, records, withFile?.metadata ?? logStart) ?? withFile;
   const from = { index: snapshot?.metadata.index ?? 0, term: snapshot?.metadata.term ?? 0 };
   const found = await withProgress(ports, "reading the write-ahead log", (onRead) =>
     Wal.open(disk, walDir, from, { ...walOptions(options, ports), onRead }),

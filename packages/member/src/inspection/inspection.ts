@@ -3,9 +3,20 @@ import { BackendLockedError } from "@quorate/backend";
 import { CorruptError, DiskError, errorText, type LogIndex, type MemberId } from "@quorate/base";
 import type { Entry } from "@quorate/raft";
 import type { MemberRecord, Membership } from "@quorate/state";
-import { hasWal, LogRemains, logStart, readRecords, readRemains, readWal, Snapshotter, WalError } from "@quorate/wal";
+import {
+  hasWal,
+  LogRemains,
+  logStart,
+  readRecords,
+  readRemains,
+  readWal,
+  Snapshotter,
+  validSnapshots,
+  WalError,
+} from "@quorate/wal";
 import { isClientEntry } from "../data-dir/client-entries.ts";
 import { type DiskRecord, inspectIdentity } from "../data-dir/identity-file.ts";
+import { loggedSnapshot } from "../data-dir/logged-snapshot.ts";
 import type { OfflinePorts } from "../data-dir/offline.ts";
 import { replayMembership } from "../data-dir/older-members.ts";
 import { readEndedMark } from "../data-dir/ended-mark.ts";
@@ -16,6 +27,8 @@ import { contentOf, type LogContent } from "./log-facts.ts";
 export interface LogFacts extends LogContent {
   readonly memberId: MemberId;
   readonly clusterId: bigint;
+  /** It has no snapshot, so a start without a database builds one from its entries. */
+  readonly needsNoDatabase?: boolean;
 }
 
 /** Why a part cannot be read. */
@@ -80,10 +93,14 @@ function readLog({ disk }: OfflinePorts, walDir: string, snapshotter: Snapshotte
   const { memberId, clusterId, ...content } = contentOf(records);
   if (memberId === undefined || clusterId === undefined)
     return { problem: "damaged", text: `the log in ${walDir} names no member` };
-  const from = records.snapshots.findLast((snapshot) => snapshotter.hasWhole(snapshot)) ?? logStart;
+  const withFile = records.snapshots.findLast((snapshot) => snapshotter.hasWhole(snapshot)) ?? logStart;
+  const hasNewer = records.snapshots.some(({ index }) => index > withFile.index);
+  const logged = hasNewer ? loggedSnapshot(disk, walDir, validSnapshots(disk, walDir), withFile) : undefined;
+  const from = logged?.metadata ?? withFile;
   if (!readWal(disk, walDir, from).foundStart)
     return { problem: "damaged", text: `the log in ${walDir} has no record of a snapshot at index ${from.index}` };
-  return { facts: { memberId, clusterId, ...content }, records, snapshotIndex: from.index };
+  const needsNoDatabase = records.snapshots.every(({ index }) => index === 0);
+  return { facts: { memberId, clusterId, needsNoDatabase, ...content }, records, snapshotIndex: from.index };
 }
 
 function membersOf(

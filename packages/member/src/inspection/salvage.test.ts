@@ -35,6 +35,7 @@ async function stopped(secondStart = {}, overrides = {}) {
   return {
     disk,
     ports,
+    cluster,
     hashOf: (path) => cluster.settle(hashOfFile(path, 0, ports)),
     inspect: () => cluster.settle(inspectDirectory("/data", walDir, ports)),
     salvage: (options) => cluster.settle(salvageBackup({ walDir, backupPath: "/new.db", ...options }, ports)),
@@ -67,4 +68,43 @@ test("a database that is older than the snapshot of its log cannot start, but yi
   expect(before.condition).toBe("intact");
   disk.rename("/old.db", database);
   expect(holdersOf([await inspect()])).toMatchObject([{ condition: "damaged", last: before.last }]);
+});
+
+function removeSnapshotFiles(disk) {
+  const names = disk.list("/data/member/snap").filter((name) => name.endsWith(".snap"));
+  for (const name of names) disk.remove(`/data/member/snap/${name}`);
+}
+
+test("a directory without .snap files and its first segment is intact, can be salvaged, and starts", async () => {
+  const { inspect, salvage, hashOf, disk, cluster } = await stopped(
+    {},
+    { snapshotCount: 5, walSegmentBytes: 1024, walFilesMax: 0 },
+  );
+  removeSnapshotFiles(disk);
+  disk.remove(`${walDir}/0000000000000000-0000000000000000.wal`);
+  expect(holdersOf([await inspect()])).toMatchObject([{ condition: "intact" }]);
+  await salvage({ databasePath: database });
+  expect(await hashOf("/new.db")).toEqual(await hashOf(database));
+  const member = await cluster.boot("m1");
+  await cluster.clock.until(() => member.isLeader);
+  expect(member.machine.store.revision).toBe(41);
+  await cluster.settle(member.stop());
+  removeSnapshotFiles(disk);
+  disk.remove(database);
+  await expect(cluster.boot("m1")).rejects.toThrow("does not match with snapshot");
+});
+
+test("a member that has caught up by a snapshot starts without its .snap files", async () => {
+  const cluster = await TestCluster.start(3, { overrides: { snapshotCount: 10, snapshotCatchUpEntries: 2 } });
+  const leader = cluster.leader();
+  const name = cluster.nameOf(cluster.up().find((member) => member !== leader));
+  cluster.kill(name);
+  for (let at = 0; at < 40; at++) await cluster.settle(cluster.put(leader, "k", "v"));
+  const behind = await cluster.boot(name);
+  await cluster.clock.until(() => behind.publisher.isPublished);
+  await cluster.settle(behind.stop());
+  removeSnapshotFiles(cluster.node(name).disk);
+  const member = await cluster.boot(name);
+  await cluster.clock.until(() => member.publisher.isPublished);
+  expect(member.machine.store.revision).toBe(41);
 });
