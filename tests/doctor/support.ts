@@ -150,6 +150,8 @@ async function take(
       await take({ text, command: `${own} --data-dir ${member?.dataDir}` }, cluster, cwd, printed);
     } else if (text === "Start it as usual.") {
       await member?.start().waitForOutput(/serving peer traffic/);
+    } else if (text === "Start the machines.") {
+      cluster.startAll();
     } else if (text === "Start the members as usual.") {
       cluster.startAll();
       await cluster.ready();

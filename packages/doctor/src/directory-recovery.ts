@@ -14,7 +14,7 @@ import {
   type StartLine,
 } from "@quorate/api";
 import { type FreeSpace, hexId, type MemberId } from "@quorate/base";
-import { type DirectoryHolder, type DirectoryInspection, partsOf } from "@quorate/member";
+import { type DirectoryHolder, type DirectoryInspection, isUnreadable, partsOf } from "@quorate/member";
 import { counted, type Report, type Step } from "./finding.ts";
 
 export interface Directory extends DirectoryInspection {
@@ -158,6 +158,21 @@ function strandedSteps(all: readonly Held[], index: number): Step[] {
     }));
 }
 
+/** Returns the steps for the only member, if its start can build the database again. It then keeps its IDs. */
+function replaySteps(one: Held): Step[] | undefined {
+  const { log, database, databasePath, members, identity, isEnded } = one.directory;
+  if (isUnreadable(log) || log.needsNoDatabase !== true || !isUnreadable(database)) return undefined;
+  if (members.length !== 1 || members[0]?.id !== one.id || isEnded === true || identity?.loss?.isFenced === true)
+    return undefined;
+  const [file, kept] = [shellWord(databasePath), shellWord(`${one.directory.path}/db`)];
+  const move = {
+    clause: "move only its database away and keep it",
+    note: "The log has all entries, so the next start builds the database again.",
+    local: `[ ! -e ${file} ] || mv ${file} ${kept}.old-$(date +%s)`,
+  };
+  return actionSteps(machineOf(one), ["stop", move, "start"]);
+}
+
 function lastResortSteps(remedy: LastResort<Held>, all: readonly Held[]): Step[] {
   if (remedy.kind === "restore-backup") {
     const take = {
@@ -175,6 +190,8 @@ function lastResortSteps(remedy: LastResort<Held>, all: readonly Held[]): Step[]
     all.filter(({ history }) => history === from.history),
     from.last.index,
   );
+  const replay = stranded.length === 0 ? replaySteps(from) : undefined;
+  if (replay !== undefined) return replay;
   const recover = isRecoverable(remedy) ? recoverSteps([from]) : undefined;
   // `quorate start` refuses a forced start.
   if (remedy.kind === "force" && (recover !== undefined || machineOf(from).line !== "start"))

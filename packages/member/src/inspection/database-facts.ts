@@ -12,7 +12,7 @@ import {
   utf8Decode,
   utf8Encode,
 } from "@quorate/base";
-import { storedCompactRevision } from "@quorate/mvcc";
+import { IndexBuilder, storedCompactRevision } from "@quorate/mvcc";
 import type { ConfState } from "@quorate/raft";
 import {
   Alarms,
@@ -24,7 +24,7 @@ import {
   type OwnTable,
   type Span,
 } from "@quorate/state";
-import { newestRevision, readOnlyTablesOf } from "../data-dir/database.ts";
+import { newestRevision, readerFor, readOnlyTablesOf } from "../data-dir/database.ts";
 import { type Incarnation, publishedDisk } from "../data-dir/identity-file.ts";
 import { type OfflinePorts, openOffline } from "../data-dir/offline.ts";
 import { originOf, ownTableOf } from "../data-dir/own-bucket.ts";
@@ -80,9 +80,9 @@ function restoredSpansOf(backend: Backend, index: LogIndex, compactRevision: num
   return lineage.spans;
 }
 
-/** Checks every page. @throws CorruptError, DiskError, BackendLockedError. */
+/** Checks every page, and every key as a start does. @throws CorruptError, DiskError, BackendLockedError. */
 export async function readDatabaseFacts(ports: OfflinePorts, path: string): Promise<DatabaseFacts> {
-  const backend = await openOffline(path, true, ports, { isFlat: true });
+  const backend = await openOffline(path, true, ports, { isFlat: true, firstReader: readerFor(new IndexBuilder()) });
   try {
     const tables = readOnlyTablesOf(backend);
     const [membership, alarms] = [new Membership(tables, 1), new Alarms(tables.alarm)];

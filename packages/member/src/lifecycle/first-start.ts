@@ -21,7 +21,7 @@ import {
   type Urls,
 } from "./start-verdict.ts";
 import { DirectoryChanged, emptyDirectory, WaitingMachine } from "./waiting-machine.ts";
-import { waitingText } from "./waiting-text.ts";
+import { damageText, waitingText } from "./waiting-text.ts";
 
 /** Time for a replacement, which is several changes. */
 const decideMs = 30_000;
@@ -139,6 +139,8 @@ async function act(
     case "enter":
       return joinPlan(action.cluster, action.id);
     case "await":
+      if (action.need.kind === "quorum" && facts.line === "start" && facts.condition === "damaged")
+        return { kind: "wait", reason: `${damageText(options)} ${waitingText(options, action.need, facts.reports)}` };
       return { kind: "wait", reason: waitingText(options, action.need, facts.line === "start" ? facts.reports : []) };
     case "stop":
       throw new BootError(`this member cannot set its files aside, and so cannot join again: ${action.why}`);

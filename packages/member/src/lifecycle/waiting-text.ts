@@ -33,3 +33,9 @@ export function waitingText(options: MemberOptions, need: Need, reports: readonl
   const silence = need.kind === "init" || need.kind === "quorum" ? silenceText(reports) : "";
   return `${needText(options, need)}${silence === "" ? "" : ` No answer from ${silence}.`}`;
 }
+
+/** `quorate recover` and a backup both leave out the writes that only damaged files hold. */
+export function damageText({ dataDir, walDir }: MemberOptions): string {
+  const doctor = shellCommand("quorateutl", "doctor", dataDir, ...(walDir === undefined ? [] : ["--wal-dir", walDir]));
+  return `Its files are damaged, but may hold the newest writes. Before you recover or restore, run \`${doctor}\` on this machine, and take its steps.`;
+}
