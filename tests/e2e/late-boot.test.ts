@@ -159,5 +159,20 @@ describe.runIf(canHaveOwnNetwork)("a late boot", { timeout: 180_000 }, () => {
     appendFileSync(join(machines.desk.home, "../hosts"), `${addresses.a} etcd.dc1\n`);
     await late.waitForOutput(serves, 60_000);
     expect(await members()).toContain("etcd.dc4, https://192.0.2.1:2380");
+    await late.kill();
+  });
+
+  test("all members return like containers, with new host names and addresses under one DNS name", async () => {
+    await kill("abc");
+    await sh("abc", "hostname pod-$NAME; ip address flush eth0; ip address add $ADDRESS'0'/24 dev eth0");
+    for (const name of "abc") {
+      const flags = ["--peers=all", key, ...(name === "c" ? ["--wal-dir=../log/wal"] : [])];
+      appendFileSync(join(machines.desk.home, "../hosts"), `${addresses[name]}0 all\n`);
+      running[name] = machines[name].spawn("env", "-C", "work", quorate, "start", ...flags);
+    }
+    await until("abc", serves);
+    const moved = async () => (await ctl("all", "member", "list")).match(/ [abc], \S+0:2380/g);
+    await expect.poll(moved, { timeout: 60_000, interval: 2000 }).toHaveLength(3);
+    expect(await ctl("all", "get", "k")).toBe("k\nv\n");
   });
 });
