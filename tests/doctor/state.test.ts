@@ -218,7 +218,7 @@ describe.each(kinds)("one member of %s", (program) => {
 
 describe.each(kinds)("three members of %s", (program) => {
   // No test needs a member that an earlier test leaves ill.
-  const started = shared((scope) => startCluster({ program }, scope));
+  const started = shared((scope) => startCluster({ program, syncs: true }, scope));
 
   test("doctor names an advertised client URL that leads nowhere, until it is corrected", long, async () => {
     const { cluster, trio } = started();
