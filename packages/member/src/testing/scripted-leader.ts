@@ -123,6 +123,7 @@ export class ScriptedLeader {
     }
     this.context = this.#context();
     const readiness: Pick<Readiness, "isHealthy" | "whyNotReady"> = {
+      links: { cutFrom: () => [] },
       isHealthy: (id) => this.#peerOf(id).isHealthy,
       whyNotReady: (id, applied) => this.#peerOf(id).whyNotReady ?? (applied === 0 ? "is catching up" : undefined),
     };
