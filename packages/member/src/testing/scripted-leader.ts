@@ -122,7 +122,7 @@ export class ScriptedLeader {
       this.start(`m${at + 1}`, word.replace(/[-?]/g, ""));
     }
     this.context = this.#context();
-    const readiness: Pick<Readiness, "isHealthy" | "whyNotReady"> = {
+    const readiness: Pick<Readiness, "isHealthy" | "whyNotReady"> & { links: Pick<Readiness["links"], "cutFrom"> } = {
       links: { cutFrom: () => [] },
       isHealthy: (id) => this.#peerOf(id).isHealthy,
       whyNotReady: (id, applied) => this.#peerOf(id).whyNotReady ?? (applied === 0 ? "is catching up" : undefined),
