@@ -91,7 +91,9 @@ export const spansToJson = (spans: readonly Span[]): number[][] =>
 
 /** @throws TypeError if `json` does not come from `spansToJson`. */
 export function spansFromJson(json: unknown): Span[] {
-  return (json as readonly (readonly number[])[]).map((numbers) => {
+  const spans = json as readonly (readonly number[])[];
+  if (spans.length > kept.all) throw new TypeError("a lineage is too long");
+  return spans.map((numbers) => {
     if (!numbers.every((number) => Number.isSafeInteger(number))) throw new TypeError("a span is malformed");
     const [term = 0, from = 0, to = 0, whole, markIndex = 0, mark = 0, revision = 0] = numbers;
     return { term, from, to, isWhole: whole === 1, markIndex, mark, revision };

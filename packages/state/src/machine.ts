@@ -16,23 +16,24 @@ import {
 import { type LogIndex, parseHexId, type Steps, type Term, toMemberId } from "@quorate/base";
 import type { MvccStore } from "@quorate/mvcc";
 import type { ConfState } from "@quorate/raft";
-import { announcementOf } from "./announcement.ts";
 import { Alarms } from "./alarms.ts";
+import { announcementOf } from "./announcement.ts";
+import { AppliedState } from "./applied-state.ts";
 import { Auth, type AuthOptions, offlineAuth, type Requester } from "./auth/auth.ts";
 import { applyAuthChange, applyLogin, isAuthChange } from "./auth/changes.ts";
+import { isAboutKeys, mayWrite } from "./client-writes.ts";
 import { Downgrade } from "./downgrade.ts";
 import type { JointChange } from "./joint-change.ts";
-import { KvMachine } from "./kv.ts";
 import { leaseCost, putCost, txnCost } from "./kv-checks.ts";
+import { KvMachine } from "./kv.ts";
 import { decodeCommittedTxn, txnBytesAtOnce } from "./large-txn.ts";
-import { inSteps, type LongChange } from "./long-change.ts";
 import { Leases } from "./leases.ts";
+import { inSteps, type LongChange } from "./long-change.ts";
 import type { ChangeMarks } from "./member-record.ts";
-import { type MembershipChange, type MembershipEffect, Membership } from "./membership.ts";
+import { Membership, type MembershipChange, type MembershipEffect } from "./membership.ts";
 import type { Outcome } from "./outcome.ts";
 import { memberKey, type OwnStamp, OwnState, pendingKind, profileKind, spareKind } from "./own-state.ts";
 import type { Tables } from "./ports.ts";
-import { AppliedState } from "./applied-state.ts";
 import { type RaftRequest, RequestKind } from "./request.ts";
 import { compareMinor, parseVersion, type Version } from "./version.ts";
 
@@ -139,18 +140,26 @@ export class StateMachine {
   /** Like `apply`, but a request that deletes very many keys is only started. Complete it before the next entry. */
   begin(index: LogIndex, term: Term, request: RaftRequest, needsResponse: boolean): Outcome | LongChange {
     if (request.own !== undefined) this.own.apply(request.own, index);
+    const { revision } = this.kv;
     const result = this.#dispatch(index, request, needsResponse);
     if ("kind" in result) {
+      if (this.#hasWritten(request, result, revision)) this.own.writtenAt = index;
       this.appliedState.advance(index, term);
       return result;
     }
     return {
       step: () => {
         const outcome = result.step();
-        if (outcome !== undefined) this.appliedState.advance(index, term);
+        if (outcome === undefined) return undefined;
+        if (this.#hasWritten(request, outcome, revision)) this.own.writtenAt = index;
+        this.appliedState.advance(index, term);
         return outcome;
       },
     };
+  }
+
+  #hasWritten(request: RaftRequest, outcome: Outcome, revisionBefore: number): boolean {
+    return isAboutKeys(request) ? this.kv.revision > revisionBefore : outcome.kind !== "refused" && mayWrite(request);
   }
 
   #dispatch(index: LogIndex, request: RaftRequest, needsResponse: boolean): Outcome | LongChange {

@@ -5,6 +5,7 @@
  * stamp     "<cluster ID> <applied index> <term> <revision>"   written with each commit
  * rows      {"wantsCopy":false,"rows":[[key, value, rank], …]}
  * lineage   [[term, from, to, …], …]
+ * written   "<last write of a client> <applied index>"         counts only with the index of the stamp
  * ```
  *
  * etcd and earlier releases keep the bucket, but do not update it. They send it in snapshots, and restore it into other
@@ -17,7 +18,7 @@ import type { Table } from "./ports.ts";
 
 export const ownBucketName = "quorate";
 
-/** Access to the bucket. Its three keys are never deleted. */
+/** Access to the bucket. Its keys are never deleted. */
 export type OwnTable = Pick<Table, "get" | "put">;
 
 /** A row. An empty value deletes it. */
@@ -42,7 +43,12 @@ export interface OwnStamp {
   readonly revision: number;
 }
 
-const keys = { stamp: utf8Encode("stamp"), rows: utf8Encode("rows"), lineage: utf8Encode("lineage") } as const;
+const keys = {
+  stamp: utf8Encode("stamp"),
+  rows: utf8Encode("rows"),
+  lineage: utf8Encode("lineage"),
+  written: utf8Encode("written"),
+} as const;
 
 const rowsToJson = (rows: readonly OwnRow[]): unknown[] =>
   rows.map(({ key, value, rank }) => (rank === undefined ? [key, value] : [key, value, rank]));
@@ -74,6 +80,9 @@ export const pendingKind = "pending";
 /** A learner with a row of this kind has joined as a spare, or has been a voter. */
 export const spareKind = "spare";
 
+/** A cluster that was restored from a backup of Quorate has this row: "<cluster ID> <revision>" of the backup. */
+export const restoredFromKey = "restored-from";
+
 /** Returns the key of a row that ends with its member. */
 export const memberKey = (kind: string, id: MemberId): string => `${kind}/${hexId(id)}`;
 
@@ -84,6 +93,8 @@ export class OwnState {
   readonly askers: Set<string> = new Set();
   /** Grows with each row that is set. Readers that decode rows keep their result until then. */
   changes = 0;
+  /** No applied entry after this one is the write of a client. */
+  writtenAt: LogIndex = 0;
   readonly #rows: Map<string, Required<OwnRow>> = new Map();
   readonly #isRemoved: (hex: string) => boolean;
   #place: { readonly table: OwnTable; readonly cluster: string } | undefined;
@@ -101,9 +112,14 @@ export class OwnState {
     this.#place = { table, cluster: hexId(clusterId) };
     const text = (key: Uint8Array): string => utf8Decode(table.get(key) ?? new Uint8Array(0));
     this.#stamp = text(keys.stamp);
+    this.writtenAt = stamp.index;
     if (this.#stamp === this.#stampText(stamp) && this.#load(text(keys.rows), text(keys.lineage), stamp.index)) {
+      const [writtenAt, index] = text(keys.written).split(" ").map(Number);
+      if (writtenAt !== undefined && index === stamp.index) this.writtenAt = writtenAt;
       return true;
     }
+    const [cluster, , , revision] = this.#stamp.split(" ");
+    if (stamp.term === 1 && revision !== undefined) this.put(restoredFromKey, `${cluster} ${revision}`, 0);
     // Only leaders, from term 2 on, replicate rows.
     this.#wantsCopy = stamp.index > 0 && stamp.term !== 1;
     this.#areRowsChanged = true;
@@ -184,7 +200,9 @@ export class OwnState {
     this.#areRowsChanged = false;
     this.lineage.isChanged = false;
     const text = this.#stampText(stamp);
-    if (text !== this.#stamp) table.put(keys.stamp, utf8Encode(text));
+    if (text === this.#stamp) return;
+    table.put(keys.stamp, utf8Encode(text));
+    table.put(keys.written, utf8Encode(`${this.writtenAt} ${stamp.index}`));
     this.#stamp = text;
   }
 }

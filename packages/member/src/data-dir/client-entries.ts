@@ -1,5 +1,5 @@
 import { type Entry, EntryType } from "@quorate/raft";
-import { parseRaftRequest, RequestKind, type StateMachine } from "@quorate/state";
+import { mayWrite, parseRaftRequest, RequestKind, type StateMachine } from "@quorate/state";
 
 /** The requests that members write by themselves. */
 const ownKinds: ReadonlySet<number> = new Set([
@@ -19,3 +19,7 @@ export function holdsClientWrite({ auth, store, leases }: StateMachine, unapplie
   if (store.revision > 1 || leases.size > 0 || auth.revision > 1) return true;
   return unapplied.some(isClientEntry);
 }
+
+/** Like `isClientEntry`, but false for logins, alarms, compactions and the expiry of leases. */
+export const isWriteEntry = ({ type, data }: Entry): boolean =>
+  type === EntryType.normal && mayWrite(parseRaftRequest(data));

@@ -51,7 +51,7 @@ interface Deadline {
  */
 export class Lessor implements LeaseListener {
   readonly #context: MemberContext;
-  readonly #requests: Pick<Requests, "propose" | "whenLinearizable">;
+  readonly #requests: Pick<Requests, "propose" | "proposeExpiry" | "whenLinearizable">;
   readonly #time: LeaseClock;
   /** The term in which this member is the leader, or 0 if it is not. */
   #term: Term = 0;
@@ -81,7 +81,7 @@ export class Lessor implements LeaseListener {
   expired = 0;
   renewed = 0;
 
-  constructor(context: MemberContext, requests: Pick<Requests, "propose" | "whenLinearizable">) {
+  constructor(context: MemberContext, requests: Pick<Requests, "propose" | "proposeExpiry" | "whenLinearizable">) {
     this.#context = context;
     this.#requests = requests;
     this.#time = new LeaseClock(context.clock, stallHeartbeats * context.options.heartbeatMs);
@@ -280,7 +280,7 @@ export class Lessor implements LeaseListener {
       fail: () => done(false),
     };
     const body = encodeLeaseRevokeRequest({ id: deadline.id });
-    this.#requests.propose(RequestKind.leaseRevoke, body, waiter, this.#context.storage.machine.auth.root, term);
+    this.#requests.proposeExpiry(body, waiter, term);
   }
 
   /** Repeats a failed revocation later. It may still be applied, so the lease cannot be renewed any more. */

@@ -26,6 +26,11 @@ const entryBytesMax = recordBytesMax - 1024;
 /** Maximum number of linearizable reads that wait for the next read index. */
 const readsMax = 100_000;
 
+/** `own` is an encoded `OwnChange`. */
+type Author = Requester & { readonly own?: Uint8Array };
+
+const noRows = encodeOwnChange({ rows: [] });
+
 /** Accepts proposals and linearizable reads while this member serves clients. The loop passes them to Raft. */
 export class Requests {
   readonly proposals: PendingProposals<Outcome>;
@@ -66,7 +71,7 @@ export class Requests {
       .catch((error: unknown) => (error instanceof KvError ? waiter.fail(error) : this.#context.fail(error)));
   }
 
-  #queue(kind: number, body: Uint8Array, waiter: Waiter<Outcome>, who: Requester, onlyTerm: Term): void {
+  #queue(kind: number, body: Uint8Array, waiter: Waiter<Outcome>, who: Author, onlyTerm: Term): void {
     if (!this.isServing) return waiter.fail(new KvError("stopped"));
     const { ids, node, options } = this.#context;
     const { proposals } = this;
@@ -79,7 +84,7 @@ export class Requests {
     if (proposals.bytes > 0 && proposals.bytes + data.length > options.memory.proposals) {
       return this.#refuse(waiter, "tooManyRequests");
     }
-    proposals.queue(serial, data, waiter, onlyTerm);
+    proposals.queue(serial, who.own === undefined ? data : withOwnChange(data, who.own), waiter, onlyTerm);
     this.#context.schedule();
   }
 
@@ -91,6 +96,17 @@ export class Requests {
     const data = encodeRaftRequest(kind, body, { origin: ids.origin, serial, ...anonymous });
     this.proposals.queue(serial, withOwnChange(data, encodeOwnChange(change)), waiter);
     this.#context.schedule();
+  }
+
+  /** Revokes a lease whose time is over, while this member leads in `term`. The entry shows that no client has asked. */
+  proposeExpiry(body: Uint8Array, waiter: Waiter<Outcome>, term: Term): void {
+    this.#queue(
+      RequestKind.leaseRevoke,
+      body,
+      waiter,
+      { ...this.#context.storage.machine.auth.root, own: noRows },
+      term,
+    );
   }
 
   /** Resolves when the rows are applied here. @param copyFor see `OwnChange`. */

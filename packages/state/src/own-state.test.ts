@@ -1,0 +1,20 @@
+import { utf8Encode } from "@quorate/base";
+import { expect, test } from "vitest";
+import { OwnState } from "./own-state.ts";
+
+test("the last write survives a restart, and each entry counts after an earlier release has used the database", () => {
+  const rows = new Map();
+  const table = { get: (key) => rows.get(String(key)), put: (key, value) => rows.set(String(key), value) };
+  const stampAt = (index) => ({ index, term: 2, revision: 3 });
+  const opened = (index) => {
+    const own = new OwnState(() => false);
+    own.open(table, 7n, stampAt(index));
+    return own;
+  };
+  const first = Object.assign(opened(0), { writtenAt: 5 });
+  first.lineage.isChanged = true;
+  first.write(stampAt(9));
+  expect(opened(9).writtenAt).toBe(5);
+  table.put(utf8Encode("stamp"), utf8Encode("7 12 2 3"));
+  expect(opened(12).writtenAt).toBe(12);
+});
