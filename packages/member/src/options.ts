@@ -1,5 +1,6 @@
 import type { Asked, Clock, ClusterId, Disk, Logger, MemberId, MemorySizes, Random, Scheduler } from "@quorate/base";
 import type { Message } from "@quorate/raft";
+import type { Span } from "@quorate/state";
 
 /** Settings of a member. Durations are in milliseconds, sizes in bytes. */
 export interface MemberOptions {
@@ -69,6 +70,8 @@ export interface MemberOptions {
   readonly removedId?: MemberId | undefined;
   /** The cluster continues from this member. */
   readonly recovery?: Recovery;
+  /** The member of this directory has just stopped to join the side at `urls`. `card` is its last card, as JSON. */
+  readonly leaving?: { readonly card: string; readonly urls: readonly string[] } | undefined;
   /** The failure domain of this member. Undefined or empty: it is a zone of its own. */
   readonly zone?: string;
   /** Replaces this member by a new one if the cluster knows another disk for it. */
@@ -106,6 +109,20 @@ export interface Recovery {
   readonly kept: readonly MemberId[] | undefined;
   /** The highest term of the survivors. */
   readonly term: number;
+  /** The members whose logs the command has compared. */
+  readonly survivors: readonly MemberId[];
+  readonly dropped: readonly DroppedLog[];
+}
+
+/** The log of another side, as far as an operator has seen it and has agreed to drop it. */
+export interface DroppedLog {
+  readonly clusterId: bigint;
+  readonly foundedAt: number;
+  readonly revision: number;
+  /** The end of its lineage. */
+  readonly spans: readonly Span[];
+  /** Members that have not answered, and cannot have committed anything that the operator has not seen. */
+  readonly absent: readonly MemberId[];
 }
 
 /** What the data directory needs of the outside world. It has no network. */

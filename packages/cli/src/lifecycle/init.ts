@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { layoutWarnings } from "@quorate/api";
 import { escapeControls, silentLogger } from "@quorate/base";
 import { initCluster, type InitResult } from "@quorate/member";
-import { type OpenedBackup, openInitBackup } from "@quorate/server/start";
+import { givenUpHosts, type OpenedBackup, openInitBackup } from "@quorate/server/start";
 import { pointOptions } from "../backup/flags.ts";
 import { CommandError, Exit } from "../io.ts";
 import { columns } from "../print/table.ts";
@@ -106,6 +106,7 @@ export const init: Command<LifecycleContext> = {
       help: "A snapshot of Quorate or etcd, or a target of quoratectl backup run, from which the cluster continues",
     },
     ...pointOptions,
+    { name: "without", kind: "list", fallback: "", help: "A contact that is gone for good, and need not answer" },
     { name: "skip-hash-check", kind: "bool", fallback: "false", help: "--from is a copy of a member's database file" },
     {
       name: "timeout",
@@ -114,7 +115,8 @@ export const init: Command<LifecycleContext> = {
       help: "How long to wait for machines that are still starting",
     },
   ],
-  async run(c) {
+  async run(given) {
+    const c = { ...given, ports: { ...given.ports, without: await givenUpHosts(given.options.strings("without")) } };
     const from = c.options.string("from");
     const kind = from === "" ? undefined : (await c.io.openDisk()).info(from)?.kind;
     const pointFlag = pointOptions.find(({ name }) => c.options.given(name))?.name;

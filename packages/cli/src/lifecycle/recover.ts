@@ -5,6 +5,7 @@ import { confirm } from "../confirm.ts";
 import { Exit } from "../io.ts";
 import { columns } from "../print/table.ts";
 import type { Command } from "../tool.ts";
+import { keep } from "./keep.ts";
 import type { LifecycleContext } from "./context.ts";
 
 function rowsOf({ kind, from, survivors, trusted, missing, waiting }: RecoveryPlan): string[][] {
@@ -35,7 +36,7 @@ function planText(plan: RecoveryPlan): string {
     damaged.length > 0 &&
       `Warning: the damaged files of ${damaged.join(", ")} may hold later writes. \`quorateutl doctor DIR\` tells that. They are set aside, not deleted.`,
     missing.length > 0 &&
-      `Warning: members that are only cut off go on writing until they meet this cluster, and those writes are set aside. Make sure that these do not run: ${names}. If you can start them with their data, do that instead.`,
+      `Warning: members that are only cut off go on writing until they meet this cluster. One side then stops, and waits for your choice with --keep. Make sure that these do not run: ${names}. If you can start them with their data, do that instead.`,
   ].flatMap((line) => (line === false ? [] : `${escapeControls(line)}\n`));
   const table = columns([["NAME", "ID", "HOLDS", "PLAN"], ...rowsOf(plan).map((row) => row.map(escapeControls))]);
   return `Cluster ${hexId(from.card.clusterId)} has no quorum. This plan ${way}.\n\n${table}\n${notes.join("")}`;
@@ -46,6 +47,12 @@ export const recover: Command<LifecycleContext> = {
   usage: "",
   help: "Continues a cluster that has lost its quorum for good, from the running member with the newest log",
   options: [
+    {
+      name: "keep",
+      kind: "string",
+      fallback: "",
+      help: "Of two sides, keep that of this member: a name, an ID or a peer URL",
+    },
     { name: "yes", letter: "y", kind: "bool", fallback: "false", help: "Do not ask before the recovery" },
     {
       name: "timeout",
@@ -55,6 +62,10 @@ export const recover: Command<LifecycleContext> = {
     },
   ],
   async run(c) {
+    if (c.options.given("keep")) {
+      await keep(c);
+      return Exit.success;
+    }
     const timeoutMs = c.options.number("timeout");
     const plan = await planRecovery(c.ports, timeoutMs, (silent) =>
       c.io.err(`Asking again for up to ${timeoutMs / 1000} s (--timeout): ${escapeControls(silent)}\n`),

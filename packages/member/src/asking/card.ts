@@ -1,8 +1,9 @@
 /** What members tell each other about their disks and histories. It travels as JSON, with hexadecimal IDs. */
-import { type ClusterId, type LogIndex, type MemberId, parseHexId, type Term } from "@quorate/base";
+import { type ClusterId, type LogIndex, type MemberId, noMember, parseHexId, type Term } from "@quorate/base";
 import { type Span, spansFromJson } from "@quorate/state";
 import type { Incarnation, Position } from "../data-dir/identity-file.ts";
 import type { Fields } from "../records/fields.ts";
+import { readSide, type Side, unknownSide } from "./side.ts";
 
 /** What the sender of a card knows about its receiver. */
 export interface Knowledge {
@@ -67,6 +68,7 @@ export interface Card {
   readonly features: readonly string[] | undefined;
   /** Why the sender neither votes nor acknowledges. */
   readonly fence: string | undefined;
+  readonly side: Side;
   /** Undefined if the sender does not know who is at the URL that it calls. */
   readonly about: Knowledge | undefined;
 }
@@ -79,6 +81,12 @@ export const isEmpty = (card: Card): boolean => isBlank(card) && !card.hasWrites
 
 /** Tells whether the sender is the only voter. */
 export const isAlone = ({ voters, id }: Card): boolean => voters.length === 1 && voters[0] === id;
+
+/** A learner never forgets its leader, so only the card of a voter shows a quorum. */
+export const showsQuorum = ({ id, lead, voters }: Card): boolean => lead !== noMember && voters.includes(id);
+
+/** Sorts the newest log first. */
+export const byNewestLog = (a: Card, b: Card): number => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex;
 
 /** Returns the member in a badge, which is `<member>.<random>`. */
 export const memberOfBadge = (badge: string): MemberId | undefined =>
@@ -138,5 +146,6 @@ export const readCard = (f: Fields): Card => ({
   isJoint: f.flag("isJoint"),
   features: f.raw("features") === undefined ? undefined : f.texts("features"),
   fence: f.raw("fence") === undefined ? undefined : f.text("fence"),
+  side: f.optional("side", readSide) ?? unknownSide(f.count("lastIndex")),
   about: f.optional("about", readKnowledge),
 });

@@ -76,3 +76,23 @@ export function lastCommonRevision(a: LogCard, b: LogCard, index: LogIndex): num
   const revision = Math.min(...revisions);
   return revision === Number.POSITIVE_INFINITY ? 0 : revision;
 }
+
+/** A leader begins its term with an empty entry. A first start, a restore and a recovery do not. */
+export const isByOperator = ({ from, markIndex }: Span): boolean => markIndex === from;
+
+/** Returns the first index that is not known to be in both logs. Entries that are not committed count too. */
+export function partingIndex(a: Pick<Card, "spans">, b: Pick<Card, "spans">): LogIndex {
+  // A recovery takes the next term, as the next leader of the old members does.
+  const isShared = (ours: Span, theirs: Span): boolean =>
+    ours.term === theirs.term && !differ(ours, theirs) && isByOperator(ours) === isByOperator(theirs);
+  const ends = a.spans.flatMap((ours) =>
+    b.spans.filter((theirs) => isShared(ours, theirs)).map((theirs) => Math.min(ours.to, theirs.to)),
+  );
+  return 1 + Math.max(0, ...ends);
+}
+
+/** Tells whether the logs have entries of different terms at `index`, so that Raft would replace one of them. */
+export function differAt(a: LogCard, b: LogCard, index: LogIndex): boolean {
+  const [ours, theirs] = [a, b].map(({ spans }) => spans.find(({ from, to }) => from <= index && index <= to));
+  return ours !== undefined && theirs !== undefined && ours.term !== theirs.term;
+}

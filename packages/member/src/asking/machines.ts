@@ -18,6 +18,7 @@ import type {
   RemoteVersions,
 } from "../options.ts";
 import { Fields, toJson } from "../records/fields.ts";
+import type { LeftUrls } from "./left-urls.ts";
 import { type QuestionKind, type RequestOf, type ResponseOf, responseReaders } from "./questions.ts";
 
 type Urls = readonly string[];
@@ -36,12 +37,23 @@ export class Machines {
   readonly whileClientWaits: { readonly onceMs: number };
   readonly #directory: ClusterDirectory;
   readonly #asker: Asker;
+  readonly #left: Pick<LeftUrls, "bars"> | undefined;
 
-  constructor({ clock, directory }: Pick<MemberPorts, "clock" | "directory">, deadlines: Deadlines) {
+  constructor(
+    { clock, directory }: Pick<MemberPorts, "clock" | "directory">,
+    deadlines: Deadlines,
+    left?: Pick<LeftUrls, "bars">,
+  ) {
+    this.#left = left;
     this.deadlines = deadlines;
     this.whileClientWaits = { onceMs: 3 * deadlines.firstMs };
     this.#directory = directory;
     this.#asker = new Asker(clock, deadlines);
+  }
+
+  #ask<T>(urls: Urls, send: (deadlineMs: number) => Promise<Asked<T>>, wait: Wait | undefined): Promise<Asked<T>> {
+    if (this.#left?.bars(urls) === true) return Promise.resolve(brokenOff("--peers does not lead there", false));
+    return this.#asker.ask(urls.join(), send, wait);
   }
 
   async ask<Kind extends QuestionKind>(
@@ -52,7 +64,7 @@ export class Machines {
   ): Promise<Heard<ResponseOf<Kind>>> {
     const json = toJson({ [kind]: request });
     const send = (ms: number): Promise<IdentityAnswer> => this.#directory.identity(urls, json, ms, how.over ?? "kept");
-    const result = await this.#asker.ask(urls.join(), send, how);
+    const result = await this.#ask(urls, send, how);
     if (result.kind !== "answer") return result;
     const { status, body } = result.value;
     // Each release with this path knows cards.
@@ -63,14 +75,14 @@ export class Machines {
   }
 
   members(urls: Urls, wait?: Wait): Promise<Asked<RemoteCluster>> {
-    return this.#asker.ask(urls.join(), (ms) => this.#directory.members(urls, ms), wait);
+    return this.#ask(urls, (ms) => this.#directory.members(urls, ms), wait);
   }
 
   versions(urls: Urls, wait?: Wait): Promise<Asked<RemoteVersions>> {
-    return this.#asker.ask(urls.join(), (ms) => this.#directory.versions(urls, ms), wait);
+    return this.#ask(urls, (ms) => this.#directory.versions(urls, ms), wait);
   }
 
   runsAs(urls: Urls, who: { clusterId: ClusterId; memberId: MemberId }, wait?: Wait): Promise<Asked<boolean>> {
-    return this.#asker.ask(urls.join(), (ms) => this.#directory.runsAs(urls, who, ms), wait);
+    return this.#ask(urls, (ms) => this.#directory.runsAs(urls, who, ms), wait);
   }
 }

@@ -2,6 +2,7 @@
 import type { LogIndex, MemberId, Term } from "@quorate/base";
 import type { Recovery } from "../options.ts";
 import type { Fields } from "../records/fields.ts";
+import { readDroppedLog } from "../records/recoveries.ts";
 
 export type Reply =
   | { readonly kind: "done" }
@@ -35,4 +36,6 @@ export const readSeen = (f: Fields): Seen => ({
 export const readRecovery = (f: Fields): Recovery => ({
   kept: f.has("kept") ? f.ids("kept") : undefined,
   term: f.count("term"),
+  survivors: f.has("survivors") ? f.ids("survivors") : [],
+  dropped: f.has("dropped") ? f.objects("dropped", readDroppedLog) : [],
 });

@@ -5,7 +5,7 @@
 import type { Explained, KvErrorCode } from "@quorate/api";
 import { fromHex, type MemberId, toHex } from "@quorate/base";
 import type { Floor } from "../data-dir/identity-file.ts";
-import type { Recovery } from "../options.ts";
+import type { DroppedLog, Recovery } from "../options.ts";
 import type { Fields } from "../records/fields.ts";
 import { type Card, readCard, readPosition } from "./card.ts";
 import type { Founding } from "./founding.ts";
@@ -64,6 +64,9 @@ interface Questions {
   token: [{ token: string }, { isSame: boolean }];
   hold: [Seen & { replaces: MemberId }, Reply];
   recover: [Seen & { recovery?: Recovery }, Reply];
+  pause: [{ badge: string; term: number }, Reply];
+  stop: [{ kept: Card }, Reply];
+  drop: [{ badge: string; logs: readonly DroppedLog[] }, Reply];
   pledge: [Founding & { replaces: bigint }, Reply];
   seal: [{ id: bigint; sha256: string }, Reply];
   found: [{ id: bigint }, Reply];
@@ -71,7 +74,7 @@ interface Questions {
 
 export type QuestionKind = keyof Questions;
 export type FoundingKind = "pledge" | "seal" | "found";
-export type OrderKind = "hold" | "recover" | FoundingKind;
+export type OrderKind = "hold" | "recover" | "pause" | "stop" | "drop" | FoundingKind;
 export type RequestOf<Kind extends QuestionKind> = Questions[Kind][0];
 export type ResponseOf<Kind extends QuestionKind> = Questions[Kind][1];
 
@@ -101,6 +104,9 @@ export const responseReaders: { readonly [Kind in QuestionKind]: (f: Fields) => 
   token: (f) => ({ isSame: f.flag("isSame") }),
   hold: readReply,
   recover: readReply,
+  pause: readReply,
+  stop: readReply,
+  drop: readReply,
   pledge: readReply,
   seal: readReply,
   found: readReply,

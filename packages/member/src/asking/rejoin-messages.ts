@@ -11,6 +11,8 @@ interface StartClaim {
   readonly rejoinsRemoved?: boolean | undefined;
   /** Why it cannot set its old files aside. It then stops instead of joining. */
   readonly obstacle?: string | undefined;
+  /** Its former member is of another side, which may have another cluster ID. */
+  readonly isLeaving?: boolean;
 }
 
 /** A member without a log that asks who it is. */
@@ -54,6 +56,7 @@ export const readApplicant = (f: Fields): Applicant => ({
     former: one.optional("former", readFormerMember),
     rejoinsRemoved: one.flag("rejoinsRemoved"),
     obstacle: one.has("obstacle") ? one.text("obstacle") : undefined,
+    isLeaving: one.flag("isLeaving"),
   })),
   isStandby: f.flag("isStandby"),
 });

@@ -5,6 +5,7 @@ import type { Fields } from "../records/fields.ts";
 import { type Card, readCard } from "./card.ts";
 import { type Pledge, readPledge } from "./founding.ts";
 import { type Applicant, type Finding, readFinding, readMembers } from "./rejoin-messages.ts";
+import { readStake, type Stake } from "./side.ts";
 
 /** Why a machine runs no member. `ended`: its member was removed, or its history was given up. */
 export const conditions = ["empty", "damaged", "ended"] as const;
@@ -19,10 +20,23 @@ export interface WaitingReport {
   readonly isStandby: boolean;
   readonly peerUrls: readonly string[];
   /** Its `--peers`, as peer URLs. */
+  readonly peers: readonly string[];
+  /** The same, and the members that have called it. */
   readonly contacts: readonly string[];
   readonly condition: Condition;
   readonly pledge: Pledge | undefined;
 }
+
+/** A member of another side, as it was last heard. */
+export interface Opposite {
+  readonly card: Card;
+  readonly stake: Stake | undefined;
+}
+
+export const readOpposite = (f: Fields): Opposite => ({
+  card: f.object("card", readCard),
+  stake: f.optional("stake", readStake),
+});
 
 export interface MemberReport {
   readonly kind: "member";
@@ -39,6 +53,11 @@ export interface MemberReport {
   readonly recoversFrom: MemberId;
   /** What it knows about the applicant in the question. */
   readonly finding: Finding | undefined;
+  /** Its writes that the member `against` in the question lacks, if they are of different histories. */
+  readonly stake: Stake | undefined;
+  /** Empty in the answer to a member. */
+  readonly opposites: readonly Opposite[];
+  readonly compactRevision: number;
 }
 
 export type Report =
@@ -49,8 +68,8 @@ export type Report =
   /** `isUnknown`: a member may run there. Otherwise the port is closed, or belongs to another program. */
   | { readonly kind: "silent"; readonly why: string; readonly isUnknown: boolean };
 
-/** A report, with the URL that was asked. */
-export type At<One extends Report = Report> = One & { readonly url: string };
+/** A report, with the URL that was asked. The same process has answered at the `aliases`. */
+export type At<One extends Report = Report> = One & { readonly url: string; readonly aliases?: readonly string[] };
 
 export interface Question {
   readonly applicant?: Applicant;
@@ -58,6 +77,10 @@ export interface Question {
   readonly from?: readonly string[];
   /** A member with a leader first lets a quorum confirm it. */
   readonly confirm?: boolean;
+  /** Asks for the stake. */
+  readonly against?: Card;
+  /** Set by the member `against`: the members of another side that it has just heard. */
+  readonly met?: readonly Card[];
 }
 
 /** A machine remembers this many URLs in addition to its contacts. */
@@ -77,6 +100,9 @@ export function readReport(f: Fields): WaitingReport | MemberReport {
       isPendingVoter: f.flag("isPendingVoter"),
       recoversFrom: f.id("recoversFrom"),
       finding: f.optional("finding", readFinding),
+      stake: f.optional("stake", readStake),
+      opposites: f.has("opposites") ? f.objects("opposites", readOpposite) : [],
+      compactRevision: f.has("compactRevision") ? f.count("compactRevision") : 0,
     };
   }
   return {
@@ -86,6 +112,7 @@ export function readReport(f: Fields): WaitingReport | MemberReport {
     zone: f.text("zone"),
     isStandby: f.flag("isStandby"),
     peerUrls: f.texts("peerUrls"),
+    peers: f.texts(f.has("peers") ? "peers" : "contacts"),
     contacts: f.texts("contacts"),
     condition: f.choice("condition", conditions),
     pledge: f.optional("pledge", readPledge),

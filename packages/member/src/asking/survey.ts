@@ -19,7 +19,11 @@ export async function askReport(machines: Machines, url: string, question: Quest
 
 function urlsIn(report: Report): readonly string[] {
   if (report.kind === "silent") return [];
-  if (report.kind !== "waiting") return report.members.flatMap(({ peerUrls }) => peerUrls);
+  if (report.kind === "foreign") return report.members.flatMap(({ peerUrls }) => peerUrls);
+  if (report.kind === "member") {
+    const known = [...report.members, ...report.opposites.map(({ card }) => card)].flatMap(({ peerUrls }) => peerUrls);
+    return known.filter((url) => !report.card.side.leftUrls.includes(url));
+  }
   return [...report.contacts, ...(report.pledge?.founders.flatMap(({ peerUrls }) => peerUrls) ?? [])];
 }
 
@@ -50,5 +54,8 @@ export async function survey(
   const reports: At[] = [];
   // The map grows meanwhile.
   for (const report of asked.values()) reports.push(await report);
-  return reports.filter((one, at) => reports.findIndex((other) => processOf(other) === processOf(one)) === at);
+  return reports.flatMap((one) => {
+    const [first, ...again] = reports.filter((other) => processOf(other) === processOf(one));
+    return first === one ? { ...one, aliases: again.map(({ url }) => url) } : [];
+  });
 }

@@ -1,6 +1,6 @@
 /**
- * The file `member/ended` says that the cluster has gone on without this directory. `quorate start` then runs no member in
- * it, so given-up members never find their old quorum again.
+ * The file `member/ended` says that the cluster has removed the member of this directory. `quorate start` then runs no
+ * member in it.
  */
 import type { Disk, MemberId } from "@quorate/base";
 import { Fields, toJson } from "../records/fields.ts";

@@ -83,6 +83,12 @@ export interface DiskRecord {
   readonly copy?: string | undefined;
   readonly floor?: Floor | undefined;
   readonly loss?: Loss | undefined;
+  /** The member has given way to another side. It takes no part in Raft until its own side goes on. */
+  readonly isStopped?: boolean | undefined;
+  /** The members of other sides about which an operator must choose. Each is an `Opposite` as JSON. */
+  readonly opposites?: readonly string[];
+  /** See `left-urls.ts`. */
+  readonly leftUrls?: readonly string[];
 }
 
 /** File identities: of this file, of the log's directory, and of a segment by its name. */
@@ -269,7 +275,8 @@ function withFlags(
 ): DiskRecord {
   const disk = record.copy === undefined ? record.disk : successorOf(record.disk, 0, []);
   const trusted = { ...record, disk, copy: undefined, floor: undefined };
-  if (options.forceNewCluster === true || options.isRecovering === true) return { ...trusted, loss: undefined };
+  if (options.forceNewCluster === true || options.isRecovering === true)
+    return { ...trusted, loss: undefined, isStopped: undefined };
   if (options.trustCopy === true) {
     const waits = record.copy !== undefined || record.floor !== undefined;
     const effect = waits ? "this copy votes without waiting for the other members" : "this directory is no copy";

@@ -34,6 +34,9 @@ import type { DatabaseFiles } from "./received-database.ts";
 /** The row with the time of the last jump, in milliseconds since 1970. */
 const jumpKey = "revision-jump";
 
+/** The jump also passes the revision in this row, which clients of another side may have seen. */
+export const revisionFloorKey = "revision-floor";
+
 /** Returns the entry that records a jump at this time, and further rows. etcd and earlier releases skip it. */
 export function jumpEntry(wallMs: number, more: readonly OwnRow[] = []): Pick<Entry, "type" | "data"> {
   const carrier = encodeRaftRequest(RequestKind.range, emptyBytes, { origin: 0, serial: 1, ...anonymous });
@@ -57,7 +60,8 @@ export async function raiseRevision(backend: Backend, { own, stamp }: StateMachi
   const wallMs = Number(own.get(jumpKey) ?? Number.NaN);
   // The row is deleted in the same transaction, so the revision rises once.
   if (Number.isNaN(wallMs)) return stamp.revision;
-  const revision = clockRevision(stamp.revision, wallMs) ?? stamp.revision + revisionGap;
+  const seen = Math.max(stamp.revision, Number(own.get(revisionFloorKey) ?? 0));
+  const revision = clockRevision(seen, wallMs) ?? seen + revisionGap;
   bumpRevision(rowsOf(backend), tablesOf(backend).meta, stamp.revision, revision - stamp.revision);
   own.put(jumpKey, "", stamp.index + 1);
   backend.onBeforeCommit = () => own.write({ ...stamp, revision });

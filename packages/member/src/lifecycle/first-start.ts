@@ -142,6 +142,8 @@ async function act(
       if (action.need.kind === "quorum" && facts.line === "start" && facts.condition === "damaged")
         return { kind: "wait", reason: `${damageText(options)} ${waitingText(options, action.need, facts.reports)}` };
       return { kind: "wait", reason: waitingText(options, action.need, facts.line === "start" ? facts.reports : []) };
+    case "reopen":
+      throw new DirectoryChanged("the side that this machine wants to join has no leader; opening its files again");
     case "stop":
       throw new BootError(`this member cannot set its files aside, and so cannot join again: ${action.why}`);
     case "wait":

@@ -7,3 +7,6 @@ export { planRecovery, recoverCluster } from "./recover.ts";
 export { checkRunsOnce } from "./runs-once.ts";
 export { openMember } from "./start-opening.ts";
 export { DirectoryChanged } from "./waiting-machine.ts";
+export { type Choice, joinsByItself, keepSide } from "./keep.ts";
+export type { Leaver } from "./keep-verdict.ts";
+export { keysText, writesText } from "../running/identity/stake.ts";

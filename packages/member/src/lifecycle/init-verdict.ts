@@ -1,8 +1,9 @@
 /** Decides from the reports of all machines what `quorate init` does. */
 import { toleranceOf } from "@quorate/api";
+import { type At, clustersIn, ofKind, type SeenCluster, type WaitingReport } from "../asking/reports.ts";
 import { votersDefault } from "../records/settings.ts";
 import { largestOdd, spread } from "../records/spreading.ts";
-import { type At, clustersIn, ofKind, type SeenCluster, type WaitingReport } from "../asking/reports.ts";
+import { allContacts, isAtOneOf, withoutNeighbours } from "./belonging.ts";
 
 export type InitVerdict =
   /** `machines` are in the order in which they pledge. `voters` are some of them, sorted by name. */
@@ -37,8 +38,22 @@ function chooseVoters(machines: readonly At<WaitingReport>[]): At<WaitingReport>
   return machines.filter((one) => voters.includes(one));
 }
 
-/** @param contacts each of them must answer. Other silent URLs come from the lists of the machines, which may be old. */
-export function decideInit(contacts: readonly string[], reports: readonly At[]): InitVerdict {
+/**
+ * Each contact of the command and of the waiting machines must answer.
+ *
+ * @param isGivenUp tells whether the operator has named a URL in `--without`.
+ */
+export function decideInit(
+  given: readonly string[],
+  all: readonly At[],
+  isGivenUp: (url: string) => boolean,
+): InitVerdict {
+  const contacts = allContacts(given, all);
+  const pledged = ofKind(all, "waiting").flatMap((one) =>
+    isAtOneOf(one, contacts) ? (one.pledge?.founders ?? []) : [],
+  );
+  const peers = [...contacts, ...pledged.flatMap(({ peerUrls }) => peerUrls)];
+  const reports = withoutNeighbours([{ peers }], all).filter((one) => one.kind !== "waiting" || isAtOneOf(one, peers));
   const clusters = clustersIn(reports);
   if (clusters.length > 1) return { kind: "two-clusters", clusters };
   if (clusters[0] !== undefined) return { kind: "exists", cluster: clusters[0] };
@@ -46,7 +61,9 @@ export function decideInit(contacts: readonly string[], reports: readonly At[]):
   if (machines.some(({ pledge }) => pledge?.isDecided)) return { kind: "starting" };
   const used = machines.filter(({ condition }) => condition !== "empty");
   if (used.length > 0) return { kind: "not-empty", machines: used };
-  const silent = ofKind(reports, "silent").filter(({ url }) => contacts.includes(url));
+  const silent = ofKind(reports, "silent").filter(
+    ({ url }) => contacts.includes(url) && !isGivenUp(url) && !machines.some(({ peerUrls }) => peerUrls.includes(url)),
+  );
   if (silent.length > 0 || machines.length === 0) return { kind: "silent", reports: silent };
   const sharing = (isSame: (a: WaitingReport, b: WaitingReport) => boolean): At<WaitingReport>[] =>
     machines.filter((one) => machines.some((other) => other !== one && isSame(one, other)));

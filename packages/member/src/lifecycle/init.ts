@@ -12,6 +12,7 @@ import { done, type Reply } from "../asking/orders.ts";
 import { type At, isLed, ofKind, type WaitingReport } from "../asking/reports.ts";
 import { survey } from "../asking/survey.ts";
 import type { Sha256 } from "../options.ts";
+import { allContacts } from "./belonging.ts";
 import { decideInit, type InitVerdict, mayPass } from "./init-verdict.ts";
 import { serves, whenAll } from "./serving.ts";
 import { LifecycleError, order, type Tool, toolOf, type ToolPorts } from "./tool.ts";
@@ -70,7 +71,7 @@ function refusalOf(verdict: Exclude<InitVerdict, { kind: "found" | "exists" }>):
     case "silent":
       return refusal(
         `no answer from ${silenceText(verdict.reports)}`,
-        "Every contact must answer, because a silent one may have the data of a cluster. Run `quorate start` there, with the same cluster key or authority, or correct --peers.",
+        "Every contact must answer, because a silent one may have the data of a cluster. Run `quorate start` there, with the same cluster key or authority, or correct --peers. The contacts of the waiting machines count too. If a machine is gone for good, name it in --without.",
       );
     case "not-empty":
       return refusal(
@@ -164,8 +165,9 @@ async function found(
 }
 
 function resultOf(clusterId: bigint, reports: readonly At[], isNew: boolean): InitResult {
-  const own = ofKind(reports, "member");
-  const [newest] = [...own.toSorted((a, b) => b.card.applied - a.card.applied), ...ofKind(reports, "foreign")];
+  const own = ofKind(reports, "member").filter(({ card }) => card.clusterId === clusterId);
+  const foreign = ofKind(reports, "foreign").filter((one) => one.clusterId === clusterId);
+  const [newest] = [...own.toSorted((a, b) => b.card.applied - a.card.applied), ...foreign];
   const members = (newest?.members ?? []).map(({ id, name, isLearner, peerUrls, clientUrls }) => {
     const zone = own.find(({ card }) => card.id === id)?.card.zone ?? "";
     return { id: hexId(id), name, zone, isVoter: !isLearner, peerUrls, clientUrls };
@@ -185,12 +187,25 @@ async function whenServing(tool: Tool, machines: readonly Machine[], founding: F
   );
 }
 
+async function look(tool: Tool, endMs: number): Promise<{ readonly reports: At[]; readonly verdict: InitVerdict }> {
+  const { clock, machines, without = [] } = tool;
+  const contacts = await tool.contacts(stepMs());
+  const reports = await survey(machines, contacts, {}, { leftMs: endMs - clock.nowMs() });
+  const verdict = decideInit(contacts, reports, (url) => without.some((host) => host.has(url)));
+  const unused = without.find((host) => !allContacts(contacts, reports).some((url) => host.has(url)));
+  if (verdict.kind === "found" && unused !== undefined)
+    throw new LifecycleError(
+      `--without ${unused.text} is no contact of the command or of a machine`,
+      `${unchanged} Correct it, or leave it out.`,
+    );
+  return { reports, verdict };
+}
+
 /** Returns the ID of the machines' cluster, or undefined if `initCluster` would found one. @throws LifecycleError */
 export async function findCluster(ports: ToolPorts, timeoutMs: number): Promise<bigint | undefined> {
   const [{ clock }, tool] = [ports, toolOf(ports, timeoutMs)];
   for (const endMs = clock.nowMs() + timeoutMs; ; await sleep(clock, 2 * retryMs)) {
-    const contacts = await ports.contacts(stepMs());
-    const verdict = decideInit(contacts, await survey(tool.machines, contacts, {}, { leftMs: endMs - clock.nowMs() }));
+    const { verdict } = await look(tool, endMs);
     if (verdict.kind === "exists") return verdict.cluster.clusterId;
     if (verdict.kind === "found") return undefined;
     if (!mayPass(verdict) || clock.nowMs() >= endMs) throw refusalOf(verdict);
@@ -202,9 +217,7 @@ export async function initCluster(ports: ToolPorts, { timeoutMs, backup }: InitO
   const [{ clock, random }, tool] = [ports, toolOf(ports, timeoutMs)];
   let last: { readonly machines: readonly Machine[]; readonly founding: Founding } | undefined;
   for (const endMs = clock.nowMs() + timeoutMs; ; await sleep(clock, retryMs + random.below(retryMs))) {
-    const contacts = await ports.contacts(stepMs());
-    const reports = await survey(tool.machines, contacts, {}, { leftMs: endMs - clock.nowMs() });
-    const verdict = decideInit(contacts, reports);
+    const { reports, verdict } = await look(tool, endMs);
     let obstacle: LifecycleError | undefined;
     if (verdict.kind === "exists") {
       // Otherwise only the answer to the last attempt was lost.

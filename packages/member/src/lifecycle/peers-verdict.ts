@@ -1,8 +1,11 @@
 /** The rows of `decideStart` for `quorate start`. None of them founds a cluster that `quorate init` has not decided. */
 import type { MemberId } from "@quorate/base";
-import type { RemoteCluster } from "../options.ts";
+import type { Card } from "../asking/card.ts";
 import { clusterOf, type Pledge } from "../asking/founding.ts";
 import { type At, clustersIn, type Condition, isLed, ofKind, type SeenCluster } from "../asking/reports.ts";
+import type { RemoteCluster } from "../options.ts";
+import { fateOf } from "../running/identity/sides-verdict.ts";
+import { withoutNeighbours } from "./belonging.ts";
 
 /** The facts of a machine whose directory runs no member. */
 export interface PeersFacts {
@@ -10,6 +13,10 @@ export interface PeersFacts {
   readonly condition: Condition;
   readonly name: string;
   readonly peerUrls: readonly string[];
+  /** Its `--peers`, as peer URLs. */
+  readonly peers: readonly string[];
+  /** The last card of its member, if that has stopped to join another side. */
+  readonly leaving: Card | undefined;
   readonly pledge: Pledge | undefined;
   /** `quorate init` is talking to this machine. */
   readonly isInitActive: boolean;
@@ -30,6 +37,8 @@ export type PeersAction =
   /** Takes the place that `member add` has prepared in a cluster of etcd. */
   | { readonly kind: "enter"; readonly cluster: RemoteCluster; readonly id: MemberId }
   | { readonly kind: "await"; readonly need: Need }
+  /** The side that the machine wants to join has no leader now, so its files may be needed. */
+  | { readonly kind: "reopen" }
   | { readonly kind: "stop"; readonly why: string };
 
 const awaiting = (need: Need): PeersAction => ({ kind: "await", need });
@@ -43,7 +52,7 @@ function isDecided(pledge: Pledge, reports: readonly At[]): boolean {
   );
 }
 
-function placeAmongForeign({ reports, peerUrls, condition }: PeersFacts): PeersAction {
+function placeAmongForeign({ peerUrls, condition }: PeersFacts, reports: readonly At[]): PeersAction {
   const places = ofKind(reports, "foreign").map((cluster) => ({
     cluster,
     self: cluster.members.find((member) => member.peerUrls.join() === peerUrls.join()),
@@ -55,16 +64,33 @@ function placeAmongForeign({ reports, peerUrls, condition }: PeersFacts): PeersA
   return { kind: "enter", cluster, id: self.id };
 }
 
+/** Returns the reports of the members that the machine could join. */
+function joinable(facts: PeersFacts): At[] {
+  const { leaving, pledge } = facts;
+  if (leaving !== undefined)
+    return ofKind(facts.reports, "member").filter((one) => isLed(one) && fateOf(leaving, one.card) === "joins");
+  // `quorate init` has named the founders to a spare.
+  const founders = { peers: pledge?.founders.flatMap(({ peerUrls }) => peerUrls) ?? [] };
+  const reports = withoutNeighbours([facts, founders], facts.reports);
+  const led = ofKind(reports, "member").filter(isLed);
+  const waitsForChoice = ofKind(reports, "member").filter(
+    (one) => !isLed(one) && led.some(({ card }) => fateOf(one.card, card) !== undefined),
+  );
+  return reports.filter((one) => !waitsForChoice.some((other) => other === one));
+}
+
 export function decideWithPeers(facts: PeersFacts): PeersAction {
-  const { condition, pledge, isInitActive, asideObstacle, reports } = facts;
-  const isFounded = condition === "empty" && pledge !== undefined && isDecided(pledge, reports);
+  const { condition, pledge, isInitActive, asideObstacle } = facts;
+  const isFounded = condition === "empty" && pledge !== undefined && isDecided(pledge, facts.reports);
   if (isFounded && !pledge.spares.some(({ name }) => name === facts.name)) return { kind: "keep-pledge", pledge };
+  const reports = joinable(facts);
+  if (facts.leaving !== undefined && reports.length === 0) return { kind: "reopen" };
   const clusters = clustersIn(reports);
   if (clusters.length > 1) return awaiting({ kind: "one-cluster", clusters });
   if (clusters.length === 0 || (isInitActive && !isFounded))
     return awaiting({ kind: condition === "empty" ? "init" : "quorum" });
   const members = ofKind(reports, "member");
-  if (members.length === 0) return placeAmongForeign(facts);
+  if (members.length === 0) return placeAmongForeign(facts, reports);
   const led = members.filter(isLed);
   const leaders = led.filter(({ card }) => card.lead === card.id);
   // Both sides of a recovery have one cluster ID. A deposed leader looks the same, but only for a moment.

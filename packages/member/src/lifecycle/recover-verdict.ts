@@ -1,10 +1,12 @@
 /** Decides from the reports of all machines what `quorate recover` does. `remedyFor` chooses the way. */
 import { ranked, remedyFor, withoutMissing } from "@quorate/api";
 import { compareIds, type MemberId, noMember } from "@quorate/base";
+import { cardHolder, type CardHolder } from "../asking/card-holders.ts";
+import { byNewestLog } from "../asking/card.ts";
 import { relationOf } from "../asking/lineage.ts";
-import type { RemoteMember } from "../options.ts";
-import { type CardHolder, cardHolder } from "../asking/card-holders.ts";
 import { type At, type MemberReport, ofKind, type WaitingReport } from "../asking/reports.ts";
+import type { DroppedLog, RemoteMember } from "../options.ts";
+import { areOpposed, fateOf, isForTable } from "../running/identity/sides-verdict.ts";
 
 export type Survivor = At<MemberReport>;
 
@@ -19,6 +21,10 @@ export interface RecoveryPlan {
   readonly trusted: readonly Survivor[];
   /** Writes that only they have are lost. */
   readonly missing: readonly RemoteMember[];
+  /** The processes of all members that have answered. */
+  readonly badges: readonly string[];
+  /** For `--keep`. */
+  readonly dropped: readonly DroppedLog[];
   /** They join afterwards, unless an operator has removed them. */
   readonly waiting: readonly At<WaitingReport>[];
 }
@@ -40,9 +46,7 @@ function holdersIn(members: readonly Survivor[]): Held[] {
   const fits = ({ card }: Survivor, other: Survivor): boolean =>
     card.clusterId === other.card.clusterId && relationOf(card, other.card).kind !== "forked";
   // A log from before a fork fits both sides, and joins the newer one. The ID breaks ties alike for each caller.
-  const newestFirst = members.toSorted(
-    ({ card: a }, { card: b }) => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex || compareIds(a.id, b.id),
-  );
+  const newestFirst = members.toSorted(({ card: a }, { card: b }) => byNewestLog(a, b) || compareIds(a.id, b.id));
   return newestFirst.map((report) => {
     const { card } = report;
     const found = histories.findIndex((others) => others.every((other) => fits(report, other)));
@@ -63,12 +67,32 @@ function planOf(kind: RecoveryPlan["kind"], from: Held, trust: readonly Held[], 
     one.history === from.history && isMember(one.card.id) && (one.condition === "copy" || one.card.fence === undefined);
   const survivors = all.filter((one) => one === from || stays(one)).map(({ report }) => report);
   const missing = members.filter(({ id }) => !survivors.some((one) => one.card.id === id));
-  return { kind, from: from.report, survivors, trusted: trust.map(({ report }) => report), missing };
+  return { kind, from: from.report, survivors, trusted: trust.map(({ report }) => report), missing, dropped: [] };
+}
+
+/** Returns a member that does not answer, although one of `members` hears it. */
+export function hiddenMember(members: readonly Survivor[], answering: readonly Survivor[]): RemoteMember | undefined {
+  const heard = members.flatMap((one) => one.members.filter(({ id }) => one.connected.includes(id)));
+  return heard.find(({ id }) => !answering.some(({ card }) => card.id === id));
+}
+
+/** Returns the members by their histories, if a choice between them waits. */
+function waitingChoice(members: readonly Survivor[]): Survivor[][] | undefined {
+  const waits = ({ card }: Survivor): boolean =>
+    card.side.isStopped || members.some((other) => isForTable(card, other.card));
+  const first = members.find(waits);
+  if (first === undefined) return undefined;
+  const others = members.filter(({ card }) => areOpposed(card, first.card));
+  return [members.filter((one) => !others.includes(one)), others].filter((side) => side.length > 0);
 }
 
 export function decideRecovery(reports: readonly At[]): RecoverVerdict {
-  const members = ofKind(reports, "member");
-  const witness = members.find(({ isConfirmed }) => isConfirmed);
+  const all = ofKind(reports, "member");
+  // These join the other side as soon as it has a quorum.
+  const members = all.filter(({ card }) => !all.some((other) => fateOf(card, other.card) === "joins"));
+  const histories = waitingChoice(members);
+  if (histories !== undefined) return { kind: "choose", histories };
+  const witness = all.find(({ isConfirmed }) => isConfirmed);
   if (witness !== undefined) return { kind: "has-quorum", witness };
   const urls = ofKind(reports, "foreign").map(({ url }) => url);
   if (urls.length > 0) return { kind: "foreign", urls };
@@ -77,12 +101,13 @@ export function decideRecovery(reports: readonly At[]): RecoverVerdict {
     members.flatMap((one) => one.members).find((one) => one.id === id) ?? { id, name: "" };
   const source = members.map(({ recoversFrom }) => recoversFrom).find(isSilent);
   if (source !== undefined) return { kind: "running", member: named(source) };
-  const hidden = members.flatMap(({ connected }) => connected).find(isSilent);
-  if (hidden !== undefined) return { kind: "hidden", member: named(hidden) };
+  const hidden = hiddenMember(members, all);
+  if (hidden !== undefined) return { kind: "hidden", member: hidden };
 
   const holders = holdersIn(members);
   const remedy = withoutMissing(remedyFor(holders));
   const waiting = ofKind(reports, "waiting");
+  const badges = all.map(({ card }) => card.badge);
   switch (remedy.kind) {
     case "start":
       return { kind: "electing" };
@@ -92,13 +117,13 @@ export function decideRecovery(reports: readonly At[]): RecoverVerdict {
     case "rebuild":
       return { kind: "no-data" };
     case "force":
-      return { ...planOf("force", remedy.from, [], holders), waiting };
+      return { ...planOf("force", remedy.from, [], holders), waiting, badges };
     case "trust-copy": {
       const sure = remedy.start.filter(
         ({ condition, card }) => condition === "intact" && card.voters.includes(card.id),
       );
       const [from] = ranked([...remedy.trust, ...sure]);
-      return { ...planOf("trust-copy", from as Held, remedy.trust, holders), waiting };
+      return { ...planOf("trust-copy", from as Held, remedy.trust, holders), waiting, badges };
     }
   }
 }

@@ -11,25 +11,27 @@
  */
 import { memberText } from "@quorate/api";
 import { compareIds, sleep } from "@quorate/base";
+import { isEmpty } from "../asking/card.ts";
 import type { Reply } from "../asking/orders.ts";
 import { type At, ofKind } from "../asking/reports.ts";
 import { survey } from "../asking/survey.ts";
+import { allContacts, withoutNeighbours } from "./belonging.ts";
 import { decideRecovery, type RecoverVerdict, type RecoveryPlan, type Survivor } from "./recover-verdict.ts";
 import { serves, whenAll } from "./serving.ts";
-import { LifecycleError, order, toolOf, type ToolPorts } from "./tool.ts";
+import { LifecycleError, order, type Tool, toolOf, type ToolPorts } from "./tool.ts";
 import { silenceText } from "./waiting-text.ts";
 
 const retryMs = 250;
 /** Time for a restart, and for the transfer of the database to the other survivors. */
-const servingMs = 120_000;
+export const servingMs = 120_000;
 
-const refusal = (message: string, advice: string): LifecycleError =>
+export const refusal = (message: string, advice: string): LifecycleError =>
   new LifecycleError(message, `Nothing was changed. ${advice}`);
 
 const historyText = (members: readonly Survivor[]): string =>
   `${members.map(({ card }) => card.name).join(", ")} at revision ${members[0]?.card.revision}`;
 
-function refusalOf(verdict: Exclude<RecoverVerdict, RecoveryPlan>, reports: readonly At[]): LifecycleError {
+export function refusalOf(verdict: Exclude<RecoverVerdict, RecoveryPlan>, reports: readonly At[]): LifecycleError {
   switch (verdict.kind) {
     case "has-quorum":
       return refusal(
@@ -58,8 +60,8 @@ function refusalOf(verdict: Exclude<RecoverVerdict, RecoveryPlan>, reports: read
       );
     case "choose":
       return refusal(
-        `the members have different histories: ${verdict.histories.map(historyText).join(", and ")}`,
-        "Only you know which writes to keep. Stop the members of the other history, and run this command again.",
+        `${verdict.histories.length > 1 ? "the members have different histories" : "these members have stopped for another side"}: ${verdict.histories.map(historyText).join(", and ")}`,
+        "Only you know which writes to keep. Add --keep with a member of the side that goes on. The command then shows the writes that only each side has, and asks.",
       );
     case "no-data":
       if (ofKind(reports, "silent").some(({ isUnknown }) => isUnknown)) {
@@ -76,6 +78,12 @@ function refusalOf(verdict: Exclude<RecoverVerdict, RecoveryPlan>, reports: read
   }
 }
 
+async function ownReports(tool: Tool, leftMs: number): Promise<At[]> {
+  const contacts = await tool.contacts();
+  const reports = await survey(tool.machines, contacts, { confirm: true }, { leftMs });
+  return withoutNeighbours([{ peers: allContacts(contacts, reports) }], reports);
+}
+
 /**
  * Asks all machines, and changes nothing.
  *
@@ -88,15 +96,10 @@ export async function planRecovery(
   timeoutMs: number,
   onSilence?: (text: string) => void,
 ): Promise<RecoveryPlan> {
-  const { clock, machines } = toolOf(ports, timeoutMs);
+  const [{ clock }, tool] = [ports, toolOf(ports, timeoutMs)];
   let hasTold = false;
   for (const endMs = clock.nowMs() + timeoutMs; ; await sleep(clock, retryMs)) {
-    const reports = await survey(
-      machines,
-      await ports.contacts(),
-      { confirm: true },
-      { leftMs: endMs - clock.nowMs() },
-    );
+    const reports = await ownReports(tool, endMs - clock.nowMs());
     const verdict = decideRecovery(reports);
     const unknown = ofKind(reports, "silent").filter(({ isUnknown }) => isUnknown);
     // A machine that has not answered yet may have the newest log.
@@ -111,29 +114,41 @@ export async function planRecovery(
   }
 }
 
-function check(reply: Reply, { card }: Survivor): void {
-  if (reply.kind !== "done") throw refusal(`${memberText(card)}: ${reply.why}`, "Run this command again.");
-}
+const overtaken = (message: string): LifecycleError => refusal(message, "Run this command again.");
 
 /**
- * Carries out a plan. Each member checks first that it is still as the plan has seen it.
+ * Carries out a plan, unless a member has returned while the operator read it.
  *
  * @returns the new revision, when all survivors serve. @throws LifecycleError
  */
 export async function recoverCluster(ports: ToolPorts, plan: RecoveryPlan, timeoutMs: number): Promise<number> {
   const tool = toolOf(ports, timeoutMs);
-  const { from, survivors, trusted, missing } = plan;
+  const isBack = ({ card }: Survivor): boolean =>
+    plan.missing.some(({ id }) => id === card.id) && !plan.badges.includes(card.badge) && !isEmpty(card);
+  const back = ofKind(await ownReports(tool, timeoutMs), "member").find(isBack);
+  if (back !== undefined) throw overtaken(`${memberText(back.card)}: a missing member is back`);
+  return await carryOut(tool, plan, overtaken);
+}
+
+/** Each member checks first that it is still as the plan has seen it. @param errorOf for a member that is not. */
+export async function carryOut(tool: Tool, plan: RecoveryPlan, errorOf: typeof overtaken): Promise<number> {
+  const checkReply = (reply: Reply, { card }: Survivor): void => {
+    if (reply.kind !== "done") throw errorOf(`${memberText(card)}: ${reply.why}`);
+  };
+  const { from, survivors, trusted, missing, dropped } = plan;
   const seen = ({ card: { badge, lastTerm, lastIndex } }: Survivor) => {
     return { badge, lastTerm, lastIndex, from: from.card.id, missing: missing.map(({ id }) => id) };
   };
   for (const one of survivors.toSorted((a, b) => compareIds(a.card.id, b.card.id)))
-    check(await order(tool, one.url, "hold", { ...seen(one), replaces: one.recoversFrom }), one);
+    checkReply(await order(tool, one.url, "hold", { ...seen(one), replaces: one.recoversFrom }), one);
 
-  const kept = plan.kind === "force" ? survivors.map(({ card }) => card.id) : undefined;
-  const recovery = { kept, term: Math.max(...survivors.map(({ card }) => card.term)) };
+  const ids = survivors.map(({ card }) => card.id);
+  const staying = from.members.flatMap(({ id }) => (missing.some((one) => one.id === id) ? [] : id));
+  const kept = plan.kind === "force" ? [...new Set([...ids, ...staying])] : undefined;
+  const recovery = { kept, term: Math.max(...survivors.map(({ card }) => card.term)), survivors: ids, dropped };
   const reply = await order(tool, from.url, "recover", { ...seen(from), recovery });
   // The member may have closed its port before its answer.
-  if (reply.kind !== "unknown") check(reply, from);
+  if (reply.kind !== "unknown") checkReply(reply, from);
   const hasRecovered = (report: At): boolean => report.kind === "member" && report.card.foundedAt > from.card.lastIndex;
   const copies = trusted.filter((one) => one !== from);
   // They could elect a leader that has not raised the revision.

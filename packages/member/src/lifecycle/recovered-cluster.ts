@@ -13,9 +13,10 @@ import { hexId, type MemberId, noMember } from "@quorate/base";
 import { memberKey, type MemberRecord, type OwnRow, pendingKind, type StateMachine } from "@quorate/state";
 import { BootError } from "../data-dir/boot-error.ts";
 import type { OpenedLog } from "../data-dir/log-opening.ts";
-import { jumpEntry } from "../data-dir/revision-jump.ts";
+import { jumpEntry, revisionFloorKey } from "../data-dir/revision-jump.ts";
 import type { MemberPorts, Recovery } from "../options.ts";
 import { zoneOf } from "../records/profiles.ts";
+import { dropsRow, recoveryRow } from "../records/recoveries.ts";
 import { forcedKey, replacingKey } from "../records/row-keys.ts";
 import { settingsOf } from "../records/settings.ts";
 import { isStandby, pinRow } from "../records/spares.ts";
@@ -33,7 +34,7 @@ function votingStandbys(machine: StateMachine, self: MemberRecord, others: reado
 
 /** @returns the log with the new entries, which are durable. */
 export async function recoverLog(
-  { kept, term }: Recovery,
+  { kept, term, survivors, dropped }: Recovery,
   { clock, logger }: MemberPorts,
   opened: OpenedLog,
   machine: StateMachine,
@@ -47,9 +48,12 @@ export async function recoverLog(
   const demoted = surviving.flatMap(({ id, isLearner }) => (isLearner ? [] : id));
   const standbys = votingStandbys(machine, self, surviving);
   const index = 1 + (opened.entries.at(-1)?.index ?? opened.snapshot?.metadata.index ?? 0);
+  const floor = { key: revisionFloorKey, value: String(Math.max(0, ...dropped.map(({ revision }) => revision))) };
   const rows: OwnRow[] = [
     // The new history begins here, also if nobody is removed.
     { key: forcedKey(noMember), value: String(index) },
+    recoveryRow({ at: index, wallMs: Math.max(0, Math.floor(clock.wallMs())), by: self.id, survivors }),
+    ...(dropped.length === 0 ? [] : [dropsRow(machine.own, dropped, index), floor]),
     ...[...demoted, ...standbys].map((id) => ({ key: memberKey(pendingKind, id), value: "voter" })),
     // Without its voters, the cluster also needs the spares that an operator has demoted.
     ...(self.isLearner ? surviving.map(({ id }) => pinRow(id, "")) : []),

@@ -1,6 +1,7 @@
 /** The start of each line: opens the data directory. If that runs no member, the machine first waits for its place. */
 import { type Disk, DiskError, type FileLock, hexId, invariant } from "@quorate/base";
 import { hasWal } from "@quorate/wal";
+import { readCard } from "../asking/card.ts";
 import { BootError } from "../data-dir/boot-error.ts";
 import { holdsClientWrite } from "../data-dir/client-entries.ts";
 import { readEndedMark } from "../data-dir/ended-mark.ts";
@@ -13,6 +14,7 @@ import { writeStartMemory } from "../data-dir/start-memory.ts";
 import { Storage } from "../data-dir/storage.ts";
 import { storedMember } from "../inspection/stored-member.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
+import { Fields } from "../records/fields.ts";
 import { checkAttributes } from "./bootstrap.ts";
 import { findPlace } from "./first-start.ts";
 import { forceNewCluster, forgetForcedCluster } from "./forced-cluster.ts";
@@ -28,9 +30,16 @@ import {
   type WatchedDirectory,
 } from "./waiting-machine.ts";
 
+function leavingDirectory({ card, urls }: NonNullable<MemberOptions["leaving"]>): IdleDirectory {
+  const leaving = readCard(new Fields(JSON.parse(card)));
+  const former = { clusterId: leaving.clusterId, id: leaving.id };
+  return { condition: "ended", text: "another side of its cluster has gone on", leaving, former, contacts: urls };
+}
+
 /** For `quorate start`. Returns undefined if an ordinary start must judge the directory. */
 function idleDirectory(options: MemberOptions, disk: Disk): IdleDirectory | undefined {
   const [{ dataDir, restored, trustCopy }, { walDir, snapDir }] = [options, pathsOf(options)];
+  if (options.leaving !== undefined) return leavingDirectory(options.leaving);
   const mark = readEndedMark(disk, dataDir);
   if (mark !== undefined) return { condition: "ended", text: "its cluster has gone on without it", ...mark };
   if (isHalfFounded(options, disk)) return emptyDirectory;
@@ -181,9 +190,7 @@ export async function openMember(options: MemberOptions, ports: MemberPorts): Pr
   } catch (error) {
     if (!(error instanceof DirectoryChanged) || ports.peers?.isOutdated !== undefined)
       throw toBootError(options, error);
-    ports.logger.log("warn", "the data directory has changed while this machine waited; reading it again", {
-      "data-dir": options.dataDir,
-    });
-    return await openMember({ ...options, removedId: undefined }, ports);
+    ports.logger.log("warn", error.message, { "data-dir": options.dataDir });
+    return await openMember({ ...options, removedId: undefined, leaving: undefined }, ports);
   }
 }

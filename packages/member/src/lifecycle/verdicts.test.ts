@@ -1,7 +1,9 @@
 import { expect, test } from "vitest";
-import { decideOnContact } from "../running/contacts/contact-verdict.ts";
 import { clusterOf } from "../asking/founding.ts";
-import { decideInit, mayPass } from "./init-verdict.ts";
+import { unknownSide } from "../asking/side.ts";
+import { decideOnContact } from "../running/contacts/contact-verdict.ts";
+import { aheadCard, oldCard, recoveredCard, reportOf, restoredCard } from "../testing/cards.ts";
+import { decideInit as decideWithout, mayPass } from "./init-verdict.ts";
 import { decideWithPeers } from "./peers-verdict.ts";
 import { decideRecovery } from "./recover-verdict.ts";
 
@@ -17,7 +19,7 @@ function card(n, more = {}) {
     ...{ badge: `b${n}`, clusterId: 7n, id: BigInt(n), disk: { id: BigInt(n), starts: 1 }, lead: 0n, term: lastTerm },
     ...{ commit: 10, commitTerm: 2, applied: 10, lastIndex, lastTerm, reach: { index: lastIndex, term: lastTerm } },
     ...{ isPublished: true, isConfirmed: true, revision: 5, hasWrites: true, foundedAt: 0, spans: [] },
-    ...{ voters, laterVoters: voters, isJoint: false },
+    ...{ voters, laterVoters: voters, isJoint: false, side: unknownSide(lastIndex) },
     ...more,
   };
 }
@@ -28,10 +30,24 @@ const member = (n, ofCard = {}, more = {}) => ({
   ...more,
 });
 const leader = (n, more = {}) => member(n, { lead: BigInt(n) }, more);
-const waiting = (n, more = {}) => ({ kind: "waiting", url: urlOf(n), ...named(n), condition: "empty", ...more });
+const waiting = (n, more = {}) => ({
+  kind: "waiting",
+  url: urlOf(n),
+  ...named(n),
+  condition: "empty",
+  peers: [],
+  ...more,
+});
 const silent = (n) => ({ kind: "silent", url: urlOf(n), why: "timeout" });
 const etcd = (n, members = listed(1, 2, 3)) => ({ kind: "foreign", url: urlOf(n), clusterId: 7n, members });
 const pledge = { id: 9n, founders: [1, 2, 3].map(named), spares: [named(4)], isDecided: false };
+const decideInit = (contacts, reports) => decideWithout(contacts, reports, (url) => url === urlOf(9));
+const initOfAll = (reports) =>
+  decideInit(
+    reports.map(({ url }) => url),
+    reports,
+  );
+const neighbour = (members) => member(5, { clusterId: 8n, lead: 5n }, { members });
 const decided = { ...pledge, isDecided: true };
 
 test.each([
@@ -59,8 +75,36 @@ test.each([
   ["both sides of a recovery", [leader(1), leader(2)], {}, "one-cluster"],
   ["etcd that knows its name", [etcd(1)], {}, "own-member"],
   ["etcd after member add", [etcd(1, [{ ...listed(3)[0], name: "" }])], {}, "enter"],
+  ["a neighbour that has called", [neighbour(listed(5))], {}, "init"],
+  ["a neighbour that has had this address", [neighbour([{ ...listed(3)[0], name: "x" }])], {}, "init"],
+  [
+    "a neighbour that has had the address of a contact",
+    [waiting(2), neighbour([{ ...listed(2)[0], name: "x" }])],
+    {},
+    "init",
+  ],
+  ["a neighbour and its own cluster", [leader(1), neighbour(listed(5))], {}, "ask-leader"],
+  ["a caller that expects it", [neighbour(listed(3, 5))], {}, "ask-leader"],
+  ["a caller that has a silent contact", [silent(2), neighbour(listed(2, 5))], {}, "ask-leader"],
+  ["a contact under another name", [{ ...neighbour(listed(5)), aliases: [urlOf(1)] }], {}, "ask-leader"],
+  [
+    "an old member next to a restored cluster",
+    [oldCard(1), restoredCard(2)].map((one) => reportOf(one)),
+    {},
+    "ask-leader",
+  ],
+  ["a side that has all its writes", [leader(1), reportOf(recoveredCard(4))], { leaving: oldCard(3) }, "ask-leader"],
+  ["such a side without a leader", [reportOf(recoveredCard(4, { lead: 0n }))], { leaving: oldCard(3) }, "reopen"],
+  ["a side that lacks its writes", [reportOf(recoveredCard(4))], { leaving: aheadCard(3) }, "reopen"],
 ])("start with %s", (_, reports, more, expected) => {
-  const action = decideWithPeers({ condition: "empty", peerUrls: [urlOf(3)], isInitActive: false, reports, ...more });
+  const action = decideWithPeers({
+    condition: "empty",
+    ...named(3),
+    peers: [1, 2, 3].map(urlOf),
+    isInitActive: false,
+    reports,
+    ...more,
+  });
   expect(action.need?.kind ?? action.kind).toBe(expected);
 });
 
@@ -68,6 +112,23 @@ test.each([
   ["empty machines", [waiting(2), waiting(3)], "found"],
   ["a silent machine that is no contact", [waiting(2), waiting(3), silent(4)], "found"],
   ["a silent contact", [waiting(2), silent(3)], "silent"],
+  ["a silent contact of a machine", [waiting(2, { peers: [urlOf(1)] }), waiting(3), silent(1)], "silent"],
+  [
+    "a silent contact of a further machine",
+    [waiting(2, { peers: [urlOf(4)] }), waiting(4, { peers: [urlOf(1)] }), silent(1)],
+    "silent",
+  ],
+  ["a silent contact that is given up", [waiting(2, { peers: [urlOf(9)] }), waiting(3), silent(9)], "found"],
+  [
+    "a machine that answers under another name",
+    [waiting(2, { peers: [urlOf(1)], peerUrls: [urlOf(1)] }), silent(1)],
+    "found",
+  ],
+  [
+    "a neighbour with a damaged machine",
+    [waiting(2), neighbour(listed(5, 6)), waiting(6, { condition: "damaged" })],
+    "found",
+  ],
   ["a damaged machine", [waiting(2), waiting(3, { condition: "damaged" })], "not-empty"],
   ["a member that only a contact knows", [waiting(2), waiting(3), member(1)], "exists"],
   ["etcd", [etcd(2), silent(3)], "exists"],
@@ -83,8 +144,8 @@ test.each([
 });
 
 test("init waits for the silent machine that decides another init, but not for a mistake", () => {
-  expect(mayPass(decideInit([], [silent(1), waiting(2, { pledge })]))).toBe(true);
-  expect(mayPass(decideInit([], [waiting(1, { name: "twin" }), waiting(2, { name: "twin" })]))).toBe(false);
+  expect(mayPass(decideInit([urlOf(2)], [silent(1), waiting(2, { pledge })]))).toBe(true);
+  expect(mayPass(initOfAll([waiting(1, { name: "twin" }), waiting(2, { name: "twin" })]))).toBe(false);
 });
 
 test.each([
@@ -98,7 +159,7 @@ test.each([
 ])("init with machines in the zones %s, where s is a standby, gives votes to %s", (zones, expected) => {
   const reports = zones.split("").map((zone, at) => waiting(at + 1, { zone, isStandby: zone === "s" }));
   expect(
-    decideInit([], reports)
+    initOfAll(reports)
       .voters.map(({ name }) => name.slice(1))
       .join(""),
   ).toBe(expected);
@@ -106,10 +167,7 @@ test.each([
 
 test("init replaces an earlier pledge first at the machine that could decide it", () => {
   const earlier = { ...pledge, founders: [named(2)], spares: [named(1)] };
-  const { machines } = decideInit(
-    [],
-    [1, 2].map((n) => waiting(n, { pledge: earlier })),
-  );
+  const { machines } = initOfAll([1, 2].map((n) => waiting(n, { pledge: earlier })));
   expect(machines.map(({ name }) => name)).toEqual(["m2", "m1"]);
 });
 
@@ -127,6 +185,8 @@ test.each([
   ["a member that only a survivor reaches", [member(1, {}, { connected: [2n] })], "hidden"],
   ["another recovery", [member(1, {}, { recoversFrom: 2n })], "running"],
   ["two clusters", [member(1), member(2, { clusterId: 8n })], "choose"],
+  ["two sides", [aheadCard(1), recoveredCard(4)].map((one) => reportOf(one)), "choose"],
+  ["a member that has stopped for another side", [reportOf(aheadCard(1, { side: { isStopped: true } }))], "choose"],
   ["one survivor", [member(1), waiting(2), silent(3)], "force from m1 without m2,m3"],
   ["a longer log", [ofFive(1), ofFive(2, { lastIndex: 21 })], "force from m2 without m3,m4,m5"],
   [

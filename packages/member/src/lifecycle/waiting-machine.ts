@@ -1,6 +1,6 @@
 /** A machine that runs no member yet. It answers on its ports, and with `quorate start` it obeys `quorate init`. */
 import { hexId, sleep } from "@quorate/base";
-import { readCard } from "../asking/card.ts";
+import { type Card, readCard } from "../asking/card.ts";
 import { readPledge } from "../asking/founding.ts";
 import type { Reply } from "../asking/orders.ts";
 import { reach, unreachable } from "../asking/reach.ts";
@@ -19,6 +19,8 @@ export interface IdleDirectory extends Partial<EndedMark> {
   readonly condition: Condition;
   /** For the operator. */
   readonly text: string;
+  /** See `PeersFacts`. */
+  readonly leaving?: Card;
 }
 
 export const emptyDirectory: IdleDirectory = { condition: "empty", text: "it is empty" };
@@ -30,7 +32,11 @@ export interface WatchedDirectory extends IdleDirectory {
 }
 
 /** The wait has ended, because the directory must be judged again. */
-export class DirectoryChanged extends Error {}
+export class DirectoryChanged extends Error {
+  constructor(message = "the data directory has changed while this machine waited; reading it again") {
+    super(message);
+  }
+}
 
 const otherLine: Reply = { kind: "refused", why: "it does not run quorate start, and waits for an existing cluster" };
 
@@ -63,10 +69,14 @@ export class WaitingMachine implements WaitingHost {
 
   get applicant(): Applicant {
     const [{ name, advertisePeerUrls: peerUrls, reserve }, { peers }] = [this.#options, this.#ports];
-    const start = peers && { token: this.token, former: this.directory.former, rejoinsRemoved: peers.rejoinsRemoved };
-    const obstacle =
-      this.directory.condition === "empty" ? undefined : whyNotAside(this.#ports.disk, this.#options.dataDir);
-    return { name, peerUrls, start: start && { ...start, obstacle }, isStandby: reserve === "standby" };
+    const start = peers && {
+      token: this.token,
+      former: this.directory.former,
+      rejoinsRemoved: peers.rejoinsRemoved,
+      obstacle: this.directory.condition === "empty" ? undefined : whyNotAside(this.#ports.disk, this.#options.dataDir),
+      isLeaving: this.directory.leaving !== undefined,
+    };
+    return { name, peerUrls, start, isStandby: reserve === "standby" };
   }
 
   /** Opens the ports, unless they are open. */
@@ -111,6 +121,8 @@ export class WaitingMachine implements WaitingHost {
       condition: this.directory.condition,
       name: this.#options.name,
       peerUrls: this.#options.advertisePeerUrls,
+      peers: this.#contacts,
+      leaving: this.directory.leaving,
       pledge: this.pledges?.pledge,
       isInitActive: this.pledges?.isActive === true,
       asideObstacle: whyNotAside(this.#ports.disk, this.#options.dataDir),
@@ -132,6 +144,7 @@ export class WaitingMachine implements WaitingHost {
       zone,
       isStandby: reserve === "standby",
       peerUrls,
+      peers: this.#contacts,
       contacts: [...this.#contacts, ...this.#callers],
       condition: this.directory.condition,
       pledge: this.pledges?.pledge,

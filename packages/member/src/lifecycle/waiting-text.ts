@@ -17,7 +17,7 @@ function needText({ name, advertisePeerUrls }: MemberOptions, need: Need): strin
   const urls = advertisePeerUrls.join();
   switch (need.kind) {
     case "init":
-      return "No contact knows a cluster. To found a new one, run `quorate init` once, with the same --peers.";
+      return "No contact knows a cluster. If this machine has data on a volume, mount it. If its cluster runs elsewhere, add a member to --peers. To found a new cluster, run `quorate init` once, with the same --peers.";
     case "quorum":
       return "No contact has a quorum. Start the missing members. If they are lost for good, run `quorate recover` with the same --peers.";
     case "one-cluster":

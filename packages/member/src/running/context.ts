@@ -9,6 +9,7 @@ import {
 } from "@quorate/base";
 import type { RawNode } from "@quorate/raft";
 import type { Membership } from "@quorate/state";
+import { LeftUrls } from "../asking/left-urls.ts";
 import { Machines } from "../asking/machines.ts";
 import type { Storage } from "../data-dir/index.ts";
 import type { ClusterDirectory, MemberObserver, MemberOptions, MemberPorts, PeerLink } from "../options.ts";
@@ -43,6 +44,7 @@ export class RunningContext implements MemberContext {
   readonly logger: Logger;
   readonly directory: ClusterDirectory;
   readonly machines: Machines;
+  readonly left: LeftUrls;
   readonly observer: MemberObserver | undefined;
   readonly link: PeerLink;
   readonly storage: Storage;
@@ -66,7 +68,8 @@ export class RunningContext implements MemberContext {
     this.scheduler = ports.scheduler;
     this.logger = ports.logger;
     this.directory = ports.directory;
-    this.machines = new Machines(ports, deadlinesFor(options));
+    this.left = new LeftUrls(storage, ports.peers !== undefined, fail);
+    this.machines = new Machines(ports, deadlinesFor(options), this.left);
     this.observer = ports.observer;
     const guarded = new GuardedLink(link);
     this.link = guarded;

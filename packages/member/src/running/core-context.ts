@@ -1,6 +1,7 @@
 import type { Clock, ClusterId, Logger, MemberId, Scheduler } from "@quorate/base";
 import type { RawNode } from "@quorate/raft";
 import type { Membership } from "@quorate/state";
+import type { LeftUrls } from "../asking/left-urls.ts";
 import type { Machines } from "../asking/machines.ts";
 import type { Storage } from "../data-dir/index.ts";
 import type { ClusterDirectory, MemberObserver, MemberOptions, PeerLink } from "../options.ts";
@@ -16,6 +17,7 @@ export interface CoreContext {
   readonly logger: Logger;
   readonly directory: ClusterDirectory;
   readonly machines: Machines;
+  readonly left: LeftUrls;
   readonly observer: MemberObserver | undefined;
   readonly link: PeerLink;
   readonly storage: Storage;

@@ -16,28 +16,29 @@ import {
 import type { Message, MessageChannel, Status } from "@quorate/raft";
 import { memberJson, type Outcome, reportedVersion, type Requester, type StateMachine } from "@quorate/state";
 import { WatchHub } from "@quorate/watch";
+import type { LeftUrls } from "../asking/left-urls.ts";
+import type { Storage } from "../data-dir/index.ts";
+import type { MemberOptions, MemberPorts, PeerLink } from "../options.ts";
+import { isPendingVoter, listedForPeers } from "../records/pending-voters.ts";
+import { isSpareWith } from "../records/spares.ts";
+import type { EarlyElection } from "./elections/early-election.ts";
+import type { Leadership } from "./elections/leadership.ts";
+import type { Identity } from "./identity/identity.ts";
+import type { LeaseRequests } from "./leases/lease-requests.ts";
+import type { Lessor } from "./leases/lessor.ts";
 import type { AttributePublisher } from "./membership/attribute-publisher.ts";
 import type { BlockedMachines } from "./membership/blocked-machines.ts";
 import type { MembershipChanges } from "./membership/changes.ts";
 import type { CommitTimes } from "./membership/commit-times.ts";
 import type { Links } from "./membership/links.ts";
-import { isPendingVoter, listedForPeers } from "../records/pending-voters.ts";
-import type { Storage } from "../data-dir/index.ts";
-import type { EarlyElection } from "./elections/early-election.ts";
-import type { FeatureCheck } from "./requests/feature-check.ts";
-import { answerIdentityCall } from "./messages/answers.ts";
-import type { Identity } from "./identity/identity.ts";
-import type { Leadership } from "./elections/leadership.ts";
-import { IncomingMessages, type Refusal } from "./messages/incoming-messages.ts";
-import type { LeaseRequests } from "./leases/lease-requests.ts";
-import type { Lessor } from "./leases/lessor.ts";
-import type { Operations } from "./operations/operations.ts";
 import { checkPeer } from "./membership/peer-check.ts";
-import type { MemberOptions, MemberPorts, PeerLink } from "../options.ts";
+import { answerIdentityCall } from "./messages/answers.ts";
+import { IncomingMessages, type Refusal } from "./messages/incoming-messages.ts";
+import type { Operations } from "./operations/operations.ts";
 import { MemberParts } from "./parts.ts";
 import type { ClusterSettings } from "./policy/cluster-settings.ts";
 import type { Policy } from "./policy/policy.ts";
-import { isSpareWith } from "../records/spares.ts";
+import type { FeatureCheck } from "./requests/feature-check.ts";
 import type { Waiter } from "./requests/pending-proposals.ts";
 import type { ReadWaiter } from "./requests/reads.ts";
 import { stayingUp, type StopReason } from "./stop-reason.ts";
@@ -60,6 +61,8 @@ export class Member {
   readonly features: FeatureCheck;
   /** Knows the disks and histories of the members. */
   readonly identity: Identity;
+  /** The stored URLs that this member must not call. */
+  readonly left: Pick<LeftUrls, "bars">;
   readonly leadership: Leadership;
   readonly earlyElection: Pick<EarlyElection, "isRunning" | "whenOver">;
   /** Revokes and renews leases while this member is the leader. */
@@ -121,6 +124,7 @@ export class Member {
     this.blocked = parts.blocked;
     this.links = parts.readiness.links;
     this.identity = parts.context.identity;
+    this.left = parts.context.left;
     this.publisher = parts.publisher;
     this.features = parts.requests.features;
     this.leadership = parts.leadership;
@@ -142,6 +146,7 @@ export class Member {
     events.onCommitted = () => loop.schedule();
     peers.start(this.#storage.remotes);
     this.identity.onApplied(applier.applied);
+    this.#parts.startLine.onTick(false);
     if (this.machine.membership.isRemoved(this.id)) {
       // The other members may still need the vote and the commit index of this member.
       selfRemoval.begin(true);
@@ -292,6 +297,7 @@ export class Member {
       changes.proposeNext();
       this.#parts.readiness.onTick();
       this.#parts.promoter.onTick();
+      this.#parts.replacement.onTick();
       this.#parts.driver.advance();
       this.#parts.policy.onTick();
       if (this.isSpare) leaders.forgetSilentLeader();

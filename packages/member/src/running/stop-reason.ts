@@ -12,7 +12,7 @@ export type StopReason =
 
 type OnStop = (reason: StopReason) => void;
 
-/** With `quorate start`, the process outlives a member that was removed or given up. It then waits for a new place. */
+/** With `quorate start`, the process outlives a member that was removed. It then waits for a new place. */
 export function stayingUp(
   { dataDir, name, advertisePeerUrls }: MemberOptions,
   { disk, logger }: MemberPorts,
@@ -22,8 +22,7 @@ export function stayingUp(
   return (reason) => {
     // The others may still need the vote of this member.
     if (reason.kind === "removed" && !reason.known) return onStop({ kind: "rejoin" });
-    const isEnded =
-      reason.kind === "conflict" ? reason.isFinal || reason.isGivenUp === true : reason.kind === "removed";
+    const isEnded = reason.kind === "conflict" ? reason.isFinal : reason.kind === "removed";
     if (!isEnded) return onStop(reason);
     logger.log("warn", "the cluster has gone on without this member; its files are kept", { "data-dir": dataDir });
     const { clusterId, memberId: id, machine, remotes } = storage;

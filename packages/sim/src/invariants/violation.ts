@@ -1,7 +1,19 @@
 import type { InvariantId } from "./catalogue.ts";
 
 /** How a story of an operator can fail. */
-type StoryRule = "split" | "loss" | "stray" | "stuck" | "advice" | "founding" | "healing";
+type StoryRule =
+  | "split"
+  | "loss"
+  | "stray"
+  | "stuck"
+  | "advice"
+  | "founding"
+  | "healing"
+  | "neighbour"
+  | "left-behind"
+  | "destroyed"
+  | "address"
+  | "quorum";
 
 /** What a check can report: a broken invariant, a scenario that went wrong, or an error in the scenario itself. */
 export type CheckId = InvariantId | `${"M" | "D" | "N" | "T" | "P"}${number}` | StoryRule | "script";

@@ -362,8 +362,9 @@ export class SimNode implements Host {
     this.process = undefined;
     this.member = undefined;
     this.waiting = undefined;
-    // Only the process that has obeyed `quorate recover` knows of it.
-    if (downReason !== "stopped" && this.nextStart.isRecovering === true) this.nextStart = {};
+    // Only the process that has obeyed `quorate recover`, or leaves its side, knows of it.
+    if (downReason !== "stopped" && (this.nextStart.isRecovering ?? this.nextStart.leaving) !== undefined)
+      this.nextStart = {};
     this.downReason = downReason;
     this.disk.faults.stepsLeft = 0;
     this.disk.faults.syncStepsLeft = 0;

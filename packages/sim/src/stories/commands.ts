@@ -1,8 +1,10 @@
 /** Runs `quorate init` and `quorate recover` on the operator's machine. */
 import { createHash } from "node:crypto";
 import {
+  type Choice,
   type InitBackup,
   initCluster,
+  keepSide,
   LifecycleError,
   planRecovery,
   recoverCluster,
@@ -12,6 +14,7 @@ import { directoryFor } from "../network/cluster-directory.ts";
 import { ProcessClock } from "../time/clock.ts";
 import { RandomStream } from "../time/random-stream.ts";
 import { SimProcess } from "../time/scheduler.ts";
+import type { Judge } from "./judge.ts";
 import type { Machine } from "./machine.ts";
 import type { Site } from "./site.ts";
 
@@ -21,6 +24,12 @@ const patienceMs = 12_000;
 
 export interface CommandRun {
   readonly contacts: readonly Machine[];
+  /** Where the command runs. Default: the workstation. */
+  readonly on?: Machine;
+  /** Runs while the operator reads the first plan. */
+  readonly meanwhile?: (() => Promise<unknown>) | undefined;
+  /** For `--without`. */
+  readonly without?: readonly Machine[];
   /** The command is killed when it has sent this number of requests that change a machine. */
   readonly cut?: number | undefined;
 }
@@ -28,13 +37,13 @@ export interface CommandRun {
 /** Returns whether the command has succeeded. */
 async function run(
   site: Site,
-  { contacts, cut }: CommandRun,
+  { contacts, cut, on = site.workstation, without = [] }: CommandRun,
   command: (ports: ToolPorts) => Promise<unknown>,
 ): Promise<boolean> {
   const { network, scheduler, plan, workstation } = site;
   const process = new SimProcess(workstation.number);
   const random = new RandomStream(plan.seed, `command ${++workstation.boots}`);
-  const directory = directoryFor(network, workstation, process);
+  const directory = directoryFor(network, on, process);
   let sent = 0;
   const identity: typeof directory.identity = (urls, body, ms, over) => {
     if (!process.alive) return new Promise(() => undefined);
@@ -47,6 +56,7 @@ async function run(
     directory: { ...directory, identity },
     clock: new ProcessClock(scheduler, process, workstation.time, random, workstation.speed),
     random,
+    without: without.map(({ name, url }) => ({ text: name, has: (other: string) => other === url })),
     contacts: async () => contacts.map(({ url }) => url),
   })
     .then(
@@ -65,7 +75,8 @@ async function run(
 export function init(site: Site, how: CommandRun, bytes?: Buffer): Promise<boolean> {
   const backup: InitBackup | undefined = bytes && {
     file: { size: () => bytes.length, readAt: (target, position) => bytes.copy(target, 0, position) },
-    bump: 1000,
+    // As with the clock, a later restore begins at a higher revision.
+    bump: 1000 + Math.floor(site.scheduler.nowUs / 1000),
     sha256: () => createHash("sha256"),
   };
   return run(site, how, (ports) => initCluster(ports, { timeoutMs, backup }));
@@ -76,7 +87,22 @@ export function recover(site: Site, how: CommandRun, onPlan: () => void = () => 
   return run(site, how, async (ports) => {
     const plan = await planRecovery(ports, timeoutMs);
     site.note(`  recover: ${plan.kind} from ${plan.from.card.name}`);
+    await how.meanwhile?.();
     onPlan();
     await recoverCluster(ports, plan, timeoutMs);
   });
+}
+
+/** @param member as `--keep` takes it. */
+export function keep(site: Site, judge: Judge, how: CommandRun, member: string): Promise<boolean> {
+  const agree = async ({ kept, leaving, recovery }: Choice, isRepeated: boolean): Promise<void> => {
+    const keys = leaving.flatMap(({ stake }) => stake?.keys ?? []);
+    site.note(
+      `  keep ${member}: ${recovery === undefined ? "no jump" : "a jump"}, and the other side has ${keys.join()}`,
+    );
+    if (!isRepeated) await how.meanwhile?.();
+    judge.onAgreed(keys);
+    judge.onForced(site.machines.filter((one) => kept.some(({ url }) => url === one.url)));
+  };
+  return run(site, how, (ports) => keepSide(ports, { member, timeoutMs, agree }));
 }

@@ -14,10 +14,12 @@ interface Inventory {
   readonly equal: readonly string[];
   /** Whether each start line lists all members. */
   readonly hasFullLists: boolean;
+  /** Whether the last step may have left two sides. */
+  readonly hasSides: boolean;
 }
 
 function inventoryOf(beginning: Beginning, hasPeers = false): Inventory {
-  const members = beginning === "one" ? ["m1"] : ["m1", "m2", "m3"];
+  const members = beginning === "one" ? ["m1"] : ["m1", "m2", "m3", ...(beginning === "standby" ? ["m4"] : [])];
   const isGrown = beginning === "grown";
   return {
     hasPeers,
@@ -25,8 +27,9 @@ function inventoryOf(beginning: Beginning, hasPeers = false): Inventory {
     abandoned: [],
     copies: new Map(members.map((name) => [name, isGrown && name === "m1" ? [0, 1] : [1]])),
     nextCopy: 2,
-    equal: isGrown ? members.slice(1) : members,
+    equal: isGrown ? members.slice(1) : members.slice(0, 3),
     hasFullLists: !isGrown,
+    hasSides: false,
   };
 }
 
@@ -76,6 +79,30 @@ function commandSteps(members: readonly string[]): Step[] {
   ];
 }
 
+const drillKinds = ["idle-drill", "drill", "split", "split-removed"] as const;
+
+/** Faults of the network and of the surroundings, and the choice that may follow. */
+function surroundingSteps({ members, abandoned, hasSides }: Inventory): Step[] {
+  const atEach = (kinds: readonly StepKind[], names: readonly string[]): Step[] =>
+    kinds.flatMap((kind) => names.map((name) => ({ kind, machines: [name] })));
+  const choices = atEach(["keep"], hasSides ? [...members, ...abandoned] : []);
+  const allButOne = members.length > 2 ? members.map((name) => without(members, name)) : [];
+  return [
+    ...atEach(["mount-late", "clone", "neighbour"], members),
+    ...atEach([...drillKinds, "isolate", "slow", "misaddress", "namesake"], members.length > 1 ? members : []),
+    ...(members.length > 1 ? [members, ...allButOne] : []).map((machines): Step => ({ kind: "mount-late", machines })),
+    { kind: "rename", machines: members },
+    ...allButOne.map((machines): Step => ({ kind: "reimage", machines })),
+    ...(members.length === 3 ? [{ kind: "autoscale", machines: [] } as const] : []),
+    ...choices.flatMap((step): Step[] => [
+      step,
+      { ...step, isDoubled: true },
+      ...[1, 2, 3, 4, 5, 6, 7].map((cut) => ({ ...step, cut })),
+      ...without(members, ...step.machines).map((away) => ({ ...step, away })),
+    ]),
+  ];
+}
+
 /** Returns the steps that can be taken with the `present` machines. */
 function stepsWith(present: readonly string[], inventory: Inventory): Step[] {
   const { members, abandoned, hasFullLists } = inventory;
@@ -99,7 +126,10 @@ function stepsWith(present: readonly string[], inventory: Inventory): Step[] {
     ...each("restart", present.length > 0 ? ordersOf(present) : []),
   ];
   if (!inventory.hasPeers) return steps;
-  return [...steps.filter(({ kind }) => !flagKinds.includes(kind)), ...(isAnyAway ? [] : commandSteps(members))];
+  return [
+    ...steps.filter(({ kind }) => !flagKinds.includes(kind)),
+    ...(isAnyAway ? [] : [...commandSteps(members), ...surroundingSteps(inventory)]),
+  ];
 }
 
 /** Tells whether a step names equal machines in their order. Each other order tells the same story. */
@@ -119,7 +149,9 @@ function stepsOf(inventory: Inventory): Step[] {
 
 function membersAfter({ kind, machines }: Step, { members, copies }: Inventory): readonly string[] {
   const [next, afterNext] = [`m${copies.size + 1}`, `m${copies.size + 2}`];
-  if (kind === "grow" || kind === "replace" || kind === "move") return [...without(members, ...machines), next];
+  if (kind === "autoscale") return [next, afterNext, `m${copies.size + 3}`];
+  if (kind === "split-removed") return without(members, ...machines);
+  if (["grow", "replace", "move", "neighbour"].includes(kind)) return [...without(members, ...machines), next];
   if (kind === "lengthen" && members.length === 1) return [...members, next, afterNext];
   return kind === "force" || kind === "restore-alone" ? machines : members;
 }
@@ -133,7 +165,13 @@ function inventoryAfter(step: Step, before: Inventory): Inventory {
   return {
     hasPeers: before.hasPeers,
     members,
-    abandoned: [...without(before.abandoned, ...machines), ...without(before.members, ...members)],
+    // The machine whose address a neighbour has taken never returns.
+    abandoned:
+      kind === "neighbour"
+        ? before.abandoned
+        : [...without(before.abandoned, ...machines), ...without(before.members, ...members)],
+    hasSides:
+      ["drill", "split", "split-removed"].includes(kind) || (kind === "init-from" && machines.length < members.length),
     copies,
     nextCopy: before.nextCopy + 1,
     equal: treatedAlike.length > 1 ? treatedAlike : without(before.equal, ...machines, away),
@@ -183,7 +221,13 @@ function* sequences(inventory: Inventory, length: number): Generator<Step[]> {
 const emptyingKinds: readonly StepKind[] = ["wipe", "lengthen"];
 
 export function* allStories(length: number): Generator<Story> {
-  for (const beginning of beginnings) {
+  // A standby differs from a spare only if the first step is about it.
+  for (const steps of sequences(inventoryOf("standby", true), length)) {
+    const [{ kind, machines, cut, isDoubled }] = steps as [Step];
+    if ([...drillKinds, "isolate", "recover"].includes(kind) && machines.join() === "m4" && !cut && !isDoubled)
+      yield { beginning: "standby", line: "start", steps };
+  }
+  for (const beginning of beginnings.filter((one) => one !== "standby")) {
     for (const steps of damageSequences(inventoryOf(beginning), length)) yield { beginning, line: "--rejoin", steps };
     for (const steps of sequences(inventoryOf(beginning), length)) {
       yield { beginning, line: "--rejoin", steps };

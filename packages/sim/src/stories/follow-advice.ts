@@ -14,7 +14,7 @@ import type { Judge } from "./judge.ts";
 import { holds, type Machine, newPast } from "./machine.ts";
 import { addMember, idAt, listOf, removeMember } from "./operator.ts";
 import type { Site } from "./site.ts";
-import { empty } from "./start-steps.ts";
+import { empty, goneContacts } from "./start-steps.ts";
 import { recordMove } from "./steps.ts";
 import { paths, readFile, toolOn, writeFile } from "./tools.ts";
 
@@ -144,7 +144,11 @@ async function executeByCommands(
   for (const machine of contacts) machine.turnOn();
   await site.settle();
   if (backup !== undefined) judge.onInit(contacts);
-  await (backup === undefined ? recover(site, { contacts }) : init(site, { contacts }, backup));
+  await (backup === undefined
+    ? recover(site, { contacts })
+    : init(site, { contacts, without: goneContacts(site, contacts) }, backup));
+  await site.settle();
+  for (const one of contacts) if (one.waiting?.reason.includes("add a member to --peers")) one.setContacts(contacts);
   await site.until(() => contacts.every(({ isReady }) => isReady), rejoinMs);
 }
 

@@ -1,5 +1,7 @@
 /** Judges a story as a user would: by the writes that the members acknowledge, and by those that they still hold. */
+import type { MemberId } from "@quorate/base";
 import { check } from "../invariants/violation.ts";
+import { Ledger } from "./ledger.ts";
 import { holds, type Machine } from "./machine.ts";
 import type { Site } from "./site.ts";
 
@@ -28,6 +30,9 @@ export class Judge {
   /** Whether a cluster has gone on without others that hold data, on purpose or within a documented limit. */
   hasForked = false;
   readonly #site: Site;
+  readonly #ledger: Ledger;
+  /** The machines of other clusters, each with the ID of its member. */
+  readonly #neighbours: Map<Machine, MemberId | undefined> = new Map();
   readonly #writes: Write[] = [];
   #count = 0;
   /** The end of the longest log since a cluster has served. */
@@ -36,6 +41,7 @@ export class Judge {
 
   constructor(site: Site) {
     this.#site = site;
+    this.#ledger = new Ledger(site);
   }
 
   /** The acknowledged writes that no step has given up. */
@@ -43,9 +49,37 @@ export class Judge {
     return this.#writes.filter(({ excuse }) => excuse === undefined).map(({ key }) => key);
   }
 
-  /** The operator accepts the loss of these writes. */
+  /** A cluster may serve without these writes. The ledger still follows them on the disks that have them. */
   giveUp(keys: readonly string[], excuse: string): void {
     for (const write of this.#writes) if (keys.includes(write.key)) write.excuse ??= excuse;
+  }
+
+  /** The operator has seen these writes, and agrees to drop them. */
+  onAgreed(shownKeys: readonly string[]): void {
+    this.giveUp(shownKeys, "the operator has kept the other side");
+    this.#ledger.onAgreed(shownKeys);
+  }
+
+  /** From now on, this machine must stay the only member of its own cluster, with its data. @throws Violation */
+  async onNeighbour(machine: Machine): Promise<void> {
+    await this.#site.put(machine, machine.name);
+    this.#neighbours.set(machine, machine.member?.id);
+    await this.#checkOutsiders();
+  }
+
+  async #checkOutsiders(): Promise<void> {
+    const site = this.#site;
+    for (const [machine, id] of this.#neighbours) {
+      const { member, name } = machine;
+      const isWhole = member !== undefined && member.id === id && member.machine.membership.list().length === 1;
+      const serves = isWhole && holds(member, name) && (await site.put(machine, name));
+      check(serves, "neighbour", () => `the cluster of ${name} has not kept its member, its data and its quorum`);
+    }
+    for (const outsider of site.outsiders.filter(({ isReady }) => isReady)) {
+      await site.put(outsider, outsider.name);
+      const invaded = site.machines.find(({ member }) => member !== undefined && holds(member, outsider.name));
+      check(invaded === undefined, "neighbour", () => `a write to ${outsider.name} has landed on ${invaded?.name}`);
+    }
   }
 
   /** Tells whether empty directories have founded a cluster while this machine was away with the data. */
@@ -73,20 +107,22 @@ export class Judge {
   /**
    * Sends a write to each leader, and checks those that acknowledge it.
    *
+   * @param spared gets no write.
    * @returns the machines that serve.
    * @throws Violation
    */
-  async write(): Promise<Machine[]> {
+  async write(spared?: Machine): Promise<Machine[]> {
     const site = this.#site;
     const isIntended = site.line !== "start" || site.clusterIds.size <= this.#foundingsMax;
     check(isIntended, "founding", () => "there is one more cluster than the operator has asked for");
     const clusters: Machine[][] = [];
-    for (const leader of site.leaders) {
+    for (const leader of site.leaders.filter((one) => one !== spared)) {
       const key = `w${++this.#count}`;
       const { member } = leader;
       if (member === undefined || !(await site.put(leader, key))) continue;
       const cluster = site.clusterOf(leader);
       site.note(`${namesOf(cluster)} acknowledge ${key}`);
+      this.#ledger.checkCluster(member, cluster);
       const lacking = this.#writes.filter((write) => !holds(member, write.key));
       for (const write of lacking)
         if (!write.rivals.some((rival) => holds(member, rival))) this.#onLoss(write, cluster);
@@ -99,6 +135,8 @@ export class Judge {
     }
     await site.sleep(spreadMs);
     this.#look(clusters);
+    this.#ledger.checkCopies();
+    await this.#checkOutsiders();
     return clusters.flat();
   }
 
@@ -140,8 +178,9 @@ export class Judge {
     for (const machine of machines) {
       const { member, past } = machine;
       const servedWith = union(past.servedWith, clusters.find((cluster) => cluster.includes(machine)) ?? []);
-      if (member !== undefined)
-        machine.past = { ...past, servedWith, writes: keys.filter((key) => holds(member, key)) };
+      if (member === undefined) continue;
+      const writes = keys.filter((key) => holds(member, key));
+      machine.past = { ...past, servedWith, writes, held: union(past.held, writes) };
     }
     for (const machine of machines.filter(({ isOn, past }) => isOn && past.writes.length === 0)) {
       const met = machines.filter((other) => other.isUp && (machine.calls(other) || other.calls(machine)));

@@ -12,6 +12,8 @@ export interface Past {
   readonly kind: "original" | "copied" | "outdated" | "emptied" | "restored" | "rolled-back" | "damaged";
   /** The keys of the acknowledged writes that it holds. */
   readonly writes: readonly string[];
+  /** The writes that it has held, also in files that were set aside since. Only a step of the story takes them away. */
+  readonly held: readonly string[];
   /** The writes of the members that ran while a process on this directory could call them. */
   readonly heardOf: readonly string[];
   /** The machines that have served together with it. */
@@ -21,9 +23,15 @@ export interface Past {
 export const newPast = (kind: Past["kind"], writes: readonly string[] = []): Past => ({
   kind,
   writes,
+  held: writes,
   heardOf: [],
   servedWith: [],
 });
+
+export const copyOf = (past: Past): Past => (past.kind === "original" ? { ...past, kind: "copied" } : past);
+
+/** The bytes by which the ledger finds a write on a disk. */
+export const valueFor = (key: string): Uint8Array => utf8Encode(`<the value of ${key}>`);
 
 export function holds(member: Member, key: string): boolean {
   const found = member.machine.store.range({ key: utf8Encode(key), rangeEnd: emptyBytes, revision: 0 });
@@ -38,6 +46,10 @@ export class Machine extends SimNode {
   isAbandoned = false;
   /** The machine to which its directory was copied. */
   successor: Machine | undefined;
+  /** It has no connection to other machines. */
+  isCutOff = false;
+  /** The advice in its log, and the messages with which its processes have ended, since the operator last acted here. */
+  readonly advice: Set<string> = new Set();
   /** When a process last ended by itself. */
   exitedUs = -1;
   past: Past = newPast("original");
@@ -54,12 +66,17 @@ export class Machine extends SimNode {
     return member?.publisher.isPublished === true && (!member.isLearner || member.isSpare) && member.identity.mayVote;
   }
 
+  /** Sets `--name` and the advertised URL. */
+  advertise(name: string, url: string = this.url): void {
+    Object.assign(this.overrides, { name, advertisePeerUrls: [url] });
+  }
+
   /** Tells whether its process calls the other machine. One without a log knows only its start line. */
   calls(other: Machine): boolean {
     const urls = this.member?.machine.membership.list().map(({ peerUrls }) => peerUrls) ?? [
       ...this.initialCluster.cluster.values(),
     ];
-    return other !== this && urls.flat().includes(other.url);
+    return other !== this && !this.isCutOff && !other.isCutOff && urls.flat().includes(other.url);
   }
 
   /** Gives it the line of `quorate start`. */

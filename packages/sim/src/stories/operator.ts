@@ -2,7 +2,7 @@
 import type { MemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import type { InitialCluster } from "../machine/node-state.ts";
-import type { Machine } from "./machine.ts";
+import { copyOf, type Machine } from "./machine.ts";
 import type { Site } from "./site.ts";
 
 /** Members refuse some changes for five seconds after they have connected. */
@@ -51,4 +51,19 @@ export async function removeMember(site: Site, machine: Machine): Promise<boolea
     const id = idAt(leader, machine);
     if (id !== undefined) await leader.changes.remove(id);
   });
+}
+
+/** Stops a machine, and copies its directory to a new one, which stays off. */
+export async function moveDirectory(site: Site, machine: Machine): Promise<Machine> {
+  await machine.shutDown();
+  const successor = site.addMachine();
+  const { state, cluster } = machine.initialCluster;
+  successor.initialCluster = { state, cluster: new Map(cluster).set(machine.memberName, [successor.url]) };
+  Object.assign(successor.overrides, machine.overrides);
+  successor.advertise(machine.memberName);
+  successor.disk.restore(machine.disk.image(), "files");
+  successor.past = copyOf(machine.past);
+  machine.successor = successor;
+  machine.isAbandoned = true;
+  return successor;
 }

@@ -8,13 +8,14 @@ import { followAdvice } from "./follow-advice.ts";
 import { Judge } from "./judge.ts";
 import type { Machine } from "./machine.ts";
 import { addMember, listOf } from "./operator.ts";
+import { choiceOf, followPrintedAdvice, makeChoice } from "./printed-advice.ts";
 import { Site } from "./site.ts";
 import type { Backup } from "./step-context.ts";
 import { actions } from "./steps.ts";
 import { type Step, stepText, type Story, storyText } from "./story.ts";
 
 export type Ending =
-  /** `advised`: the cluster was stuck, and serves since the operator has followed the advice. */
+  /** `advised`: the cluster or a member was stuck, and serves since the operator has followed the advice. */
   | { readonly kind: "served" | "advised" }
   | { readonly kind: "failed"; readonly rule: string; readonly message: string };
 
@@ -46,7 +47,9 @@ class StoryRun {
   async #begin(): Promise<Backup> {
     const { site } = this;
     const { beginning } = this.#story;
-    const founders = Array.from({ length: beginning === "three" ? 3 : 1 }, () => site.addMachine());
+    const founders = Array.from({ length: beginning === "three" || beginning === "standby" ? 3 : 1 }, () =>
+      site.addMachine(),
+    );
     for (const machine of founders) {
       if (site.line === "start") machine.setContacts(founders);
       else machine.initialCluster = { state: "new", cluster: listOf(founders) };
@@ -63,6 +66,11 @@ class StoryRun {
       this.#copyDirectories(0);
       for (const machine of [site.addMachine(), site.addMachine()]) await addMember(site, machine);
       await this.#settleAndWrite();
+    }
+    if (beginning === "standby") {
+      const standby = site.addMachine();
+      Object.assign(standby.overrides, { reserve: "standby" });
+      await addMember(site, standby);
     }
     await this.#settleAndWrite(1);
     invariant(bytes !== undefined && this.#serving.length === site.machines.length, "the first cluster does not serve");
@@ -87,27 +95,41 @@ class StoryRun {
     const machine = machines[0] ?? site.machine("m1");
     const others = this.#serving.filter((one) => !one.isAbandoned && !machines.includes(one));
     // One machine is a stray. Two can be the quorum of an older cluster.
-    const isStray = step.away === undefined && machines.length === 1 && strayKinds.has(step.kind);
+    const isStray =
+      step.away === undefined && site.repairs.length === 0 && machines.length === 1 && strayKinds.has(step.kind);
     const isEstablished = isStray && others.length * 2 > site.members.length;
     const wasPassedOver = this.#judge.wasPassedOver(machine);
     if (step.away !== undefined) site.machine(step.away).turnOff();
+    const earlierFaults = site.repairs.length;
     const isTaken = await actions[step.kind]({ site, judge: this.#judge, backup, step, machines, machine });
     // If it returns with that data, the new cluster is the stray.
     const hasOlderRight = wasPassedOver && this.#judge.wasPassedOver(machine);
     await this.#settleAndWrite(copy);
     const stopped = isEstablished && !hasOlderRight ? others.find((one) => !this.#serving.includes(one)) : undefined;
     check(stopped === undefined, "stray", () => `${machine.name} has stopped the established member ${stopped?.name}`);
+    await this.#repair(earlierFaults);
     return isTaken;
+  }
+
+  /** Ends the oldest faults of the network. */
+  async #repair(count: number): Promise<void> {
+    if (count === 0) return;
+    for (const repair of this.site.repairs.splice(0, count)) repair();
+    await this.#settleAndWrite();
   }
 
   /** Next to a cluster that serves, `quorate start` needs no help, unless its directory is of another cluster or history. */
   async #checkHealing(): Promise<void> {
     const { site } = this;
-    // Nobody calls a machine that was given up, so it must have a member in its list, or be in the list of one.
+    // A machine must not join a cluster that has none of its contacts, and does not expect it.
     const hasContact = (one: Machine): boolean =>
-      site.members.some(
-        (other) =>
-          other !== one && (one.contacts?.includes(other.url) || other.contacts?.includes(one.url) || other.calls(one)),
+      site.members.some((other) => other.isReady && (one.contacts?.includes(other.url) || other.calls(one)));
+    // It waits for `replace-after` if its name is a member at another address.
+    const isNamesake = (one: Machine): boolean =>
+      site.leaders.some(({ member }) =>
+        member?.machine.membership
+          .list()
+          .some(({ name, peerUrls }) => name === one.memberName && !peerUrls.includes(one.url)),
       );
     // After a rollback that nobody could notice, it may have the last copy of writes. So only an operator gives it up.
     const hasForked = ({ member }: Machine): boolean =>
@@ -116,7 +138,11 @@ class StoryRun {
           leader && member?.identity.peer(leader.id).hasConflict && !leader.machine.membership.isRemoved(member.id),
       );
     const isIdle = (one: Machine): boolean =>
-      !one.isReady && one.exitedUs < 0 && !hasForked(one) && (one.waiting === undefined || hasContact(one));
+      !one.isReady &&
+      choiceOf(one) === undefined &&
+      one.exitedUs < 0 &&
+      !hasForked(one) &&
+      (one.waiting === undefined || (hasContact(one) && !isNamesake(one)));
     if (site.clusterIds.size > 1 || !site.members.some(isIdle)) return;
     await site.until(() => !site.members.some(isIdle), healingMs);
     const idle = site.members.find(isIdle);
@@ -130,14 +156,18 @@ class StoryRun {
 
   async #end(backup: Backup): Promise<Ending> {
     const { site } = this;
+    await this.#repair(site.repairs.length);
     site.note("end: all members are on");
     const isComplete = site.members.every((machine) => this.#serving.includes(machine));
     for (const machine of site.members) machine.turnOn();
     if (!isComplete) await this.#settleAndWrite();
     if (this.#serving.length === 0 && this.#judge.isHarmless) await this.#settleAndWrite();
+    const hasChosen = this.#serving.length === 0 && (await makeChoice(site, this.#judge));
+    if (hasChosen) await this.#settleAndWrite();
     if (this.#serving.length > 0) {
-      if (site.line === "start") await this.#checkHealing();
-      return { kind: "served" };
+      if (site.line !== "start") return { kind: "served" };
+      await this.#checkHealing();
+      return { kind: (await followPrintedAdvice(site, this.#judge)) || hasChosen ? "advised" : "served" };
     }
     check(!this.#judge.isHarmless, "stuck", () => "the story is harmless, but no cluster serves");
     if (await followAdvice(site, this.#judge)) await this.#settleAndWrite();

@@ -3,13 +3,14 @@ import { errorText, utf8Encode } from "@quorate/base";
 import type { MemberOptions } from "@quorate/member";
 import { anonymous, RequestKind } from "@quorate/state";
 import { GlobalLog } from "../invariants/global-log.ts";
-import type { NodeWatcher, NodeWorld } from "../machine/node.ts";
 import type { InitialCluster } from "../machine/node-state.ts";
+import type { NodeWatcher, NodeWorld } from "../machine/node.ts";
+import type { Link } from "../network/link.ts";
 import { Network } from "../network/network.ts";
 import { drawPlan, type Plan } from "../plan.ts";
 import { RandomStream } from "../time/random-stream.ts";
 import { EventKind, Scheduler } from "../time/scheduler.ts";
-import { Machine } from "./machine.ts";
+import { Machine, valueFor } from "./machine.ts";
 import type { Line } from "./story.ts";
 
 const electionMs = 500;
@@ -18,7 +19,7 @@ const restartMs = 1500;
 /** If the members have not settled after this time, they wait for something. */
 const patienceMs = 8 * electionMs;
 const pollMs = 50;
-/** Above the number of each other machine. */
+/** Above the numbers of the machines, and below those of the outsiders. */
 const workstationNumber = 30;
 
 /** The machines have no faults. The seed still decides the timeouts of elections, and the order of messages. */
@@ -52,6 +53,10 @@ export class Site implements NodeWorld {
   readonly logLines: NodeWorld["logLines"];
   readonly watcher: NodeWatcher;
   readonly machines: Machine[] = [];
+  /** Machines with the same key that the operator never counts as members. */
+  readonly outsiders: Machine[] = [];
+  /** Faults that last until the end of the next step. Each function ends one. */
+  readonly repairs: (() => void)[] = [];
   readonly line: Line;
   /** Where the operator runs `quorate init` and `quorate recover`. */
   readonly workstation: Machine;
@@ -69,11 +74,12 @@ export class Site implements NodeWorld {
     this.network = new Network(this.scheduler, new RandomStream(seed, "network"), latencyUs, latencyJitterUs);
     this.network.reachesCallers = true;
     this.#print = print;
-    this.logLines =
-      print &&
-      ((name, level, message, fields) => {
-        if (level !== "info" && level !== "debug") this.note(`  ${name}: ${message} ${JSON.stringify(fields ?? {})}`);
-      });
+    this.logLines = (name, level, message, fields) => {
+      if (level === "info" || level === "debug") return;
+      const { advice, reason } = (fields ?? {}) as Record<string, string | undefined>;
+      this.machine(name).advice.add(advice ?? reason ?? message);
+      if (print !== undefined) this.note(`  ${name}: ${message} ${JSON.stringify(fields ?? {})}`);
+    };
     this.watcher = {
       ...{
         onMissing: ignore,
@@ -83,8 +89,14 @@ export class Site implements NodeWorld {
         onDiscard: ignore,
       },
       readerOf: () => ({ onEntry: ignore, onTruncate: ignore, onHardState: ignore, onDurable: ignore }),
-      onBoot: (_node, { clusterId }) => void this.clusterIds.add(clusterId),
-      onNote: (text) => this.note(`  ${text}`),
+      onBoot: (node, { clusterId }) => {
+        if (this.machines.some((one) => one === node)) this.clusterIds.add(clusterId);
+      },
+      onNote: (text) => {
+        const [, name, message = ""] = /^(\w+) (?:gives way|does not start): (.*)/.exec(text) ?? [];
+        if (name !== undefined) this.machine(name).advice.add(message);
+        this.note(`  ${text}`);
+      },
       onDown: ({ name }) => this.#supervise(this.machine(name)),
       onBroken: ({ name }, error) => {
         this.failure ??= new Error(`${name} broke: ${errorText(error)}`, { cause: error });
@@ -103,11 +115,39 @@ export class Site implements NodeWorld {
     machine.disk.watcher = undefined;
     this.machines.push(machine);
     if (this.line === "start") machine.setContacts(this.members);
+    this.#cutLinks();
     return machine;
   }
 
+  /** Returns a new outsider, which is off. */
+  addOutsider(): Machine {
+    const count = this.outsiders.length + 1;
+    const machine = new Machine(this, `x${count}`, workstationNumber + count, this.workstation.initialCluster);
+    machine.disk.watcher = undefined;
+    this.outsiders.push(machine);
+    this.#cutLinks();
+    return machine;
+  }
+
+  /** Returns the links of a machine, in both directions. */
+  linksOf(machine: Machine): Link[] {
+    const others = [...this.machines, ...this.outsiders, this.workstation].filter((one) => one !== machine);
+    return others.flatMap((other) => [this.network.link(machine, other), this.network.link(other, machine)]);
+  }
+
+  setCutOff(machine: Machine, isCutOff: boolean): void {
+    this.note(`${machine.name} is ${isCutOff ? "cut off" : "connected again"}`);
+    machine.isCutOff = isCutOff;
+    if (!isCutOff) for (const link of this.linksOf(machine)) link.setCut(false);
+    this.#cutLinks();
+  }
+
+  #cutLinks(): void {
+    for (const one of this.machines) if (one.isCutOff) for (const link of this.linksOf(one)) link.setCut(true);
+  }
+
   machine(name: string): Machine {
-    const machine = this.machines.find((one) => one.name === name);
+    const machine = [...this.machines, ...this.outsiders].find((one) => one.name === name);
     if (machine === undefined) throw new Error(`no machine is called ${name}`);
     return machine;
   }
@@ -169,8 +209,9 @@ export class Site implements NodeWorld {
   /** Waits until one leader has all members that have not exited, or until nothing happens any more. */
   async settle(ms: number = patienceMs): Promise<void> {
     const sinceUs = this.scheduler.nowUs;
-    const isOut = ({ isOn, isAlive, exitedUs, downReason, waiting }: Machine): boolean =>
+    const isOut = ({ isOn, isAlive, exitedUs, downReason, waiting, isCutOff }: Machine): boolean =>
       !isOn ||
+      isCutOff ||
       waiting?.reason.includes("stays out") === true ||
       (!isAlive && (exitedUs >= sinceUs || downReason === "removed"));
     await this.sleep(pollMs);
@@ -184,7 +225,7 @@ export class Site implements NodeWorld {
 
   /** Returns whether the write was acknowledged. */
   async put({ member }: Machine, key: string): Promise<boolean> {
-    const body = encodePutRequest({ ...newPutRequest(), key: utf8Encode(key) });
+    const body = encodePutRequest({ ...newPutRequest(), key: utf8Encode(key), value: valueFor(key) });
     return (
       member !== undefined && (await this.succeeds(member.whenProposed(RequestKind.put, body, anonymous), electionMs))
     );

@@ -8,7 +8,7 @@ import type { Action, StepContext } from "./step-context.ts";
 const laterMsMax = 12;
 
 /** Runs a command as the step says: once, interrupted, or twice at the same time. */
-async function asTold({ site, step }: StepContext, command: (cut?: number) => Promise<boolean>): Promise<true> {
+export async function asTold({ site, step }: StepContext, command: (cut?: number) => Promise<boolean>): Promise<true> {
   const laterMs = ((site.plan.seed >>> 0) % (10 * laterMsMax)) / 10;
   const second = step.isDoubled === true ? [site.sleep(laterMs).then(() => command())] : [];
   await Promise.all([command(step.cut), ...second]);
@@ -29,6 +29,10 @@ export function empty(machines: readonly Machine[]): void {
   }
 }
 
+/** Returns the machines that an operator names in `--without`. */
+export const goneContacts = (site: Site, machines: readonly Machine[]): Machine[] =>
+  site.machines.filter(({ isOn, url }) => !isOn && machines.some(({ contacts }) => contacts?.includes(url)));
+
 const initialize =
   (isRestore: boolean): Action =>
   async (context) => {
@@ -36,20 +40,42 @@ const initialize =
     if (isRestore) empty(machines);
     await keepOn(site, machines);
     judge.onInit(machines);
+    const without = goneContacts(site, machines);
     return await asTold(context, (cut) =>
-      init(site, { contacts: machines, cut }, isRestore ? backup.bytes : undefined),
+      init(site, { contacts: machines, cut, without }, isRestore ? backup.bytes : undefined),
     );
   };
 
-export const startActions: Readonly<Record<"init" | "init-from" | "recover", Action>> = {
+export const startActions: Readonly<Record<"init" | "init-from" | "reimage" | "recover", Action>> = {
   init: initialize(false),
   "init-from": initialize(true),
+  // A playbook empties some machines, and runs `init` for them. It knows nothing of the others.
+  reimage: async ({ site, machines, judge }) => {
+    empty(machines);
+    await keepOn(site, machines);
+    const isListed = ({ url }: Machine): boolean => machines.some(({ contacts }) => contacts?.includes(url));
+    if (!site.members.some((one) => !one.isOn && isListed(one))) judge.onInit(machines);
+    await init(site, { contacts: machines });
+    return true;
+  },
   recover: async (context) => {
     const { site, machines, judge } = context;
     await keepOn(site, machines);
+    const returning = site.members.find(({ isOn }) => !isOn);
+    // The survivors do not hear it yet, so only the command can notice it.
+    const comeBack = async (): Promise<void> => {
+      if (returning === undefined) return;
+      for (const link of machines.map((one) => site.network.link(returning, one))) {
+        link.setCut(true);
+        site.repairs.push(() => link.setCut(false));
+      }
+      returning.turnOn();
+      await site.until(() => returning.isUp);
+    };
+    const meanwhile = context.step.isSlow && comeBack;
     const running = machines.filter(({ isUp }) => isUp);
     return await asTold(context, (cut) =>
-      recover(site, { contacts: site.members, cut }, () => judge.onForced(running)),
+      recover(site, { contacts: site.members, cut, meanwhile }, () => judge.onForced(running)),
     );
   },
 };

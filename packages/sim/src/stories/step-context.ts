@@ -21,3 +21,9 @@ export interface StepContext {
 
 /** Returns false if the cluster has refused the step. The story then ends. */
 export type Action = (context: StepContext) => Promise<boolean>;
+
+/** Starts the members, also the one that was away. So that one learns nothing from those that the step has stopped. */
+export function startMembers({ site, step }: StepContext): true {
+  for (const machine of site.members) if (machine.name !== step.away) machine.turnOn();
+  return true;
+}

@@ -1,24 +1,18 @@
 /** Takes the steps of a story. A machine keeps its first start line, unless a step says otherwise. */
-import { restoredFiles } from "../faults/backups.ts";
 import type { CopyKind } from "../disk/disk.ts";
+import { restoredFiles } from "../faults/backups.ts";
 import { damage } from "./damage.ts";
-import { type Machine, newPast, type Past } from "./machine.ts";
-import { addMember, command, idAt, listOf, removeMember } from "./operator.ts";
+import { machineActions } from "./machine-steps.ts";
+import { copyOf, type Machine, newPast } from "./machine.ts";
+import { addMember, command, idAt, listOf, moveDirectory, removeMember } from "./operator.ts";
+import { partitionActions } from "./partition-steps.ts";
 import type { Site } from "./site.ts";
 import { empty, startActions } from "./start-steps.ts";
-import type { Action, StepContext } from "./step-context.ts";
+import { type Action, startMembers, type StepContext } from "./step-context.ts";
 import type { DamageKind, StepKind } from "./story.ts";
 
 /** Time between two machines that boot one after the other. It is enough for an election. */
 const lateMs = 1500;
-
-/** Starts the members, also the one that was away. So that one learns nothing from those that the step has stopped. */
-function startMembers({ site, step }: StepContext): true {
-  for (const machine of site.members) if (machine.name !== step.away) machine.turnOn();
-  return true;
-}
-
-const copyOf = (past: Past): Past => (past.kind === "original" ? { ...past, kind: "copied" } : past);
 
 function keepOnly({ site, machine }: StepContext): void {
   for (const one of site.machines) {
@@ -51,15 +45,7 @@ async function replace(context: StepContext): Promise<boolean> {
 /** Copies the directory to a machine with another address, starts it there, and runs `member update`. */
 async function move(context: StepContext): Promise<boolean> {
   const { site, machine } = context;
-  await machine.shutDown();
-  const successor = site.addMachine();
-  const { state, cluster } = machine.initialCluster;
-  successor.initialCluster = { state, cluster: new Map(cluster).set(machine.memberName, [successor.url]) };
-  Object.assign(successor.overrides, { name: machine.memberName, advertisePeerUrls: [successor.url] });
-  successor.disk.restore(machine.disk.image(), "files");
-  successor.past = copyOf(machine.past);
-  machine.successor = successor;
-  machine.isAbandoned = true;
+  await moveDirectory(site, machine);
   startMembers(context);
   return site.line === "start" || (await recordMove(site, machine));
 }
@@ -108,6 +94,8 @@ const damaging =
 
 export const actions: Readonly<Record<StepKind, Action>> = {
   ...startActions,
+  ...partitionActions,
+  ...machineActions,
   wait: async (context) => startMembers(context),
   grow: async (context) => startMembers(context) && (await grow(context.site)),
   "damage-log": damaging("damage-log"),

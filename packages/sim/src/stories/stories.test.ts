@@ -19,16 +19,15 @@ test.each([
   ["grown; force m1; lengthen without m1; overwrite m1 copy-2", /m4 gives way: m1 .* runs another cluster/],
   ["three; wipe m1; replace m2", /unhealthy cluster/],
   ["one start; grow; overwrite m1 copy-2", /m1: this member is fenced/],
+  ["three start; recover m1 slowly", /the command has failed: m2 .* a missing member is back/],
   ["three start; damage-log m1", /m1: set the old files of this member aside/],
   ["three start; recover m1 twice", /m3: set the old files of this member aside/],
   ["three start; put-back m1 copy-1 without m2; recover m1 m3", /recover: trust-copy from m3/],
   ["three start; replace m1; boot m1", /was removed, and stays out/],
-  ["three start; move m1 without m2; boot m1", /also runs at|has moved to/],
   ["grown start; move m1; boot m1 without m2", /m1 gives way: This member has moved to/],
-  ["grown start; move m1; boot m1 without m3", /m1 gives way: This member also runs at/],
+  ["grown start; move m1; boot m1 without m3", /m1 gives way: This member has moved to/],
   ["grown start; put-back m1 copy-0 without m2; recover m2", /m1: set the old files of this member aside/],
   ["grown start; move m2 without m3; move m3 without m4", /m1, m4, m5 acknowledge/],
-  ["grown start; recover m2; recover m3 cut-2", /m1, m2, m3 acknowledge w[6-9]/],
 ])("the story '%s' ends with one cluster that serves, and needs no advice", async (text, line) => {
   const lines = [];
   expect(await runStory(parseStory(text), (one) => lines.push(one))).toEqual({ kind: "served" });
@@ -43,6 +42,7 @@ test.each([
   "grown; wipe m1 m2 without m3; replace m2 without m3; put-back m1 copy-1 without m3",
   "one start; grow; overwrite m1 copy-2 without m2",
   "three start; wipe m1 m2",
+  "grown start; init-from m1 m2 m3 twice; roll-back m1 copy-0 without m2",
   "three start; wipe m1 m2 m3",
   "grown start; put-back m1 copy-0 without m2; wipe m2 m3 without m1",
   "grown --rejoin; restore m1 m2 m3; put-back m2 copy-1; roll-back m1 copy-0",
@@ -55,8 +55,52 @@ test.each([
   "three --rejoin; move m1; wait without m2; boot m1 without m3",
   "three --rejoin; wait without m1; overwrite m2 copy-2 without m3",
   "three --rejoin; wipe m1 m2; restart m1 m2 m3",
+  "grown start; recover m1 cut-2; mount-late m1",
+  "three start; split m1; wipe m2 m3",
+  "grown start; split-removed m2; roll-back m1 copy-0 without m3",
+  "grown start; reimage m1 m2; put-back m2 copy-1",
+  "grown start; split-removed m2; keep m2 cut-7",
 ])("the story '%s' loses no write", async (text) => {
   expect(await runStory(parseStory(text))).toEqual({ kind: expect.stringMatching(/served|advised/) });
+});
+
+async function timelineOf(text, kind) {
+  const lines = [];
+  expect(await runStory(parseStory(text), (one) => lines.push(one))).toEqual({ kind });
+  return lines.join("\n");
+}
+
+test.each([
+  ["standby start; idle-drill m4", /m1: set the old files/],
+  ["standby start; drill m4; keep m1", /m4: this member stops serving.*had 2 writes.*a jump, .*m4: set the old files/s],
+  ["standby start; drill m4; keep m4", /a jump, and the other side has w3,w4,w5.*m1: set the old files/s],
+  ["standby start; split m4; keep m4", /m1: this member stops serving.*no jump, and the other side has w3,w4,w3/s],
+  ["standby start; split m4; keep m4 without m1", /all members are on.*m1: set the old files/s],
+  ["three start; split-removed m3; keep m1", /m3: this member stops serving.*m3: .*stays out/s],
+  ["three start; init-from m2 m3; keep m2", /the other side has w2\n.*m1: set the old files/s],
+  ["three start; init-from m2 m3; keep m1", /the other side has w3,w3\n.*m2: set the old files/s],
+  ["standby start; split m4; keep m1 slowly", /other side has w5,w6\n.*other side has w5,w6,w7\n/s],
+  ["three start; clone m1", /x1: this directory has started at another address/],
+  ["three start; namesake m1", /x1: .*has been silent for replace-after/],
+  ["three start; neighbour m1; recover m2", /recover: force from m2/],
+  ["three start; autoscale", /m4, m5, m6 acknowledge/],
+  ["three start; mount-late m1 m2 m3", /the data directory has changed/],
+])("the story '%s' with quorate start drops no write unasked", async (text, line) => {
+  const timeline = await timelineOf(text, "served");
+  expect(timeline).toMatch(line);
+  expect(timeline).not.toContain("the command has failed");
+});
+
+test.each([
+  ["standby start; split m4; keep m1 without m4", /other side has w5\n.*m4: this member stops.*keep m\d/s],
+  ["three start; reimage m2 m3", /the command has failed: no answer from http:..m1/],
+  ["three start; init-from m2 m3; grow", /m1: this member stops serving.*m2, m3, m4 acknowledge/s],
+  ["three start; split m1; restart m2 m3 m1", /step: restart(?!.*m2, m3 acknowledge.*end: all)/s],
+  ["standby start; drill m4; keep m1 cut-3; misaddress m4", /step: misaddress.*m1, m2, m3 acknowledge.*end: all/s],
+  ["three start; move m1 without m2; boot m1", /gives way: This member also runs at/],
+  ["grown start; recover m2; recover m3 cut-2", /m1, m2, m3 acknowledge w[6-9]/],
+])("the story '%s' waits for an operator", async (text, line) => {
+  expect(await timelineOf(text, "advised")).toMatch(line);
 });
 
 const cuts = (step, count) => Array.from({ length: count }, (_, at) => `${step} cut-${at + 1}`);

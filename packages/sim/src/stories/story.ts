@@ -10,12 +10,20 @@
  * A client writes before the first step, and after each one.
  */
 
-/** `grown`: one member that two others have joined. */
-export const beginnings = ["one", "three", "grown"] as const;
+/** `grown`: one member that two others have joined. `standby`: three voters, and m4 with `--standby`. */
+export const beginnings = ["one", "three", "grown", "standby"] as const;
 export type Beginning = (typeof beginnings)[number];
 
 export const damageKinds = ["damage-log", "cut-log", "lose-log", "damage-database", "lose-database"] as const;
 export type DamageKind = (typeof damageKinds)[number];
+
+/** See `partition-steps.ts`. */
+const partitionKinds = ["isolate", "slow", "idle-drill", "drill", "split", "split-removed", "keep"] as const;
+export type PartitionKind = (typeof partitionKinds)[number];
+
+/** See `machine-steps.ts`. */
+const machineKinds = ["mount-late", "misaddress", "rename", "clone", "namesake", "neighbour", "autoscale"] as const;
+export type MachineKind = (typeof machineKinds)[number];
 
 /** `steps.ts` says what each of them does. */
 const ordinaryKinds = [
@@ -36,10 +44,11 @@ const ordinaryKinds = [
   "restart",
   "init",
   "init-from",
+  "reimage",
   "recover",
 ] as const;
-export type StepKind = (typeof ordinaryKinds)[number] | DamageKind;
-const stepKinds: readonly StepKind[] = [...ordinaryKinds, ...damageKinds];
+export type StepKind = (typeof ordinaryKinds)[number] | DamageKind | PartitionKind | MachineKind;
+const stepKinds: readonly StepKind[] = [...ordinaryKinds, ...damageKinds, ...partitionKinds, ...machineKinds];
 
 export interface Step {
   readonly kind: StepKind;
@@ -52,6 +61,8 @@ export interface Step {
   readonly cut?: number;
   /** Two operators run the command at the same time. */
   readonly isDoubled?: true;
+  /** While the operator reads the plan, the missing members return, or a client writes. */
+  readonly isSlow?: true;
 }
 
 /** The start line of all machines: etcd's flags without and with `--rejoin`, or `quorate start`. */
@@ -64,11 +75,12 @@ export interface Story {
   readonly steps: readonly Step[];
 }
 
-export function stepText({ kind, machines, copy, cut, isDoubled, away }: Step): string {
+export function stepText({ kind, machines, copy, cut, isDoubled, isSlow, away }: Step): string {
   const more = [
     copy !== undefined && `copy-${copy}`,
     cut && `cut-${cut}`,
     isDoubled && "twice",
+    isSlow && "slowly",
     away && `without ${away}`,
   ];
   return [kind, ...machines, ...more.filter(Boolean)].join(" ");
@@ -78,8 +90,8 @@ export const storyText = ({ beginning, line, steps }: Story): string =>
   [`${beginning} ${line}`.trim(), ...steps.map(stepText)].join("; ");
 
 function parseStep(text: string): Step {
-  const [, name, names = "", copy, cut, twice, away] =
-    /^(\S+)((?: m\d+)*)(?: copy-(\d+))?(?: cut-(\d+))?( twice)?(?: without (m\d+))?$/.exec(text) ?? [];
+  const [, name, names = "", copy, cut, twice, slowly, away] =
+    /^(\S+)((?: m\d+)*)(?: copy-(\d+))?(?: cut-(\d+))?( twice)?( slowly)?(?: without (m\d+))?$/.exec(text) ?? [];
   const kind = stepKinds.find((one) => one === name);
   if (kind === undefined) throw new SyntaxError(`"${text}" is no step; the steps are ${stepKinds.join(", ")}`);
   const machines = names.split(" ").slice(1);
@@ -89,6 +101,7 @@ function parseStep(text: string): Step {
     ...(copy !== undefined && { copy: Number(copy) }),
     ...(cut !== undefined && { cut: Number(cut) }),
     ...(twice !== undefined && { isDoubled: true }),
+    ...(slowly !== undefined && { isSlow: true }),
     ...(away !== undefined && { away }),
   };
 }

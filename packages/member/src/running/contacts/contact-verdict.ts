@@ -1,8 +1,7 @@
-/** Decides what a running member with `quorate start` learns from the report of a contact. */
+/** Decides what a running member with `quorate start` learns from a contact that is of no other side. */
 import type { Card } from "../../asking/card.ts";
-import { conflictOf } from "../identity/conflict.ts";
-import { hasGivenUp, isOutranked } from "../identity/giving-way.ts";
 import type { MemberReport } from "../../asking/reports.ts";
+import { conflictOf } from "../identity/conflict.ts";
 
 export interface ContactFacts {
   readonly own: Card;
@@ -27,10 +26,6 @@ export function decideOnContact({ own, hasLeader, contact, hasRemovedIt }: Conta
   if (card.id === own.id) return card.badge !== own.badge && isPreferred ? "twin" : "none";
   if (members.some(({ id }) => id === own.id)) return "greet";
   if (!isConfirmed) return "none";
-  const conflict = conflictOf(own, card);
-  // After two recoveries, the later one has the higher revision.
-  if (conflict !== undefined && hasGivenUp({ card, conflict }))
-    return isOutranked(own, { card, conflict }) ? "ended" : "warn";
-  if (hasRemovedIt || conflict !== undefined) return "warn";
+  if (hasRemovedIt || conflictOf(own, card) !== undefined) return "warn";
   return hasLeader ? "none" : "ended";
 }

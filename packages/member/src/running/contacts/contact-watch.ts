@@ -24,6 +24,8 @@ export class ContactWatch {
   readonly #checked: Map<MemberId, string> = new Map();
   /** The URLs of those that have asked since the last round. `--peers` may not have them. */
   #callers: readonly string[] = [];
+  /** For each contact, the peer URLs of the member that has last answered there. */
+  #answering: Map<string, readonly string[]> = new Map();
   #sinceMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -37,6 +39,7 @@ export class ContactWatch {
     this.#addresses = addresses;
     this.#onStop = onStop;
     this.#repeats = new RepeatFilter(() => context.clock.nowMs());
+    context.identity.setContacts([]);
     addresses.list(context.options.name, context.options.advertisePeerUrls);
   }
 
@@ -58,9 +61,12 @@ export class ContactWatch {
   }
 
   async #ask(): Promise<void> {
-    const { clock, machines, membership, options, storage } = this.#context;
+    const { clock, left, machines, membership, options, storage } = this.#context;
     const stored = [...membership.list(), ...storage.remotes].flatMap(({ peerUrls }) => peerUrls);
     const listed = await this.#peers.contacts();
+    left.onContacts(listed);
+    this.#answering = new Map(listed.map((url) => [url, this.#answering.get(url) ?? []]));
+    this.#publishContacts();
     const contacts = [...new Set([...listed, ...this.#callers])];
     this.#callers = [];
     // A question in return asks for no further one.
@@ -71,6 +77,24 @@ export class ContactWatch {
     const urls = this.#isLed ? contacts.filter((url) => !stored.includes(url)) : [...new Set([...contacts, ...stored])];
     await Promise.all(urls.map(async (url) => this.#take(await askReport(machines, url, questionFor(url)))));
     this.#sinceMs = clock.nowMs();
+    this.#warnOfLeftUrls();
+  }
+
+  #publishContacts(): void {
+    this.#context.identity.setContacts([...new Set([...this.#answering].flat(2))]);
+  }
+
+  #warnOfLeftUrls(): void {
+    const { left, logger } = this.#context;
+    if (this.#isLed || left.urls.length === 0 || !this.#repeats.passes("left")) return;
+    logger.log(
+      "warn",
+      "this directory has started at another address, and calls only the members to which --peers leads",
+      {
+        "not-called": [...left.urls],
+        advice: "if this member has moved, add a member of its cluster to --peers",
+      },
+    );
   }
 
   /** The card of a member tells where it is now. */
@@ -86,10 +110,16 @@ export class ContactWatch {
   }
 
   async #take(contact: At): Promise<void> {
-    const { identity, logger, membership } = this.#context;
+    const { identity, left, logger, membership } = this.#context;
     const own = await identity.card();
     if (own === undefined || contact.kind !== "member") return;
     const { card, url } = contact;
+    if (this.#answering.has(url)) {
+      this.#answering.set(url, card.peerUrls);
+      this.#publishContacts();
+      left.onVoucher(card);
+    }
+    if (identity.sides.meet(card, contact)) return;
     switch (decideOnContact({ own, hasLeader: this.#isLed, contact, hasRemovedIt: membership.isRemoved(card.id) })) {
       case "none":
         return;

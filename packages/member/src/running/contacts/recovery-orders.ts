@@ -1,24 +1,27 @@
 /** The side of a member in `quorate recover`. `recover.ts` has the protocol. */
-import { type LogIndex, type MemberId, noMember, sleep } from "@quorate/base";
+import { type LogIndex, type MemberId, noMember, sleep, type Term } from "@quorate/base";
+import type { Card } from "../../asking/card.ts";
 import { done, type Reply, type Seen } from "../../asking/orders.ts";
 import { confirmMs } from "../../asking/reports.ts";
-import type { Recovery } from "../../options.ts";
+import type { DroppedLog, Recovery } from "../../options.ts";
+import { dropsRow } from "../../records/recoveries.ts";
 import type { MemberContext } from "../context.ts";
 import type { GivingWay } from "../identity/conflict-handler.ts";
+import { areOpposed } from "../identity/sides-verdict.ts";
 import type { Requests } from "../requests/requests.ts";
 
 const overtaken = (why: string): Reply => ({ kind: "overtaken", why });
 
 export class RecoveryOrders {
   readonly #context: MemberContext;
-  readonly #requests: Pick<Requests, "whenLinearizable">;
+  readonly #requests: Pick<Requests, "proposeOwn" | "whenLinearizable">;
   readonly #onStop: (reason: GivingWay) => void;
   #hold: { readonly from: MemberId; readonly commit: LogIndex } | undefined;
   #isRestarting = false;
 
   constructor(
     context: MemberContext,
-    requests: Pick<Requests, "whenLinearizable">,
+    requests: Pick<Requests, "proposeOwn" | "whenLinearizable">,
     onStop: (reason: GivingWay) => void,
   ) {
     this.#context = context;
@@ -52,8 +55,9 @@ export class RecoveryOrders {
   #whyChanged({ badge, lastTerm, lastIndex, missing }: Seen): string | undefined {
     const { identity, node } = this.#context;
     if (badge !== identity.badge || this.#isRestarting) return "it has restarted since the plan was made";
-    // A leader without a quorum still appends the writes of its clients, so a longer log proves nothing.
-    if ((node.termAt(node.lastIndex) ?? 0) !== lastTerm || node.commit > lastIndex)
+    // A leader without a quorum still appends the writes of its clients, so a longer log proves nothing. A paused
+    // member commits only if it is the only voter.
+    if ((node.termAt(node.lastIndex) ?? 0) !== lastTerm || (node.commit > lastIndex && !identity.pause.isOn))
       return "the cluster has gone on since the plan was made";
     const isBack = (id: MemberId): boolean => missing.includes(id) && !identity.peer(id).hasConflict;
     return this.connected.some(isBack) ? "a missing member is back" : undefined;
@@ -66,6 +70,31 @@ export class RecoveryOrders {
     if (![noMember, replaces, seen.from].includes(this.recoversFrom))
       return overtaken("another quorate recover is running");
     this.#hold = { from: seen.from, commit: this.#context.node.commit };
+    return done;
+  }
+
+  /** @param term a member that has passed it has its new leader already. */
+  pause(badge: string, term: Term): Reply {
+    const { identity, machines, node } = this.#context;
+    if (badge !== identity.badge || node.term > term) return overtaken("it has gone on since the plan was made");
+    identity.pause.begin(term, machines.deadlines.lastMs);
+    return done;
+  }
+
+  /** Stops serving, because an operator keeps the side of `kept`. */
+  async stopFor(kept: Card): Promise<Reply> {
+    const { identity } = this.#context;
+    const own = await identity.card();
+    if (own === undefined || !areOpposed(own, kept)) return overtaken("it has changed since the plan was made");
+    identity.sides.stopFor(kept);
+    return done;
+  }
+
+  /** Stores a choice in a side that serves. */
+  async drop(badge: string, logs: readonly DroppedLog[]): Promise<Reply> {
+    const { identity, node, storage } = this.#context;
+    if (badge !== identity.badge) return overtaken("it has restarted since the plan was made");
+    await this.#requests.proposeOwn([dropsRow(storage.machine.own, logs, node.commit + 1)]);
     return done;
   }
 

@@ -1,24 +1,21 @@
 /** What a member tells its operator about other disks and histories. No advice destroys the last copy of a write. */
 import { type Action, isCopyReason, lastResortText, recoverCommand, remedyFor, withoutMissing } from "@quorate/api";
-import { hexId, type LogIndex, type MemberId, utf8Decode } from "@quorate/base";
-import { decodeKeyValue, revisionBound } from "@quorate/mvcc";
-import type { MemberOptions } from "../../options.ts";
-import type { CoreContext } from "../core-context.ts";
-import { rowsOf } from "../../data-dir/database.ts";
+import { hexId, type LogIndex, type MemberId } from "@quorate/base";
 import { cardHolder } from "../../asking/card-holders.ts";
 import { type Card, isBlank, isEmpty } from "../../asking/card.ts";
-import type { Conflict } from "./conflict.ts";
 import { lastCommonRevision } from "../../asking/lineage.ts";
-import type { PeerState } from "./peer-state.ts";
 import { adviseOther, adviseSelf } from "../../data-dir/own-machine.ts";
+import type { MemberOptions } from "../../options.ts";
+import type { CoreContext } from "../core-context.ts";
+import type { Conflict } from "./conflict.ts";
+import type { PeerState } from "./peer-state.ts";
+import { keysAfter, keysText } from "./stake.ts";
 
 /** A member with which this one is in conflict. */
 export interface Opponent {
   readonly card: Card;
   readonly conflict: Conflict;
 }
-
-const shown = { keys: 10, keyBytes: 100, rows: 1000 } as const;
 
 const labelOf = (id: MemberId, name: string): string => (name === "" ? hexId(id) : `${name} (${hexId(id)})`);
 
@@ -27,21 +24,6 @@ export const labelsOf = ({ membership }: CoreContext, ids: readonly MemberId[]):
 
 export const namesOf = (opponents: readonly Opponent[]): string =>
   opponents.map(({ card }) => labelOf(card.id, card.name)).join(", ");
-
-function keysAfter({ storage }: CoreContext, revision: number): string {
-  const keys = new Set<string>();
-  const rows = rowsOf(storage.backend).range(
-    revisionBound(revision + 1),
-    revisionBound(Number.MAX_SAFE_INTEGER),
-    (_key, row) => {
-      keys.add(JSON.stringify(utf8Decode(decodeKeyValue(row).key.subarray(0, shown.keyBytes))));
-      return keys.size <= shown.keys;
-    },
-    shown.rows,
-  );
-  const more = keys.size > shown.keys || rows >= shown.rows ? " and more" : "";
-  return keys.size === 0 ? "" : ` (keys ${[...keys].slice(0, shown.keys).join(", ")}${more})`;
-}
 
 /** Says which writes of this member the history of `other` lacks. */
 export function ownWrites(context: CoreContext, own: Card, other: Card, forkedAt: LogIndex | undefined): string {
@@ -56,12 +38,12 @@ export function ownWrites(context: CoreContext, own: Card, other: Card, forkedAt
       ? `The other side may lack any write of this member up to revision ${own.revision}`
       : `The other side lacks the writes of the revisions ${common + 1} to ${own.revision}`;
   return (
-    `${which}${keysAfter(context, common)}. --data-dir ${dataDir} may be their last copy, so keep it. ` +
+    `${which}${keysText(keysAfter(context, common, []))}. --data-dir ${dataDir} may be their last copy, so keep it. ` +
     `'quorateutl salvage' makes a backup of it.${tail}`
   );
 }
 
-const ownRecover = ({ options: { advertisePeerUrls, accessFlags = [] } }: CoreContext): string | undefined =>
+export const ownRecover = ({ options: { advertisePeerUrls, accessFlags = [] } }: CoreContext): string | undefined =>
   recoverCommand({ peerUrls: advertisePeerUrls, accessFlags });
 
 /** `--rejoin` discards a directory without writes by itself. */
@@ -89,9 +71,8 @@ export function goingOnText({ membership, options }: CoreContext, own: Card, opp
   const [{ card, conflict }] = opponents as [Opponent];
   const names = namesOf(opponents);
   const keep = `It may hold the last copy of writes up to its revision ${card.revision}, so keep its data directory.`;
-  const next = options.contacts === undefined ? "Keep it stopped." : "It gives way by itself.";
   if (membership.isRemoved(card.id))
-    return `${names} was removed, and has called from the old cluster. ${next} ${keep}`;
+    return `${names} was removed, and has called from the old cluster. Keep it stopped. ${keep}`;
   if (isEmpty(card)) {
     const what = conflict.isOtherDiskLost
       ? "has lost its data, and runs with an empty directory"

@@ -2,23 +2,21 @@ import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { Card } from "../../asking/card.ts";
 import { holdsClientWrite } from "../../data-dir/client-entries.ts";
 import { type Loss, publishedDisk } from "../../data-dir/identity-file.ts";
+import { adviseSelf } from "../../data-dir/own-machine.ts";
 import type { MemberOptions } from "../../options.ts";
 import type { CoreContext } from "../core-context.ts";
 import { conflictText, goingOnText, lostDataText, waitingText } from "./advice.ts";
 import { inTheWayText, movedText, replacedText, stopText } from "./giving-way-text.ts";
-import { type Action, decideGivingWay, hasGivenUp, isInTheWay, type Rival, type Situation } from "./giving-way.ts";
+import { type Action, decideGivingWay, isInTheWay, type Rival, type Situation } from "./giving-way.ts";
 import type { Handshakes } from "./handshakes.ts";
 import type { OwnCard } from "./own-card.ts";
 import type { PeerState } from "./peer-state.ts";
-import { adviseSelf } from "../../data-dir/own-machine.ts";
+import { hasStake, isForTable, runsStart } from "./sides-verdict.ts";
 
 /** Why a member gives way to another disk or history. */
 export type GivingWay =
-  /**
-   * `isFinal`: the member was removed, so a supervisor must not start it again. `isGivenUp`: an operator has continued its
-   * cluster from another log.
-   */
-  | { readonly kind: "conflict"; readonly message: string; readonly isFinal: boolean; readonly isGivenUp?: boolean }
+  /** `isFinal`: the member was removed, so a supervisor must not start it again. */
+  | { readonly kind: "conflict"; readonly message: string; readonly isFinal: boolean }
   /** The process starts the member again, for example as a new one. `once` applies to that start only. */
   | { readonly kind: "rejoin"; readonly once?: Partial<MemberOptions> };
 
@@ -54,6 +52,8 @@ export class ConflictHandler {
   /** Call this with each card that shows a conflict, or a successor of this directory. */
   review(): void {
     if (this.#isLeaving || !this.#handshakes.isRunning) return;
+    // A member that has stopped serving stays up for the choice.
+    if (this.#context.storage.identity.record.isStopped === true) return;
     const situation = this.#situation();
     const { action, fencedBy } = decideGivingWay(situation);
     if (fencedBy !== undefined) this.#remember(fencedBy.card, { isFenced: true });
@@ -71,11 +71,11 @@ export class ConflictHandler {
     }
   }
 
-  #rivals(peers: readonly PeerState[]): Rival[] {
+  #rivals(own: Card, peers: readonly PeerState[]): Rival[] {
     const contacts = this.#context.storage.identity.record.loss?.contacts ?? [];
     return peers.flatMap((peer) => {
       const { card, conflict } = peer;
-      if (card === undefined || conflict === undefined) return [];
+      if (card === undefined || conflict === undefined || isForTable(own, card)) return [];
       const hasWon = contacts.some((urls) => urls.join() === card.peerUrls.join());
       return { card, conflict, known: this.#own.knowledgeOf(peer), hasWon };
     });
@@ -85,7 +85,7 @@ export class ConflictHandler {
     const { lead, link, localId, membership } = this.#context;
     const own = this.#own.for();
     const reachable = this.#handshakes.all().filter(({ isReachable }) => isReachable);
-    const rivals = this.#rivals(reachable);
+    const rivals = this.#rivals(own, reachable);
     return {
       own,
       storedUrls: membership.get(localId)?.peerUrls ?? [],
@@ -145,7 +145,7 @@ export class ConflictHandler {
     const { localId, options, storage } = this.#context;
     const isFenced = storage.identity.record.loss?.isFenced === true;
     // A member that has stopped decides nothing, but is still worth a warning.
-    const known = this.#rivals(this.#handshakes.all());
+    const known = this.#rivals(own, this.#handshakes.all());
     const missing = voters.filter((id) => id !== localId && this.#isMissing(id));
     const hasLeader = isLed || rivals.some(({ card }) => isFenced && card.lead !== noMember);
     const waiting = hasLeader ? "" : ` ${waitingText(this.#context, missing, { own, peers: this.#handshakes.all() })}`;
@@ -189,8 +189,9 @@ export class ConflictHandler {
     // The next start asks the rival before it serves.
     if (isContest) this.#remember(card, {});
     const message = stopText(this.#context, own, action);
-    const [isFinal, isGivenUp] = [action.rule === "removed", action.rivals.some(hasGivenUp)];
-    const stop = (): void => this.#listener.onStop({ kind: "conflict", message, isFinal, isGivenUp });
+    // `quorate start` would set the files of a removed member aside when it joins again.
+    const isFinal = action.rule === "removed" && !(runsStart(own) && hasStake(own, card));
+    const stop = (): void => this.#end(message, isFinal);
     if (!isContest || !hasLeader || own.voters.length < 3) return stop();
     // The other members have a quorum without this one, and the rival may not call them.
     this.#isLeaving = true;

@@ -2,6 +2,7 @@
 import type { LogIndex } from "@quorate/base";
 import { type Card, isBlank } from "../../asking/card.ts";
 import { areFoundedApart, type Relation, relationOf } from "../../asking/lineage.ts";
+import { partedByRecovery } from "./sides-verdict.ts";
 
 /** Why two members must not exchange Raft messages, as one of them sees it. Several reasons can hold. */
 export interface Conflict {
@@ -47,9 +48,12 @@ export function conflictOf(own: Card, other: Card): Conflict | undefined {
   const areStrangers = relation.kind === "unknown" && (isStranger(own, other) || isStranger(other, own));
   const isRemoved = !isOtherCluster && other.about?.standing === "removed";
   const forcedAt = isRemoved ? (other.about?.forcedAt ?? 0) : 0;
-  const forks = [relation.kind === "forked" ? relation.index : 0, areStrangers ? 1 : 0, forcedAt].filter(
-    (at) => at > 0,
-  );
+  const forks = [
+    relation.kind === "forked" ? relation.index : 0,
+    areStrangers ? 1 : 0,
+    forcedAt,
+    partedByRecovery(own, other) ?? 0,
+  ].filter((at) => at > 0);
   const forkedAt = forks.length === 0 ? undefined : Math.min(...forks);
   const isOwnDiskLost = hasLostDisk(own, other, relation);
   const isOtherDiskLost = hasLostDisk(other, own, relation);

@@ -1,10 +1,13 @@
 /** Explains a verdict of `giving-way.ts` to the operator. */
 import { shellWord } from "@quorate/api";
-import type { CoreContext } from "../core-context.ts";
-import { conflictText, namesOf, ownWrites } from "./advice.ts";
-import type { Card } from "../../asking/card.ts";
-import type { Action, Rival } from "./giving-way.ts";
+import { noMember } from "@quorate/base";
+import { byNewestLog, type Card } from "../../asking/card.ts";
+import type { Opposite } from "../../asking/reports.ts";
 import { adviseSelf } from "../../data-dir/own-machine.ts";
+import type { CoreContext } from "../core-context.ts";
+import { conflictText, namesOf, ownRecover, ownWrites } from "./advice.ts";
+import type { Action, Rival } from "./giving-way.ts";
+import { writesText } from "./stake.ts";
 
 export function stopText(context: CoreContext, own: Card, { rule, rivals }: Extract<Action, { kind: "stop" }>): string {
   const [{ card, conflict }] = rivals;
@@ -42,3 +45,27 @@ export function inTheWayText(context: CoreContext, rival: Rival): string {
     `it to that cluster, stop it, ${adviseSelf(context.options, "move-away", "join")}. For a new, empty cluster, start all members with empty directories.`
   );
 }
+
+/** Says which choice waits for an operator. It has no keys, because the status needs no permission for them. */
+export function choiceText(context: CoreContext, own: Card, opposites: readonly Opposite[]): string {
+  const keep = (card: Card, other: Card | undefined): string => {
+    const word = card.name === other?.name ? (card.peerUrls[0] ?? "") : card.name;
+    return `\`${ownRecover(context) ?? "quorate recover"} --keep ${shellWord(word)}\``;
+  };
+  const [newest] = opposites.toSorted((a, b) => byNewestLog(a.card, b.card));
+  if (newest === undefined)
+    return `${own.name} has stopped serving for another side of its cluster, which is gone. To go on with its data, run ${keep(own, undefined)}.`;
+  const { card, stake } = newest;
+  const stateOf = ({ side, lead }: Card): string =>
+    side.isStopped ? "has stopped serving" : lead === noMember ? "has no quorum" : "serves";
+  const names = opposites.map((one) => one.card.name).sort();
+  return (
+    `This cluster has two sides, and waits for your choice. The side of ${own.name} ${stateOf(own)}. ` +
+    `When it was last heard, the side of ${names.join(", ")} had ${stake === undefined ? "an unknown number of writes" : writesText(stake)} that this one lacks. ` +
+    `All files are in place. Run ${keep(own, card)} or ${keep(card, own)}. The command first shows the writes that only each side has.`
+  );
+}
+
+export const droppedText = ({ options }: CoreContext, other: Card): string =>
+  `${other.name} has removed this member and goes on as a new cluster, after 'quorate recover'. It has all writes of this member, ` +
+  `or an operator has agreed to drop them. To join that cluster, ${adviseSelf(options, "move-away", "add")}.`;

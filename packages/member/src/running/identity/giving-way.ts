@@ -1,4 +1,23 @@
-/** Decides who gives way when this member meets another disk or history. `docs/giving-way.md` explains the rules. */
+/**
+ * Decides who gives way when this member meets another disk or history. `docs/giving-way.md` explains the rules.
+ *
+ * Why exactly one side goes on:
+ *
+ * 1. Two histories exchange no Raft messages (`conflict.ts`), so each member decides alone, from the same two cards.
+ * 2. If an operator has recovered or restored one side, `ruleOnSides` decides, and this file does not. Each of its rows
+ *    names one of the two cards, whatever their order, and the last row always fits. So there is exactly one loser. It
+ *    stops, or it has no quorum, and is judged again when it gets one.
+ * 3. Otherwise the fork is an accident. A side that the other one has removed stops. So does a side that the other one
+ *    claims, and that has no writes or one voter. The rank never stops the opponent of these. Of any other two sides
+ *    with quorums, the lower one stops, and both compute the same rank.
+ * 4. A member stops in the turn in which it decides, so its last card has all its writes. It stores the stop, and the
+ *    other side goes on when it sees that.
+ * 5. Cards can be old, and the members of a side do not stop at the same moment. Then both sides may stop, as two
+ *    do that have removed each other. That loses nothing,
+ *    because only a member without a write at stake, or an operator, moves files.
+ *
+ * `sides-verdict.test.ts` checks the points 2 and 3 for random pairs of cards.
+ */
 import { invariant, type MemberId, noMember } from "@quorate/base";
 import { supersedes } from "../../data-dir/identity-file.ts";
 import { type Card, isAlone, isBlank, isEmpty, type Knowledge } from "../../asking/card.ts";
@@ -50,10 +69,6 @@ export interface Verdict {
 
 /** Tells whether an operator has asked for this history: by a restore, or by a forced start, since it parted from the other. */
 const isIntended = ({ foundedAt }: Card, { forkedAt = 1 }: Conflict): boolean => foundedAt >= forkedAt;
-
-/** Tells whether the rival was forced or recovered since it parted from the own history. */
-export const hasGivenUp = ({ card, conflict }: Pick<Rival, "card" | "conflict">): boolean =>
-  conflict.hasCommonPast && conflict.forkedAt !== undefined && card.foundedAt > 1 && isIntended(card, conflict);
 
 /** A restored backup may be an attempt to repair one member. It counts as a cluster from its first own write on. */
 function isSettled(card: Card, conflict: Conflict): boolean {

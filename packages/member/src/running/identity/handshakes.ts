@@ -22,6 +22,8 @@ const strangerMs = 60_000;
 export interface HandshakeListener {
   /** A card has arrived. A report is one that was written after this member's start. */
   onCard(peer: PeerState, card: Card, report: "no" | "first" | "later"): void;
+  /** A card has arrived that was meant for another member, or for the one that was at this address before. */
+  onStrayCard(card: Card): void;
   /** Messages that wait may be able to pass. */
   onProgress(): void;
 }
@@ -181,7 +183,8 @@ export class Handshakes {
 
   #take(card: Card, askedMs: number | undefined): void {
     const { clock, localId, node } = this.#context;
-    if (!this.isRunning || card.id === localId || card.about?.id !== localId) return;
+    if (!this.isRunning || card.about === undefined) return;
+    if (card.id === localId || card.about.id !== localId) return this.#listener.onStrayCard(card);
     const peer = this.#get(card.id);
     if (!peer.isCurrent(card, askedMs) || peer.isFormerMachine(card)) return;
     const nowMs = clock.nowMs();

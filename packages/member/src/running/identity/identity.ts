@@ -1,6 +1,7 @@
 import { type LogIndex, type MemberId, noMember, type Random, type Term, type Timer, type Wait } from "@quorate/base";
 import type { Message } from "@quorate/raft";
-import { type Card, isEmpty } from "../../asking/card.ts";
+import { type Card, isEmpty, showsQuorum } from "../../asking/card.ts";
+import { stoppedReason } from "../../asking/side.ts";
 import { publishedDisk, supersedes } from "../../data-dir/identity-file.ts";
 import type { CoreContext } from "../core-context.ts";
 import { Adoption } from "./adoption.ts";
@@ -12,8 +13,11 @@ import { type Greeting, Handshakes } from "./handshakes.ts";
 import { IdentityRenewal } from "./identity-renewal.ts";
 import { hasPublished, laterMembers, OwnCard } from "./own-card.ts";
 import { OwnFence } from "./own-fence.ts";
+import { Pause } from "./pause.ts";
 import type { PeerState } from "./peer-state.ts";
 import { RejoinWatch } from "./rejoin-watch.ts";
+import { SideWatch } from "./side-watch.ts";
+import { areOpposed, hasStake, runsStart } from "./sides-verdict.ts";
 
 /** What this member knows about the disk and the process of another one. */
 export interface PeerFacts {
@@ -56,6 +60,8 @@ function reasonOf({ card, conflict, hasStartedEmpty }: PeerState): string | unde
  * Until then, messages are held. A directory that has never run does not wait for answers.
  */
 export class Identity {
+  readonly sides: SideWatch;
+  readonly pause: Pause;
   readonly #context: CoreContext;
   readonly #link: GuardedLink;
   readonly #listener: IdentityListener;
@@ -88,6 +94,7 @@ export class Identity {
     const own = new OwnCard(context, random.u64(), () => this.fence);
     const handshakes = new Handshakes(context, link.transport, own, {
       onCard: (peer, card, report) => this.#onCard(peer, card, report),
+      onStrayCard: (card) => void this.sides.meet(card),
       onProgress: () => this.#onProgress(),
     });
     link.handshakes = handshakes;
@@ -99,6 +106,15 @@ export class Identity {
       mayHaveSuccessor: () => this.mayHaveSuccessor,
       onLost: () => this.#fence.onLost(),
       onStop: (reason) => listener.onGivingWay(reason),
+    });
+    this.pause = new Pause(context.clock);
+    this.sides = new SideWatch(context, own, {
+      onStop: (reason) => listener.onGivingWay(reason),
+      onResume: (ally) => {
+        // Members that resume together could otherwise elect one of themselves, before they have heard their leader.
+        if (ally !== undefined && showsQuorum(ally)) this.pause.begin(ally.term - 1, context.machines.deadlines.lastMs);
+        this.#onLifted();
+      },
     });
     this.#renewal = new IdentityRenewal(context);
     this.#adoption = new Adoption(context, handshakes, own, this.#fence);
@@ -112,7 +128,7 @@ export class Identity {
 
   /** Why this member neither votes nor acknowledges now. */
   get fence(): string | undefined {
-    return this.#fence.reason;
+    return this.#fence.reason ?? (this.sides.isStopped ? stoppedReason : undefined);
   }
 
   /** Number of times that this process was fenced. */
@@ -126,12 +142,12 @@ export class Identity {
   }
 
   get mayVote(): boolean {
-    return this.#phase === "running" && !this.#fence.isUp;
+    return this.#phase === "running" && !this.#fence.isUp && this.sides.allowsVotes;
   }
 
   /** Raft asks this before each vote and pre-vote, also for itself. */
   allowsVote(term: Term, lastIndex: LogIndex, lastTerm: Term): boolean {
-    return this.#phase === "running" && this.#fence.allowsVote(term, { term: lastTerm, index: lastIndex });
+    return this.mayVote && !this.pause.isOn && this.#fence.allowsVote(term, { term: lastTerm, index: lastIndex });
   }
 
   /** Tells whether a voter is known to have no chance in the first election after a start. */
@@ -169,6 +185,19 @@ export class Identity {
     return await this.#handshakes.greet(urls, { ...wait, over: "new" }, id);
   }
 
+  /** See `Side.contacts`. */
+  setContacts(urls: readonly string[]): void {
+    this.#own.contacts = urls;
+  }
+
+  /** Tells whether the member at `urls` may end this one by reporting its removal. Another side may not. */
+  async mayReportRemoval(urls: readonly string[]): Promise<boolean> {
+    const greeting = await this.greet(urls);
+    if (greeting.kind !== "card") return greeting.kind === "foreign";
+    const [own, { card }] = [this.#own.for(), greeting];
+    return !this.sides.meet(card) && !(runsStart(own) && areOpposed(own, card) && hasStake(own, card));
+  }
+
   /** Returns the own card. Undefined if this member has stopped before. */
   async card(): Promise<Card | undefined> {
     await this.#applied;
@@ -187,7 +216,9 @@ export class Identity {
     // The reports of the others decide which leader may be followed.
     if (this.#phase === "asking" && !this.#fence.isUp) return "hold";
     const passage = this.#gate.check(message, badge);
-    if (passage !== "pass" || !this.#fence.isUp) return passage;
+    if (passage !== "pass") return passage;
+    if (this.sides.isStopped || !this.pause.lets(message)) return "drop";
+    if (!this.#fence.isUp) return "pass";
     this.#fence.onMessage(message);
     return "drop";
   }
@@ -202,6 +233,7 @@ export class Identity {
     const { clock, options, storage } = this.#context;
     this.#phase = "asking";
     this.#handshakes.isRunning = true;
+    this.sides.isRunning = true;
     this.#onApplied();
     this.#fence.start();
     for (const id of this.#handshakes.urls.keys()) this.#handshakes.want(id);
@@ -257,7 +289,11 @@ export class Identity {
   }
 
   #onCard(peer: PeerState, card: Card, report: "no" | "first" | "later"): void {
+    const { left, options } = this.#context;
     if (peer.conflict !== undefined) return this.#onConflict(peer);
+    // The machine of another side may have joined this one.
+    if (!this.sides.isIdle) this.sides.meet(card);
+    if (card.about?.peerUrls.some((url) => options.advertisePeerUrls.includes(url)) === true) left.onVoucher(card);
     this.#fence.onKnownDisk(card.about?.disk);
     const isSuperseded = supersedes(card.about?.disk, this.#context.storage.identity.record.disk);
     if (isSuperseded || card.about?.standing === "removed") this.#conflicts.review();
@@ -266,7 +302,7 @@ export class Identity {
 
   #onConflict(peer: PeerState): void {
     this.#link.blocked = new Set([...this.#link.blocked, peer.id]);
-    this.#conflicts.review();
+    if (peer.card === undefined || !this.sides.meet(peer.card)) this.#conflicts.review();
   }
 
   /** Called when a process has refused to start as the member `id`, because its directory is empty. */
@@ -283,6 +319,7 @@ export class Identity {
 
   onLeadChanged(lead: MemberId): void {
     if (lead !== noMember) this.#fence.onLeader();
+    this.sides.hurry();
   }
 
   /** Called when all ports of a member are closed. */
@@ -305,12 +342,14 @@ export class Identity {
     this.#fence.review();
     this.#adoption.review();
     this.#rejoinWatch.onTick();
+    this.sides.onTick();
     this.#conflicts.onTick();
   }
 
   stop(): void {
     this.#phase = "stopped";
     this.#handshakes.isRunning = false;
+    this.sides.isRunning = false;
     this.#timer?.cancel();
     this.#onApplied();
   }

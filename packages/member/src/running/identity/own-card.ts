@@ -2,11 +2,13 @@ import { hexId, type LogIndex, type MemberId, parseHexId } from "@quorate/base";
 import { ConfChangeType, decodeConfChangeV2, type Entry, EntryType } from "@quorate/raft";
 import { Lineage, type StateMachine } from "@quorate/state";
 import type { Card, Knowledge } from "../../asking/card.ts";
-import { holdsClientWrite } from "../../data-dir/client-entries.ts";
+import type { Side } from "../../asking/side.ts";
+import { holdsClientWrite, isWriteEntry } from "../../data-dir/client-entries.ts";
 import { type Incarnation, publishedDisk, supersedes } from "../../data-dir/identity-file.ts";
 import { ownFeatures } from "../../records/features.ts";
 import { parseConfChange } from "../../records/membership-entries.ts";
-import { forcedKey, forcedPrefix } from "../../records/row-keys.ts";
+import { ancestorOf, dropsOf, recoveryOf } from "../../records/recoveries.ts";
+import { forcedKey, forcedPrefix, replacedKey } from "../../records/row-keys.ts";
 import type { CoreContext } from "../core-context.ts";
 import { isBehind } from "./vote-floor.ts";
 
@@ -69,6 +71,9 @@ function votersAfter(voters: readonly MemberId[], entries: readonly Entry[]): Me
 /** Writes the cards of this member. */
 export class OwnCard {
   readonly badge: string;
+  /** See `Side`. */
+  contacts: readonly string[] | undefined;
+  readonly #disowned: Set<MemberId> = new Set();
   readonly #context: CoreContext;
   readonly #fence: () => string | undefined;
   #serial = 0;
@@ -121,7 +126,35 @@ export class OwnCard {
       isJoint: machine.membership.joint !== undefined || entries.some(({ type }) => type === EntryType.confChangeV2),
       features: ownFeatures,
       fence: this.#fence(),
+      side: this.#side(entries),
       about: receiver === undefined ? undefined : this.knowledgeOf(receiver),
+    };
+  }
+
+  /** Call this with the card of another member, before the own card is compared with it. */
+  onMet({ clusterId, id, side: { recovery } }: Card): void {
+    const { membership, storage } = this.#context;
+    if (recovery === undefined || clusterId !== this.#context.clusterId) return;
+    const isByOperator = (one: MemberId): boolean =>
+      [forcedKey(one), replacedKey(one)].every((key) => storage.machine.own.get(key) === undefined);
+    for (const one of [id, recovery.by]) if (membership.isRemoved(one) && isByOperator(one)) this.#disowned.add(one);
+  }
+
+  #side(unapplied: readonly Entry[]): Side {
+    const { left, membership, node, storage } = this.#context;
+    const { own, appliedState } = storage.machine;
+    // A snapshot that waits for its installation may have any writes.
+    const applied = node.firstIndex - 1 > appliedState.index ? node.firstIndex - 1 : own.writtenAt;
+    return {
+      writtenAt: unapplied.findLast(isWriteEntry)?.index ?? applied,
+      members: membership.list().map(({ id, name, peerUrls }) => ({ id, name, peerUrls })),
+      recovery: recoveryOf(own),
+      ancestor: ancestorOf(own),
+      drops: dropsOf(own),
+      disowned: [...this.#disowned],
+      contacts: this.contacts,
+      leftUrls: left.urls,
+      isStopped: storage.identity.record.isStopped === true,
     };
   }
 

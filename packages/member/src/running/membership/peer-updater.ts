@@ -30,9 +30,11 @@ export class PeerUpdater {
   start(remotes: readonly RemoteMember[]): void {
     for (const { id, peerUrls } of remotes) this.#addPeer(id, peerUrls);
     this.#addPeers();
+    this.#context.left.onFreed = () => this.#addPeers();
   }
 
   #addPeer(id: MemberId, urls: readonly string[]): void {
+    if (this.#context.left.bars(urls)) return;
     if (!this.#peers.has(id)) this.#peers.set(id, urls);
     this.#context.link.addPeer(id, urls);
   }
@@ -55,8 +57,11 @@ export class PeerUpdater {
     if (urls === undefined) this.#redirects.delete(id);
     else this.#redirects.set(id, urls);
     if (member === undefined) return;
-    if (this.#peers.has(id)) this.#peers.set(id, urls ?? member.peerUrls);
-    this.#context.link.updatePeer(id, urls ?? member.peerUrls);
+    const wanted = urls ?? member.peerUrls;
+    if (!this.#peers.has(id)) return this.#addPeer(id, wanted);
+    if (this.#context.left.bars(wanted)) return;
+    this.#peers.set(id, wanted);
+    this.#context.link.updatePeer(id, wanted);
   }
 
   /** Called after a snapshot replaced the state. The connections to unchanged members stay. */

@@ -5,20 +5,21 @@
 import { memberText } from "@quorate/api";
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
-import type { MemberContext } from "../context.ts";
-import { allKnowSpares } from "./additions.ts";
-import type { MembershipChanges } from "./changes.ts";
-import { command } from "./advice.ts";
-import { viewOf } from "./reconfiguration.ts";
-import { isPendingVoter } from "../../records/pending-voters.ts";
-import { checkPeer } from "./peer-check.ts";
-import { isPinned, isSpare, pinRow } from "../../records/spares.ts";
-import type { Requests } from "../requests/requests.ts";
-import { labelsOf } from "../identity/advice.ts";
-import { decideJoiningRole, type FormerRole } from "./joining-role.ts";
-import { hasPublished } from "../identity/own-card.ts";
 import type { Applicant, Decision, Finding } from "../../asking/rejoin-messages.ts";
-import { forcedKey, replacingKey } from "../../records/row-keys.ts";
+import { isPendingVoter } from "../../records/pending-voters.ts";
+import { forcedKey, replacedKey, replacingKey } from "../../records/row-keys.ts";
+import { settingsOf } from "../../records/settings.ts";
+import { isPinned, isSpare, pinRow } from "../../records/spares.ts";
+import type { MemberContext } from "../context.ts";
+import { labelsOf } from "../identity/advice.ts";
+import { hasPublished } from "../identity/own-card.ts";
+import type { Requests } from "../requests/requests.ts";
+import { allKnowSpares } from "./additions.ts";
+import { command } from "./advice.ts";
+import type { MembershipChanges } from "./changes.ts";
+import { decideJoiningRole, type FormerRole } from "./joining-role.ts";
+import { checkPeer } from "./peer-check.ts";
+import { viewOf } from "./reconfiguration.ts";
 
 /** A member that was heard within this number of heartbeat intervals may still run. */
 const quietHeartbeats = 5;
@@ -34,6 +35,8 @@ export class Replacement {
   /** The names of the machines that were added here, until they publish them. */
   readonly #added: Map<string, { readonly id: MemberId; readonly atMs: number }> = new Map();
   #isBusy = false;
+  /** Only a leader hears all members. Infinity while this member does not lead. */
+  #leadsSinceMs: number = Number.POSITIVE_INFINITY;
 
   constructor(
     context: MemberContext,
@@ -69,7 +72,8 @@ export class Replacement {
     if (member === undefined && this.#promisedRole(applicant) !== undefined) return "lost";
     if (former !== undefined && applicant.start?.rejoinsRemoved !== true) {
       const wasGivenUp = storage.machine.own.get(forcedKey(former.id)) !== undefined;
-      if (former.clusterId !== clusterId || (membership.isRemoved(former.id) && !wasGivenUp)) return "removed";
+      const isForeign = former.clusterId !== clusterId && applicant.start?.isLeaving !== true;
+      if (isForeign || (membership.isRemoved(former.id) && !wasGivenUp)) return "removed";
     }
     return member === undefined ? "absent" : "lost";
   }
@@ -97,7 +101,7 @@ export class Replacement {
         await checkPeer(this.#context, peerUrls, start.token);
       }
       if (state === "lost" && old !== undefined) {
-        const obstacle = (await this.#whyRunning(old)) ?? this.#whyNoPlace(old.id);
+        const obstacle = (await this.#whyRunning(old)) ?? this.#whyNotGone(applicant, old) ?? this.#whyNoPlace(old.id);
         if (obstacle !== undefined) return obstacle;
         this.isReplacing = true;
         await this.#remove(applicant, old);
@@ -140,6 +144,25 @@ export class Replacement {
     return wasHeard ? { kind: "wait", reason: "the old member has just been heard" } : undefined;
   }
 
+  onTick(): void {
+    const { clock, lead, localId } = this.#context;
+    this.#leadsSinceMs = lead === localId ? Math.min(this.#leadsSinceMs, clock.nowMs()) : Number.POSITIVE_INFINITY;
+  }
+
+  /** A machine at another URL shares only the name with the member, which may just be rebooting. */
+  #whyNotGone({ start, peerUrls }: Applicant, old: MemberRecord): Decision | undefined {
+    const { clock, identity, storage } = this.#context;
+    if (start === undefined || start.former?.id === old.id || old.peerUrls.some((url) => peerUrls.includes(url)))
+      return undefined;
+    const silentMs = clock.nowMs() - Math.max(this.#leadsSinceMs, identity.peer(old.id).heardMs);
+    if (silentMs >= settingsOf(storage.machine.own).replaceAfterMs) return undefined;
+    const remove = command(viewOf(this.#context), "remove", old);
+    return {
+      kind: "wait",
+      reason: `${memberText(old)} has this name at ${old.peerUrls.join()}, and may come back. This machine replaces it when it has been silent for replace-after. If it is gone for good, run ${remove}`,
+    };
+  }
+
   #whyNoPlace(old: MemberId): Decision | undefined {
     const { identity, membership, storage } = this.#context;
     if (this.#changes.whyNoPending(old)?.code !== "tooManyLearners") return undefined;
@@ -164,7 +187,7 @@ export class Replacement {
 
   async #remove(applicant: Applicant, old: MemberRecord): Promise<void> {
     const { logger, membership } = this.#context;
-    await this.#promise(applicant, this.#roleOf(old));
+    await this.#promise(applicant, this.#roleOf(old), old);
     logger.log("warn", `${applicant.start ? "" : "--rejoin: "}replacing a member whose data is lost`, {
       "member-id": hexId(old.id),
     });
@@ -172,13 +195,14 @@ export class Replacement {
       await this.#changes.remove(old.id);
     } catch (error) {
       // Otherwise the applicant could return after an operator has removed it.
-      if (!membership.isRemoved(old.id)) await this.#promise(applicant, "");
+      if (!membership.isRemoved(old.id)) await this.#promise(applicant, "", old);
       throw error;
     }
   }
 
-  #promise(applicant: Applicant, role: FormerRole | ""): Promise<void> {
-    return this.#requests.proposeOwn([{ key: replacingKey(applicant), value: role }]);
+  #promise(applicant: Applicant, role: FormerRole | "", old?: MemberRecord): Promise<void> {
+    const keys = [replacingKey(applicant), ...(old === undefined ? [] : [replacedKey(old.id)])];
+    return this.#requests.proposeOwn(keys.map((key) => ({ key, value: role })));
   }
 
   /** Next to members of etcd or of an earlier release, the addition can be immediate. */

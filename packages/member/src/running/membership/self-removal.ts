@@ -100,7 +100,9 @@ export class SelfRemoval {
 
   /** Returns the members in the list of a voter. Undefined if there is no valid answer. */
   async #membersFor({ peerUrls }: RemainingVoter): Promise<MemberId[] | undefined> {
-    return (await this.#listAt(peerUrls))?.map(({ id }) => id);
+    const { identity, localId } = this.#context;
+    const ids = (await this.#listAt(peerUrls))?.map(({ id }) => id);
+    return ids === undefined || ids.includes(localId) || (await identity.mayReportRemoval(peerUrls)) ? ids : undefined;
   }
 
   async #listAt(urls: readonly string[]): Promise<readonly RemoteMember[] | undefined> {

@@ -15,9 +15,13 @@ import { readApplicant } from "../../asking/rejoin-messages.ts";
 import { Fields, toJson } from "../../records/fields.ts";
 import { checkedPeerUrls } from "../../records/member-data.ts";
 import { isPendingVoter } from "../../records/pending-voters.ts";
+import { readDroppedLog } from "../../records/recoveries.ts";
 import { ContactWatch } from "../contacts/contact-watch.ts";
 import { confirmNewDisk } from "../identity/adoption.ts";
 import { laterMembers } from "../identity/own-card.ts";
+import { passedMax } from "../identity/side-watch.ts";
+import { areOpposed } from "../identity/sides-verdict.ts";
+import { stakeOf } from "../identity/stake.ts";
 import { prepareToLeave } from "../operations/leaving.ts";
 import type { MemberParts } from "../parts.ts";
 
@@ -69,7 +73,12 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
   report: (request, { blocked, context, recovery, replacement, startLine }) => {
     const [applicant, confirms] = [request.optional("applicant", readApplicant), request.flag("confirm")];
     const from = request.has("from") ? request.texts("from") : [];
+    const against = request.optional("against", readCard);
+    const met = request.has("met") ? request.objects("met", readCard).slice(0, passedMax) : undefined;
     return async () => {
+      const { sides } = context.identity;
+      if (against !== undefined && met !== undefined) sides.meet(against);
+      for (const other of met ?? []) sides.meet(other, { isPassedOn: true });
       if (startLine instanceof ContactWatch) startLine.onAsked(from);
       const isConfirmed = confirms && (await recovery.isConfirmed());
       const card = await context.identity.card();
@@ -87,6 +96,9 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
         isPendingVoter: isPendingVoter(context.storage.machine, context.localId),
         recoversFrom,
         finding,
+        stake: against && areOpposed(card, against) ? stakeOf(context, card, against) : undefined,
+        opposites: met === undefined && applicant === undefined && !request.has("from") ? sides.opposites : [],
+        compactRevision: Math.max(0, context.storage.machine.store.compactRevision),
       };
     };
   },
@@ -97,6 +109,18 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
   recover: (request, { recovery }) => {
     const [seen, order] = [readSeen(request), request.optional("recovery", readRecovery)];
     return () => recovery.recover(seen, order);
+  },
+  pause: (request, { recovery }) => {
+    const [badge, term] = [request.text("badge"), request.count("term")];
+    return () => recovery.pause(badge, term);
+  },
+  stop: (request, { recovery }) => {
+    const kept = request.object("kept", readCard);
+    return () => recovery.stopFor(kept);
+  },
+  drop: (request, { recovery }) => {
+    const [badge, logs] = [request.text("badge"), request.objects("logs", readDroppedLog)];
+    return () => recovery.drop(badge, logs);
   },
   applicant:
     (_request, { context }) =>

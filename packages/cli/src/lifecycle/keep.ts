@@ -1,0 +1,73 @@
+/** `quorate recover --keep`. */
+import { cleanSetting, escapeControls, hexId, noMember } from "@quorate/base";
+import { type Choice, joinsByItself, keepSide, keysText, type Leaver, writesText } from "@quorate/member";
+import { confirm } from "../confirm.ts";
+import { CommandError, Exit } from "../io.ts";
+import { columns } from "../print/table.ts";
+import type { LifecycleContext } from "./context.ts";
+
+function fateOf(leaver: Leaver, choice: Choice): string {
+  if (joinsByItself(leaver, choice))
+    return `sets its files ASIDE, and joins${leaver.url === undefined ? " when it returns" : ""}`;
+  return leaver.card.side.contacts === undefined ? "EXITS, and keeps its files" : "was removed, and stays OUT";
+}
+
+function rowsOf(choice: Choice): string[][] {
+  const { kept, leaving, unseen, recovery } = choice;
+  const isListed = (id: bigint): boolean => leaving.some(({ card }) => card.id === id);
+  return [
+    ...kept.map(({ card }) => [card.name, hexId(card.id), `revision ${card.revision}`, "goes on"]),
+    ...(recovery?.missing ?? []).flatMap(({ name, id }) =>
+      isListed(id) ? [] : [[name || "-", hexId(id), "unknown", "is GIVEN UP"]],
+    ),
+    ...leaving.map((one) => [one.card.name, hexId(one.card.id), `revision ${one.card.revision}`, fateOf(one, choice)]),
+    ...unseen.map(({ name, id }) => [
+      name || "-",
+      hexId(id),
+      "unknown",
+      "joins when it returns, unless it has further writes",
+    ]),
+  ];
+}
+
+/** Members with the same writes share a line. */
+function droppedLines(leaving: readonly Leaver[]): string[] {
+  const textOf = ({ stake }: Leaver): string =>
+    stake === undefined ? "an unknown number of writes" : `${writesText(stake)}${keysText(stake)}`;
+  return [...new Set(leaving.map(textOf))].map((text) => {
+    const names = leaving.flatMap((one) => (textOf(one) === text ? one.card.name : []));
+    return `DROPPED, only on the side of ${names.sort().join(", ")}: ${text}`;
+  });
+}
+
+const linesText = (lines: readonly (string | false)[]): string =>
+  lines.map((line) => (line === false ? "" : `${escapeControls(line)}\n`)).join("");
+
+function choiceText(choice: Choice, member: string): string {
+  const { leaving, stake, recovery } = choice;
+  const table = columns([["NAME", "ID", "HOLDS", "PLAN"], ...rowsOf(choice).map((row) => row.map(escapeControls))]);
+  const notes = linesText([
+    stake !== undefined && `Kept, only on the side of ${member}: ${writesText(stake)}${keysText(stake)}`,
+    ...droppedLines(leaving),
+    leaving.length > 0 && "No file is deleted. `quorateutl salvage` reads the dropped writes from the old files.",
+    leaving.some(({ card, url }) => url !== undefined && !card.side.isStopped && card.lead !== noMember) &&
+      "Warning: the other side still serves. The writes that it takes until this command stops it are dropped too.",
+    recovery !== undefined && "The kept side pauses while its revision jumps, and all watchers read again.",
+  ]);
+  return `This plan keeps the side of ${escapeControls(member)}.\n\n${table}\n${notes}`;
+}
+
+export async function keep(c: LifecycleContext): Promise<void> {
+  const member = cleanSetting(c.options.string("keep"));
+  // An unset variable in a script must not start an ordinary recovery.
+  if (member === "") throw new CommandError(Exit.error, "--keep is empty; name a member of the side that goes on");
+  const { revision, leaving } = await keepSide(c.ports, {
+    member,
+    timeoutMs: c.options.number("timeout"),
+    agree: async (choice, isRepeated) => {
+      c.io.out(`${isRepeated ? "\nThe sides have changed meanwhile. " : ""}${choiceText(choice, member)}`);
+      await confirm(c);
+    },
+  });
+  c.io.out(`\n${linesText([...droppedLines(leaving), `The side of ${member} serves, at revision ${revision}.`])}`);
+}

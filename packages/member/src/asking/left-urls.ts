@@ -1,0 +1,61 @@
+/**
+ * A directory that starts at another address has moved, or is a clone. Only its `--peers` tell which. So with
+ * `quorate start`, it calls no stored URL until its own contacts lead there. A set of clones finds only itself.
+ *
+ * The list is stored, because a clone that has recorded its address no longer looks moved.
+ */
+import type { Storage } from "../data-dir/storage.ts";
+import type { Card } from "./card.ts";
+
+const addressOf = (url: string): string => url.replace(/^\w+:/, "");
+const overlap = (a: readonly string[], b: readonly string[]): boolean =>
+  a.some((url) => b.map(addressOf).includes(addressOf(url)));
+
+export class LeftUrls {
+  /** Called when URLs may be called again. */
+  onFreed: () => void = () => undefined;
+  readonly #storage: Storage;
+  readonly #fail: (error: unknown) => void;
+
+  /** @param hasPeers whether the line is `quorate start`. */
+  constructor(storage: Storage, hasPeers: boolean, fail: (error: unknown) => void) {
+    this.#storage = storage;
+    this.#fail = fail;
+    const { advertisePeerUrls } = storage.options;
+    const stored = storage.machine.membership.get(storage.memberId)?.peerUrls;
+    if (hasPeers && stored !== undefined && !overlap(stored, advertisePeerUrls))
+      this.#set(this.#stored().filter((url) => !advertisePeerUrls.includes(url)));
+    else if (!hasPeers || overlap(this.urls, advertisePeerUrls)) this.#set([]);
+  }
+
+  get urls(): readonly string[] {
+    return this.#storage.identity.record.leftUrls ?? [];
+  }
+
+  bars(urls: readonly string[]): boolean {
+    return urls.some((url) => this.urls.includes(url));
+  }
+
+  #stored(): string[] {
+    return this.#storage.machine.membership.list().flatMap(({ peerUrls }) => peerUrls);
+  }
+
+  #set(leftUrls: readonly string[]): void {
+    if (leftUrls.join() === this.urls.join()) return;
+    this.#storage.identity.save({ leftUrls }).catch(this.#fail);
+    this.onFreed();
+  }
+
+  /** Takes the URLs that `--peers` stands for. */
+  onContacts(contacts: readonly string[]): void {
+    this.#set(overlap(contacts, this.urls) ? [] : this.urls.filter((url) => this.#stored().includes(url)));
+  }
+
+  /** Takes the card of an own contact, or of a member that expects this one here. The URLs that it calls are right. */
+  onVoucher({ clusterId, side }: Card): void {
+    if (clusterId !== this.#storage.clusterId) return;
+    // An earlier release lists no members, and calls them all.
+    const called = side.members.length === 0 ? this.urls : side.members.flatMap(({ peerUrls }) => peerUrls);
+    this.#set(this.urls.filter((url) => !called.includes(url) || side.leftUrls.includes(url)));
+  }
+}

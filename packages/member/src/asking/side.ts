@@ -1,0 +1,68 @@
+/** A *side* is a history with its members. Two sides of one cluster exist after a recovery or a restore. */
+import type { LogIndex, MemberId } from "@quorate/base";
+import type { RemoteMember } from "../options.ts";
+import type { Fields } from "../records/fields.ts";
+import { type Ancestor, type Drop, readDrop, readRecoveryRecord, type RecoveryRecord } from "../records/recoveries.ts";
+
+/** The part of a card that decides between two sides. */
+export interface Side {
+  /** No later entry of the log is the write of a client. */
+  readonly writtenAt: LogIndex;
+  readonly members: readonly Pick<RemoteMember, "id" | "name" | "peerUrls">[];
+  readonly recovery: RecoveryRecord | undefined;
+  readonly ancestor: Ancestor | undefined;
+  readonly drops: readonly Drop[];
+  /** Of the members of other sides that the sender has met, those that an operator has removed on its side. */
+  readonly disowned: readonly MemberId[];
+  /** Its `--peers`, and the peer URLs of those that answer there. Undefined with etcd's flags. */
+  readonly contacts: readonly string[] | undefined;
+  /** See `left-urls.ts`. */
+  readonly leftUrls: readonly string[];
+  readonly isStopped: boolean;
+}
+
+/** The writes that a member has, and another side lacks. */
+export interface Stake {
+  readonly count: number;
+  /** The first ones, shortened. */
+  readonly keys: readonly string[];
+  readonly hasMoreKeys: boolean;
+}
+
+/** The fence of a member that has stopped for another side. */
+export const stoppedReason = "it has stopped serving, because it has met another side of its cluster";
+
+/** The card of an earlier release has no side. Each of its entries may be a write. */
+export const unknownSide = (lastIndex: LogIndex): Side => ({
+  writtenAt: lastIndex,
+  members: [],
+  recovery: undefined,
+  ancestor: undefined,
+  drops: [],
+  disowned: [],
+  contacts: undefined,
+  leftUrls: [],
+  isStopped: false,
+});
+
+export const readSide = (f: Fields): Side => ({
+  writtenAt: f.count("writtenAt"),
+  members: f.objects("members", (one) => ({
+    id: one.id("id"),
+    name: one.text("name"),
+    peerUrls: one.texts("peerUrls"),
+  })),
+  recovery: f.optional("recovery", readRecoveryRecord),
+  ancestor: f.optional("ancestor", (one) => ({ clusterId: one.id("clusterId"), revision: one.count("revision") })),
+  drops: f.objects("drops", readDrop),
+  disowned: f.ids("disowned"),
+  contacts: f.has("contacts") ? f.texts("contacts") : undefined,
+  leftUrls: f.texts("leftUrls"),
+  isStopped: f.flag("isStopped"),
+});
+
+export const readStake = (f: Fields): Stake => ({
+  count: f.count("count"),
+  keys: f.texts("keys"),
+  hasMoreKeys: f.flag("hasMoreKeys"),
+});

@@ -1,0 +1,50 @@
+/**
+ * Tells the own cluster from its neighbours. A survey also follows callers and stored URLs, and addresses pass from machine
+ * to machine. So a cluster counts only if it has one of the own contacts as a member, or expects the machine.
+ */
+import { type At, ofKind } from "../asking/reports.ts";
+import type { RemoteMember } from "../options.ts";
+
+/** A machine that looks for its cluster. A command has only contacts. */
+export interface Seeker {
+  readonly peers: readonly string[];
+  readonly name?: string;
+  readonly peerUrls?: readonly string[];
+}
+
+export const isAtOneOf = ({ url, aliases = [] }: At, urls: readonly string[]): boolean =>
+  [url, ...aliases].some((one) => urls.includes(one));
+
+const clusterIdOf = (one: At): bigint | undefined =>
+  one.kind === "member" ? one.card.clusterId : one.kind === "foreign" ? one.clusterId : undefined;
+
+function clustersOf({ peers, name, peerUrls = [] }: Seeker, reports: readonly At[]): (bigint | undefined)[] {
+  const contacts = reports.filter((one) => isAtOneOf(one, peers));
+  const silent = ofKind(contacts, "silent").flatMap(({ url }) => (peerUrls.includes(url) ? [] : url));
+  const machines = [{ name, peerUrls }, ...ofKind(contacts, "waiting")];
+  // `member add` knows no name.
+  const isKnown = (member: RemoteMember): boolean =>
+    member.peerUrls.some(
+      (url) =>
+        silent.includes(url) ||
+        machines.some((one) => one.peerUrls.includes(url) && ["", one.name].includes(member.name)),
+    );
+  const listing = reports.filter((one) => "members" in one && one.members.some(isKnown));
+  return [...contacts, ...listing].map(clusterIdOf);
+}
+
+/** Leaves out the members of all clusters to which none of the seekers belongs. */
+export function withoutNeighbours(seekers: readonly Seeker[], reports: readonly At[]): At[] {
+  const own = new Set([undefined, ...seekers.flatMap((seeker) => clustersOf(seeker, reports))]);
+  return reports.filter((one) => own.has(clusterIdOf(one)));
+}
+
+/** Returns the contacts of a command, and those of each waiting machine among them. */
+export function allContacts(contacts: readonly string[], reports: readonly At[]): string[] {
+  const all = new Set(contacts);
+  // The set grows meanwhile.
+  for (const url of all)
+    for (const machine of ofKind(reports, "waiting"))
+      if (isAtOneOf(machine, [url])) for (const peer of machine.peers) all.add(peer);
+  return [...all];
+}

@@ -1,0 +1,207 @@
+/**
+ * The side of the command in `quorate recover --keep` (ADR 19):
+ *
+ * ```
+ *   1. the operator sees the writes that only each side has, and agrees
+ *   2. the other side stops serving, so that its log is final
+ *   3. the kept side stores the end of that log. If it must raise its revision, it pauses and is recovered
+ *   4. each member whose writes are all in that log sets its files aside, and joins
+ * ```
+ *
+ * Nothing is dropped before step 3, and step 4 needs no command. So an interrupted command can be repeated.
+ */
+import { sleep, type Timer } from "@quorate/base";
+import { byNewestLog } from "../asking/card.ts";
+import type { Reply } from "../asking/orders.ts";
+import { type At, ofKind } from "../asking/reports.ts";
+import type { Stake } from "../asking/side.ts";
+import { askReport, survey } from "../asking/survey.ts";
+import type { RemoteMember } from "../options.ts";
+import { areOpposed, covers, runsStart } from "../running/identity/sides-verdict.ts";
+import { decideKeep, type KeepPlan, type KeepVerdict, type Leaver } from "./keep-verdict.ts";
+import type { Survivor } from "./recover-verdict.ts";
+import { carryOut, refusal, refusalOf, servingMs } from "./recover.ts";
+import { serves, whenAll } from "./serving.ts";
+import { LifecycleError, order, type Tool, toolOf, type ToolPorts } from "./tool.ts";
+import { silenceText } from "./waiting-text.ts";
+
+const retryMs = 250;
+
+/** What the operator sees. */
+export interface Choice extends KeepPlan {
+  /** The writes that only the kept side has. Undefined if no other side is known. */
+  readonly stake: Stake | undefined;
+}
+
+export interface KeepOptions {
+  /** The name, the ID or a peer URL of a member of the side that goes on. */
+  readonly member: string;
+  readonly timeoutMs: number;
+  /** Rejects unless the operator agrees. @param isRepeated the other side has taken writes since the first question. */
+  agree(choice: Choice, isRepeated: boolean): Promise<void>;
+}
+
+export interface KeepResult {
+  readonly revision: number;
+  /** As they were when they had stopped. */
+  readonly leaving: readonly Leaver[];
+}
+
+const listText = (members: readonly Survivor[]): string =>
+  members.map(({ card }) => `${card.name} at ${card.peerUrls.join()}`).join(", ");
+
+function refusalOfKeep(
+  verdict: Exclude<KeepVerdict, KeepPlan>,
+  member: string,
+  reports: readonly At[],
+): LifecycleError {
+  const silence = silenceText(reports) === "" ? "" : ` No answer from ${silenceText(reports)}.`;
+  switch (verdict.kind) {
+    case "hidden":
+      return refusalOf(verdict, reports);
+    case "unknown-member":
+      return refusal(
+        `--keep ${member} is no member that answers`,
+        `Start it, or correct the name. These answer: ${listText(verdict.members) || "none"}.${silence}`,
+      );
+    case "ambiguous":
+      return refusal(
+        `both sides have a member ${member}: ${listText(verdict.members)}`,
+        "Give its peer URL to --keep.",
+      );
+    case "no-data":
+      return refusal(`${member} has no data from which the cluster can continue`, "Name another member of its side.");
+    case "no-choice":
+      return refusal(
+        `${member} knows no other side, so there is nothing to choose`,
+        `If another side runs, add one of its members to --peers. For a lost quorum, leave out --keep.${silence}`,
+      );
+  }
+}
+
+/** The first survey finds the kept side, and the second one asks all others what it lacks. */
+async function look(tool: Tool, member: string, leftMs: number): Promise<{ verdict: KeepVerdict; reports: At[] }> {
+  const contacts = await tool.contacts();
+  const first = await survey(tool.machines, contacts, { confirm: true }, { leftMs });
+  const draft = decideKeep(member, first);
+  if (draft.kind !== "keep") return { verdict: draft, reports: first };
+  const question = { confirm: true, against: draft.kept[0].card };
+  const reports = await Promise.all(
+    first.map(async (one) => (one.kind === "member" ? await askReport(tool.machines, one.url, question) : one)),
+  );
+  return { verdict: decideKeep(member, reports), reports };
+}
+
+/** @param patienceMs how long it waits for machines that do not answer. */
+async function planChoice(tool: Tool, member: string, patienceMs: number): Promise<Choice> {
+  const { clock, machines } = tool;
+  for (const endMs = clock.nowMs() + patienceMs; ; await sleep(clock, retryMs)) {
+    const { verdict, reports } = await look(tool, member, endMs - clock.nowMs());
+    const mayPass = verdict.kind === "hidden" || ofKind(reports, "silent").some(({ isUnknown }) => isUnknown);
+    if (mayPass && clock.nowMs() < endMs) continue;
+    if (verdict.kind !== "keep") throw refusalOfKeep(verdict, member, reports);
+    const [against] = verdict.leaving.map(({ card }) => card).toSorted(byNewestLog);
+    const report = against && (await askReport(machines, verdict.kept[0].url, { against }));
+    return { ...verdict, stake: report?.kind === "member" ? report.stake : undefined };
+  }
+}
+
+/** Tells whether `now` drops a write, or gives up a member, that `shown` does not. */
+function exceeds(now: KeepPlan, shown: KeepPlan): boolean {
+  const isNew = ({ card }: Leaver): boolean => !shown.dropped.some((log) => covers(log, card));
+  const wasGivenUp = ({ id }: RemoteMember): boolean => shown.recovery?.missing.some((one) => one.id === id) === true;
+  return now.leaving.some(isNew) || now.recovery?.missing.every(wasGivenUp) === false;
+}
+
+const answering = (leaving: readonly Leaver[]): string[] => leaving.flatMap(({ url }) => url ?? []);
+
+const interrupted = (message: string): LifecycleError =>
+  new LifecycleError(
+    message,
+    "Nothing was dropped, but the other side may have stopped serving. Run this command again, for either side.",
+  );
+
+/** A member serves again while its side has a quorum, so all must be seen stopped at once. @returns their reports. */
+async function stopOthers(tool: Tool, { kept: [{ card: kept }], leaving }: KeepPlan): Promise<At[]> {
+  const { clock, machines } = tool;
+  const mayWrite = (one: At): boolean =>
+    one.kind === "member" ? !one.card.side.isStopped && areOpposed(one.card, kept) : one.kind !== "waiting";
+  const stop = async ({ url }: At): Promise<void> => {
+    const reply = await order(tool, url, "stop", { kept });
+    if (reply.kind === "refused") throw interrupted(`the member at ${url} cannot stop serving: ${reply.why}`);
+  };
+  for (const endMs = clock.nowMs() + servingMs; ; await sleep(clock, retryMs)) {
+    const reports = await Promise.all(answering(leaving).map((url) => askReport(machines, url, { against: kept })));
+    const [first, ...more] = reports.filter(mayWrite);
+    if (first === undefined) return reports;
+    if (clock.nowMs() >= endMs) throw interrupted(`the member at ${first.url} has not stopped serving`);
+    await Promise.all(ofKind([first, ...more], "member").map(stop));
+  }
+}
+
+/** Runs `work` while the members take no part in Raft. */
+async function whilePaused<T>(tool: Tool, members: readonly Survivor[], work: () => Promise<T>): Promise<T> {
+  const term = Math.max(...members.map(({ card }) => card.term));
+  const pause = ({ url, card: { badge } }: Survivor): Promise<Reply> => order(tool, url, "pause", { badge, term });
+  const replies = await Promise.all(members.map(pause));
+  for (const [at, reply] of replies.entries())
+    if (reply.kind !== "done") throw interrupted(`${members[at]?.card.name}: ${reply.why}`);
+  const renew = (): Timer =>
+    tool.clock.startTimer(tool.machines.deadlines.firstMs, () => {
+      timer = renew();
+      // A member that has its new leader refuses.
+      for (const one of members) pause(one).catch(() => undefined);
+    });
+  let timer = renew();
+  return await work().finally(() => timer.cancel());
+}
+
+/** Takes step 3, with the final logs of both sides. */
+async function store(tool: Tool, agreed: KeepPlan, others: readonly At[]): Promise<KeepResult> {
+  const question = { confirm: agreed.recovery === undefined };
+  const kept = await Promise.all(agreed.kept.map(({ url }) => askReport(tool.machines, url, question)));
+  const isSame = (one: At, at: number): boolean =>
+    one.kind === "member" && one.card.badge === agreed.kept[at]?.card.badge;
+  const reports = ofKind(kept, "member").map((one) => ({ ...one, opposites: agreed.leaving }));
+  const plan = decideKeep(agreed.kept[0].card.peerUrls[0] ?? "", [...reports, ...others]);
+  if (plan.kind !== "keep" || !kept.every(isSame) || (plan.recovery === undefined) !== question.confirm)
+    throw interrupted("the kept side has changed since the plan was made");
+  const {
+    kept: [{ url, card }],
+    dropped: logs,
+    leaving,
+    recovery,
+  } = plan;
+  if (recovery !== undefined) return { leaving, revision: await carryOut(tool, recovery, interrupted) };
+  const reply = await order(tool, url, "drop", { badge: card.badge, logs });
+  if (reply.kind === "done") return { leaving, revision: card.revision };
+  throw new LifecycleError(
+    `${card.name} has not confirmed the choice: ${reply.why}`,
+    "It is safe to run this command again.",
+  );
+}
+
+/** Tells whether a member of the other side returns by itself. One that an operator has removed stays out. */
+export const joinsByItself = ({ card }: Leaver, { kept }: KeepPlan): boolean =>
+  runsStart(card) && !kept.some((one) => one.card.side.disowned.includes(card.id));
+
+/** Resolves when the kept side serves, and the members of the other one that answer have joined it. @throws LifecycleError */
+export async function keepSide(ports: ToolPorts, options: KeepOptions): Promise<KeepResult> {
+  const [{ member, timeoutMs }, tool] = [options, toolOf(ports, options.timeoutMs)];
+  const shown = await planChoice(tool, member, timeoutMs);
+  await options.agree(shown, false);
+  // A plan gets old while a person reads it.
+  const agreed = await planChoice(tool, member, 0);
+  if (exceeds(agreed, shown)) await options.agree(agreed, true);
+  const others = await stopOthers(tool, agreed);
+  const result = await whilePaused(tool, agreed.recovery === undefined ? [] : agreed.kept, () =>
+    store(tool, agreed, others),
+  );
+  const joining = answering(agreed.leaving.filter((one) => joinsByItself(one, agreed)));
+  const late = (await whenAll(tool, joining, serves, servingMs)).filter((one) => !serves(one));
+  if (late.length === 0) return result;
+  throw new LifecycleError(
+    `the kept side serves, but these machines have not joined it yet: ${late.map(({ url }) => url).join(", ")}`,
+    "Their logs say why. They go on without this command.",
+  );
+}

@@ -1,0 +1,70 @@
+/** The rows that tell how an operator has continued this history, and which other histories the operator has dropped. */
+import { type LogIndex, type MemberId, parseHexId } from "@quorate/base";
+import { type OwnRow, type OwnState, restoredFromKey, spansFromJson } from "@quorate/state";
+import type { DroppedLog } from "../options.ts";
+import { Fields, toJson } from "./fields.ts";
+
+type Rows = Pick<OwnState, "get">;
+
+/** The last `quorate recover`. */
+export interface RecoveryRecord {
+  /** Its first entry. */
+  readonly at: LogIndex;
+  readonly wallMs: number;
+  readonly by: MemberId;
+  /** The command has compared their logs. */
+  readonly survivors: readonly MemberId[];
+}
+
+/** `at`: the own history has contained the choice since this entry, or a later one. */
+export type Drop = DroppedLog & { readonly at: LogIndex };
+
+/** The cluster and the revision of the backup from which a history was restored. */
+export interface Ancestor {
+  readonly clusterId: bigint;
+  readonly revision: number;
+}
+
+const [recoveryKey, dropsKey] = ["recovery", "drops"];
+/** Each card has them. A member that only an older one covers waits for a new choice. */
+const dropsMax = 6;
+
+export const readRecoveryRecord = (f: Fields): RecoveryRecord => ({
+  at: f.count("at"),
+  wallMs: f.count("wallMs"),
+  by: f.id("by"),
+  survivors: f.ids("survivors"),
+});
+
+export const readDroppedLog = (f: Fields): DroppedLog => ({
+  clusterId: f.id("clusterId"),
+  foundedAt: f.count("foundedAt"),
+  revision: f.count("revision"),
+  spans: spansFromJson(f.raw("spans")),
+  absent: f.ids("absent"),
+});
+
+export const readDrop = (f: Fields): Drop => ({ ...readDroppedLog(f), at: f.count("at") });
+
+export const recoveryRow = (record: RecoveryRecord): OwnRow => ({ key: recoveryKey, value: toJson(record) });
+
+export function recoveryOf(rows: Rows): RecoveryRecord | undefined {
+  const json = rows.get(recoveryKey);
+  return json === undefined ? undefined : Fields.parse(json, readRecoveryRecord);
+}
+
+export function dropsOf(rows: Rows): Drop[] {
+  const json = rows.get(dropsKey);
+  return json === undefined ? [] : (Fields.parse(json, (f) => f.objects("drops", readDrop)) ?? []);
+}
+
+export function dropsRow(rows: Rows, logs: readonly DroppedLog[], at: LogIndex): OwnRow {
+  const drops = [...dropsOf(rows), ...logs.map((log) => ({ ...log, at }))];
+  return { key: dropsKey, value: toJson({ drops: drops.slice(-Math.max(dropsMax, logs.length)) }) };
+}
+
+export function ancestorOf(rows: Rows): Ancestor | undefined {
+  const [cluster = "", text] = rows.get(restoredFromKey)?.split(" ") ?? [];
+  const [clusterId, revision] = [parseHexId(cluster), Number(text)];
+  return clusterId === undefined || !Number.isSafeInteger(revision) ? undefined : { clusterId, revision };
+}

@@ -1,0 +1,62 @@
+/** Turns the rulings for pairs of cards into the next step of one member. */
+import { byNewestLog, type Card, showsQuorum } from "../../asking/card.ts";
+import { hasStake, ruleOnSides } from "./sides-verdict.ts";
+
+export interface SideFacts {
+  readonly own: Card;
+  /** The members of the own side that have just been heard. */
+  readonly allies: readonly Card[];
+  /** The members of other sides that have just been heard. `isConfirmed`: a quorum has confirmed its state. */
+  readonly met: readonly { readonly card: Card; readonly isConfirmed: boolean }[];
+  /** The last cards of all members of other sides that still matter, also of those that are off. */
+  readonly remembered: readonly Card[];
+  /** Whether each member of the own side has answered, or has failed to, since the other side was met. */
+  readonly hasAskedAllies: boolean;
+}
+
+export type SideStep =
+  /** `abstain`: the member elects no leader, because it is about to join the other side. */
+  | { readonly kind: "stay" | "abstain" }
+  | { readonly kind: "stop" | "join"; readonly other: Card }
+  /** The member has stopped, but its side goes on. */
+  | { readonly kind: "resume"; readonly ally: Card };
+
+/** A member that lags may lack the writes, the removal or the choice that decides. So the newest log speaks for its side. */
+function speakerOf({ own, allies }: SideFacts): Card {
+  const order = (a: Card, b: Card): number =>
+    byNewestLog(a, b) || Number(a.side.isStopped) - Number(b.side.isStopped) || b.applied - a.applied;
+  return [own, ...allies].toSorted(order)[0] ?? own;
+}
+
+function stepAgainst(
+  facts: SideFacts,
+  speaker: Card,
+  { card: other, isConfirmed }: SideFacts["met"][number],
+): SideStep {
+  const { own, hasAskedAllies } = facts;
+  const ruling = ruleOnSides(own, other);
+  if (ruling?.loser !== own) return { kind: "stay" };
+  const ofSpeaker = ruling.rule === "dropped" ? ruling : (ruleOnSides(speaker, other) ?? ruling);
+  if (ofSpeaker.loser === other) return { kind: "stay" };
+  const fate = ruling.fate === "joins" ? ofSpeaker.fate : ruling.fate;
+  if (fate !== "joins") return fate === "stops" ? { kind: "stop", other } : { kind: "stay" };
+  if (isConfirmed && (hasAskedAllies || ruling.rule === "dropped")) return { kind: "join", other };
+  // It cannot join yet. A write here would part the sides for good.
+  if (ruling.rule !== "dropped" && !hasStake(other, own)) return { kind: "stay" };
+  return hasAskedAllies || showsQuorum(own) ? { kind: "stop", other } : { kind: "abstain" };
+}
+
+function goesOn(speaker: Card, remembered: readonly Card[]): boolean {
+  const rulings = remembered.flatMap((other) => ruleOnSides(speaker, other) ?? []);
+  if (speaker.side.isStopped || rulings.some(({ loser }) => loser === speaker)) return false;
+  // The side may need this member for its quorum.
+  return showsQuorum(speaker) || (rulings.length > 0 && rulings.every(({ rule }) => rule === "removed"));
+}
+
+export function decideSideStep(facts: SideFacts): SideStep {
+  const speaker = speakerOf(facts);
+  const steps = facts.met.map((other) => stepAgainst(facts, speaker, other));
+  const first = (kind: SideStep["kind"]): SideStep | undefined => steps.find((step) => step.kind === kind);
+  if (!facts.own.side.isStopped) return first("join") ?? first("stop") ?? first("abstain") ?? { kind: "stay" };
+  return first("join") ?? (goesOn(speaker, facts.remembered) ? { kind: "resume", ally: speaker } : { kind: "stay" });
+}

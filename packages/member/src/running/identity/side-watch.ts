@@ -1,0 +1,267 @@
+/**
+ * Collects the facts for `decideSideStep`, and takes its step. It is idle until this member meets another side.
+ *
+ * ```
+ *   serving ── stop ─▶ stopped: it starts again, and only answers questions ── resume ─▶ serving
+ *   any ────── join ─▶ the machine asks the other side for a place. Without a leader there, it is stopped again
+ * ```
+ *
+ * A member passes the cards of another side on to its own members, because they may not reach that side.
+ */
+import { noMember } from "@quorate/base";
+import { byNewestLog, type Card } from "../../asking/card.ts";
+import { type Opposite, readOpposite } from "../../asking/reports.ts";
+import type { Stake } from "../../asking/side.ts";
+import { askReport } from "../../asking/survey.ts";
+import { Fields, toJson } from "../../records/fields.ts";
+import { checkedPeerUrls } from "../../records/member-data.ts";
+import type { CoreContext } from "../core-context.ts";
+import type { GivingWay } from "./conflict-handler.ts";
+import { choiceText, droppedText } from "./giving-way-text.ts";
+import type { OwnCard } from "./own-card.ts";
+import { decideSideStep } from "./side-step.ts";
+import { areOpposed, fateOf, listsMember, ruleOnSides, runsStart, shareMachine } from "./sides-verdict.ts";
+
+/** A card decides only for this number of election timeouts. */
+const freshElections = 3;
+/** A member that goes on asks less often. The other side tells it of each change. */
+const calmElections = 5;
+const [oppositesMax, sightingsMax] = [16, 64];
+/** A question passes on this many cards. */
+export const passedMax = 2;
+const warnMs = 30_000;
+
+interface Sighting {
+  readonly card: Card;
+  readonly atMs: number;
+  readonly isConfirmed: boolean;
+  /** When this member has last heard it itself. */
+  readonly directMs: number;
+}
+
+/** How a card has arrived. */
+export interface Arrival {
+  readonly isPassedOn?: boolean;
+  readonly isConfirmed?: boolean;
+  readonly stake?: Stake | undefined;
+}
+
+export interface SideListener {
+  onStop(reason: GivingWay): void;
+  /** This member may vote again. @param ally set if the member was stopped. */
+  onResume(ally: Card | undefined): void;
+}
+
+const placeOf = ({ peerUrls }: Card): string => peerUrls.join();
+
+/** A member that can join this side needs no choice, and asks by itself. */
+function matters(own: Card, other: Card): boolean {
+  const ruling = ruleOnSides(own, other);
+  if (ruling === undefined) return own.side.isStopped && own.clusterId !== other.clusterId && shareMachine(own, other);
+  return ruling.loser === own || ruling.fate !== "joins";
+}
+
+export class SideWatch {
+  isRunning = false;
+  readonly #context: CoreContext;
+  readonly #own: OwnCard;
+  readonly #listener: SideListener;
+  /** By their peer URLs. They are stored, so that the choice stays in view while they are off. */
+  readonly #opposites: Map<string, Opposite>;
+  readonly #sightings: Map<string, Sighting> = new Map();
+  /** For each URL, when it is asked next. Infinity while it is being asked. */
+  readonly #dueMs: Map<string, number> = new Map();
+  readonly #asked: Set<string> = new Set();
+  #isAbstaining = false;
+  #warnedMs: number = Number.NEGATIVE_INFINITY;
+
+  constructor(context: CoreContext, own: OwnCard, listener: SideListener) {
+    this.#context = context;
+    this.#own = own;
+    this.#listener = listener;
+    const stored = (context.storage.identity.record.opposites ?? []).flatMap(
+      (json) => Fields.parse(json, readOpposite) ?? [],
+    );
+    this.#opposites = new Map(stored.map((one) => [placeOf(one.card), one]));
+    for (const { card } of stored) own.onMet(card);
+  }
+
+  get isStopped(): boolean {
+    return this.#context.storage.identity.record.isStopped === true;
+  }
+
+  get allowsVotes(): boolean {
+    return !this.isStopped && !this.#isAbstaining;
+  }
+
+  get opposites(): Opposite[] {
+    return [...this.#opposites.values()];
+  }
+
+  get isIdle(): boolean {
+    return !this.isRunning || (this.#opposites.size === 0 && !this.isStopped);
+  }
+
+  /** The choice that waits for an operator, in whole sentences. */
+  get choice(): string | undefined {
+    if (this.isIdle) return undefined;
+    const own = this.#own.for();
+    const shown = this.opposites.filter(({ stake }) => stake !== undefined || this.isStopped);
+    const waits = this.isStopped || shown.some(({ card }) => ruleOnSides(own, card)?.fate !== "joins");
+    return waits ? choiceText(this.#context, own, shown) : undefined;
+  }
+
+  /** Takes the card of any member. @returns whether the table of two sides decides about it. */
+  meet(card: Card, arrival: Arrival = {}): boolean {
+    if (!this.isRunning || card.badge === this.#own.badge) return false;
+    this.#own.onMet(card);
+    const own = this.#own.for();
+    const ruling = ruleOnSides(own, card);
+    // A card that was passed on may be of an earlier process, so it proves nothing about the own side.
+    if (ruling === undefined && (this.isIdle || arrival.isPassedOn === true)) return false;
+    if (this.#sight(card, arrival)) {
+      if (matters(own, card))
+        this.#remember({ card, stake: arrival.stake ?? this.#opposites.get(placeOf(card))?.stake });
+      else this.#forget(placeOf(card));
+      this.#review(own);
+    }
+    return ruling !== undefined && ruling.rule !== "apart";
+  }
+
+  /** @returns false if the card is not used, for example because a later one of this machine is known. */
+  #sight(card: Card, { isPassedOn = false, isConfirmed }: Arrival): boolean {
+    const [atMs, before] = [this.#context.clock.nowMs(), this.#sightings.get(placeOf(card))];
+    if (before === undefined && (this.#sightings.size >= sightingsMax || !checkedPeerUrls(card.peerUrls))) return false;
+    const isSameProcess = before?.card.badge === card.badge;
+    if (isSameProcess ? before.card.serial >= card.serial : isPassedOn && this.#isFresh(before?.directMs)) return false;
+    this.#sightings.set(placeOf(card), {
+      card,
+      atMs,
+      isConfirmed: isConfirmed ?? (isSameProcess && before.isConfirmed && card.lead !== noMember),
+      directMs: isPassedOn ? (before?.directMs ?? Number.NEGATIVE_INFINITY) : atMs,
+    });
+    return true;
+  }
+
+  #isFresh(atMs: number = Number.NEGATIVE_INFINITY): boolean {
+    const { clock, options } = this.#context;
+    return clock.nowMs() - atMs < freshElections * options.electionMs;
+  }
+
+  #remember(opposite: Opposite): void {
+    const before = this.#opposites.get(placeOf(opposite.card));
+    if (before === undefined && this.#opposites.size >= oppositesMax) return;
+    // A stake belongs to the card that has arrived with it.
+    const isOutdated = opposite.stake === before?.stake && opposite.card.side.writtenAt !== before?.card.side.writtenAt;
+    if (isOutdated && before?.stake !== undefined) return;
+    this.#opposites.set(placeOf(opposite.card), opposite);
+    if (before === undefined) this.hurry();
+    if (before?.card.badge !== opposite.card.badge || before.stake?.count !== opposite.stake?.count) this.#save();
+  }
+
+  #forget(place: string): void {
+    if (this.#opposites.delete(place)) this.#save();
+  }
+
+  #save(isStopped: boolean = this.isStopped): void {
+    const changes = { opposites: this.opposites.map(toJson), isStopped };
+    this.#context.storage.identity.save(changes).catch((error: unknown) => this.#context.fail(error));
+  }
+
+  /** Asks all again at the next tick. */
+  hurry(): void {
+    for (const [url, dueMs] of this.#dueMs) if (dueMs !== Number.POSITIVE_INFINITY) this.#dueMs.delete(url);
+  }
+
+  #allyUrls(): string[] {
+    const { localId, membership } = this.#context;
+    return membership.list().flatMap(({ id, peerUrls }) => (id === localId ? [] : peerUrls));
+  }
+
+  onTick(): void {
+    const { clock, logger } = this.#context;
+    for (const [place, { atMs }] of this.#sightings) if (!this.#isFresh(atMs)) this.#sightings.delete(place);
+    // An operator cannot choose about a member that has gone before it has told its writes.
+    for (const [place, { stake }] of this.#opposites)
+      if (stake === undefined && !this.isStopped && !this.#sightings.has(place)) this.#forget(place);
+    if (this.isIdle) return this.#asked.clear();
+    const urls = new Set([...this.opposites.flatMap(({ card }) => card.peerUrls), ...this.#allyUrls()]);
+    const due = [...urls].filter((url) => clock.nowMs() >= (this.#dueMs.get(url) ?? 0));
+    for (const url of due) this.#ask(url).catch((error: unknown) => this.#context.fail(error));
+    if (clock.nowMs() - this.#warnedMs < warnMs || !this.opposites.every(({ stake }) => stake !== undefined)) return;
+    const advice = this.choice;
+    if (advice === undefined) return;
+    this.#warnedMs = clock.nowMs();
+    logger.log("error", "a choice between two sides of the cluster waits", { advice });
+  }
+
+  async #ask(url: string): Promise<void> {
+    const { clock, machines, options } = this.#context;
+    this.#dueMs.set(url, Number.POSITIVE_INFINITY);
+    const own = this.#own.for();
+    const heard = [...this.#sightings].filter(
+      ([place, one]) => this.#opposites.has(place) && this.#isFresh(one.directMs),
+    );
+    const passed = heard.map(([, { card }]) => card).toSorted(byNewestLog);
+    const confirm = this.opposites.some(({ card }) => fateOf(own, card) === "joins");
+    const report = await askReport(machines, url, { confirm, against: own, met: passed.slice(0, passedMax) });
+    const elections = this.isStopped || confirm || own.lead === noMember ? 1 : calmElections;
+    this.#dueMs.set(url, clock.nowMs() + elections * options.electionMs);
+    this.#asked.add(url);
+    if (!this.isRunning) return;
+    if (report.kind === "waiting" && report.condition === "empty") this.#forget(report.peerUrls.join());
+    if (report.kind === "member") this.meet(report.card, report);
+    else this.#review(this.#own.for());
+  }
+
+  #review(own: Card): void {
+    for (const [place, { card }] of this.#opposites) if (!matters(own, card)) this.#forget(place);
+    const sightings = [...this.#sightings.values()];
+    const step = decideSideStep({
+      own,
+      allies: sightings.map(({ card }) => card).filter((card) => !areOpposed(own, card) && listsMember(card, own)),
+      met: sightings,
+      remembered: this.opposites.map(({ card }) => this.#sightings.get(placeOf(card))?.card ?? card),
+      hasAskedAllies: this.#allyUrls().every((url) => this.#asked.has(url)),
+    });
+    const hasAbstained = this.#isAbstaining;
+    this.#isAbstaining = step.kind === "abstain";
+    switch (step.kind) {
+      case "abstain":
+        return;
+      case "stay":
+        return hasAbstained ? this.#listener.onResume(undefined) : undefined;
+      case "stop":
+        return this.stopFor(step.other);
+      case "join":
+        return this.#join(own, step.other);
+      case "resume":
+        this.#context.logger.log("warn", "the side of this member goes on, so it serves again", {
+          with: step.ally.name,
+        });
+        this.#save(false);
+        return this.#listener.onResume(step.ally);
+    }
+  }
+
+  /** The new start ends the connections of all clients. */
+  stopFor(other: Card): void {
+    if (this.isStopped) return;
+    if (!this.#opposites.has(placeOf(other))) this.#remember({ card: other, stake: undefined });
+    this.#save(true);
+    this.#context.logger.log("warn", "this member stops serving for another side of its cluster, and keeps its files", {
+      "other-side": other.name,
+    });
+    this.#listener.onStop({ kind: "rejoin" });
+  }
+
+  #join(own: Card, other: Card): void {
+    this.#save(true);
+    if (!runsStart(own))
+      return this.#listener.onStop({ kind: "conflict", message: droppedText(this.#context, other), isFinal: true });
+    this.#context.logger.log("warn", "the cluster has gone on without this member, which joins it again", {
+      with: other.name,
+    });
+    this.#listener.onStop({ kind: "rejoin", once: { leaving: { card: toJson(own), urls: other.peerUrls } } });
+  }
+}

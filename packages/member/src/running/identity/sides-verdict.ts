@@ -1,0 +1,196 @@
+/**
+ * Decides between two sides, of which an operator has recovered or restored at least one. `giving-way.ts` has the argument
+ * why exactly one goes on. The first row that fits decides:
+ *
+ * | rule | situation | the loser |
+ * | --- | --- | --- |
+ * | `dropped` | an operator has seen its writes, and has kept the other side | joins |
+ * | `removed` | it was recovered from a member that an operator has removed on the other side | stops |
+ * | `contained` | the other side was recovered, and has all its writes | joins |
+ * | `stopped` | it has stopped before, and the other side has not | stays stopped |
+ * | `chosen` | an operator has kept the other side, but has not seen all its writes | stops |
+ * | `rank` | both were recovered; it has no new writes, or the earlier recovery | stops |
+ * | `written` | the other side was recovered, and has new writes | stops |
+ * | `unwritten` | it was recovered and has no new writes, and the old members have a quorum | stops |
+ * | `no-quorum` | it is the old side, and has no quorum now | waits, and may still get one |
+ */
+import { type LogIndex, noMember } from "@quorate/base";
+import { type Card, isBlank, showsQuorum } from "../../asking/card.ts";
+import { areFoundedApart, differAt, isByOperator, partingIndex, relationOf } from "../../asking/lineage.ts";
+import type { DroppedLog } from "../../options.ts";
+import type { Drop } from "../../records/recoveries.ts";
+
+export type SideRule =
+  | "dropped"
+  | "removed"
+  | "contained"
+  | "stopped"
+  | "chosen"
+  | "rank"
+  | "written"
+  | "unwritten"
+  | "no-quorum"
+  /** Two clusters count the same machine as a member, but may be mere neighbours. So neither stops the other. */
+  | "apart";
+
+export type Fate = "joins" | "stops" | "waits";
+
+export interface Ruling {
+  readonly rule: SideRule;
+  /** One of the two given cards. */
+  readonly loser: Card;
+  readonly fate: Fate;
+}
+
+type Pair = readonly [Card, Card];
+
+/** Returns the card for which `holds`, unless it holds for both. */
+function onlyOne([a, b]: Pair, holds: (one: Card, other: Card) => boolean): Card | undefined {
+  const ofA = holds(a, b);
+  return ofA === holds(b, a) ? undefined : ofA ? a : b;
+}
+
+export const runsStart = ({ side }: Card): boolean => side.contacts !== undefined;
+export const listsMember = ({ side }: Card, { id }: Card): boolean => side.members.some((member) => member.id === id);
+const isRecovered = ({ foundedAt }: Card, at: LogIndex): boolean => foundedAt > 1 && foundedAt >= at;
+
+/** Returns the first entry that one log has and the other one may lack. */
+export const partingOf = (a: Card, b: Card): LogIndex => (a.clusterId === b.clusterId ? partingIndex(a, b) : 1);
+
+/** Tells whether a recovery has given up `other`, or would replace writes in its log that the command has not seen. */
+function leavesBehind(recovered: Card, other: Card, at: LogIndex): boolean {
+  if (recovered.foundedAt <= other.foundedAt) return false;
+  // A member that is joining has not applied its own addition yet.
+  if (recovered.side.members.length > 0 && !listsMember(recovered, other) && listsMember(other, other)) return true;
+  const wasCompared = recovered.side.recovery?.survivors.includes(other.id) === true;
+  return !wasCompared && other.side.writtenAt >= at && differAt(recovered, other, at);
+}
+
+/** Returns where a recovery has parted two members with one cluster ID. Undefined if none has. */
+export function partedByRecovery(a: Card, b: Card): LogIndex | undefined {
+  if (a.clusterId !== b.clusterId || isBlank(a) || isBlank(b) || Math.max(a.foundedAt, b.foundedAt) <= 1)
+    return undefined;
+  const at = partingIndex(a, b);
+  // Between members with etcd's flags, `--force-new-cluster` keeps its meaning.
+  const counts = (one: Card): boolean =>
+    isRecovered(one, at) && (runsStart(a) || runsStart(b) || (one.side.recovery?.at ?? 0) >= at);
+  if (relationOf(a, b).kind === "forked") return (counts(a) || counts(b)) && !areFoundedApart(a, b) ? at : undefined;
+  return (counts(a) && leavesBehind(a, b, at)) || (counts(b) && leavesBehind(b, a, at)) ? at : undefined;
+}
+
+/** Tells whether the members can never be in one cluster with their present files. */
+export const areOpposed = (a: Card, b: Card): boolean =>
+  a.clusterId !== b.clusterId || relationOf(a, b).kind === "forked" || partedByRecovery(a, b) !== undefined;
+
+/** Tells whether both clusters have a member with the same name at the same URL. */
+export function shareMachine(a: Card, b: Card): boolean {
+  const names = new Map(a.side.members.flatMap(({ name, peerUrls }) => peerUrls.map((url) => [url, name])));
+  return b.side.members.some(({ name, peerUrls }) => name !== "" && peerUrls.some((url) => names.get(url) === name));
+}
+
+const calls = ({ side: { contacts = [], members } }: Card, { peerUrls }: Card): boolean =>
+  [...contacts, ...members.flatMap((member) => member.peerUrls)].some((url) => peerUrls.includes(url));
+
+/** A later restore begins at a higher revision. 0 for a history that began empty. */
+function restoredRevision({ spans: [first, second], revision }: Card): number {
+  return first?.term === 1 && first.mark !== 0 ? second?.revision || revision : 0;
+}
+
+/** Returns the cluster that `quorate init --from` has put in the place of the other one. Both must call each other. */
+function restoredOf(pair: Pair): Card | undefined {
+  const [a, b] = pair;
+  if (!calls(a, b) || !calls(b, a)) return undefined;
+  return (
+    onlyOne(pair, (one, other) => one.side.ancestor?.clusterId === other.clusterId) ??
+    onlyOne(pair, (one, other) => shareMachine(one, other) && restoredRevision(one) > restoredRevision(other))
+  );
+}
+
+/** Returns the choices about the cluster of `other` that an operator has made since the two have parted. */
+const dropsAgainst = ({ side }: Card, other: Card, at: LogIndex): Drop[] =>
+  side.drops.filter((drop) => drop.clusterId === other.clusterId && drop.at >= at);
+
+/** Tells whether the operator has seen all writes of this member. */
+export const covers = (log: DroppedLog, card: Card): boolean =>
+  log.clusterId === card.clusterId &&
+  card.foundedAt <= log.foundedAt &&
+  (log.absent.includes(card.id) || partingIndex(log, card) > card.side.writtenAt);
+
+/** Tells whether a client has written since the first recovery or restore from `at` on. */
+function hasNewWrites({ spans, side }: Card, at: LogIndex): boolean {
+  return side.writtenAt > (spans.find((span) => span.from >= at && isByOperator(span))?.to ?? at - 1);
+}
+
+function lowerInRank(pair: Pair, at: LogIndex): Card {
+  const numbers: readonly ((card: Card) => number | bigint)[] = [
+    (card) => Number(hasNewWrites(card, at)),
+    ({ side }) => Number(side.writtenAt >= at),
+    ({ side }) => side.recovery?.wallMs ?? 0,
+    ({ side }) => side.recovery?.by ?? 0n,
+    ({ spans }) => spans.findLast(isByOperator)?.mark ?? 0,
+  ];
+  const [a, b] = pair;
+  const lower = numbers.map((of) => onlyOne(pair, (one, other) => of(one) < of(other))).find(Boolean);
+  return lower ?? (a.badge < b.badge ? a : b);
+}
+
+/** @param continued the only side that was recovered or restored. Undefined if both were. */
+function byTable(pair: Pair, at: LogIndex, continued: Card | undefined): Ruling {
+  const stops = (rule: SideRule, loser: Card | undefined): Ruling | undefined =>
+    loser && { rule, loser, fate: "stops" };
+  const isChosen = (one: Card, other: Card): boolean => dropsAgainst(one, other, at).length > 0;
+  const hasNoSay = (one: Card, other: Card): boolean => {
+    const { recovery } = one.side;
+    return (
+      recovery !== undefined && recovery.at >= at && other.side.disowned.includes(recovery.by) && !isChosen(one, other)
+    );
+  };
+  const removed = stops("removed", onlyOne(pair, hasNoSay));
+  if (removed !== undefined) return removed;
+  const old = continued && pair.find((one) => one !== continued);
+  if (old !== undefined && old.side.writtenAt < at && continued?.side.isStopped === false)
+    return { rule: "contained", loser: old, fate: "joins" };
+  const stopped = onlyOne(pair, ({ side }) => side.isStopped);
+  const passedOver = onlyOne(pair, (one, other) => isChosen(other, one));
+  const earlier = stops("stopped", stopped) ?? stops("chosen", passedOver);
+  if (earlier !== undefined) return earlier;
+  if (continued === undefined || old === undefined)
+    return { rule: "rank", loser: lowerInRank(pair, at), fate: "stops" };
+  if (hasNewWrites(continued, at)) return { rule: "written", loser: old, fate: "stops" };
+  // A follower may not have noticed yet that its leader has left.
+  if (showsQuorum(old) && old.lead !== continued.side.recovery?.by)
+    return { rule: "unwritten", loser: continued, fate: "stops" };
+  return { rule: "no-quorum", loser: old, fate: "waits" };
+}
+
+/** The order of the cards does not matter. @returns undefined unless the members belong to two sides of one cluster. */
+export function ruleOnSides(a: Card, b: Card): Ruling | undefined {
+  if (!areOpposed(a, b)) return undefined;
+  const [pair, at] = [[a, b] as const, partingOf(a, b)];
+  const dropped = onlyOne(
+    pair,
+    (one, other) => !other.side.isStopped && dropsAgainst(other, one, at).some((drop) => covers(drop, one)),
+  );
+  if (dropped !== undefined) return { rule: "dropped", loser: dropped, fate: "joins" };
+  if (a.clusterId === b.clusterId) {
+    const recovered = onlyOne(pair, (one) => isRecovered(one, at));
+    return partedByRecovery(a, b) === undefined ? undefined : byTable(pair, at, recovered);
+  }
+  if (!runsStart(a) || !runsStart(b)) return undefined;
+  const restored = restoredOf(pair);
+  if (restored !== undefined) return byTable(pair, at, restored);
+  const leaderless = shareMachine(a, b) ? onlyOne(pair, ({ lead }) => lead === noMember) : undefined;
+  return leaderless && { rule: "apart", loser: leaderless, fate: "waits" };
+}
+
+/** Returns what becomes of `own`. Undefined if it goes on. */
+export function fateOf(own: Card, other: Card): Fate | undefined {
+  const ruling = ruleOnSides(own, other);
+  return ruling?.loser === own ? ruling.fate : undefined;
+}
+
+/** Tells whether the table decides between these members, in the place of the rules for accidents. */
+export const isForTable = (a: Card, b: Card): boolean => (ruleOnSides(a, b)?.rule ?? "apart") !== "apart";
+
+/** Tells whether `card` has taken a write of a client since it has parted from `other`. */
+export const hasStake = (card: Card, other: Card): boolean => card.side.writtenAt >= partingOf(card, other);

@@ -1,0 +1,65 @@
+import {
+  encodeAuthRoleAddRequest,
+  encodeCompactionRequest,
+  encodeDeleteRangeRequest,
+  encodeLeaseGrantRequest,
+  encodeLeaseRevokeRequest,
+  encodePutRequest,
+  encodeTxnRequest,
+} from "@quorate/api";
+import { utf8Encode } from "@quorate/base";
+import { anonymous, RequestKind } from "@quorate/state";
+import { expect, test } from "vitest";
+import { toJson } from "../../records/fields.ts";
+import { TestCluster } from "../../testing/cluster.ts";
+
+const put = (key, lease = 0n) => [RequestKind.put, encodePutRequest({ key: utf8Encode(key), lease })];
+const del = (key) => [RequestKind.deleteRange, encodeDeleteRangeRequest({ key: utf8Encode(key) })];
+const txn = (key) => [RequestKind.txn, encodeTxnRequest({ success: [{ requestPut: { key: utf8Encode(key) } }] })];
+const grant = (id) => [RequestKind.leaseGrant, encodeLeaseGrantRequest({ id, ttl: 5 })];
+const revoke = (id) => [RequestKind.leaseRevoke, encodeLeaseRevokeRequest({ id })];
+const numbers = (count) => Array.from({ length: count }, (_, at) => String(at));
+
+/** Starts a cluster with a leased key. `stake` compares its leader with a member that was recovered at this moment. */
+async function parting() {
+  const cluster = await TestCluster.start(3);
+  const leader = cluster.leader();
+  const propose = ([kind, body]) => leader.whenProposed(kind, body, anonymous).catch(() => undefined);
+  for (const request of [grant(1n), put("leased", 1n)]) await cluster.settle(propose(request));
+  const card = await leader.identity.card();
+  const at = card.lastIndex + 1;
+  const jump = { term: 9, from: at, to: at, isWhole: true, markIndex: at, mark: 1, revision: card.revision };
+  const side = { ...card.side, contacts: [], members: [{ id: 1n, name: "", peerUrls: [] }] };
+  const against = { ...card, id: 1n, spans: [...card.spans, jump], foundedAt: at, applied: at, commit: at, side };
+  const stake = async () => JSON.parse(await leader.answerIdentity(toJson({ report: { against } }))).stake;
+  return { cluster, leader, propose, stake };
+}
+
+test.each([
+  ["a put, a transaction and a deletion", [put("a"), txn("b"), del("a")], 3, ["a", "b"]],
+  ["ten keys", numbers(10).map((key) => put(key)), 10, numbers(10)],
+  ["eleven keys", numbers(11).map((key) => put(key)), 11, numbers(10)],
+  ["a new lease", [grant(2n)], 1, []],
+  ["a revocation", [revoke(1n)], 1, ["leased"]],
+  ["a new role", [[RequestKind.authRoleAdd, encodeAuthRoleAddRequest({ name: "r" })]], 1, []],
+  ["requests without an effect", [del("none"), revoke(2n), grant(1n)], 0, []],
+  ["a compaction", [[RequestKind.compaction, encodeCompactionRequest({ revision: 2 })]], 0, []],
+])("the writes at stake after %s", async (_, requests, count, keys) => {
+  const { cluster, propose, stake } = await parting();
+  for (const request of requests) await cluster.settle(propose(request));
+  expect(await stake()).toEqual({ count, keys, hasMoreKeys: count > 10 });
+});
+
+test("the expiry of a lease is no write at stake", async () => {
+  const { cluster, leader, stake } = await parting();
+  await cluster.clock.until(() => leader.machine.leases.size === 0, 10_000);
+  expect(await stake()).toMatchObject({ count: 0 });
+});
+
+test("writes that are only in the log are at stake", async () => {
+  const { cluster, leader, propose, stake } = await parting();
+  cluster.isolate(cluster.nameOf(leader));
+  const open = [put("a"), txn("b"), del("c"), grant(2n)].map(propose);
+  await cluster.clock.advance(100);
+  expect(await stake()).toEqual({ count: open.length, keys: ["a", "b", "c"], hasMoreKeys: false });
+});

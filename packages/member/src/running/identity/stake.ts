@@ -1,0 +1,80 @@
+/** Finds the writes that this member has, and another history lacks. */
+import { decodeCommitted, readDeleteRangeRequest, readPutRequest, readTxnRequest, type TxnRequest } from "@quorate/api";
+import { type LogIndex, utf8Decode } from "@quorate/base";
+import { decodeKeyValue, revisionBound } from "@quorate/mvcc";
+import type { Entry } from "@quorate/raft";
+import { parseRaftRequest, RequestKind } from "@quorate/state";
+import type { Card } from "../../asking/card.ts";
+import { isByOperator, lastCommonRevision } from "../../asking/lineage.ts";
+import type { Stake } from "../../asking/side.ts";
+import { isWriteEntry } from "../../data-dir/client-entries.ts";
+import { rowsOf } from "../../data-dir/database.ts";
+import type { CoreContext } from "../core-context.ts";
+import { hasStake, partingOf } from "./sides-verdict.ts";
+
+const shown = { keys: 10, keyBytes: 100, rows: 1000 } as const;
+
+const keysOfTxn = ({ success, failure }: TxnRequest): Uint8Array[] =>
+  [...success, ...failure].flatMap((one) => (one.requestPut ?? one.requestDeleteRange)?.key ?? []);
+
+function keysOfEntry({ data }: Entry): Uint8Array[] {
+  const { kind, body } = parseRaftRequest(data);
+  if (kind === RequestKind.put) return [decodeCommitted(readPutRequest, body).key];
+  if (kind === RequestKind.deleteRange) return [decodeCommitted(readDeleteRangeRequest, body).key];
+  return kind === RequestKind.txn ? keysOfTxn(decodeCommitted(readTxnRequest, body)) : [];
+}
+
+/** Returns the first keys that were changed after `revision`, and then those of `unapplied`. */
+export function keysAfter(
+  { storage }: CoreContext,
+  revision: number,
+  unapplied: readonly Entry[],
+): Omit<Stake, "count"> {
+  const keys = new Set<string>();
+  const add = (key: Uint8Array): boolean => {
+    // The row of a jump has no key.
+    if (key.length > 0) keys.add(utf8Decode(key.subarray(0, shown.keyBytes)));
+    return keys.size <= shown.keys;
+  };
+  const [from, to] = [revisionBound(revision + 1), revisionBound(Number.MAX_SAFE_INTEGER)];
+  const rows = rowsOf(storage.backend).range(from, to, (_key, row) => add(decodeKeyValue(row).key), shown.rows);
+  for (const key of unapplied.slice(0, shown.keys).flatMap(keysOfEntry)) add(key);
+  const hasMoreKeys = keys.size > shown.keys || rows >= shown.rows || unapplied.length > shown.keys;
+  return { keys: [...keys].slice(0, shown.keys), hasMoreKeys };
+}
+
+export const keysText = ({ keys, hasMoreKeys }: Omit<Stake, "count">): string =>
+  keys.length === 0
+    ? ""
+    : ` (keys ${keys.map((key) => JSON.stringify(key)).join(", ")}${hasMoreKeys ? " and more" : ""})`;
+
+export const writesText = ({ count }: Stake): string => (count === 1 ? "1 write" : `${count || "no"} writes`);
+
+/** Counts the applied revisions after `common`, without those that a jump has left out. */
+function revisionsAfter({ spans, applied, revision }: Card, common: number): number {
+  const appliedSpans = spans.filter(({ from }) => from <= applied);
+  let [count, before] = [0, Math.max(1, common)];
+  for (const [at, span] of appliedSpans.entries()) {
+    const after = Math.max(before, appliedSpans[at + 1]?.revision ?? revision);
+    if (!isByOperator(span)) count += after - before;
+    before = after;
+  }
+  return count;
+}
+
+function commonRevision(own: Card, other: Card, at: LogIndex): number {
+  if (own.clusterId === other.clusterId) return at <= 1 ? 0 : lastCommonRevision(own, other, at);
+  if (own.side.ancestor?.clusterId === other.clusterId) return own.side.ancestor.revision;
+  return other.side.ancestor?.clusterId === own.clusterId ? other.side.ancestor.revision : 0;
+}
+
+/** The count is that of the revisions, and of the writes that are only in the log. Leases and users make it at least 1. */
+export function stakeOf(context: CoreContext, own: Card, other: Card): Stake {
+  if (!hasStake(own, other)) return { count: 0, keys: [], hasMoreKeys: false };
+  const [{ node }, at] = [context, partingOf(own, other)];
+  const common = commonRevision(own, other, at);
+  const unapplied = node.entriesAfter(Math.max(own.applied, node.firstIndex - 1, at - 1)).filter(isWriteEntry);
+  const listed = keysAfter(context, common, unapplied);
+  const least = Number(own.clusterId === other.clusterId || listed.keys.length > 0);
+  return { ...listed, count: Math.max(least, revisionsAfter(own, common) + unapplied.length) };
+}

@@ -1,0 +1,51 @@
+/**
+ * Follows each acknowledged write from disk to disk. It shares no decision with the product, and has only one excuse: an
+ * operator has seen the write, and has agreed to drop it.
+ */
+import type { Member, RestorePorts } from "@quorate/member";
+import { check } from "../invariants/violation.ts";
+import { holds, type Machine, valueFor } from "./machine.ts";
+import type { Site } from "./site.ts";
+import { paths, readFile, toolOn } from "./tools.ts";
+
+function hasBytes(tool: RestorePorts, path: string, bytes: Uint8Array): boolean {
+  const kind = tool.disk.info(path)?.kind;
+  if (kind === "directory") return tool.disk.list(path).some((name) => hasBytes(tool, `${path}/${name}`, bytes));
+  return kind !== undefined && readFile(tool, path).includes(Buffer.from(bytes));
+}
+
+export class Ledger {
+  readonly #site: Site;
+  readonly #agreed: Set<string> = new Set();
+
+  constructor(site: Site) {
+    this.#site = site;
+  }
+
+  onAgreed(shownKeys: readonly string[]): void {
+    for (const key of shownKeys) this.#agreed.add(key);
+  }
+
+  #owedBy({ past }: Machine): string[] {
+    return past.held.filter((key) => !this.#agreed.has(key));
+  }
+
+  /** A machine that has held a write never serves without it. @throws Violation */
+  checkCluster(leader: Member, cluster: readonly Machine[]): void {
+    for (const machine of cluster) {
+      const left = this.#owedBy(machine).find((key) => !holds(leader, key));
+      check(left === undefined, "left-behind", () => `${machine.name} has held ${left}, and serves without it`);
+    }
+  }
+
+  /** No act of the product destroys the last copy of a write. @throws Violation */
+  checkCopies(): void {
+    const { machines } = this.#site;
+    for (const key of new Set(machines.flatMap((machine) => this.#owedBy(machine)))) {
+      const exists =
+        machines.some(({ member }) => member !== undefined && holds(member, key)) ||
+        machines.some((machine) => hasBytes(toolOn(this.#site, machine), paths.data, valueFor(key)));
+      check(exists, "destroyed", () => `no disk has the write ${key} any more`);
+    }
+  }
+}

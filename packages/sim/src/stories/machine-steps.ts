@@ -1,0 +1,121 @@
+/** Steps in which the surroundings of a machine are wrong, or in which other machines with the same key appear. */
+import { check } from "../invariants/violation.ts";
+import { init } from "./commands.ts";
+import { moveDirectory } from "./operator.ts";
+import { empty } from "./start-steps.ts";
+import { type Action, startMembers } from "./step-context.ts";
+import type { MachineKind } from "./story.ts";
+
+/** Members refuse a replacement for five seconds after they have connected, so a wrong one needs this time to show. */
+const wrongMs = 7000;
+const autoscaleRounds = 3;
+
+/** An outsider with the name of a member runs while that member reboots. */
+const impostor =
+  (isClone: boolean): Action =>
+  async (context) => {
+    const { site, machine, judge } = context;
+    startMembers(context);
+    await site.settle();
+    const wasMember = site.leaders.some((leader) => site.clusterOf(leader).includes(machine));
+    if (!wasMember) return false;
+    await machine.shutDown();
+    const outsider = site.addOutsider();
+    outsider.advertise(machine.memberName);
+    outsider.setContacts(isClone ? [outsider, site.addOutsider()] : site.members);
+    if (isClone) outsider.disk.restore(machine.disk.image(), "blocks");
+    outsider.turnOn();
+    await site.until(() => outsider.isReady, wrongMs);
+    await judge.write();
+    outsider.turnOff();
+    return startMembers(context);
+  };
+
+export const machineActions: Readonly<Record<MachineKind, Action>> = {
+  // The volumes arrive under the processes, and a playbook runs `init` just after that.
+  "mount-late": async (context) => {
+    const { site, machines } = context;
+    for (const machine of machines) machine.turnOff();
+    const volumes = machines.map((machine) => ({ machine, files: machine.disk.image(), past: machine.past }));
+    empty(machines);
+    startMembers(context);
+    await site.settle();
+    for (const { machine, files, past } of volumes) {
+      // A machine that has joined meanwhile gets its volume with the next boot.
+      if (machine.waiting === undefined) machine.turnOff();
+      machine.disk.restore(files, "blocks");
+      machine.past = past;
+      machine.turnOn();
+    }
+    if (volumes.some(({ past }) => past.writes.length > 0)) await init(site, { contacts: machines });
+    return true;
+  },
+  // One start advertises an address that no other machine reaches.
+  misaddress: async (context) => {
+    const { site, machine } = context;
+    const wrong = "http://bridge:2380";
+    machine.turnOff();
+    machine.advertise(machine.memberName, wrong);
+    startMembers(context);
+    await site.sleep(wrongMs);
+    const urls = site.machines
+      .flatMap(({ member }) => member?.machine.membership.list() ?? [])
+      .flatMap((one) => one.peerUrls);
+    check(!urls.includes(wrong), "address", () => `the cluster has recorded ${wrong}`);
+    machine.turnOff();
+    machine.advertise(machine.memberName);
+    return startMembers(context);
+  },
+  // The machines with data boot once with a longer host name.
+  rename: async (context) => {
+    const renamed = context.machines.filter(({ isReady }) => isReady);
+    for (const machine of renamed) {
+      machine.turnOff();
+      machine.nextStart = { name: `${machine.memberName}.lan`, isNameDefault: true };
+    }
+    startMembers(context);
+    await context.site.settle();
+    const changed = renamed.find(
+      ({ member, memberName }) => member !== undefined && member.options.name !== memberName,
+    );
+    check(changed === undefined, "address", () => `${changed?.name} has not kept its name`);
+    return true;
+  },
+  // The contacts of the copy name only other copies.
+  clone: impostor(true),
+  namesake: impostor(false),
+  // A member moves, and is off until the next step. A new cluster gets its old address, and the contacts follow as in DNS.
+  neighbour: async (context) => {
+    const { site, machine, judge } = context;
+    startMembers(context);
+    await moveDirectory(site, machine);
+    for (const one of site.machines) one.setContacts(site.members);
+    const neighbour = site.addOutsider();
+    site.network.hosts.set(machine.url, neighbour);
+    neighbour.advertise(neighbour.name, machine.url);
+    neighbour.setContacts([machine]);
+    neighbour.turnOn();
+    await site.sleep(2 * site.plan.electionMs);
+    await init(site, { contacts: [machine] });
+    await judge.onNeighbour(neighbour);
+    return true;
+  },
+  // In each round, a new machine starts. When it is ready, the oldest one stops for good.
+  autoscale: async (context) => {
+    const { site, judge } = context;
+    startMembers(context);
+    await site.settle();
+    const serving = await judge.write();
+    if (site.repairs.length > 0 || !site.members.every((one) => serving.includes(one))) return false;
+    for (const old of site.members.slice(0, autoscaleRounds)) {
+      const added = site.addMachine();
+      added.turnOn();
+      if (!(await site.until(() => added.isReady, wrongMs))) return false;
+      await old.shutDown();
+      old.isAbandoned = true;
+      await site.settle();
+      check((await judge.write()).length > 0, "quorum", () => `the stop of ${old.name} has taken the quorum`);
+    }
+    return true;
+  },
+};

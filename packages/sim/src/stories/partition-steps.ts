@@ -1,0 +1,76 @@
+/** Steps with faults of the network, and the recoveries that an operator runs behind them. */
+import { check } from "../invariants/violation.ts";
+import { keep, recover } from "./commands.ts";
+import { removeMember } from "./operator.ts";
+import { asTold } from "./start-steps.ts";
+import { type Action, startMembers } from "./step-context.ts";
+import type { PartitionKind } from "./story.ts";
+
+/** In each direction. So an answer misses the first deadline. */
+const slowUs = 600_000;
+/** Time for an election on one side, and for the end of the leadership on the other. */
+const noticeMs = 1500;
+/** Members with a leader ask their contacts every 10 s. A question that was cut off takes up to 4 s more. */
+const meetingMs = 15_000;
+
+interface Drill {
+  /** The sides that get a write of a client while they are apart. */
+  readonly written: "none" | "old" | "both";
+  readonly isRemoved?: true;
+}
+
+/** Cuts a machine off, runs `quorate recover` there, and connects it again. */
+const drill =
+  ({ written, isRemoved }: Drill): Action =>
+  async (context) => {
+    const { site, judge, machine } = context;
+    startMembers(context);
+    await site.settle();
+    site.setCutOff(machine, true);
+    await site.sleep(noticeMs);
+    machine.isAbandoned = isRemoved === true && (await removeMember(site, machine));
+    if (written !== "none") await judge.write(machine);
+    const isRecovered = await recover(site, { contacts: [machine], on: machine }, () => judge.onForced([machine]));
+    const serving = written === "none" ? [] : await judge.write(written === "old" ? machine : undefined);
+    site.setCutOff(machine, false);
+    await site.until(() => site.leaders.length < 2, meetingMs);
+    await site.settle();
+    const mustGoOn = isRecovered && (written === "old" || machine.isAbandoned) ? serving : [];
+    const stopped = mustGoOn.find((one) => one !== machine && !one.isReady);
+    check(stopped === undefined, "stray", () => `the recovery of ${machine.name} has stopped ${stopped?.name}`);
+    return true;
+  };
+
+export const partitionActions: Readonly<Record<PartitionKind, Action>> = {
+  isolate: async (context) => {
+    const { site, machine } = context;
+    startMembers(context);
+    site.setCutOff(machine, true);
+    site.repairs.push(() => site.setCutOff(machine, false));
+    await site.sleep(noticeMs);
+    return true;
+  },
+  slow: async (context) => {
+    const { site, machine } = context;
+    startMembers(context);
+    for (const link of site.linksOf(machine)) {
+      link.delayUs = slowUs;
+      site.repairs.push(() => void (link.delayUs = 0));
+    }
+    await site.sleep(noticeMs);
+    return true;
+  },
+  "idle-drill": drill({ written: "none" }),
+  drill: drill({ written: "old" }),
+  split: drill({ written: "both" }),
+  "split-removed": drill({ written: "both", isRemoved: true }),
+  keep: async (context) => {
+    const { site, judge, machine } = context;
+    startMembers(context);
+    await site.settle();
+    // An operator who keeps a removed machine counts it again.
+    machine.isAbandoned = false;
+    const meanwhile = context.step.isSlow && (() => judge.write());
+    return await asTold(context, (cut) => keep(site, judge, { contacts: site.members, cut, meanwhile }, machine.url));
+  },
+};

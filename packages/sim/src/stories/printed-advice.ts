@@ -1,0 +1,77 @@
+/** An operator of `quorate start` does what the running machines print, until all members serve in one cluster. */
+import { hexId } from "@quorate/base";
+import { check } from "../invariants/violation.ts";
+import { keep } from "./commands.ts";
+import type { Judge } from "./judge.ts";
+import { holds, type Machine } from "./machine.ts";
+import { command } from "./operator.ts";
+import type { Site } from "./site.ts";
+import { empty } from "./start-steps.ts";
+
+/** Members with a leader ask their contacts every 10 s, and refuse a replacement for five more. */
+const roundMs = 16_000;
+const retryMs = 2000;
+const roundsMax = 6;
+
+export const choiceOf = ({ member }: Machine): string | undefined => member?.identity.sides.choice;
+
+/** Runs a command that a member prints. The seed chooses the side. @returns false if no choice waits. */
+export async function makeChoice(site: Site, judge: Judge): Promise<boolean> {
+  const printer = site.members.find((one) => choiceOf(one) !== undefined);
+  if (printer === undefined) return false;
+  const words = [...(choiceOf(printer) ?? "").matchAll(/--keep ([^`]+)`/g)].map(([, word = ""]) => word);
+  const wanted = words.filter((word) =>
+    site.members.some((one) => one.isUp && [one.memberName, one.url].includes(word)),
+  );
+  const member = wanted[(site.plan.seed >>> 0) % wanted.length] ?? "";
+  if (!(await keep(site, judge, { contacts: [printer] }, member))) await site.sleep(retryMs);
+  await site.settle();
+  return true;
+}
+
+/** Returns the members that the largest cluster lacks. */
+function stragglers(site: Site): Machine[] {
+  const [largest = []] = site.leaders.map((leader) => site.clusterOf(leader)).sort((a, b) => b.length - a.length);
+  return site.members.filter((one) => !largest.includes(one));
+}
+
+async function help(site: Site, judge: Judge, machine: Machine): Promise<void> {
+  const advice = machine.waiting?.reason ?? [...machine.advice].join("\n");
+  const [leader] = site.leaders;
+  const removed = /member remove (\w+)/.exec(machine.waiting?.reason ?? "")?.[1];
+  if (removed !== undefined) {
+    const id = leader?.member?.machine.membership.list().find((one) => [one.name, hexId(one.id)].includes(removed))?.id;
+    if (id !== undefined) await command(site, (member) => member.changes.remove(id));
+  } else if (advice.includes("stays out")) await command(site, (member) => member.changes.add([machine.url], false));
+  else if (machine.waiting === undefined && /move [^.]*away/.test(advice)) {
+    judge.giveUp(
+      machine.past.writes.filter((key) => leader?.member && !holds(leader.member, key)),
+      "the advice names it as set aside",
+    );
+    empty([machine]);
+    machine.turnOn();
+  } else return;
+  site.note(`the operator has followed the advice of ${machine.name}`);
+  machine.advice.clear();
+}
+
+/** @returns whether the operator had to act. @throws Violation */
+export async function followPrintedAdvice(site: Site, judge: Judge): Promise<boolean> {
+  const hasChoice = (): boolean => site.members.some((one) => choiceOf(one) !== undefined);
+  const isWhole = (): boolean => stragglers(site).length === 0 && !hasChoice();
+  if (isWhole()) return false;
+  for (let round = 0; round < roundsMax && !isWhole(); round++) {
+    if (!(await makeChoice(site, judge))) {
+      // Machines that know nothing of each other can print no advice.
+      for (const one of site.members) one.setContacts(site.members);
+      for (const one of site.machines) if (one.isAbandoned) one.turnOff();
+      for (const one of stragglers(site)) await help(site, judge, one);
+    }
+    await site.until(() => isWhole() || hasChoice(), roundMs);
+    await site.settle();
+    await judge.write();
+  }
+  const names = stragglers(site).map(({ name }) => name);
+  check(isWhole(), "advice", () => `after the printed advice, ${names.join(", ") || "a choice"} still waits`);
+  return true;
+}
