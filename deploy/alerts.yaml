@@ -49,6 +49,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not vote, because its disk is in doubt. See docs/operations/lost-disk.md"
+      - alert: QuorateChoiceWaits
+        expr: quorate_choice_waiting == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has met another side of its cluster. Choose one: see docs/operations/two-sides.md"
       - alert: QuorateMachineWaiting
         expr: quorate_machine_waiting == 1
         for: 5m

@@ -124,8 +124,14 @@ test.skipIf(promtool === undefined)(
       input_series: [
         { series: 'quorate_standby_lag_seconds{job="quorate",instance="m1",member="m4"}', values: "0+60x10" },
         { series: 'quorate_machine_waiting{job="quorate",instance="m5"}', values: "1+0x5 0+0x4" },
+        { series: 'quorate_choice_waiting{job="quorate",instance="m1"}', values: "1+0x2 0+0x7" },
       ],
-      promql_expr_test: [firing(4), firing(5, "QuorateMachineWaiting"), firing(7, "QuorateStandbyLags")],
+      promql_expr_test: [
+        firing(1, "QuorateChoiceWaits"),
+        firing(4),
+        firing(5, "QuorateMachineWaiting"),
+        firing(7, "QuorateStandbyLags"),
+      ],
     };
     const disks = {
       interval: "1m",

@@ -241,6 +241,7 @@ export async function statusFromEtcd(calls: StatusCalls, from: Endpoint): Promis
     header: list.header,
     leader: hasQuorum ? leader : noMember,
     ...countVoters(members, hasQuorum),
+    choice: "",
     quorumDoubt: isKnown || read.kind !== "unknown" ? "" : `a read at ${from.text}: ${read.why}`,
     members,
     commitIndex,

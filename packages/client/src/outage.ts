@@ -6,10 +6,11 @@ const freshMs = 2000;
 export const outageTimeoutMs = 3000;
 
 function explainOutage(
-  { header, members, quorumDoubt }: ClusterStatusResponse,
+  { header, members, quorumDoubt, hasQuorum, choice }: ClusterStatusResponse,
   endpoint: string,
 ): Explained | undefined {
   const stalled = members.find(({ id, state }) => id === header?.memberId && state === "stalled");
+  if (choice !== "" && !hasQuorum) return { explanation: choice, reason: "NO_QUORUM" };
   if (stalled === undefined && quorumDoubt !== "") return undefined;
   if (stalled === undefined) return header && explainQuorum(members, header.memberId, [endpoint]);
   const explanation = `${memberText(stalled)} serves no clients, because ${stalled.reason}. Use another member.`;

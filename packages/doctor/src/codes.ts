@@ -9,6 +9,7 @@ export const findingCodes = {
     "alarm-corrupt": "The CORRUPT alarm is active, so writes fail.",
     "alarm-nospace": "The NOSPACE alarm is active, so writes fail.",
     "certificate-expired": "A certificate of a member or of this client has expired.",
+    "choice-waits": "The cluster has two sides after a recovery or a restore, and only an operator can choose one.",
     "data-differs": "Members or directories hold different keys at the same revision.",
     "database-damaged": "The database in a directory cannot be read.",
     "database-missing": "A directory has no database.",

@@ -4,6 +4,7 @@ import { lagText, policyLines } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import { agreementFindings } from "./agreement-rules.ts";
 import { Case, type CommandStart } from "./case.ts";
+import { withChoice } from "./choice-rules.ts";
 import { clockFindings } from "./clock-rules.ts";
 import { connectionFindings } from "./connection-rules.ts";
 import { blockedFindings } from "./disk-rules.ts";
@@ -143,13 +144,13 @@ export class Diagnosis {
     const look = await lookAt(this.#prober, hashTimeoutMs);
     const c = new Case(look, [...this.#looks], this.#start);
     const { findings: agreement, isOneCluster } = agreementFindings(c);
-    const all = [
+    const all = withChoice(look, [
       // Causes come before their effects.
       ...(isOneCluster ? [...clockFindings(c), ...connectionFindings(c), ...blockedFindings(c)] : []),
       ...agreement,
       ...(isOneCluster ? [...memberFindings(c), ...spaceFindings(c), ...setupFindings(c), ...keyFindings(c)] : []),
       ...accessFindings(look, this.#prober, look.wallMs),
-    ];
+    ]);
     const before = new Set(this.#findings.map(keyOf));
     const findings = bySeverity(all.filter((finding) => !passing.has(finding.code) || before.has(keyOf(finding))));
     const mayLag =

@@ -32,6 +32,11 @@ const withDataDir = (...args) => [{ m1: { args: ["--data-dir=/m1"] }, m3: { args
 test.each([
   ["three members of etcd are in order", {}, []],
   ["three members of Quorate are in order", { all: quorate }, []],
+  [
+    "a choice between two sides replaces the steps that would give one up",
+    { all: quorate, m3: { ...told("fenced", "it belongs to another history"), choice: "Run --keep." } },
+    [{ name: "critical choice-waits", steps: ["Run --keep."] }, noTolerance],
+  ],
   ["one endpoint is enough to find all members", { given: urlsOf("m2") }, []],
   [
     "a dead member is named with its own silent addresses",

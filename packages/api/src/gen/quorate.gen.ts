@@ -497,6 +497,7 @@ export interface ClusterStatusResponse {
   connections: ConnectionCheck[];
   policy: PolicyStatus | undefined;
   quorumDoubt: string;
+  choice: string;
 }
 
 /** Returns a `ClusterStatusResponse` with every field at its default. */
@@ -515,11 +516,13 @@ export function newClusterStatusResponse(): ClusterStatusResponse {
     connections: [],
     policy: undefined,
     quorumDoubt: "",
+    choice: "",
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeClusterStatusResponse(w: Writer, m: Partial<ClusterStatusResponse>): void {
+  w.stringField(114, m.choice);
   w.stringField(106, m.quorumDoubt);
   if (m.policy !== undefined) {
     const end = w.mark();
@@ -622,11 +625,14 @@ export function readClusterStatusResponse(r: Reader, end: number): ClusterStatus
       case 106:
         m.quorumDoubt = r.string();
         break;
+      case 114:
+        m.choice = r.string();
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14]);
     }
     fields += 1;
-    if (fields > 10) r.countExtraField();
+    if (fields > 11) r.countExtraField();
   }
   r.expectEnd(end);
   return m;

@@ -38,6 +38,7 @@ export function statusJson(status: ClusterStatusResponse): string {
     leader: leader === noMember ? "" : hexId(leader),
     hasQuorum,
     ...(status.quorumDoubt !== "" && { quorumDoubt: status.quorumDoubt }),
+    ...(status.choice !== "" && { choice: status.choice }),
     voters,
     quorum,
     canLose: { members: canLose?.members ?? 0, zones: canLose?.zones ?? 0 },
@@ -107,9 +108,10 @@ export function statusText(
   const from = sorted.find(({ id }) => id === status.header?.memberId);
   const title = `Cluster ${hexId(status.header?.clusterId ?? 0n)}${from === undefined ? "" : `, as ${nameOf(from)} reports it`}\n`;
   const table = invocation.isBoxed ? asciiTable(header, rows) : columns([header, ...rows]);
-  const { missingGuarantees, quorumDoubt } = status;
+  const { missingGuarantees, quorumDoubt, choice } = status;
   if (quorumDoubt !== "") {
     const next =
+      escapeControls(choice) ||
       "Ask a voter, or raise --command-timeout. If the voters stay silent, `quoratectl doctor` prints the steps.";
     return [title, table, `The quorum is unknown (${escapeControls(quorumDoubt)}).`, `${next}\n`].join("\n");
   }
@@ -122,7 +124,8 @@ export function statusText(
             `Operation ${escapeControls(status.operation)} is running. \`quoratectl member history\` shows it, and \`quoratectl member cancel\` ends it.`,
           ],
         ]),
-    ...adviceOn({ ...status, members: sorted }, invocation),
+    // The steps for missing and fenced members would give up one side unseen.
+    ...(choice === "" ? adviceOn({ ...status, members: sorted }, invocation) : [[escapeControls(choice)]]),
     ...(missingGuarantees.length === 0
       ? []
       : [["Missing guarantees:", ...missingGuarantees.map((text) => `  ${escapeControls(text)}`)]]),

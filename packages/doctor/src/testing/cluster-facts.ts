@@ -61,6 +61,7 @@ const healthyMember = (key: Name) => ({
   certificateEndMs: undefined as number | undefined,
   peerCertificateEndMs: undefined as number | undefined,
   /** What the members of Quorate say about it. */
+  choice: "",
   health: {} as Partial<MemberHealth>,
   /** Replaces parts of its answer. */
   view: {} as Partial<View>,
@@ -188,7 +189,7 @@ export class FakeProber {
     } as View;
   }
 
-  #healthOf({ leader, dials }: Member, listed: readonly Member[]): ClusterStatusResponse {
+  #healthOf({ leader, dials, choice }: Member, listed: readonly Member[]): ClusterStatusResponse {
     const members = listed.map(({ id, name, peerUrls, clientUrls, isLearner, isQuorate, peerPort, health }) => ({
       ...newMemberHealth(),
       id,
@@ -203,6 +204,7 @@ export class FakeProber {
     const { operation = "" } = this.facts;
     return {
       ...newClusterStatusResponse(),
+      choice,
       leader,
       hasQuorum: leader !== 0n,
       members,

@@ -32,6 +32,10 @@ const table = {
     help: "1 for each machine that has told this member in the last hour that it cannot set its old files aside to join.",
     labels: ["name", "reason"],
   },
+  quorate_choice_waiting: {
+    type: "gauge",
+    help: "Whether the cluster has two sides, and waits for quorate recover --keep. 1 if so, 0 otherwise.",
+  },
   quorate_machine_waiting: {
     type: "gauge",
     help: "Whether this machine runs no member, and waits for its cluster. If it is 1, the metrics of a member are missing.",

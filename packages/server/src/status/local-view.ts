@@ -177,7 +177,9 @@ export class LocalView {
       header: { clusterId: member.clusterId, memberId: member.id, revision: 0, raftTerm: raft.term },
       leader: isQuorate || leader !== member.id ? leader : noMember,
       ...countVoters(rows, isQuorate),
-      quorumDoubt: isQuorate ? "" : quorumDoubt(rows, answers, { id: member.id, leader }),
+      quorumDoubt:
+        isQuorate || member.identity.sides.isStopped ? "" : quorumDoubt(rows, answers, { id: member.id, leader }),
+      choice: member.identity.sides.choice ?? "",
       members: rows,
       commitIndex,
       missingGuarantees: missingGuarantees(rows),

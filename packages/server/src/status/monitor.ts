@@ -187,6 +187,8 @@ export class StatusMonitor {
       const ofLeader = [...answers.values()]
         .map(viewIn)
         .filter(isOfLeader)
+        // The quorum of another side is not that of this member.
+        .filter((view) => !this.#member.identity.sides.opposites.some(({ card }) => card.id === view.leader))
         .sort((a, b) => termOf(b) - termOf(a))[0];
       if (ofLeader !== undefined) return this.#adopt(ofLeader);
     }
@@ -198,13 +200,14 @@ export class StatusMonitor {
   #adopt(ofLeader: ClusterStatusResponse): ClusterStatusResponse {
     // This member may be the next leader.
     for (const { id, cutFrom } of ofLeader.members) this.#member.links.onReport(id, cutFrom);
-    const { header, members } = this.#view.status();
+    const { header, members, choice: ownChoice } = this.#view.status();
+    const choice = ownChoice || ofLeader.choice;
     const self = members.find(({ id, state }) => id === this.#member.id && (state === "fenced" || state === "stalled"));
-    if (self === undefined) return { ...ofLeader, header };
+    if (self === undefined) return { ...ofLeader, header, choice };
     const rows = ofLeader.members.map((row) =>
       row.id === self.id ? { ...row, state: self.state, reason: self.reason } : row,
     );
-    return { ...ofLeader, header, members: rows, ...countVoters(rows, true) };
+    return { ...ofLeader, header, choice, members: rows, ...countVoters(rows, true) };
   }
 }
 

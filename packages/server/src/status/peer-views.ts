@@ -79,6 +79,7 @@ export class PeerViews {
   }
 
   async #askAt(url: string, id: MemberId, report: Uint8Array, timeoutMs: number): Promise<PeerAnswer> {
+    if (this.#member.left.bars([url])) return brokenOff("--peers does not lead there", false);
     const result = await this.#post(url, report, timeoutMs);
     if (result.kind !== "answer") return result;
     const { status, bytes } = result.value;

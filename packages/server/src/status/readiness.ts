@@ -8,11 +8,12 @@ import { hexId } from "@quorate/base";
  * @param fence its own fence, which can be newer than the status.
  */
 export function whyNotReady(
-  { header, hasQuorum, quorumDoubt, members }: ClusterStatusResponse,
+  { header, hasQuorum, quorumDoubt, choice, members }: ClusterStatusResponse,
   fence?: string,
 ): string {
   const self = members.find(({ id }) => id === header?.memberId);
   const reason = fence ?? (self?.state === "fenced" ? self.reason : undefined);
+  if (choice && !hasQuorum) return choice;
   if (reason !== undefined) return `this member is fenced: ${reason}`;
   if (quorumDoubt !== "") return `the quorum is unknown; ${quorumDoubt}`;
   if (!hasQuorum) {

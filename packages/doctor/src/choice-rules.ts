@@ -1,0 +1,31 @@
+/** Finds a choice between two sides that waits for the operator. */
+import { critical, type Finding } from "./finding.ts";
+import type { Look } from "./look.ts";
+
+/** The steps of these findings would give up the writes of one side unseen. */
+const replaced: ReadonlySet<Finding["code"]> = new Set([
+  "data-differs",
+  "different-clusters",
+  "member-dead",
+  "member-fenced",
+  "member-isolated",
+  "member-lagging",
+  "members-disagree",
+  "no-quorum",
+  "split-cluster",
+]);
+
+/** Puts the choice in the place of the findings that it explains. */
+export function withChoice({ views }: Look, findings: readonly Finding[]): Finding[] {
+  const telling = views.filter(({ health }) => (health?.choice ?? "") !== "");
+  const text = telling[0]?.health?.choice;
+  if (text === undefined) return [...findings];
+  const choice = critical("choice-waits", "", {
+    title: "the cluster has two sides, and waits for your choice",
+    evidence: telling.map(
+      ({ endpoint, health }) => `${endpoint.text} ${health?.hasQuorum === true ? "has a" : "has no"} quorum`,
+    ),
+    steps: [{ text }],
+  });
+  return [choice, ...findings.filter(({ code }) => !replaced.has(code))];
+}
