@@ -1,4 +1,4 @@
-/** Executes docs/operations/standby.md, with the cluster key. */
+/** Executes docs/operations/standby.md and its drill, with the cluster key. */
 import { expect, test } from "vitest";
 import { scopeOfTest } from "../library/support.ts";
 import { blocksOf, canPlayMachines, Machines, names as main } from "./support/machines.ts";
@@ -15,6 +15,8 @@ test.runIf(canPlayMachines)(
     for (const name of distant) await machines.add(name, standby);
     await machines.healthy(main, distant);
     expect(await machines.run("quoratectl member status")).toMatch(/^m4 +\w+ +standby .* \(\d+\.\d s\)/m);
+
+    expect(await machines.run(blocksOf("two-sides.md", "A drill")[0])).toMatch(/distant .* continues.*serves again/s);
 
     await machines.run(planned);
     await machines.healthy(distant, main);

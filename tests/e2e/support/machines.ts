@@ -158,7 +158,7 @@ export class Machines {
     const script = this.translate(`set -e\n${this.#exports}${commands}`, name);
     this.#exports += (commands.match(/^export .*\n/gm) ?? []).join("");
     const path = [dirname(ownBinary("quorate")), process.env["PATH"]].join(delimiter);
-    return runProgram("sh", ["-c", script], { env: { PATH: path }, cwd: this.#folder });
+    return runProgram("sh", ["-c", script], { env: { PATH: path }, cwd: this.#folder, timeoutMs: 90_000 });
   }
 
   /** Runs a line that starts a server, as the unit of a machine would. */
