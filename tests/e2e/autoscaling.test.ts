@@ -38,7 +38,7 @@ test("a cluster keeps three voters and its data while all machines are replaced"
     const rows: Record<string, string>[] = JSON.parse(await ctl(member, "member", "status", "-w", "json")).members;
     return rows
       .flatMap(({ name, role }) => (role === "voter" ? [name] : []))
-      .sort()
+      .sort((a, b) => a.localeCompare(b))
       .join(" ");
   };
   await Promise.all([...founders.map(start), run("quorate", "init", peersOf(founders), key, "--timeout=60s")]);
