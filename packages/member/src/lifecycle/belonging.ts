@@ -2,12 +2,15 @@
  * Tells the own cluster from its neighbours. A survey also follows callers and stored URLs, and addresses pass from machine
  * to machine. So a cluster counts only if it has one of the own contacts as a member, or expects the machine.
  */
+import { clusterOf, type Pledge } from "../asking/founding.ts";
 import { type At, ofKind } from "../asking/reports.ts";
 import type { RemoteMember } from "../options.ts";
 
 /** A machine that looks for its cluster. A command has only contacts. */
 export interface Seeker {
   readonly peers: readonly string[];
+  /** `quorate init` has named this cluster to it. */
+  readonly pledge?: Pledge | undefined;
   readonly name?: string;
   readonly peerUrls?: readonly string[];
 }
@@ -18,7 +21,7 @@ export const isAtOneOf = ({ url, aliases = [] }: At, urls: readonly string[]): b
 const clusterIdOf = (one: At): bigint | undefined =>
   one.kind === "member" ? one.card.clusterId : one.kind === "foreign" ? one.clusterId : undefined;
 
-function clustersOf({ peers, name, peerUrls = [] }: Seeker, reports: readonly At[]): (bigint | undefined)[] {
+function clustersOf({ peers, pledge, name, peerUrls = [] }: Seeker, reports: readonly At[]): (bigint | undefined)[] {
   const contacts = reports.filter((one) => isAtOneOf(one, peers));
   const silent = ofKind(contacts, "silent").flatMap(({ url }) => (peerUrls.includes(url) ? [] : url));
   const machines = [{ name, peerUrls }, ...ofKind(contacts, "waiting")];
@@ -30,7 +33,7 @@ function clustersOf({ peers, name, peerUrls = [] }: Seeker, reports: readonly At
         machines.some((one) => one.peerUrls.includes(url) && ["", one.name].includes(member.name)),
     );
   const listing = reports.filter((one) => "members" in one && one.members.some(isKnown));
-  return [...contacts, ...listing].map(clusterIdOf);
+  return [...[...contacts, ...listing].map(clusterIdOf), pledge && clusterOf(pledge).clusterId];
 }
 
 /** Leaves out the members of all clusters to which none of the seekers belongs. */

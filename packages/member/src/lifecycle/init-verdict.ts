@@ -49,11 +49,13 @@ export function decideInit(
   isGivenUp: (url: string) => boolean,
 ): InitVerdict {
   const contacts = allContacts(given, all);
-  const pledged = ofKind(all, "waiting").flatMap((one) =>
-    isAtOneOf(one, contacts) ? (one.pledge?.founders ?? []) : [],
+  const listed = ofKind(all, "waiting").filter((one) => isAtOneOf(one, contacts));
+  const pledged = listed.flatMap(({ pledge }) => pledge?.founders ?? []);
+  const isMeant = (one: At<WaitingReport>): boolean =>
+    listed.includes(one) || pledged.some(({ name, peerUrls }) => name === one.name && isAtOneOf(one, peerUrls));
+  const reports = withoutNeighbours([{ peers: contacts }, ...listed], all).filter(
+    (one) => one.kind !== "waiting" || isMeant(one),
   );
-  const peers = [...contacts, ...pledged.flatMap(({ peerUrls }) => peerUrls)];
-  const reports = withoutNeighbours([{ peers }], all).filter((one) => one.kind !== "waiting" || isAtOneOf(one, peers));
   const clusters = clustersIn(reports);
   if (clusters.length > 1) return { kind: "two-clusters", clusters };
   if (clusters[0] !== undefined) return { kind: "exists", cluster: clusters[0] };

@@ -17,6 +17,8 @@ export interface PeersFacts {
   readonly peers: readonly string[];
   /** The last card of its member, if that has stopped to join another side. */
   readonly leaving: Card | undefined;
+  /** How often it has asked. */
+  readonly rounds: number;
   readonly pledge: Pledge | undefined;
   /** `quorate init` is talking to this machine. */
   readonly isInitActive: boolean;
@@ -27,7 +29,7 @@ export interface PeersFacts {
 }
 
 export type Need =
-  | { readonly kind: "init" | "quorum" | "own-member" | "operator" }
+  | { readonly kind: "init" | "quorum" | "own-member" | "operator" | "answer" }
   | { readonly kind: "one-cluster"; readonly clusters: readonly SeenCluster[] };
 
 export type PeersAction =
@@ -40,6 +42,9 @@ export type PeersAction =
   /** The side that the machine wants to join has no leader now, so its files may be needed. */
   | { readonly kind: "reopen" }
   | { readonly kind: "stop"; readonly why: string };
+
+/** The deadlines reach their maximum within this number of rounds. */
+const slowRoundsMax = 5;
 
 const awaiting = (need: Need): PeersAction => ({ kind: "await", need });
 
@@ -66,12 +71,10 @@ function placeAmongForeign({ peerUrls, condition }: PeersFacts, reports: readonl
 
 /** Returns the reports of the members that the machine could join. */
 function joinable(facts: PeersFacts): At[] {
-  const { leaving, pledge } = facts;
+  const { leaving } = facts;
   if (leaving !== undefined)
     return ofKind(facts.reports, "member").filter((one) => isLed(one) && fateOf(leaving, one.card) === "joins");
-  // `quorate init` has named the founders to a spare.
-  const founders = { peers: pledge?.founders.flatMap(({ peerUrls }) => peerUrls) ?? [] };
-  const reports = withoutNeighbours([facts, founders], facts.reports);
+  const reports = withoutNeighbours([facts], facts.reports);
   const led = ofKind(reports, "member").filter(isLed);
   const waitsForChoice = ofKind(reports, "member").filter(
     (one) => !isLed(one) && led.some(({ card }) => fateOf(one.card, card) !== undefined),
@@ -84,7 +87,11 @@ export function decideWithPeers(facts: PeersFacts): PeersAction {
   const isFounded = condition === "empty" && pledge !== undefined && isDecided(pledge, facts.reports);
   if (isFounded && !pledge.spares.some(({ name }) => name === facts.name)) return { kind: "keep-pledge", pledge };
   const reports = joinable(facts);
-  if (facts.leaving !== undefined && reports.length === 0) return { kind: "reopen" };
+  if (facts.leaving !== undefined && reports.length === 0) {
+    const maybeSlow =
+      facts.rounds < slowRoundsMax && ofKind(facts.reports, "silent").some(({ isUnknown }) => isUnknown);
+    return maybeSlow ? awaiting({ kind: "answer" }) : { kind: "reopen" };
+  }
   const clusters = clustersIn(reports);
   if (clusters.length > 1) return awaiting({ kind: "one-cluster", clusters });
   if (clusters.length === 0 || (isInitActive && !isFounded))

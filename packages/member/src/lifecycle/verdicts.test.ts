@@ -95,6 +95,9 @@ test.each([
   ],
   ["a side that has all its writes", [leader(1), reportOf(recoveredCard(4))], { leaving: oldCard(3) }, "ask-leader"],
   ["such a side without a leader", [reportOf(recoveredCard(4, { lead: 0n }))], { leaving: oldCard(3) }, "reopen"],
+  ["such a side that is slow", [{ ...silent(4), isUnknown: true }], { leaving: oldCard(3), rounds: 4 }, "answer"],
+  ["such a side that stays silent", [{ ...silent(4), isUnknown: true }], { leaving: oldCard(3), rounds: 5 }, "reopen"],
+  ["such a side that is off", [silent(4)], { leaving: oldCard(3), rounds: 1 }, "reopen"],
   ["a side that lacks its writes", [reportOf(recoveredCard(4))], { leaving: aheadCard(3) }, "reopen"],
 ])("start with %s", (_, reports, more, expected) => {
   const action = decideWithPeers({

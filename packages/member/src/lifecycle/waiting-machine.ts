@@ -48,6 +48,7 @@ export class WaitingMachine implements WaitingHost {
   readonly #options: MemberOptions;
   readonly #ports: StartPorts;
   #token: string | undefined;
+  #rounds = 0;
   #listening: { close(): Promise<void> } | undefined;
   #contacts: readonly string[] = [];
   /** The URLs of members that have called here, or that a former member knew. `--peers` may not have them. */
@@ -122,6 +123,7 @@ export class WaitingMachine implements WaitingHost {
       name: this.#options.name,
       peerUrls: this.#options.advertisePeerUrls,
       peers: this.#contacts,
+      rounds: ++this.#rounds,
       leaving: this.directory.leaving,
       pledge: this.pledges?.pledge,
       isInitActive: this.pledges?.isActive === true,

@@ -20,6 +20,8 @@ function needText({ name, advertisePeerUrls }: MemberOptions, need: Need): strin
       return "No contact knows a cluster. If this machine has data on a volume, mount it. If its cluster runs elsewhere, add a member to --peers. To found a new cluster, run `quorate init` once, with the same --peers.";
     case "quorum":
       return "No contact has a quorum. Start the missing members. If they are lost for good, run `quorate recover` with the same --peers.";
+    case "answer":
+      return "It asks the other side of its cluster for a place.";
     case "one-cluster":
       return `The contacts belong to ${need.clusters.length} clusters: ${clustersText(need.clusters)}. Stop the one that you do not want, or correct --peers.`;
     case "own-member":
@@ -30,7 +32,7 @@ function needText({ name, advertisePeerUrls }: MemberOptions, need: Need): strin
 }
 
 export function waitingText(options: MemberOptions, need: Need, reports: readonly At[]): string {
-  const silence = need.kind === "init" || need.kind === "quorum" ? silenceText(reports) : "";
+  const silence = ["init", "quorum", "answer"].includes(need.kind) ? silenceText(reports) : "";
   return `${needText(options, need)}${silence === "" ? "" : ` No answer from ${silence}.`}`;
 }
 

@@ -59,7 +59,7 @@ export class Restarts {
   }
 
   async #chooseAgain(logger: Logger): Promise<void> {
-    const reason = this.#choice.change ?? "the data directory has changed while this machine waited";
+    const reason = this.#choice.change ?? "the data directory must be read again";
     const { command, choice } = await Choice.make(this.#read);
     if (command.kind !== "serve" || choice === undefined) {
       const problems = command.kind === "refused" ? command.problems : [];

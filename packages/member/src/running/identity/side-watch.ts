@@ -188,7 +188,7 @@ export class SideWatch {
     const urls = new Set([...this.opposites.flatMap(({ card }) => card.peerUrls), ...this.#allyUrls()]);
     const due = [...urls].filter((url) => clock.nowMs() >= (this.#dueMs.get(url) ?? 0));
     for (const url of due) this.#ask(url).catch((error: unknown) => this.#context.fail(error));
-    if (clock.nowMs() - this.#warnedMs < warnMs || !this.opposites.every(({ stake }) => stake !== undefined)) return;
+    if (clock.nowMs() - this.#warnedMs < warnMs || ![...urls].every((url) => this.#asked.has(url))) return;
     const advice = this.choice;
     if (advice === undefined) return;
     this.#warnedMs = clock.nowMs();
