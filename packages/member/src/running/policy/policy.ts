@@ -156,6 +156,7 @@ export class Policy {
         isPinned: isPinned(storage.machine, id),
         isForeign: lacks(this.#context, member, "spares"),
         isReady: role !== "voter" && readiness.whyNotReady(id) === undefined,
+        isConnected: this.#context.link.activeSince(id) > 0,
         isNew: this.#isNew(id),
         stopIndex: stopIndexOf(storage.machine, id, this.#badgeOf(id)),
         forMs: health?.isHealthy === isHealthy ? clock.nowMs() - health.sinceMs : 0,

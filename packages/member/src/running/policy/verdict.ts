@@ -29,6 +29,8 @@ export interface PolicyMember extends LayoutMember {
   readonly isForeign: boolean;
   /** A vote for it would not weaken the cluster. */
   readonly isReady: boolean;
+  /** It has a connection to the leader. */
+  readonly isConnected: boolean;
   /** It runs for the first time, and waits to become ready. */
   readonly isNew: boolean;
   /** Set if its process stops in order. It is lower for an earlier stop. */
@@ -106,11 +108,14 @@ function heirsOf(
 const handOver: Rule = ({ voters, candidates, settings }) => {
   if (candidates.length === 0 || !Number.isFinite(settings.replaceAfterMs)) return undefined;
   // The restart of a standby must not move its vote to another site.
-  for (const from of voters.filter((one) => one.isHealthy && isStopping(one) && one.reserve === "spare")) {
-    const gaining = heirsOf([from], voters, candidates);
-    const after = [...voters.filter((one) => one !== from), ...gaining];
+  const stopping = voters.filter((one) => one.isHealthy && isStopping(one) && one.reserve === "spare");
+  if (stopping.length === 0) return undefined;
+  for (const losing of [stopping.slice(0, candidates.length), ...stopping.map((one) => [one])]) {
+    const gaining = heirsOf(losing, voters, candidates);
+    const after = [...voters.filter((one) => !losing.includes(one)), ...gaining];
+    const reason = `${list(losing)} ${losing.length === 1 ? "stops" : "stop"}`;
     if (toleranceOf([after]).zones >= toleranceOf([voters]).zones)
-      return { kind: "hand-over", gaining, losing: [from], reason: `${nameOrId(from)} stops`, inMs: 0 };
+      return { kind: "hand-over", gaining, losing, reason, inMs: 0 };
   }
   return undefined;
 };

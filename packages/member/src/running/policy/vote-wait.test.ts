@@ -84,6 +84,13 @@ test("members that all stop together move no vote, and do not wait for their tim
   expect(site.actions).toEqual([]);
 });
 
+test("a voter hands its vote to a spare to which it has no connection yet", async () => {
+  const site = await Site.of("m1 m2 m3", "", "m4");
+  site.cut("m3", "m4");
+  await site.stop("m3");
+  expect(site.voters).toBe("m1 m2 m4");
+});
+
 test("a voter stops although its leader does not answer", async () => {
   const site = await Site.of("m1 m2 m3", "", "m4");
   site.connectMs = 60_000;

@@ -38,9 +38,10 @@ export class VoteWait {
     const runs = (id: MemberId): boolean => id === localId || link.activeSince(id) > 0;
     const mayChange = (): boolean => {
       const { voters, learners } = membership.confState();
-      const hasSpare =
-        membership.joint !== undefined || learners.some((id) => isSpare(storage.machine, id) && runs(id));
-      return hasSpare && voters.filter(runs).length >= quorumOf(voters.length);
+      const { lead } = this.#context;
+      // Only the leader knows whether a spare runs. A new one may have no connection to this member yet.
+      const hasSpare = membership.joint !== undefined || learners.some((id) => isSpare(storage.machine, id));
+      return hasSpare && ((lead !== localId && runs(lead)) || voters.filter(runs).length >= quorumOf(voters.length));
     };
     if (options.reserve !== "spare" || !mayChange()) return;
     this.#phase = "stopping";

@@ -27,7 +27,9 @@ export function mayBeReady(facts: PolicyFacts, self: PolicyMember, areVotersHear
 export function mayStop(facts: PolicyFacts, self: PolicyMember): boolean {
   const { members, settings } = facts;
   if (rests(facts) || self.role !== "voter" || !Number.isFinite(settings.replaceAfterMs)) return true;
-  if (comingChange(facts) !== undefined) return false;
+  // Under load, and after an election, running members are not healthy for a moment. The wait of a stop has a limit.
+  const recovered = members.map((one) => (one.isConnected ? { ...one, isHealthy: true, cutFrom: [] } : one));
+  if ((comingChange(facts) ?? comingChange({ ...facts, members: recovered })) !== undefined) return false;
   const voters = members.filter(({ role }) => role === "voter");
   const healthy = voters.filter(({ isHealthy }) => isHealthy);
   const earlier = healthy
