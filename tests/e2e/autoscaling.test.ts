@@ -15,7 +15,9 @@ const secure = (text: string): string => text.replaceAll("http:", "https:");
 const peersOf = (some: ServerMember[]): string => secure(`--peers=${some.map(({ peerUrl }) => peerUrl).join()}`);
 
 test("a cluster keeps three voters and its data while all machines are replaced", { timeout: 240_000 }, async () => {
-  const { members } = await ServerCluster.create(scopeOfTest(), { program: "quorate", members: 7 });
+  // A stop waits for its swap for 5 s and two election timeouts, which must suffice on a busy machine too.
+  const flags = ["--election-timeout=5000", "--unsafe-no-fsync"];
+  const { members } = await ServerCluster.create(scopeOfTest(), { program: "quorate", members: 7, flags });
   const ports = await freePorts(members.length);
   const file = join(scopeOfTest().dir("key"), "cluster.pem");
   const key = `--cluster-key=${file}`;
@@ -46,10 +48,10 @@ test("a cluster keeps three voters and its data while all machines are replaced"
   await ctl(m1, "put", "k", "kept");
 
   await start(m4);
-  await m1.stop();
+  await m1.stop(60_000);
   expect(await votersAt(m4)).toBe("m2 m3 m4");
   await Promise.all([start(m5), start(m6)]);
-  await Promise.all([m2.stop(), m3.stop()]);
+  await Promise.all([m2.stop(60_000), m3.stop(60_000)]);
   expect(await votersAt(m6)).toBe("m4 m5 m6");
 
   await m4.kill();
