@@ -84,7 +84,11 @@ const checksOf: Readonly<Record<"livez" | "readyz", readonly string[]>> = {
 /** The check that fails with the reason why the member serves no clients. */
 const readOf = { livez: "serializable_read", readyz: "linearizable_read" } as const;
 
-/** `/livez` and `/readyz`: all checks, or one check by its name. There is no check with an empty name. */
+/**
+ * `/livez` and `/readyz`: all checks, or one check by its name. There is no check with an empty name.
+ *
+ * @param notReadyNow asked after the read, which can wait for a leader and succeed before the member serves clients.
+ */
 export async function handleProbe(
   member: Member,
   counters: HealthCounters,
@@ -93,6 +97,7 @@ export async function handleProbe(
   call: HttpCall,
   query: URLSearchParams,
   notReady?: string,
+  notReadyNow?: () => string | undefined,
 ): Promise<void> {
   if (check !== undefined && !checksOf[type].includes(check)) {
     sendError(call, 404, "404 page not found");
@@ -107,6 +112,8 @@ export async function handleProbe(
     try {
       if (notReady !== undefined && name === readOf[type]) throw new Error(notReady);
       await checks[name]?.(member);
+      const reason = name === readOf[type] ? notReadyNow?.() : undefined;
+      if (reason !== undefined) throw new Error(reason);
       counters.count(type, name, true);
       lines.push(`[+]${name} ok\n`);
     } catch (error) {

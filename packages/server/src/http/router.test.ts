@@ -57,3 +57,17 @@ test("--host-whitelist allows every host if it is empty or contains *, and it do
   expect(await statusFor("evil.example", [], "handle")).toBe(200);
   expect(await statusFor("evil.example", ["a"], "handleFromAnywhere")).toBe(200);
 });
+
+test("/readyz at a metrics port fails if the member finds its leader during the check, but does not serve yet", async () => {
+  const machine = { store: { range: () => ({ kind: "ok" }) }, alarms: { list: () => [] } };
+  const member = { lead: 0n, identity: {}, machine, whenLinearizable: () => Promise.resolve() } as unknown as Member;
+  const router = new Router({ ...parts, member, notReady: () => "this member waits for its vote" });
+  const server = createServer(router.handleFromAnywhere);
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  try {
+    const response = await fetch(`http://127.0.0.1:${(server.address() as { port: number }).port}/readyz`);
+    expect([response.status, await response.text()]).toEqual([503, expect.stringContaining("waits for its vote")]);
+  } finally {
+    server.close().closeAllConnections();
+  }
+});

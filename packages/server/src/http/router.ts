@@ -150,6 +150,7 @@ export class Router {
         call,
         at.searchParams,
         notReady,
+        () => this.#parts.notReady?.(),
       );
     } else if (path === "/metrics") {
       // All methods are allowed, as in Prometheus' own handler.
