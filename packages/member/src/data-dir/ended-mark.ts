@@ -18,6 +18,8 @@ export interface EndedMark {
   readonly former: FormerMember;
   /** The peer URLs of the members that it knew. `--peers` may not have them. */
   readonly contacts: readonly string[];
+  /** The last card of its member, as JSON. Earlier releases have not stored it. */
+  readonly card?: string | undefined;
   /** Missing in the marks of earlier releases. */
   readonly own?: { readonly name: string; readonly peerUrls: readonly string[] } | undefined;
 }
@@ -29,7 +31,12 @@ export function readEndedMark(disk: Disk, dataDir: string): EndedMark | undefine
   if (json === undefined) return undefined;
   const fields = new Fields(json);
   const own = fields.optional("own", (f) => ({ name: f.text("name"), peerUrls: f.texts("peerUrls") }));
-  return { own, former: fields.object("former", readFormerMember), contacts: fields.texts("contacts") };
+  return {
+    own,
+    former: fields.object("former", readFormerMember),
+    contacts: fields.texts("contacts"),
+    card: fields.has("card") ? fields.text("card") : undefined,
+  };
 }
 
 export async function writeEndedMark(disk: Disk, dataDir: string, mark: EndedMark): Promise<void> {

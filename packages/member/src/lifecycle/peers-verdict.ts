@@ -4,7 +4,7 @@ import type { Card } from "../asking/card.ts";
 import { clusterOf, type Pledge } from "../asking/founding.ts";
 import { type At, clustersIn, type Condition, isLed, ofKind, type SeenCluster } from "../asking/reports.ts";
 import type { RemoteCluster } from "../options.ts";
-import { fateOf } from "../running/identity/sides-verdict.ts";
+import { areOpposed, fateOf, hasStake } from "../running/identity/sides-verdict.ts";
 import { withoutNeighbours } from "./belonging.ts";
 
 /** The facts of a machine whose directory runs no member. */
@@ -17,6 +17,8 @@ export interface PeersFacts {
   readonly peers: readonly string[];
   /** The last card of its member, if that has stopped to join another side. */
   readonly leaving: Card | undefined;
+  /** The last card of its member, if that was removed. */
+  readonly removed: Card | undefined;
   /** How often it has asked. */
   readonly rounds: number;
   readonly pledge: Pledge | undefined;
@@ -29,7 +31,7 @@ export interface PeersFacts {
 }
 
 export type Need =
-  | { readonly kind: "init" | "quorum" | "own-member" | "operator" | "answer" }
+  | { readonly kind: "init" | "quorum" | "own-member" | "operator" | "answer" | "salvage" }
   | { readonly kind: "one-cluster"; readonly clusters: readonly SeenCluster[] };
 
 export type PeersAction =
@@ -106,6 +108,10 @@ export function decideWithPeers(facts: PeersFacts): PeersAction {
   const decider = leaders[0] ?? led[0];
   if (decider === undefined) return awaiting({ kind: "quorum" });
   if (decider.finding?.state === "removed") return awaiting({ kind: "operator" });
+  const [{ removed }, { card }] = [facts, decider];
+  // The cluster was recovered or rolled back since the removal.
+  if (removed?.clusterId === card.clusterId && areOpposed(removed, card) && hasStake(removed, card))
+    return awaiting({ kind: "salvage" });
   if (condition !== "empty" && asideObstacle !== undefined) return { kind: "stop", why: asideObstacle };
   return { kind: "ask-leader", urls: [decider.url] };
 }

@@ -98,6 +98,8 @@ test.each([
   ["such a side that is slow", [{ ...silent(4), isUnknown: true }], { leaving: oldCard(3), rounds: 4 }, "answer"],
   ["such a side that stays silent", [{ ...silent(4), isUnknown: true }], { leaving: oldCard(3), rounds: 5 }, "reopen"],
   ["such a side that is off", [silent(4)], { leaving: oldCard(3), rounds: 1 }, "reopen"],
+  ["a recovered cluster, after its removal", [reportOf(recoveredCard(2))], { removed: oldCard(3) }, "ask-leader"],
+  ["one that lacks its writes, after its removal", [reportOf(recoveredCard(2))], { removed: aheadCard(3) }, "salvage"],
   ["a side that lacks its writes", [reportOf(recoveredCard(4))], { leaving: aheadCard(3) }, "reopen"],
 ])("start with %s", (_, reports, more, expected) => {
   const action = decideWithPeers({

@@ -123,6 +123,7 @@ export class WaitingMachine implements WaitingHost {
       name: this.#options.name,
       peerUrls: this.#options.advertisePeerUrls,
       peers: this.#contacts,
+      removed: this.directory.card === undefined ? undefined : Fields.parse(this.directory.card, readCard),
       rounds: ++this.#rounds,
       leaving: this.directory.leaving,
       pledge: this.pledges?.pledge,

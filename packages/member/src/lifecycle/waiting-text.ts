@@ -22,6 +22,8 @@ function needText({ name, advertisePeerUrls }: MemberOptions, need: Need): strin
       return "No contact has a quorum. Start the missing members. If they are lost for good, run `quorate recover` with the same --peers.";
     case "answer":
       return "It asks the other side of its cluster for a place.";
+    case "salvage":
+      return "This member was removed, but its files hold writes that the cluster lacks. `quorateutl salvage` makes a backup of them. To join without them, move the data directory away.";
     case "one-cluster":
       return `The contacts belong to ${need.clusters.length} clusters: ${clustersText(need.clusters)}. Stop the one that you do not want, or correct --peers.`;
     case "own-member":

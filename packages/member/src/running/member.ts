@@ -103,7 +103,8 @@ export class Member {
     this.id = storage.memberId;
     this.clusterId = storage.clusterId;
     this.#storage = storage;
-    this.#onStop = ports.peers === undefined ? onStop : stayingUp(options, ports, storage, onStop);
+    this.#onStop =
+      ports.peers === undefined ? onStop : stayingUp(ports, storage, () => this.identity.lastCard(), onStop);
     this.txnResponses = new MemoryAccount(options.memory.txnResponses);
     this.watches = new WatchHub(storage.changes, ports.clock, (error) => this.#fatal(error), options.memory);
     const parts = new MemberParts(options, ports, storage, link, {

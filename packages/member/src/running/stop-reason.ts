@@ -1,7 +1,9 @@
-import type { Storage } from "../data-dir/index.ts";
-import type { GivingWay } from "./identity/conflict-handler.ts";
+import type { Card } from "../asking/card.ts";
 import { writeEndedMark } from "../data-dir/ended-mark.ts";
-import type { MemberOptions, MemberPorts } from "../options.ts";
+import type { Storage } from "../data-dir/index.ts";
+import type { MemberPorts } from "../options.ts";
+import { toJson } from "../records/fields.ts";
+import type { GivingWay } from "./identity/conflict-handler.ts";
 
 /** Why a member stopped by itself. */
 export type StopReason =
@@ -14,11 +16,12 @@ type OnStop = (reason: StopReason) => void;
 
 /** With `quorate start`, the process outlives a member that was removed. It then waits for a new place. */
 export function stayingUp(
-  { dataDir, name, advertisePeerUrls }: MemberOptions,
   { disk, logger }: MemberPorts,
   storage: Storage,
+  lastCard: () => Card,
   onStop: OnStop,
 ): OnStop {
+  const { dataDir, name, advertisePeerUrls } = storage.options;
   return (reason) => {
     // The others may still need the vote of this member.
     if (reason.kind === "removed" && !reason.known) return onStop({ kind: "rejoin" });
@@ -30,6 +33,7 @@ export function stayingUp(
     writeEndedMark(disk, dataDir, {
       former: { clusterId, id },
       contacts,
+      card: toJson(lastCard()),
       own: { name, peerUrls: advertisePeerUrls },
     }).then(
       () => onStop({ kind: "rejoin" }),

@@ -43,7 +43,7 @@ async function help(site: Site, judge: Judge, machine: Machine): Promise<void> {
     const id = leader?.member?.machine.membership.list().find((one) => [one.name, hexId(one.id)].includes(removed))?.id;
     if (id !== undefined) await command(site, (member) => member.changes.remove(id));
   } else if (advice.includes("stays out")) await command(site, (member) => member.changes.add([machine.url], false));
-  else if (machine.waiting === undefined && /move [^.]*away/.test(advice)) {
+  else if (/move [^.]*away/.test(advice)) {
     judge.giveUp(
       machine.past.writes.filter((key) => leader?.member && !holds(leader.member, key)),
       "the advice names it as set aside",

@@ -57,6 +57,7 @@ test.each([
   "three --rejoin; wipe m1 m2; restart m1 m2 m3",
   "grown start; recover m1 cut-2; mount-late m1",
   "three start; split m1; wipe m2 m3",
+  "grown start; split m2; put-back m1 copy-0 without m2",
   "grown start; init-from m1 m2 m3 cut-6; neighbour m2",
   "grown start; split-removed m2; roll-back m1 copy-0 without m3",
   "grown start; reimage m1 m2; put-back m2 copy-1",

@@ -195,7 +195,14 @@ export class Identity {
     const greeting = await this.greet(urls);
     if (greeting.kind !== "card") return greeting.kind === "foreign";
     const [own, { card }] = [this.#own.for(), greeting];
-    return !this.sides.meet(card) && !(runsStart(own) && areOpposed(own, card) && hasStake(own, card));
+    // An older copy lacks this member in its list too.
+    if (this.sides.meet(card) || card.about?.standing !== "removed") return false;
+    return !(runsStart(own) && areOpposed(own, card) && hasStake(own, card));
+  }
+
+  /** Returns the own card, also after the stop. */
+  lastCard(): Card {
+    return this.#own.for();
   }
 
   /** Returns the own card. Undefined if this member has stopped before. */
