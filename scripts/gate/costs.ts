@@ -17,7 +17,7 @@ const table = "tests/costs.json";
 const measurements = "node_modules/.cache/test-costs.json";
 
 /** With these limits, `npm test` takes about three minutes on two cores. */
-const fastMax: Cost = { cpu: 4, wall: 10 };
+const fastMax: Cost = { cpu: 3, wall: 6 };
 
 /** A file that the table lacks is fast, so `npm test` runs a new file. */
 export function isSlow(cost: Cost | undefined): boolean {
