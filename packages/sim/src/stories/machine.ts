@@ -44,6 +44,8 @@ export class Machine extends SimNode {
   isOn = false;
   /** The operator no longer counts it as a member. */
   isAbandoned = false;
+  /** The operator has removed its member, so it must not return by itself. */
+  wasRemoved = false;
   /** The machine to which its directory was copied. */
   successor: Machine | undefined;
   /** It has no connection to other machines. */

@@ -48,8 +48,10 @@ export async function addMember(site: Site, machine: Machine): Promise<boolean> 
 
 export async function removeMember(site: Site, machine: Machine): Promise<boolean> {
   return await command(site, async (leader) => {
-    const id = idAt(leader, machine);
+    // The address of a member that has just moved may not be recorded yet.
+    const id = idAt(leader, machine) ?? (machine.member && leader.machine.membership.get(machine.member.id)?.id);
     if (id !== undefined) await leader.changes.remove(id);
+    machine.wasRemoved = true;
   });
 }
 

@@ -139,6 +139,7 @@ class StoryRun {
       );
     const isIdle = (one: Machine): boolean =>
       !one.isReady &&
+      !one.wasRemoved &&
       choiceOf(one) === undefined &&
       one.exitedUs < 0 &&
       !hasForked(one) &&

@@ -57,6 +57,8 @@ test.each([
   "three --rejoin; wipe m1 m2; restart m1 m2 m3",
   "grown start; recover m1 cut-2; mount-late m1",
   "three start; split m1; wipe m2 m3",
+  "three start; split-removed m1; keep m1 cut-4",
+  "three start; move m1 without m2; split-removed m4",
   "grown start; split m2; put-back m1 copy-0 without m2",
   "grown start; init-from m1 m2 m3 cut-6; neighbour m2",
   "grown start; split-removed m2; roll-back m1 copy-0 without m3",
