@@ -26,7 +26,7 @@ export const clusterKeyCommands: readonly UtlCommand[] = [
   {
     path: ["cluster-key", "issue"],
     usage: "<file>",
-    help: "Writes ca.pem, cert.pem and key.pem for a client",
+    help: "Writes ca.pem, cert.pem and key.pem for a client, or the certificates of a member with etcd's flags",
     options: [
       {
         name: "user",
@@ -34,7 +34,14 @@ export const clusterKeyCommands: readonly UtlCommand[] = [
         fallback: "",
         help: "The user as which the client acts. Without it, the client logs in with a password",
       },
-      { name: "out", kind: "string", fallback: "", help: "The folder for the three files" },
+      {
+        name: "member",
+        kind: "string",
+        fallback: "",
+        help: "The name of a member that cannot use the key itself, such as one of etcd",
+      },
+      { name: "hosts", kind: "list", fallback: "", help: "The host names and addresses of that member" },
+      { name: "out", kind: "string", fallback: "", help: "The folder for the files" },
       { name: "days", kind: "uint", fallback: "3650", help: "How long the certificate is valid" },
     ],
     run: running("issue"),

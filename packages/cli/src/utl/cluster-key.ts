@@ -1,13 +1,14 @@
 /** What the commands under `quorateutl cluster-key` do. Each one returns its output. */
-import { join } from "node:path";
 import { shellCommand } from "@quorate/api";
-import { realPath } from "@quorate/platform";
+import { isHost, realPath } from "@quorate/platform";
 import {
   clientCredentials,
   type ClusterKey,
   createGeneration,
+  credentialPaths,
   exposureOf,
   fingerprintOf,
+  memberCredentials,
   newest,
   nextStep,
   readClusterKey,
@@ -40,15 +41,43 @@ export async function create({ disk }: UtlContext, path: string): Promise<string
   return `Wrote ${path}. Copy it to each member, and keep it secret: it is root access to the cluster.\n`;
 }
 
+async function issueMember({ options }: UtlContext, key: ClusterKey): Promise<string> {
+  const [name, out, validDays] = [options.string("member"), options.string("out"), options.number("days")];
+  const given = options.strings("hosts").map((host) => host.replace(/^\[|[\].]$/g, "").toLowerCase());
+  if (name === "" || given.length === 0 || options.given("user"))
+    throw new CommandError(Exit.badArgs, "a member needs --member NAME and --hosts, and has no --user");
+  const wrong = given.find((host) => !isHost(host));
+  if (wrong !== undefined)
+    throw new CommandError(
+      Exit.badArgs,
+      `--hosts has ${JSON.stringify(wrong)}; write host names and addresses, without ports`,
+    );
+  const hosts = [...given, "localhost", "127.0.0.1", "::1"];
+  const { clients, members } = await memberCredentials(key, { name, hosts, validDays });
+  saveCredentials(out, clients);
+  saveCredentials(out, members, "peer-");
+  const flags = ["", "peer-"].map((prefix) => {
+    const paths = credentialPaths(out, prefix);
+    const all = [`trusted-ca-file=${paths.ca}`, `cert-file=${paths.cert}`, `key-file=${paths.key}`, "client-cert-auth"];
+    return `  ${shellCommand(...all.map((flag) => `--${prefix}${flag}`))}\n`;
+  });
+  return `Wrote the certificates of the member ${JSON.stringify(name)}. They give access to all data. Start it with:\n${flags.join("")}`;
+}
+
 export async function issue(c: UtlContext, path: string): Promise<string> {
   const [user, out, validDays] = [c.options.string("user"), c.options.string("out"), c.options.number("days")];
   if (out === "") throw new CommandError(Exit.badArgs, "--out is missing; name a folder for the three files");
   if (user === "" && c.options.given("user")) throw new CommandError(Exit.badArgs, "--user is empty");
   if (validDays === 0) throw new CommandError(Exit.badArgs, "--days must be at least 1");
   const key = read(c, path);
-  const [ca, cert, own] = [join(out, "ca.pem"), join(out, "cert.pem"), join(out, "key.pem")];
-  if ([ca, cert, own].some((file) => c.disk.info(file) !== undefined && realPath(file) === realPath(path)))
+  const { ca, cert, key: own } = credentialPaths(out);
+  if (
+    [ca, cert, own, ...Object.values(credentialPaths(out, "peer-"))].some(
+      (file) => c.disk.info(file) !== undefined && realPath(file) === realPath(path),
+    )
+  )
     throw new CommandError(Exit.badArgs, `--out ${out} would overwrite the cluster key; name another folder`);
+  if (c.options.given("member") || c.options.given("hosts")) return await issueMember(c, key);
   saveCredentials(out, await clientCredentials(key, user, { generation: newest(key), validDays }));
   return [
     `Wrote the credentials of ${user === "" ? "a client without a user" : `the user ${JSON.stringify(user)}`}. Use them with:`,

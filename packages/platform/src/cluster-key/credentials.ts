@@ -2,7 +2,7 @@
 import { createSecureContext } from "node:tls";
 import { contextDefaults, stampOf } from "../tls/files.ts";
 import type { TlsMaterial, TlsPolicy, TlsVersions } from "../tls/policy.ts";
-import { crossSign, issue } from "./certificates.ts";
+import { crossSign, type Holder, issue } from "./certificates.ts";
 import { followFile } from "./following.ts";
 import { type ClusterKey, type Generation, newest, readClusterKey, type Side, trustedBy } from "./key-file.ts";
 
@@ -26,6 +26,27 @@ export function rootCredentials(path: string, onRenewed: (credentials: Credentia
   return read();
 }
 
+/** During a rotation, a certificate of the newer generation also satisfies those who trust only the older one. */
+async function portCredentials(key: ClusterKey, signing: Generation, side: Side, holder: Holder): Promise<Credentials> {
+  const pair = await issue(signing[side], holder);
+  const older = key.find((one) => one !== signing && signing === newest(key));
+  const chain = older === undefined ? "" : await crossSign(signing[side], older[side]);
+  return { cert: pair.cert + chain, key: pair.key, ca: trustedBy(key, side) };
+}
+
+/**
+ * Issues the files of a member that runs with etcd's flags for TLS. The JSON gateway of etcd calls its own client port
+ * with that port's certificate. So this one is valid for a client too, and names no user.
+ */
+export async function memberCredentials(
+  key: ClusterKey,
+  { name, ...terms }: Pick<Machine, "name" | "hosts"> & Pick<Holder, "validDays">,
+): Promise<Record<Side, Credentials>> {
+  const forSide = (side: Side, commonName: string): Promise<Credentials> =>
+    portCredentials(key, newest(key), side, { ...terms, commonName, usages: ["serverAuth", "clientAuth"] });
+  return { members: await forSide("members", name), clients: await forSide("clients", "") };
+}
+
 export interface Machine {
   /** Of the cluster key. */
   readonly file: string;
@@ -38,12 +59,9 @@ export interface Machine {
 /** Issues the certificate of a machine's peer port or client port. It stays in memory. */
 export async function materialFor(key: ClusterKey, side: Side, machine: Machine): Promise<TlsMaterial> {
   const { file, name, hosts, versions } = machine;
-  const [signing, other] = key;
   const usages = side === "members" ? (["serverAuth", "clientAuth"] as const) : (["serverAuth"] as const);
-  const pair = await issue(signing[side], { commonName: name, usages, hosts });
-  const hasOlder = other !== undefined && signing === newest(key);
-  const chain = hasOlder ? await crossSign(signing[side], other[side]) : "";
-  const server = { ...contextDefaults(versions), cert: pair.cert + chain, key: pair.key, ca: trustedBy(key, side) };
+  const own = await portCredentials(key, key[0], side, { commonName: name, usages, hosts });
+  const server = { ...contextDefaults(versions), ...own };
   const context = createSecureContext(server);
   const certificates = key.map((one) => ({ file, certificate: one[side].certificate }));
   return { server, serverContext: context, clientContext: context, revoked: new Set(), certificates };

@@ -1,6 +1,6 @@
 // An entry of its own, because it loads a library. Import it only when a cluster key is in use.
 export { createGeneration } from "./certificates.ts";
-export { clientCredentials, keyPolicy, materialFor, rootCredentials } from "./credentials.ts";
+export { clientCredentials, keyPolicy, materialFor, memberCredentials, rootCredentials } from "./credentials.ts";
 export {
   type ClusterKey,
   clusterKeyText,
@@ -12,4 +12,4 @@ export {
 } from "./key-file.ts";
 export { KeyRing } from "./key-ring.ts";
 export { nextStep, rotated, type RotationStep, rotationSteps } from "./rotation.ts";
-export { saveCredentials, saveKey, saveNewKey } from "./saving.ts";
+export { credentialPaths, saveCredentials, saveKey, saveNewKey } from "./saving.ts";

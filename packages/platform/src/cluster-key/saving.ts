@@ -14,9 +14,19 @@ export function saveKey(path: string, key: ClusterKey): void {
   replaceFile(path, clusterKeyText(key), 0o600);
 }
 
-export function saveCredentials(folder: string, { ca, cert, key }: Credentials): void {
+export type CredentialPaths = Readonly<Record<keyof Credentials, string>>;
+
+/** @param prefix of the three names. */
+export const credentialPaths = (folder: string, prefix = ""): CredentialPaths => ({
+  ca: join(folder, `${prefix}ca.pem`),
+  cert: join(folder, `${prefix}cert.pem`),
+  key: join(folder, `${prefix}key.pem`),
+});
+
+export function saveCredentials(folder: string, { ca, cert, key }: Credentials, prefix = ""): void {
+  const paths = credentialPaths(folder, prefix);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  replaceFile(join(folder, "ca.pem"), ca, 0o644);
-  replaceFile(join(folder, "key.pem"), key, 0o600);
-  replaceFile(join(folder, "cert.pem"), cert, 0o644);
+  replaceFile(paths.ca, ca, 0o644);
+  replaceFile(paths.key, key, 0o600);
+  replaceFile(paths.cert, cert, 0o644);
 }

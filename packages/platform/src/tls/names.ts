@@ -7,6 +7,9 @@ import { HostLookups } from "../names/host-lookups.ts";
 /** For the certificates of all clients. */
 const lookups = new HostLookups(4096);
 
+/** Tells whether a text is a host name or an address, without a port. */
+export const isHost = (text: string): boolean => isIP(text) !== 0 || /^[\w-]+(\.[\w-]+)*\.?$/.test(text);
+
 /** Subject alternative names. */
 export interface AlternativeNames {
   readonly dnsNames: readonly string[];

@@ -15,8 +15,6 @@ export interface Contact {
 const [clientPort, peerPort] = [2379, 2380];
 const pattern = /^(?:(?<scheme>https?):\/\/)?(?:\[(?<v6>[\da-f:.]+)\]|(?<name>\w[\w.-]*))(?::(?<port>\d{1,5}))?\/?$/;
 
-export const isHost = (text: string): boolean => isIP(text) !== 0 || /^[\w-]+(\.[\w-]+)*\.?$/.test(text);
-
 function parseContact(text: string, isTls: boolean): Contact {
   const wanted = isTls ? "https" : "http";
   const refuse = (why: string): never => {

@@ -1,9 +1,9 @@
 /** The TLS settings of a machine with `--cluster-key`. */
 import { errorText, type Logger } from "@quorate/base";
-import { hostName, localAddresses } from "@quorate/platform";
+import { hostName, isHost, localAddresses } from "@quorate/platform";
 import type { ServerConfig } from "../flags/index.ts";
 import { type TlsPolicies, versionsOf } from "../tls/policies.ts";
-import { isHost, parseContacts } from "./contacts.ts";
+import { parseContacts } from "./contacts.ts";
 
 /** Clients check the host that they have called. A contact may be a name for all members. */
 function hostsOf(config: ServerConfig): string[] {

@@ -1,10 +1,10 @@
 /** What `quorate start` requires of the flags, and its defaults. */
 import { isIP } from "node:net";
 import { settingItems } from "@quorate/base";
-import { hostName } from "@quorate/platform";
+import { hostName, isHost } from "@quorate/platform";
 import { type CompleteFlags, type GivenFlags, ValueError } from "../flags/index.ts";
 import { completeUrls, urlText } from "../join/addresses.ts";
-import { isHost, parseContacts } from "./contacts.ts";
+import { parseContacts } from "./contacts.ts";
 import { isLoopback, type Place } from "./own-address.ts";
 
 type Problem = ReturnType<CompleteFlags>;
