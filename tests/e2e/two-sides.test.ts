@@ -33,6 +33,10 @@ function start(name, until, flags = "") {
   return logs(name, until);
 }
 
+function expectFilesInPlace(names) {
+  for (const name of names) expect(asideOf(name), `${name}\n${running[name].tail(150)}`).toBe(0);
+}
+
 async function wipe(name) {
   await running[name]?.kill();
   rmSync(dataOf(name), { recursive: true, force: true });
@@ -91,7 +95,8 @@ describe.runIf(canHaveOwnNetwork)("a cluster with a standby", { timeout: 240_000
       stdout: expect.stringContaining('DROPPED, only on the side of a, b, c: 1 write (keys "k/production")'),
     });
     await succeed("a", `${commandIn(choice)} --yes`);
-    expect([await keysAt("s"), asideOf("s"), asideOf("a")]).toEqual([["k/first", "k/production"], 1, 0]);
+    expect([await keysAt("s"), asideOf("s")]).toEqual([["k/first", "k/production"], 1]);
+    expectFilesInPlace("abc");
     expect(await revisionAt("b")).toBeGreaterThan(seen);
   });
 
@@ -124,7 +129,7 @@ describe.runIf(canHaveOwnNetwork)("a cluster with a standby", { timeout: 240_000
     await connectStandby(true);
     for (const name of "abc") await choiceAt(name, /has stopped serving/);
     await running.c.kill();
-    expect(["a", "b", "c"].map(asideOf)).toEqual([0, 0, 0]);
+    expectFilesInPlace("abc");
     expect(await succeed("a", "quorate recover --keep s --yes")).toMatch(/Kept, .*"k.new".*DROPPED, .*"k.old"/s);
     await start("c", serves);
     expect([await keysAt("c"), asideOf("c")]).toEqual([["k/first", "k/new", "k/production"], 1]);

@@ -2,7 +2,7 @@ import { type MemberId, noMember, utf8Encode } from "@quorate/base";
 import { EntryType, newEntry } from "@quorate/raft";
 import { Lineage } from "@quorate/state";
 import { expect, test } from "vitest";
-import { type LogCard, lastCommonRevision, relationOf } from "./lineage.ts";
+import { type LogCard, lastCommonRevision, partingIndex, relationOf } from "./lineage.ts";
 
 /** @param text entries such as `2a`: a term, and data if there is any. Those before `|` are committed and applied. */
 function log(text: string, { leads = false, knownFrom = 1 } = {}): LogCard {
@@ -55,4 +55,26 @@ test("two first starts are told apart after a thousand elections", () => {
   }) as [LogCard, LogCard];
   expect(a.spans.length).toBeLessThan(200);
   expect(relationOf(a, b)).toEqual({ kind: "forked", index: 2 });
+});
+
+const elected = (term, from, to, mark) => ({ term, from, to, isWhole: true, markIndex: mark && from + 1, mark });
+const recovered = (term, from, to, mark) => ({ ...elected(term, from, to, mark), markIndex: from });
+const installing = (term, at) => ({ ...elected(term, at, at, 0), isWhole: false });
+const drilled = [elected(2, 4, 12, 1), recovered(3, 13, 17, 2), elected(4, 18, 21, 3)];
+
+test.each([
+  ["has gone on, and installs a snapshot with the same term", [elected(2, 4, 14, 1), installing(4, 20)], 13],
+  ["has lagged, and installs a snapshot with the same term", [elected(2, 4, 10, 1), installing(4, 20)], 11],
+  [
+    "was recovered too, and has just elected a leader",
+    [drilled[0], recovered(3, 13, 17, 9), elected(4, 18, 18, 0)],
+    13,
+  ],
+  ["has the recovery, and installs a snapshot", [drilled[0], drilled[1], installing(4, 20)], 21],
+  ["has forgotten the recovery, but has the mark of the next term", [elected(4, 18, 20, 3)], 21],
+])("a recovered log shares only what is proven with one that %s", (_, spans, index) => {
+  expect([partingIndex({ spans }, { spans: drilled }), partingIndex({ spans: drilled }, { spans })]).toEqual([
+    index,
+    index,
+  ]);
 });

@@ -80,15 +80,29 @@ export function lastCommonRevision(a: LogCard, b: LogCard, index: LogIndex): num
 /** A leader begins its term with an empty entry. A first start, a restore and a recovery do not. */
 export const isByOperator = ({ from, markIndex }: Span): boolean => markIndex === from;
 
-/** Returns the first index that is not known to be in both logs. Entries that are not committed count too. */
+/** A recovery takes the next term, as the next leader of the old members does. */
+const maybeSame = (a: Span, b: Span): boolean =>
+  a.term === b.term && !differ(a, b) && isByOperator(a) === isByOperator(b);
+
+/**
+ * Returns the first index that is not known to be in both logs. Entries that are not committed count too.
+ *
+ * After a recovery, two sides count the same terms. So a term that follows a recovery of only one log needs equal marks.
+ * A term has no mark yet just after its election, or while a member installs a snapshot of it.
+ */
 export function partingIndex(a: Pick<Card, "spans">, b: Pick<Card, "spans">): LogIndex {
-  // A recovery takes the next term, as the next leader of the old members does.
-  const isShared = (ours: Span, theirs: Span): boolean =>
-    ours.term === theirs.term && !differ(ours, theirs) && isByOperator(ours) === isByOperator(theirs);
-  const ends = a.spans.flatMap((ours) =>
-    b.spans.filter((theirs) => isShared(ours, theirs)).map((theirs) => Math.min(ours.to, theirs.to)),
-  );
-  return 1 + Math.max(0, ...ends);
+  let [end, isInDoubt] = [0, false];
+  const terms = new Set([...a.spans, ...b.spans].map(({ term }) => term));
+  for (const term of [...terms].sort((x, y) => x - y)) {
+    const [ours = [], theirs = []] = [a, b].map(({ spans }) => spans.filter((span) => span.term === term));
+    const pairs = ours.flatMap((x) => theirs.filter((y) => maybeSame(x, y)).map((y) => [x, y] as const));
+    if (pairs.length === 0) isInDoubt ||= term > 1 && [...ours, ...theirs].some(isByOperator);
+    for (const [x, y] of pairs) {
+      if (x.markIndex > 0 && x.markIndex === y.markIndex && x.mark === y.mark) isInDoubt = false;
+      if (!isInDoubt) end = Math.max(end, Math.min(x.to, y.to));
+    }
+  }
+  return end + 1;
 }
 
 /** Tells whether the logs have entries of different terms at `index`, so that Raft would replace one of them. */
