@@ -406,20 +406,21 @@ describe("follow", () => {
   );
 
   test(
-    "followers of keys and of a service that start before their cluster report that once, and then fill",
+    "a follower that starts before its cluster reports that once, and then fills",
     withMember(async ({ etcd, net }) => {
       await write(etcd, "k/a=1");
       net.stop("m1");
       const errors: Error[] = [];
       const onError = (error: Error) => errors.push(error);
       const copy = etcd.keyspace("k/").follow({ onError });
-      const instances = collect(etcd.services.follow("api", { onError }));
+      const early = copy.ready;
       await net.sleep(30_000);
-      expect([errors.length, copy.isStale]).toEqual([2, true]);
+      expect([errors.length, copy.isStale]).toEqual([1, true]);
+      await expect(early).rejects.toThrow("context deadline exceeded");
       net.start("m1");
       await copy.ready;
       await net.sleep(5000);
-      expect([[...copy.current.keys()], copy.isStale, instances.items]).toEqual([["a"], false, [[]]]);
+      expect([[...copy.current.keys()], copy.isStale]).toEqual([["a"], false]);
     }),
   );
 

@@ -10,7 +10,7 @@ import type { WatchEvent } from "../watch/watcher.ts";
 import type { Calls } from "./calls.ts";
 import { type Entry, entryOrError, keyOf, printable, rangeIn, type Space } from "./entries.ts";
 import { InvalidValueError, RestoredError } from "./errors.ts";
-import { notify, report, reportingOnce } from "./handlers.ts";
+import { notify, report } from "./handlers.ts";
 import { History, type KnownKeys } from "./history.ts";
 import { type CallLimits, checkFunction, checkOptions, checkText, limitNames } from "./input.ts";
 import { pagesOf } from "./listing.ts";
@@ -41,8 +41,7 @@ interface Reader<Value> {
 
 /** A copy of a keyspace that stays current. `keyspace.follow()` creates it. */
 export class Follower<Value> implements AsyncIterable<Changes<Value>>, AsyncDisposable {
-  /** Resolves when `current` has the first list, however long the cluster is down. If it rejects, the follower has ended. */
-  readonly ready: Promise<void>;
+  #ready: Promise<void>;
   readonly #calls: Calls;
   readonly #space: Space<Value>;
   readonly #options: FollowOptions;
@@ -81,9 +80,17 @@ export class Follower<Value> implements AsyncIterable<Changes<Value>>, AsyncDisp
     this.#options = options;
     const end = firstOf(options.signal, calls.closing, this.#closing.signal);
     this.#end = end.signal;
-    const first = calls.persist(this.#end, () => this.#list(), reportingOnce(options.onError));
-    this.ready = first.then(() => undefined);
-    this.ready.catch(() => undefined);
+    const attempt = this.#list();
+    const first = attempt.catch((error: unknown) => this.#listAfter(error));
+    this.#ready = attempt.then(
+      () => undefined,
+      (error: unknown) => {
+        this.#ready = first.then(() => undefined);
+        this.#ready.catch(() => undefined);
+        throw error;
+      },
+    );
+    this.#ready.catch(() => undefined);
     this.#ended = first
       .then(
         (known) => this.#run(known),
@@ -97,6 +104,21 @@ export class Follower<Value> implements AsyncIterable<Changes<Value>>, AsyncDisp
         calls.connection.off("change", this.#announce);
         for (const reader of this.#readers) reader.wake?.();
       });
+  }
+
+  /** Waits for the cluster, if the first list has failed for an outage. */
+  async #listAfter(error: unknown): Promise<KnownKeys> {
+    if (!isTemporary(error)) throw error;
+    report(this.#options.onError, error);
+    return await this.#calls.persist(this.#end, () => this.#list());
+  }
+
+  /**
+   * Resolves when `current` has the first list, and rejects if that list fails. After a refusal, the follower has ended.
+   * After an outage it goes on, and `ready` is a new promise that waits until the cluster answers.
+   */
+  get ready(): Promise<void> {
+    return this.#ready;
   }
 
   /** The entries by their keys, all at one revision. A key with an invalid value keeps its last valid entry. */
