@@ -128,6 +128,7 @@ export class SimNode implements Host {
   #link: NodeLink | undefined;
   /** The directory that `--rejoin` has discarded last. */
   #discarded: Directory | undefined;
+  #onEnd: (() => void) | undefined;
   readonly #world: NodeWorld;
 
   constructor(world: NodeWorld, name: string, number: number, initialCluster: InitialCluster) {
@@ -359,6 +360,7 @@ export class SimNode implements Host {
 
   #end(downReason: DownReason): void {
     if (this.process !== undefined) this.process.alive = false;
+    this.#onEnd?.();
     this.process = undefined;
     this.member = undefined;
     this.waiting = undefined;
@@ -447,7 +449,11 @@ export class SimNode implements Host {
     const { member, process } = this;
     if (member === undefined || process === undefined) return;
     try {
-      await member.handOver();
+      // The process may end meanwhile, and its timers with it.
+      await new Promise<void>((resolve, reject) => {
+        this.#onEnd = resolve;
+        member.handOver().then(resolve, reject);
+      });
     } catch (error) {
       if (process.alive) this.#onStop({ kind: "fatal", error });
     }

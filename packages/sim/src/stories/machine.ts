@@ -1,7 +1,7 @@
-import { emptyBytes, utf8Encode } from "@quorate/base";
+import { emptyBytes, type MemberId, utf8Encode } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import { SimNode } from "../machine/node.ts";
 import type { DiskImage } from "../machine/node-state.ts";
+import { SimNode } from "../machine/node.ts";
 
 /** What the story has done to a data directory. The judge uses this, and never the opinion of a member. */
 export interface Past {
@@ -46,6 +46,8 @@ export class Machine extends SimNode {
   isAbandoned = false;
   /** The operator has removed its member, so it must not return by itself. */
   wasRemoved = false;
+  /** The member whose removal the operator has asked for, whatever the answer was. */
+  askedRemoval: MemberId | undefined;
   /** The machine to which its directory was copied. */
   successor: Machine | undefined;
   /** It has no connection to other machines. */

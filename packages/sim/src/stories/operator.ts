@@ -50,6 +50,8 @@ export async function removeMember(site: Site, machine: Machine): Promise<boolea
   return await command(site, async (leader) => {
     // The address of a member that has just moved may not be recorded yet.
     const id = idAt(leader, machine) ?? (machine.member && leader.machine.membership.get(machine.member.id)?.id);
+    // A removal that times out may still be committed.
+    machine.askedRemoval ??= id;
     if (id !== undefined) await leader.changes.remove(id);
     machine.wasRemoved = true;
   });

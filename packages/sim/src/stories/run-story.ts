@@ -137,9 +137,11 @@ class StoryRun {
         ({ member: leader }) =>
           leader && member?.identity.peer(leader.id).hasConflict && !leader.machine.membership.isRemoved(member.id),
       );
+    const wasRemoved = ({ wasRemoved, askedRemoval: id }: Machine): boolean =>
+      wasRemoved || (id !== undefined && site.leaders.some(({ member }) => member?.machine.membership.isRemoved(id)));
     const isIdle = (one: Machine): boolean =>
       !one.isReady &&
-      !one.wasRemoved &&
+      !wasRemoved(one) &&
       choiceOf(one) === undefined &&
       one.exitedUs < 0 &&
       !hasForked(one) &&
