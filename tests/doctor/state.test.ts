@@ -259,7 +259,8 @@ describe.each(kinds)("three members of %s", (program) => {
     const { cluster } = started();
     const leader = await cluster.leader();
     const slow = cluster.members.find((member) => member !== leader) as ServerMember;
-    await delaySyncs(slow, 3000);
+    // A sync of three election timeouts would count as a disk that hangs.
+    await delaySyncs(slow, 2000);
     keepWriting([leader.clientUrl]);
     const applied = (member: ServerMember) => metricOf(member, /^etcd_server_proposals_applied_total /);
     await waitFor("a lag", async () => (await applied(leader)) - (await applied(slow)) > 100, { intervalMs: 200 });

@@ -50,3 +50,9 @@ export async function listLeases(server: TestServer): Promise<string[]> {
   const { body } = await server.ask("Lease/LeaseLeases", {});
   return (body as { leases: { id: string }[] }).leases.map(({ id }) => id);
 }
+
+/** A lease that is overdue by a second also has the time -1, although its revocation is not applied yet. */
+export async function hasEnded(server: TestServer, id: number | string): Promise<boolean> {
+  const { ttl, grantedTtl } = await timeToLive(server, id);
+  return ttl === -1 && grantedTtl === 0;
+}

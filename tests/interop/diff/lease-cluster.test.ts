@@ -7,7 +7,7 @@ import { ctlOk, pause, realBinary, Scope, type ServerMember, waitFor } from "../
 import { waitUntilKnown } from "../etcd/support.ts";
 import type { Answer } from "./answers.ts";
 import { bodyOf, waitForKeys, waitingKeys, newIds, PendingCall } from "./lock-calls.ts";
-import { grant, timeToLive, listLeases, newId, renewals, revoke, unknownId } from "./lease-calls.ts";
+import { grant, hasEnded, timeToLive, listLeases, newId, renewals, revoke, unknownId } from "./lease-calls.ts";
 import { TestServer, realVersions, Versions } from "./versions.ts";
 
 const scope = new Scope();
@@ -90,7 +90,7 @@ describe.skipIf(realVersions.length === 0 || realBinary(ctl) === undefined)(
           await pause(500);
         }
         for (const server of [leader, follower]) {
-          await waitFor("the lease to end", async () => (await timeToLive(server, id)).ttl === -1);
+          await waitFor("the lease to end", () => hasEnded(server, id));
           // That answer came from the leader. A linearizable read waits until this member has caught up.
           await server.revision();
           const { count } = bodyOf<{ count: number }>(await server.call("Range", { key: "kept", serializable: true }));

@@ -4,7 +4,16 @@
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { pause, Scope, waitFor } from "../../support/index.ts";
-import { grant, type TimeToLiveAnswer, timeToLive, listLeases, newId, renewals, unknownId } from "./lease-calls.ts";
+import {
+  grant,
+  type TimeToLiveAnswer,
+  hasEnded,
+  timeToLive,
+  listLeases,
+  newId,
+  renewals,
+  unknownId,
+} from "./lease-calls.ts";
 import { realVersions, Versions } from "./versions.ts";
 import { eventTexts } from "./watch-responses.ts";
 
@@ -131,7 +140,7 @@ describe.skipIf(realVersions.length === 0)("leases end and are renewed as in etc
         await grant(server, short, 3);
         const stream = renewals(server);
         const alive = await stream.ask({ id: short });
-        await waitFor("the lease to end", async () => (await timeToLive(server, short)).ttl === -1);
+        await waitFor("the lease to end", () => hasEnded(server, short));
         return [alive, await stream.ask({ id: short }), await stream.ask({ id: long })].map(({ ttl }) => ttl);
       });
       expect(answers).toEqual([3, 0, 60]);
@@ -180,7 +189,7 @@ describe.skipIf(realVersions.length === 0)("leases end and are renewed as in etc
           expect((await stream.ask({ id })).ttl, server.name).toBe(4);
           await pause(500);
         }
-        await waitFor("the lease to end", async () => (await timeToLive(server, id)).ttl === -1);
+        await waitFor("the lease to end", () => hasEnded(server, id));
       });
     });
   });

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { pause, scaled, Scope, ServerCluster, type ServerMember, waitFor } from "../../support/index.ts";
 import { bodyOf, waitForKeys, waitingKeys, newIds, PendingCall } from "../diff/lock-calls.ts";
-import { grant, timeToLive, listLeases, newId, renewals, revoke, unknownId } from "../diff/lease-calls.ts";
+import { grant, hasEnded, timeToLive, listLeases, newId, renewals, revoke, unknownId } from "../diff/lease-calls.ts";
 import { quick } from "../diff/pair.ts";
 import type { Tree } from "../diff/schema.ts";
 import { TestServer } from "../diff/versions.ts";
@@ -214,7 +214,7 @@ describe.skipIf(!haveCtl || !haveAllEtcds)("members that join from a snapshot", 
       expect((await timeToLive(asked, kept)).keys.toSorted()).toEqual([`held/${kept}`, "moved"]);
       expect((await revoke(server, revoked)).code).toBe(0);
       expect(await waitingKeys(asked, "held")).toEqual([`held/${kept}`, `held/${short}`]);
-      await waitFor("the short lease to end", async () => (await timeToLive(server, short)).ttl === -1, {
+      await waitFor("the short lease to end", () => hasEnded(server, short), {
         timeoutMs: 40_000,
       });
       expect(await waitingKeys(server, "held")).toEqual([`held/${kept}`]);

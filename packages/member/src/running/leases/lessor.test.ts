@@ -400,7 +400,7 @@ test("thousands of renewals of a lease that cannot be revoked fail in several tu
   const leader = leaderOf(cluster);
   await grant(cluster, leader, 3);
   const revocations: Waiter<Outcome>[] = [];
-  const propose = vi.spyOn(Requests.prototype, "propose").mockImplementation((_kind, _body, waiter) => {
+  const propose = vi.spyOn(Requests.prototype, "proposeExpiry").mockImplementation((_body, waiter) => {
     revocations.push(waiter);
   });
   await cluster.clock.advance(4000);
