@@ -145,7 +145,10 @@ describe.each(kinds)("%s", (program) => {
     const { cluster, trio, etcd } = await startCluster({ program, flags: [cheapHashes] });
     await addUsers(etcd.client);
     const user = `--user=${root.name}:${root.password}`;
-    await expectHealthy(cluster.endpoints.slice(0, 1), user);
+    expect(await doctor(cluster.endpoints.slice(0, 1), user)).toMatchObject({
+      names: ["peer-port-weaker"],
+      unchecked: [],
+    });
     expect((await doctor(cluster.endpoints, "--user=root:wrong")).find("access-denied").evidence[0]).toContain(
       "authentication failed",
     );

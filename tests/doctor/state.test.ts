@@ -150,11 +150,11 @@ describe.each(kinds)("%s", (program) => {
     ];
     const use = (name: string): void =>
       ["pem", "key"].forEach((type) => files.replace(`own.${type}`, `${name}.${type}`));
-    expect((await doctor([url], ...flags)).names).toEqual(["certificate-expiring m1"]);
+    expect((await doctor([url], ...flags)).names).toEqual(["certificate-expiring m1", "peer-port-weaker"]);
     use("over");
     expect((await doctor([url], ...flags)).names).toEqual(["no-answer", `certificate-expired ${url}`]);
     use("good");
-    await expectHealthy([url], ...flags);
+    expect(await doctor([url], ...flags)).toMatchObject({ names: ["peer-port-weaker"], unchecked: [] });
     member.flags = plain;
     await restart(member);
     expect((await doctor(cluster.endpoints)).findings).toMatchObject([

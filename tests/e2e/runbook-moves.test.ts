@@ -72,10 +72,14 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
     const certificates = new Certificates();
     scope.defer(() => certificates.remove());
     certificates.authority("ca");
+    certificates.authority("peer-ca");
+    certificates.certificate("admin");
     for (const name of names) {
       // On one machine, all connections come from 127.0.0.1.
-      certificates.certificate("member", { commonName: name, names: `IP:127.0.0.${name.slice(1)},IP:127.0.0.1` });
-      await machines.run(`cd '${certificates.folder}'\ncp ca.pem member.pem member.key /etc/quorate`, name);
+      const holder = { commonName: name, names: `IP:127.0.0.${name.slice(1)},IP:127.0.0.1` };
+      certificates.certificate("member", holder);
+      certificates.certificate("peer", { ...holder, ca: "peer-ca" });
+      await machines.run(`cd '${certificates.folder}'\ncp *.pem member.key peer.key admin.key /etc/quorate`, name);
     }
     const round = async (block: string): Promise<void> => {
       for (const name of names) {
@@ -90,6 +94,10 @@ describe.skipIf(!canPlayMachines)("the runbooks", () => {
     await machines.run(clients);
     await round(members);
     await expectAfterRestart(machines, "https://10.0.0.1:2380");
+    const asClient =
+      "--peer-cert-file $ETCDCTL_CERT --peer-key-file $ETCDCTL_KEY --peer-trusted-ca-file /etc/quorate/peer-ca.pem";
+    const refused = await machines.attempt(`quorate recover --peers https://10.0.0.1:2380 --timeout 2s ${asClient}`);
+    expect(refused.stderr).toContain("no answer from");
     const plain = machines.translate("http://10.0.0.1:2379/version");
     expect(
       await fetch(plain, { signal: AbortSignal.timeout(5_000) }).then(

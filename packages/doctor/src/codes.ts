@@ -62,6 +62,8 @@ export const findingCodes = {
     "no-access": "This user may not read the directory.",
     "no-compaction": "The history is large and was never compacted, so the database grows until it is full.",
     "peer-certificate-refused": "New connections between members fail because of a certificate.",
+    "peer-port-weaker":
+      "Users or certificates protect the client port, but strangers or clients can use the peer port.",
     "peer-url-unreachable": "A member does not listen at the peer URL that the cluster has stored for it.",
     "quota-nearly-full": "A database has reached 80 % of its quota.",
     "slow-disk": "A member syncs its log slowly, which delays writes and can cost the leadership.",

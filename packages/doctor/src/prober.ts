@@ -4,9 +4,11 @@
  */
 import type { X509Certificate } from "node:crypto";
 import {
+  AuthMethods,
   ClusterMethods,
   type ClusterStatusResponse,
   connectionFaultOf,
+  decodeAuthStatusResponse,
   decodeClusterStatusResponse,
   decodeHashKVResponse,
   decodeMemberListResponse,
@@ -71,6 +73,8 @@ export interface View {
   /** A linearizable read has succeeded, so this member reaches a quorum. */
   readonly canRead: boolean;
   readonly isReadDenied: boolean;
+  /** Authentication is known to be on. */
+  readonly hasUsers?: boolean;
   readonly metrics: Metrics | undefined;
   /** The command line, without variables and configuration files. */
   readonly args: readonly string[];
@@ -237,6 +241,8 @@ export class Prober {
       : this.#errorOf(answer, scrape, ms);
     const wait = metrics?.samples("quorate_machine_waiting_info")[0]?.labels["reason"];
     const cluster = decoded(health, decodeClusterStatusResponse);
+    // etcd asks for no login if the certificate is that of root. Quorate tells of its users in a metric.
+    const mayBeRoot = cluster === undefined && endpoint.tls && range?.outcome.ok === true;
     return {
       endpoint,
       late,
@@ -250,11 +256,17 @@ export class Prober {
       health: cluster,
       canRead: range?.outcome.ok === true,
       isReadDenied: range !== undefined && needsRights(range.outcome),
+      hasUsers: this.#login !== undefined || (mayBeRoot && (await this.#hasUsers(endpoint, ms))),
       metrics,
       args: argsIn(vars.body),
       certificate: handshake?.certificate,
       clockAheadMs: scrape.clockAheadMs,
     };
+  }
+
+  async #hasUsers(endpoint: Endpoint, timeoutMs: number): Promise<boolean> {
+    const outcome = await this.#send(endpoint, AuthMethods.authStatus, emptyBytes, false, timeoutMs);
+    return decoded(outcome, decodeAuthStatusResponse)?.enabled === true;
   }
 
   #errorOf({ status, message }: Extract<Outcome, { ok: false }>, http: HttpAnswer, ms: number): string {

@@ -2,6 +2,7 @@
 import { type Case, flagOf } from "./case.ts";
 import { counted, critical, type Finding, groupsOf, warning } from "./finding.ts";
 import type { Patient } from "./look.ts";
+import { portFindings } from "./port-rules.ts";
 import type { View } from "./prober.ts";
 
 const dayMs = 24 * 3_600_000;
@@ -137,5 +138,10 @@ function enforcementFindings({ label, view, clientUrls, peerUrls }: Patient): Fi
 }
 
 export function setupFindings(c: Case): Finding[] {
-  return [...versionFindings(c), ...certificateFindings(c), ...c.look.members.flatMap(enforcementFindings)];
+  return [
+    ...versionFindings(c),
+    ...certificateFindings(c),
+    ...portFindings(c),
+    ...c.look.members.flatMap(enforcementFindings),
+  ];
 }

@@ -82,6 +82,10 @@ export interface MemberOptions {
   readonly contacts?: string | undefined;
   /** For advice: the flags of `quorate start` that protect its ports. */
   readonly startFlags?: readonly string[];
+  /** Its client port requires certificates. */
+  readonly requiresCertificates?: boolean;
+  /** The names in its certificates for the peer port, as `PeerCaller` has them. */
+  readonly certificateNames?: readonly string[] | undefined;
   /** What this member is while it has no vote. Undefined with etcd's flags, where the policy leaves it alone. */
   readonly reserve?: Reserve | undefined;
   /** Defragments the database when that pays, and ends the alarm NOSPACE when all members have room. */
@@ -293,3 +297,8 @@ export interface PromoteAnswer {
   readonly status: number;
   readonly body: string;
 }
+
+/** What the certificate of a connection to the peer port proves. `client`: clients get such certificates too. */
+export type PeerCaller =
+  | { readonly kind: "anonymous" | "member" }
+  | { readonly kind: "client"; readonly name: string; readonly isRevoked: boolean };

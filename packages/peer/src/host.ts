@@ -1,3 +1,4 @@
+import type { Socket } from "node:net";
 import type { ClusterId, DatabaseSink, MemberId, Term } from "@quorate/base";
 import type { Message, MessageChannel } from "@quorate/raft";
 
@@ -67,7 +68,7 @@ export interface PeerHost {
    */
   statusView?(report: Uint8Array): Uint8Array;
   /** Answers `/quorate/identity` with JSON, or with undefined if the request is malformed. */
-  identity?(body: string): Promise<string | undefined>;
+  identity?(body: string, socket: Socket): Promise<string | undefined>;
   /** Answers `/leases` and `/leases/internal`. Without this method, they have the status 404. */
   leases?(path: string, body: Uint8Array): Promise<PeerBinaryAnswer>;
 }

@@ -1,3 +1,4 @@
+import type { Socket } from "node:net";
 import { KvError } from "@quorate/api";
 import type { DatabaseSink, ClusterId, MemberId, Term } from "@quorate/base";
 import { type Member, ownFeatures } from "@quorate/member";
@@ -6,6 +7,7 @@ import type { Message, MessageChannel } from "@quorate/raft";
 import { memberJson } from "@quorate/state";
 import type { ServerMetrics } from "./metrics/server-metrics.ts";
 import { promoteHere, promotionText } from "./services/members/promotion.ts";
+import type { PortAccess } from "./tls/port-access.ts";
 
 /** Gives the peer listener access to the member. The member is created after the transport, so each use looks it up. */
 export class MemberPeerHost implements PeerHost {
@@ -15,6 +17,7 @@ export class MemberPeerHost implements PeerHost {
   readonly statusView: (report: Uint8Array) => Uint8Array;
   readonly #peerUrls: readonly string[];
   readonly #member: () => Member;
+  readonly #access: PortAccess;
   readonly #metrics: ServerMetrics;
   readonly #versionJson: () => string;
   readonly #admitAdmin: (authorization: string | undefined) => Promise<void>;
@@ -24,6 +27,7 @@ export class MemberPeerHost implements PeerHost {
     readonly clusterId: ClusterId;
     readonly peerUrls: readonly string[];
     readonly member: () => Member;
+    readonly access: PortAccess;
     readonly metrics: ServerMetrics;
     readonly versionJson: () => string;
     readonly statusView: (report: Uint8Array) => Uint8Array;
@@ -33,6 +37,7 @@ export class MemberPeerHost implements PeerHost {
     this.clusterId = parts.clusterId;
     this.#peerUrls = parts.peerUrls;
     this.#member = parts.member;
+    this.#access = parts.access;
     this.#metrics = parts.metrics;
     this.#versionJson = parts.versionJson;
     this.statusView = parts.statusView;
@@ -106,8 +111,8 @@ export class MemberPeerHost implements PeerHost {
     }
   }
 
-  identity(body: string): Promise<string | undefined> {
-    return this.#member().answerIdentity(body);
+  identity(body: string, socket: Socket): Promise<string | undefined> {
+    return this.#member().answerIdentity(body, this.#access.callerAt(socket));
   }
 
   async leases(path: string, body: Uint8Array): Promise<PeerBinaryAnswer> {

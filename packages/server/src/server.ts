@@ -43,6 +43,7 @@ import { whyNotReady } from "./status/readiness.ts";
 import type { Surroundings } from "./surroundings.ts";
 import { CertificateWatch } from "./tls/certificate-watch.ts";
 import { openTlsPolicies, type TlsPolicies } from "./tls/policies.ts";
+import { PortAccess } from "./tls/port-access.ts";
 import type { Repeated } from "./upkeep/repeat.ts";
 import { checkInitialData, defragmentAtStart, startUpkeep } from "./upkeep/upkeep.ts";
 
@@ -67,6 +68,7 @@ interface ServerParts {
   readonly ports: MemberPorts;
   readonly storage: Storage;
   readonly tls: TlsPolicies;
+  readonly access: PortAccess;
   readonly dial: DialSettings;
   readonly metrics: ServerMetrics;
   readonly jwt: OpenedTokens;
@@ -84,6 +86,7 @@ export class QuorateServer {
   readonly #metrics: ServerMetrics;
   readonly #diskMetrics: DiskMetrics;
   readonly #certificates: CertificateWatch;
+  readonly #access: PortAccess;
   readonly #status: StatusMonitor;
   readonly #users: Users;
   readonly #gateway: Gateway | undefined;
@@ -97,18 +100,20 @@ export class QuorateServer {
   private constructor(
     config: ServerConfig,
     logger: ZapLogger,
-    { options, ports, storage, tls, dial, metrics, jwt, around }: ServerParts,
+    { options, ports, storage, tls, access, dial, metrics, jwt, around }: ServerParts,
     onStop: (reason: StopReason) => void,
   ) {
     this.config = config;
     this.#logger = logger;
     this.#metrics = metrics;
+    this.#access = access;
     const versionJson = (): string => this.#versionJson();
     const host = new MemberPeerHost({
       memberId: storage.memberId,
       clusterId: storage.clusterId,
       peerUrls: config.initialAdvertisePeerUrls.map((url) => url.text),
       member: () => this.member,
+      access,
       metrics,
       versionJson,
       admitAdmin: (authorization) =>
@@ -304,7 +309,8 @@ export class QuorateServer {
     const complete = discovers
       ? await (await import("./discovery/discover.ts")).discover(config, ports.directory, logger)
       : config;
-    const options = { ...memberOptions(complete, ports.disk), ...around.once };
+    const access = new PortAccess(config, tls);
+    const options = { ...memberOptions(complete, ports.disk), ...access.terms, ...around.once };
     const joiner = joining?.joiner?.({ config, logger });
     const storage = await openMember(options, { ...ports, logger, ...(joiner && { joiner }) });
     try {
@@ -321,7 +327,7 @@ export class QuorateServer {
     const server: QuorateServer = new QuorateServer(
       config,
       logger,
-      { options, ports, storage, tls, dial, metrics, jwt, around },
+      { options, ports, storage, tls, access, dial, metrics, jwt, around },
       (reason) => {
         if (reason.kind !== "removed" || joiner === undefined) return onStop(reason);
         server.#mayReturn(joiner, ports.disk).then(
@@ -431,6 +437,7 @@ export class QuorateServer {
       transport: this.#transport,
       config: this.config,
       certificates: this.#certificates,
+      access: this.#access,
       disk: this.#diskMetrics,
       status: this.#status,
     });

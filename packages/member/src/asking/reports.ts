@@ -53,6 +53,8 @@ export interface MemberReport {
   readonly recoversFrom: MemberId;
   /** What it knows about the applicant in the question. */
   readonly finding: Finding | undefined;
+  /** Why it takes no orders from the caller. It then names no keys. */
+  readonly refusal?: string | undefined;
   /** Its writes that the member `against` in the question lacks, if they are of different histories. */
   readonly stake: Stake | undefined;
   /** Empty in the answer to a member. */
@@ -100,6 +102,7 @@ export function readReport(f: Fields): WaitingReport | MemberReport {
       isPendingVoter: f.flag("isPendingVoter"),
       recoversFrom: f.id("recoversFrom"),
       finding: f.optional("finding", readFinding),
+      refusal: f.has("refusal") ? f.text("refusal") : undefined,
       stake: f.optional("stake", readStake),
       opposites: f.has("opposites") ? f.objects("opposites", readOpposite) : [],
       compactRevision: f.has("compactRevision") ? f.count("compactRevision") : 0,

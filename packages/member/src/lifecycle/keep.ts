@@ -20,7 +20,7 @@ import type { RemoteMember } from "../options.ts";
 import { areOpposed, covers, runsStart } from "../running/identity/sides-verdict.ts";
 import { decideKeep, type KeepPlan, type KeepVerdict, type Leaver } from "./keep-verdict.ts";
 import type { Survivor } from "./recover-verdict.ts";
-import { carryOut, refusal, refusalOf, servingMs } from "./recover.ts";
+import { carryOut, checkRights, refusal, refusalOf, servingMs } from "./recover.ts";
 import { serves, whenAll } from "./serving.ts";
 import { LifecycleError, order, type Tool, toolOf, type ToolPorts } from "./tool.ts";
 import { silenceText } from "./waiting-text.ts";
@@ -83,6 +83,7 @@ function refusalOfKeep(
 async function look(tool: Tool, member: string, leftMs: number): Promise<{ verdict: KeepVerdict; reports: At[] }> {
   const contacts = await tool.contacts();
   const first = await survey(tool.machines, contacts, { confirm: true }, { leftMs });
+  checkRights(ofKind(first, "member"));
   const draft = decideKeep(member, first);
   if (draft.kind !== "keep") return { verdict: draft, reports: first };
   const question = { confirm: true, against: draft.kept[0].card };

@@ -78,6 +78,16 @@ export function refusalOf(verdict: Exclude<RecoverVerdict, RecoveryPlan>, report
   }
 }
 
+/** A command must not stop halfway. @throws LifecycleError unless all these members take its orders. */
+export function checkRights(members: readonly Survivor[]): void {
+  const refusing = members.find((one) => one.refusal !== undefined);
+  if (refusing === undefined) return;
+  throw refusal(
+    `${memberText(refusing.card)} refuses this command: ${refusing.refusal}`,
+    "Give the other certificate to --peer-cert-file and --peer-key-file.",
+  );
+}
+
 async function ownReports(tool: Tool, leftMs: number): Promise<At[]> {
   const contacts = await tool.contacts();
   const reports = await survey(tool.machines, contacts, { confirm: true }, { leftMs });
@@ -101,6 +111,7 @@ export async function planRecovery(
   for (const endMs = clock.nowMs() + timeoutMs; ; await sleep(clock, retryMs)) {
     const reports = await ownReports(tool, endMs - clock.nowMs());
     const verdict = decideRecovery(reports);
+    if ("from" in verdict) checkRights(verdict.survivors);
     const unknown = ofKind(reports, "silent").filter(({ isUnknown }) => isUnknown);
     // A machine that has not answered yet may have the newest log.
     const restsOnSilence = unknown.length > 0 && ("from" in verdict || verdict.kind === "no-data");

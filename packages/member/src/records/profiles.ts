@@ -9,23 +9,31 @@ export interface Profile {
   readonly zone: string;
   readonly features: readonly string[];
   readonly reserve?: Reserve | undefined;
+  /** See `MemberOptions`. Earlier releases tell neither. */
+  readonly requiresCertificates?: boolean | undefined;
+  readonly certificateNames?: readonly string[] | undefined;
 }
 
 /** Returns the row with the profile of this member. */
 export function profileRow(localId: MemberId, options: MemberOptions): OwnRow {
-  const profile: Profile = { zone: options.zone ?? "", features: ownFeatures, reserve: options.reserve };
+  const { zone = "", reserve, requiresCertificates, certificateNames } = options;
+  const profile: Profile = { zone, features: ownFeatures, reserve, requiresCertificates, certificateNames };
   return { key: memberKey(profileKind, localId), value: JSON.stringify(profile) };
 }
 
 /** Returns undefined if the member has last run as etcd or as an earlier release, or has never published. */
 export function profileOf({ own }: Pick<StateMachine, "own">, id: MemberId): Profile | undefined {
   try {
-    const { zone, features, reserve } = JSON.parse(own.get(memberKey(profileKind, id)) ?? "{}") as Record<
-      string,
-      unknown
-    >;
+    const fields = JSON.parse(own.get(memberKey(profileKind, id)) ?? "{}") as Record<string, unknown>;
+    const { zone, features, reserve, requiresCertificates, certificateNames } = fields;
     if (typeof zone !== "string" || !Array.isArray(features)) return undefined;
-    return { zone, features: features.map(String), ...((reserve === "spare" || reserve === "standby") && { reserve }) };
+    return {
+      zone,
+      features: features.map(String),
+      ...((reserve === "spare" || reserve === "standby") && { reserve }),
+      ...(typeof requiresCertificates === "boolean" && { requiresCertificates }),
+      ...(Array.isArray(certificateNames) && { certificateNames: certificateNames.map(String) }),
+    };
   } catch {
     return undefined;
   }

@@ -18,7 +18,7 @@ import { memberJson, type Outcome, reportedVersion, type Requester, type StateMa
 import { WatchHub } from "@quorate/watch";
 import type { LeftUrls } from "../asking/left-urls.ts";
 import type { Storage } from "../data-dir/index.ts";
-import type { MemberOptions, MemberPorts, PeerLink } from "../options.ts";
+import type { MemberOptions, MemberPorts, PeerCaller, PeerLink } from "../options.ts";
 import { isPendingVoter, listedForPeers } from "../records/pending-voters.ts";
 import { isSpareWith } from "../records/spares.ts";
 import type { EarlyElection } from "./elections/early-election.ts";
@@ -367,8 +367,8 @@ export class Member {
   }
 
   /** Answers `/quorate/identity`. Undefined if the request is malformed. */
-  answerIdentity(body: string): Promise<string | undefined> {
-    return answerIdentityCall(this.#parts, body);
+  answerIdentity(body: string, caller: PeerCaller = { kind: "anonymous" }): Promise<string | undefined> {
+    return answerIdentityCall(this.#parts, body, caller);
   }
 
   /** Lets committed entries wait while the responses to earlier ones need much memory. */

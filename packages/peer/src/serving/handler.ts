@@ -436,7 +436,8 @@ export class PeerHandler {
     const bytes = await this.#bodyOf(request)
       .all(identityBytesMax)
       .catch(() => undefined);
-    const body = bytes === undefined ? undefined : await host.identity(Buffer.from(bytes).toString("utf8"));
+    const body =
+      bytes === undefined ? undefined : await host.identity(Buffer.from(bytes).toString("utf8"), request.socket);
     answer(
       response,
       body === undefined ? { status: 400, body: "malformed request" } : { status: 200, body, contentType: json },

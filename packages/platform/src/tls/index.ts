@@ -8,3 +8,4 @@ export { keyPairProblem, parseCertificates, pemText } from "./pem.ts";
 export type { CertificateInUse, TlsMaterial, TlsPolicy, TlsVersions } from "./policy.ts";
 export { readSystemAuthorities, systemAuthorities } from "./system-authorities.ts";
 export { temporaryPolicy } from "./temporary-policy.ts";
+export { commonName, revokedInChain } from "./policy.ts";

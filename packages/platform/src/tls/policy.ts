@@ -52,7 +52,7 @@ export interface TlsVersions {
 }
 
 /** Returns the common name of a certificate. Undefined if it has none or several. */
-function commonName(certificate: X509Certificate): string | undefined {
+export function commonName(certificate: X509Certificate): string | undefined {
   const { CN } = certificate.toLegacyObject().subject as { readonly CN?: unknown };
   return typeof CN === "string" ? CN : undefined;
 }
@@ -74,7 +74,7 @@ export function refusedCertificate(policy: TlsPolicy, certificate: X509Certifica
 }
 
 /** Returns the first revoked serial number in the chain of a certificate and its issuers. */
-function revokedInChain(certificate: X509Certificate, revoked: SerialNumbers): string | undefined {
+export function revokedInChain(certificate: X509Certificate, revoked: SerialNumbers): string | undefined {
   if (revoked.size === 0) return undefined;
   const seen = new Set<string>();
   let next: X509Certificate | undefined = certificate;

@@ -98,6 +98,11 @@ const table = {
     type: "gauge",
     help: "Whether the file of the cluster key has changed and cannot be used. The log says why.",
   },
+  quorate_ports_info: {
+    type: "gauge",
+    help: "To whom each port is open: everyone, clients with a certificate, users, or members.",
+    labels: ["client_port", "peer_port"],
+  },
   quorate_tls_flag_not_enforced: {
     type: "gauge",
     help: "Flags that restrict connections but have no effect.",

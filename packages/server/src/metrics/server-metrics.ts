@@ -5,6 +5,7 @@ import { unenforcedNotices } from "../flags/enforceable.ts";
 import type { ServerConfig } from "../flags/index.ts";
 import type { StatusMonitor } from "../status/monitor.ts";
 import type { CertificateWatch } from "../tls/certificate-watch.ts";
+import type { PortAccess } from "../tls/port-access.ts";
 import { ApplyMetrics, type SlowListener } from "./applies.ts";
 import { CallMetrics } from "./calls.ts";
 import type { DiskMetrics } from "./disk.ts";
@@ -31,6 +32,7 @@ export interface MetricsSources {
   readonly transport: PeerTransport;
   readonly config: ServerConfig;
   readonly certificates: CertificateWatch;
+  readonly access: PortAccess;
   readonly status: StatusMonitor;
   readonly disk: DiskMetrics;
 }
@@ -55,7 +57,7 @@ export class ServerMetrics {
   }
 
   /** Returns the metrics in Prometheus' text format. */
-  text({ member, grpc, gatewayBytes, transport, config, certificates, status, disk }: MetricsSources): string {
+  text({ member, grpc, gatewayBytes, transport, config, certificates, access, status, disk }: MetricsSources): string {
     const w = new MetricsWriter();
     serverMetrics(w, member, config);
     membershipMetrics(w, member, status.latest);
@@ -82,6 +84,7 @@ export class ServerMetrics {
     certificates.write(w);
     const unenforced = unenforcedNotices(config).map(({ message }): Sample => [{ message }, 1]);
     w.own("quorate_tls_flag_not_enforced", unenforced);
+    w.own("quorate_ports_info", [[access.openTo(member.machine.auth.isEnabled), 1]]);
     return w.text();
   }
 

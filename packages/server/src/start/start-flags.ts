@@ -79,6 +79,27 @@ function keyProblem(flags: GivenFlags): Problem {
   return undefined;
 }
 
+const ports = [
+  { name: "peer", prefix: "peer-", urls: ["listen-peer-urls", "initial-advertise-peer-urls"] },
+  { name: "client", prefix: "", urls: ["listen-client-urls", "advertise-client-urls"] },
+] as const;
+
+/** With etcd's TLS flags, a port is open without a certificate only if the operator has written its URL. */
+function openPortProblem(flags: GivenFlags): Problem {
+  const isProtected = (prefix: string): boolean =>
+    flags.string(`${prefix}cert-file`) !== "" &&
+    (flags.string(`${prefix}trusted-ca-file`) !== "" || flags.bool(`${prefix}client-cert-auth`));
+  const open = ports.find(({ prefix, urls }) => !isProtected(prefix) && !urls.some((name) => flags.isGiven(name)));
+  if (open === undefined) return undefined;
+  const { name, prefix, urls } = open;
+  return {
+    flag: `--${prefix}trusted-ca-file`,
+    message:
+      `the ${name} port would be open to everyone without a certificate; set --${prefix}cert-file, --${prefix}key-file and ` +
+      `--${prefix}trusted-ca-file, or write --${urls[0]} if you want that`,
+  };
+}
+
 function hostsProblem(flags: GivenFlags, hasKey: boolean): Problem {
   const [flag, hosts] = ["--certificate-hosts", settingItems(flags.string("certificate-hosts"))];
   if (hosts.length > 0 && !hasKey) return { flag, message: `${flag} has no effect without --cluster-key` };
@@ -121,6 +142,7 @@ export function completeStartFlags(flags: GivenFlags, place: Place, isAbsent = f
   const isClientTls = hasKey || flags.string("cert-file") !== "" || flags.bool("auto-tls");
   const problem =
     (hasKey ? keyProblem(flags) : undefined) ??
+    (hasPeerTls ? openPortProblem(flags) : undefined) ??
     hostsProblem(flags, hasKey) ??
     completeUrls(flags, place, isClientTls) ??
     peersProblem(flags, hasKey || hasPeerTls);

@@ -50,6 +50,11 @@ test.each([
   ["--cluster-key=k --peers=http://a", "write https://"],
   ["--cluster-key=k --peers=a --trusted-ca-file=ca", "--trusted-ca-file has no effect"],
   ["--cluster-key=k --peers=a --listen-client-urls=http://127.0.0.1:2379", "has no TLS"],
+  ["--peers=a --peer-auto-tls", "the peer port would be open"],
+  ["--peers=a --peer-cert-file=c --cert-file=c --trusted-ca-file=ca", "the peer port would be open"],
+  ["--peers=a --peer-cert-file=c --peer-trusted-ca-file=ca", "the client port would be open"],
+  ["--peers=a --peer-cert-file=c --peer-trusted-ca-file=ca --cert-file=c", "the client port would be open"],
+  ["--peers=a --peer-cert-file=c --peer-client-cert-auth --trusted-ca-file=ca", "the client port would be open"],
   ["--insecure --peers=a --certificate-hosts=b", "no effect without --cluster-key"],
   ["--cluster-key=k --peers=a --certificate-hosts=b,https://c", 'has "https://c"'],
 ])("quorate start %s is refused", (line, message) => {
@@ -59,6 +64,11 @@ test.each([
 test("the flags of quorate start are refused without it, because that line founds a cluster", () => {
   for (const flag of ["--peers=a", "--rejoin-removed", "--certificate-hosts=b", "--cluster-key=k", "--insecure"])
     expect(readCommand([flag], {}).problems?.[0].message).toContain("only with `quorate start`");
+});
+
+test("a port whose URL the operator has written may be open without a certificate", () => {
+  const urls = "--listen-peer-urls=https://0.0.0.0:2380 --listen-client-urls=http://0.0.0.0:2379";
+  expect(read(`--peers=a --peer-auto-tls ${urls}`).kind).toBe("serve");
 });
 
 test("with a cluster key, only the port for metrics may be plain, and tools on the machine reach the member", () => {

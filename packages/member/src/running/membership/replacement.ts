@@ -6,6 +6,7 @@ import { memberText } from "@quorate/api";
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { Applicant, Decision, Finding } from "../../asking/rejoin-messages.ts";
+import type { PeerCaller } from "../../options.ts";
 import { isPendingVoter } from "../../records/pending-voters.ts";
 import { forcedKey, replacedKey, replacingKey } from "../../records/row-keys.ts";
 import { settingsOf } from "../../records/settings.ts";
@@ -15,6 +16,7 @@ import { labelsOf } from "../identity/advice.ts";
 import { hasPublished } from "../identity/own-card.ts";
 import type { Requests } from "../requests/requests.ts";
 import { allKnowSpares } from "./additions.ts";
+import { announcementAdvice, type Place, termsOf, whyNotAdmitted } from "./admission.ts";
 import { command } from "./advice.ts";
 import type { MembershipChanges } from "./changes.ts";
 import { decideJoiningRole, type FormerRole } from "./joining-role.ts";
@@ -86,7 +88,7 @@ export class Replacement {
   }
 
   /** @throws KvError if the cluster has no quorum, or refuses a step. The applicant then asks again. */
-  async decide(applicant: Applicant): Promise<Decision> {
+  async decide(applicant: Applicant, caller: PeerCaller): Promise<Decision> {
     if (this.#isBusy) return { kind: "wait", reason: "another member is being replaced" };
     this.#isBusy = true;
     try {
@@ -95,11 +97,9 @@ export class Replacement {
       const { start, peerUrls } = applicant;
       if (state === "removed" || (state === "absent" && start === undefined)) return { kind: "absent" };
       const old = this.#memberOf(applicant);
-      if (start !== undefined) {
-        const reason = this.#whyMistaken(applicant, old);
-        if (reason !== undefined) return { kind: "wait", reason };
-        await checkPeer(this.#context, peerUrls, start.token);
-      }
+      const reason = (start && this.#whyMistaken(applicant, old)) ?? this.#whyNotAdmitted(applicant, old, caller);
+      if (reason !== undefined) return { kind: "wait", reason };
+      if (start !== undefined) await checkPeer(this.#context, peerUrls, start.token);
       if (state === "lost" && old !== undefined) {
         const obstacle = (await this.#whyRunning(old)) ?? this.#whyNotGone(applicant, old) ?? this.#whyNoPlace(old.id);
         if (obstacle !== undefined) return obstacle;
@@ -114,6 +114,19 @@ export class Replacement {
       this.#isBusy = false;
       this.isReplacing = false;
     }
+  }
+
+  #placeOf(applicant: Applicant, old: MemberRecord | undefined): Place {
+    if (old === undefined) return this.#promisedRole(applicant) === undefined ? "none" : "announced";
+    if (this.#stateOf(applicant, old) === "awaited") return "announced";
+    return applicant.peerUrls.every((url) => old.peerUrls.includes(url)) ? "own-urls" : "own-name";
+  }
+
+  #whyNotAdmitted(applicant: Applicant, old: MemberRecord | undefined, caller: PeerCaller): string | undefined {
+    const why = whyNotAdmitted(termsOf(this.#context.storage.machine), caller, this.#placeOf(applicant, old));
+    if (why === undefined) return undefined;
+    const view = viewOf(this.#context);
+    return `${why}. ${announcementAdvice(view, applicant, old && command(view, "remove", old))}`;
   }
 
   /** Addresses pass from machine to machine, so with `quorate start` only the name says who a machine is. */

@@ -6,12 +6,14 @@ import { readRecovery, readSeen } from "../../asking/orders.ts";
 import {
   type FoundingKind,
   operationCalls,
+  type OrderKind,
   phases,
   type QuestionKind,
   type ResponseOf,
 } from "../../asking/questions.ts";
 import { reach } from "../../asking/reach.ts";
 import { readApplicant } from "../../asking/rejoin-messages.ts";
+import type { PeerCaller } from "../../options.ts";
 import { Fields, toJson } from "../../records/fields.ts";
 import { checkedPeerUrls } from "../../records/member-data.ts";
 import { isPendingVoter } from "../../records/pending-voters.ts";
@@ -22,6 +24,7 @@ import { laterMembers } from "../identity/own-card.ts";
 import { passedMax } from "../identity/side-watch.ts";
 import { areOpposed } from "../identity/sides-verdict.ts";
 import { stakeOf } from "../identity/stake.ts";
+import { termsOf, whyDistrusted } from "../membership/admission.ts";
 import { prepareToLeave } from "../operations/leaving.ts";
 import type { MemberParts } from "../parts.ts";
 
@@ -32,7 +35,16 @@ type Response<Kind extends QuestionKind> = ResponseOf<Kind> | undefined;
 type Call<Kind extends QuestionKind> = (
   request: Fields,
   parts: MemberParts,
+  caller: PeerCaller,
 ) => () => Promise<Response<Kind>> | Response<Kind>;
+
+/** Refuses an order of `quorate recover` if its caller lacks the rights of a member. */
+const order =
+  <Kind extends OrderKind>(call: Call<Kind>): Call<Kind> =>
+  (request, parts, caller) => {
+    const why = whyDistrusted(termsOf(parts.context.storage.machine), caller);
+    return why === undefined ? call(request, parts, caller) : () => ({ kind: "refused", why });
+  };
 
 const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind> } = {
   card: (request, { context }) => {
@@ -66,11 +78,11 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
     const applicant = readApplicant(request);
     return () => replacement.find(applicant);
   },
-  rejoin: (request, { replacement }) => {
+  rejoin: (request, { replacement }, caller) => {
     const applicant = readApplicant(request);
-    return () => replacement.decide(applicant);
+    return () => replacement.decide(applicant, caller);
   },
-  report: (request, { blocked, context, recovery, replacement, startLine }) => {
+  report: (request, { blocked, context, recovery, replacement, startLine }, caller) => {
     const [applicant, confirms] = [request.optional("applicant", readApplicant), request.flag("confirm")];
     const from = request.has("from") ? request.texts("from") : [];
     const against = request.optional("against", readCard);
@@ -86,6 +98,9 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
       const { connected, recoversFrom } = recovery;
       const [members, finding] = [context.membership.list(), applicant && replacement.find(applicant)];
       if (applicant !== undefined && finding !== undefined) blocked.onAsked(applicant, finding);
+      const refusal = caller.kind === "client" ? whyDistrusted(termsOf(context.storage.machine), caller) : undefined;
+      const stake = against && areOpposed(card, against) ? stakeOf(context, card, against) : undefined;
+      const isForCommand = met === undefined && applicant === undefined && !request.has("from");
       return {
         kind: "member",
         card,
@@ -96,32 +111,33 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
         isPendingVoter: isPendingVoter(context.storage.machine, context.localId),
         recoversFrom,
         finding,
-        stake: against && areOpposed(card, against) ? stakeOf(context, card, against) : undefined,
-        opposites: met === undefined && applicant === undefined && !request.has("from") ? sides.opposites : [],
+        refusal,
+        stake: stake && refusal !== undefined ? { ...stake, keys: [] } : stake,
+        opposites: isForCommand && refusal === undefined ? sides.opposites : [],
         compactRevision: Math.max(0, context.storage.machine.store.compactRevision),
       };
     };
   },
-  hold: (request, { recovery }) => {
+  hold: order((request, { recovery }) => {
     const [seen, replaces] = [readSeen(request), request.id("replaces")];
     return () => recovery.hold(seen, replaces);
-  },
-  recover: (request, { recovery }) => {
+  }),
+  recover: order((request, { recovery }) => {
     const [seen, order] = [readSeen(request), request.optional("recovery", readRecovery)];
     return () => recovery.recover(seen, order);
-  },
-  pause: (request, { recovery }) => {
+  }),
+  pause: order((request, { recovery }) => {
     const [badge, term] = [request.text("badge"), request.count("term")];
     return () => recovery.pause(badge, term);
-  },
-  stop: (request, { recovery }) => {
+  }),
+  stop: order((request, { recovery }) => {
     const kept = request.object("kept", readCard);
     return () => recovery.stopFor(kept);
-  },
-  drop: (request, { recovery }) => {
+  }),
+  drop: order((request, { recovery }) => {
     const [badge, logs] = [request.text("badge"), request.objects("logs", readDroppedLog)];
     return () => recovery.drop(badge, logs);
-  },
+  }),
   applicant:
     (_request, { context }) =>
     () => ({ token: context.identity.badge }),
@@ -162,10 +178,14 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
 };
 
 /** Returns the body of the response. Undefined if the request is malformed. */
-export async function answerIdentityCall(parts: MemberParts, body: string): Promise<string | undefined> {
+export async function answerIdentityCall(
+  parts: MemberParts,
+  body: string,
+  caller: PeerCaller,
+): Promise<string | undefined> {
   const answer = Fields.parse(body, (fields) => {
     const [kind, call] = Object.entries(calls).find(([name]) => fields.raw(name) !== undefined) ?? [];
-    return kind === undefined ? undefined : fields.object(kind, (request) => call?.(request, parts));
+    return kind === undefined ? undefined : fields.object(kind, (request) => call?.(request, parts, caller));
   });
   try {
     return answer === undefined ? undefined : toJson((await answer()) ?? {});

@@ -1,0 +1,59 @@
+/** Finds peer ports that give more to a caller than the client port does. */
+import { type Case, flagOf } from "./case.ts";
+import { type Finding, groupsOf, warning } from "./finding.ts";
+import type { Patient } from "./look.ts";
+import type { Sample } from "./metrics.ts";
+import type { View } from "./prober.ts";
+
+const weaknesses = {
+  open: {
+    evidence: "the peer port asks for no certificate, so everyone who reaches it can read and change all keys",
+    step: "Use a cluster key, or https:// peer URLs with --peer-trusted-ca-file. Until then, let a firewall keep all other machines from the peer port.",
+  },
+  shared: {
+    evidence: "the peer port trusts an authority of the clients, so each user with a certificate can pose as a member",
+    step: "List the common names of all members in --peer-cert-allowed-cn, and restart one member at a time. Or give the members an authority of their own.",
+  },
+} as const;
+
+/** Returns the labels of `quorate_ports_info` for etcd, which shows only its command line and its URLs. */
+function guessedPorts({ peerUrls, clientUrls }: Patient, view: View): Sample["labels"] {
+  const isSet = (name: string): boolean => !["", "false", undefined].includes(flagOf(view, name));
+  const asks = (prefix: string): boolean => isSet(`${prefix}client-cert-auth`) || isSet(`${prefix}trusted-ca-file`);
+  const requiresCertificates = asks("") && clientUrls.some((url) => url.startsWith("https:"));
+  const isOpen =
+    peerUrls.some((url) => url.startsWith("http:")) ||
+    (isSet("peer-cert-file") ? !asks("peer-") : isSet("peer-auto-tls"));
+  const isShared =
+    requiresCertificates &&
+    !isSet("peer-cert-allowed-cn") &&
+    flagOf(view, "trusted-ca-file") === flagOf(view, "peer-trusted-ca-file");
+  return {
+    client_port: view.hasUsers === true ? "users" : requiresCertificates ? "clients" : "everyone",
+    peer_port: isOpen ? "everyone" : isShared ? "clients" : "members",
+  };
+}
+
+function weaknessOf(member: Patient): keyof typeof weaknesses | undefined {
+  const { view } = member;
+  if (view === undefined) return undefined;
+  const { client_port: client, peer_port: peer } =
+    view.metrics?.samples("quorate_ports_info")[0]?.labels ?? guessedPorts(member, view);
+  if (peer === "everyone" && client !== "everyone") return "open";
+  return peer === "clients" && client === "users" ? "shared" : undefined;
+}
+
+export function portFindings({ look }: Case): Finding[] {
+  const groups = groupsOf(look.members, (member) => weaknessOf(member) ?? "").flatMap((members) => {
+    const kind = weaknessOf(members[0]);
+    return kind === undefined ? [] : { ...weaknesses[kind], names: members.map(({ label }) => label).join(", ") };
+  });
+  if (groups.length === 0) return [];
+  return [
+    warning("peer-port-weaker", "", {
+      title: "the peer port is weaker than the client port",
+      evidence: groups.map(({ names, evidence }) => `${names}: ${evidence}`),
+      steps: groups.map(({ step }) => ({ text: step })),
+    }),
+  ];
+}

@@ -1,0 +1,83 @@
+/**
+ * Decides who may join, and who may give the orders of `quorate recover`. Both use the peer port, which asks for no user.
+ * The terms come from the members, and the flags of the caller grant nothing. `docs/security.md` has the table.
+ */
+import { ctlAdvice } from "@quorate/api";
+import { textOfBytes, utf8Encode } from "@quorate/base";
+import type { MemberRecord, StateMachine } from "@quorate/state";
+import type { Applicant } from "../../asking/rejoin-messages.ts";
+import type { PeerCaller } from "../../options.ts";
+import { type Profile, profileOf } from "../../records/profiles.ts";
+import type { Contact } from "./advice.ts";
+
+type Published = Pick<MemberRecord, "name" | "peerUrls" | "clientUrls"> & { readonly profile: Profile | undefined };
+
+export interface Terms {
+  readonly hasUsers: boolean;
+  /** Those that have started. */
+  readonly members: readonly Published[];
+  userOf(name: string): "root" | "limited" | "unknown";
+}
+
+export function termsOf(machine: StateMachine): Terms {
+  const { auth, membership } = machine;
+  const started = membership.list().filter(({ clientUrls }) => clientUrls.length > 0);
+  return {
+    hasUsers: auth.isEnabled,
+    members: started.map((member) => ({ ...member, profile: profileOf(machine, member.id) })),
+    userOf: (name) => {
+      const denial = auth.checkAdmin({ username: textOfBytes(utf8Encode(name)), authRevision: auth.revision });
+      return denial === undefined ? "root" : denial === "permissionDenied" ? "limited" : "unknown";
+    },
+  };
+}
+
+/** Returns why the certificate of the caller is too weak for the rights of a member. */
+export function whyDistrusted(terms: Terms, caller: PeerCaller): string | undefined {
+  if (caller.kind !== "client" || !terms.hasUsers) return undefined;
+  if (caller.isRevoked) return "this certificate is revoked for the client port";
+  const user = terms.userOf(caller.name);
+  // etcd and earlier releases do not tell the names in their certificates.
+  const isOwner = ({ name, profile }: Published): boolean =>
+    profile?.certificateNames?.includes(caller.name) ?? (name === caller.name && user === "unknown");
+  if (user === "root" || terms.members.some(isOwner)) return undefined;
+  return (
+    `users are on, and the certificate of ${JSON.stringify(caller.name)} is from an authority of the clients; use that of ` +
+    "root or of a member, or list its name in --peer-cert-allowed-cn of the members"
+  );
+}
+
+const isLocalUrl = (url: string): boolean => /^(unixs?:|https?:\/\/(127\.|localhost:|\[::1\]))/.test(url);
+
+/** With TLS, a member that does not tell may require certificates. */
+const guardsClientPort = ({ clientUrls, peerUrls, profile }: Published): boolean =>
+  (profile?.requiresCertificates ?? clientUrls.some((url) => /^(https|unixs):/.test(url))) ||
+  (clientUrls.every(isLocalUrl) && !peerUrls.every(isLocalUrl));
+
+/** One member is enough, so that a machine which was let in cannot open the cluster for others. */
+const isGuarded = ({ hasUsers, members }: Terms): boolean =>
+  members.some((member) => member.profile?.reserve === undefined && (hasUsers || guardsClientPort(member)));
+
+/**
+ * - `announced`: the cluster waits for a machine at these URLs.
+ * - `own-urls`, `own-name`: a member that has run has these URLs, or only this name.
+ */
+export type Place = "announced" | "own-urls" | "own-name" | "none";
+
+export function whyNotAdmitted(terms: Terms, caller: PeerCaller, place: Place): string | undefined {
+  if (place === "announced") return undefined;
+  const isKnown = place === "own-urls" || (place === "own-name" && caller.kind !== "anonymous");
+  if (isKnown || !isGuarded(terms)) return whyDistrusted(terms, caller);
+  return "the cluster runs with etcd's flags and protects its client port, so it admits only machines that a client has announced";
+}
+
+/** @param removal the command that removes the member in whose place the machine comes. */
+export function announcementAdvice({ endpoint }: Contact, applicant: Applicant, removal: string | undefined): string {
+  const words = [
+    applicant.name,
+    `--peer-urls=${applicant.peerUrls.join()}`,
+    ...(applicant.isStandby === true ? ["--learner"] : []),
+  ];
+  const addition = ctlAdvice(endpoint === undefined ? [] : [endpoint], "member", "add", ...words);
+  return `To announce this machine, run ${removal === undefined ? "" : `${removal}, and then `}${addition} with the rights of root`;
+}

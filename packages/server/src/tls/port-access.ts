@@ -1,0 +1,85 @@
+/** Tells to whom the client port and the peer port are open, and what a certificate at the peer port proves. */
+import type { X509Certificate } from "node:crypto";
+import type { Socket } from "node:net";
+import { TLSSocket } from "node:tls";
+import type { MemberOptions, PeerCaller } from "@quorate/member";
+import { commonName, revokedInChain, type TlsPolicy } from "@quorate/platform";
+import { listensWithTls, type ServerConfig } from "../flags/index.ts";
+import { securedUrls } from "../flags/verify.ts";
+import type { TlsPolicies } from "./policies.ts";
+
+/** The client port knows a user by the common name, which also outlives a renewal. */
+const nameOf = (certificate: X509Certificate): string =>
+  commonName(certificate) ?? certificate.subjectAltName ?? certificate.fingerprint256;
+
+const isSignedBy = (one: X509Certificate, issuer: X509Certificate): boolean =>
+  one.issuer === issuer.subject && one.verify(issuer.publicKey);
+
+const areRelated = (a: X509Certificate, b: X509Certificate): boolean =>
+  a.publicKey.equals(b.publicKey) || isSignedBy(a, b) || isSignedBy(b, a);
+
+const certificatesIn = (policy: TlsPolicy | undefined, path: string): X509Certificate[] =>
+  policy?.material().certificates.flatMap(({ file, certificate }) => (file === path ? certificate : [])) ?? [];
+
+export class PortAccess {
+  readonly #config: ServerConfig;
+  readonly #tls: TlsPolicies;
+
+  constructor(config: ServerConfig, tls: TlsPolicies) {
+    this.#config = config;
+    this.#tls = tls;
+  }
+
+  get #requiresCertificates(): boolean {
+    return this.#tls.client?.requireClientCertificate === true && listensWithTls(this.#config, "client");
+  }
+
+  get #ownNames(): string[] {
+    const { certFile, clientCertFile } = this.#config.peerTls;
+    return [certFile, clientCertFile].flatMap((path) => certificatesIn(this.#tls.peer, path).slice(0, 1).map(nameOf));
+  }
+
+  /** What the member publishes. */
+  get terms(): Pick<MemberOptions, "requiresCertificates" | "certificateNames"> {
+    return { requiresCertificates: this.#requiresCertificates, certificateNames: this.#ownNames };
+  }
+
+  /** Returns the authorities that only the peer port trusts. Undefined if no certificate of a client opens that port. */
+  #unsharedAuthorities(): X509Certificate[] | undefined {
+    const [{ clientTls, peerTls }, { client, peer, ring }] = [this.#config, this.#tls];
+    if (ring !== undefined || !this.#requiresCertificates || peerTls.allowedCommonNames.length > 0) return undefined;
+    // The authorities of the system may include any other.
+    if (clientTls.trustedCaFile === "" || peerTls.trustedCaFile === "") return [];
+    const ofClients = certificatesIn(client, clientTls.trustedCaFile);
+    const ofPeers = certificatesIn(peer, peerTls.trustedCaFile);
+    const unshared = ofPeers.filter((one) => !ofClients.some((other) => areRelated(one, other)));
+    return unshared.length === ofPeers.length ? undefined : unshared;
+  }
+
+  callerAt(socket: Socket): PeerCaller {
+    const { client, peer } = this.#tls;
+    if (!(socket instanceof TLSSocket) || peer?.requireClientCertificate !== true) return { kind: "anonymous" };
+    const unshared = this.#unsharedAuthorities();
+    if (unshared === undefined || client === undefined) return { kind: "member" };
+    // A connection that has closed meanwhile shows none.
+    const certificate = socket.getPeerX509Certificate();
+    if (certificate === undefined) return { kind: "client", name: "", isRevoked: false };
+    if (unshared.some((authority) => isSignedBy(certificate, authority))) return { kind: "member" };
+    const [name, isRevoked] = [
+      nameOf(certificate),
+      revokedInChain(certificate, client.material().revoked) !== undefined,
+    ];
+    return this.#ownNames.includes(name) && !isRevoked ? { kind: "member" } : { kind: "client", name, isRevoked };
+  }
+
+  /** The labels of `quorate_ports_info`. */
+  openTo(hasUsers: boolean): Record<"client_port" | "peer_port", string> {
+    const { listenPeerUrls } = this.#config;
+    const isOpen =
+      this.#tls.peer?.requireClientCertificate !== true || securedUrls(listenPeerUrls).length < listenPeerUrls.length;
+    return {
+      client_port: hasUsers ? "users" : this.#requiresCertificates ? "clients" : "everyone",
+      peer_port: isOpen ? "everyone" : this.#unsharedAuthorities() === undefined ? "members" : "clients",
+    };
+  }
+}
