@@ -30,6 +30,7 @@ test.skipIf(!canPlayMachines)(
     const expectKeys = async (): Promise<void> =>
       expect(await machines.run("quoratectl --command-timeout=20s get --prefix app/")).toBe("app/a\n1\napp/b\n2\n");
     await machines.run("quoratectl user add root --no-password; quoratectl auth enable; quoratectl put app/a 1");
+    await machines.run(blocksOf(page, "Run the agent")[1]);
     const agent = startUnit(machines);
     await agent.waitForOutput(/following the cluster/, patient.timeoutMs);
     await machines.run("quoratectl put app/b 2; quoratectl del --prefix app/");

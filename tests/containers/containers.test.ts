@@ -125,7 +125,7 @@ describe.skipIf(obstacle !== undefined)("in containers", () => {
     await Promise.all([buildImage(host, image), startKubernetes(host)]);
   }, timeout);
 
-  test("Compose founds three members on Node 24, which keep their data in new containers", { timeout }, async () => {
+  test("Compose founds three members on Node 24, and keeps their data and that of 0.1.0", { timeout }, async () => {
     const socket = "unix:///run/podman.sock";
     host.spawn("podman", "podman", "system", "service", "--time=0", socket);
     const compose = (words: string) => host.run(`DOCKER_HOST=${socket} docker-compose -f deploy/compose.yaml ${words}`);
@@ -140,6 +140,14 @@ describe.skipIf(obstacle !== undefined)("in containers", () => {
     await compose("up --detach");
     await waitFor("the health check", () => host.run("podman healthcheck run quorate-m3-1"), patient);
     expect(await compose("exec m3 quoratectl --command-timeout=1m get k")).toBe("k\nkept\n");
+    await compose("down --volumes");
+
+    // The file of 0.1.0 runs the new image, and the new file continues with its volumes.
+    await host.run(`DOCKER_HOST=${socket} docker-compose -f tests/releases/compose-7aa57b88.yaml up --detach`);
+    await host.run("quoratectl --endpoints=127.0.0.1:23791 --dial-timeout=1m --command-timeout=1m put k earlier");
+    await compose("up --detach");
+    await waitFor("the health check", () => host.run("podman healthcheck run quorate-m3-1"), patient);
+    expect(await compose("exec m3 quoratectl --command-timeout=1m get k")).toBe("k\nearlier\n");
     await compose("down --volumes");
   });
 

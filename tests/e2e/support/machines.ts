@@ -30,7 +30,7 @@ export function blocksOf(page: string, heading?: string): string[] {
 }
 
 /** Returns the settings of m1 that a page shows. */
-function documentedSettings(page: string): string {
+export function documentedSettings(page: string): string {
   return /^# \/etc\/quorate\/member\.env\n(.*?)^```$/ms.exec(read(page))?.[1] ?? "";
 }
 

@@ -1,0 +1,122 @@
+/** Runs the units of deploy/ under real systemd, with the settings of this manual and of earlier ones. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { blocksOf, documentedSettings } from "../e2e/support/machines.ts";
+import { realBinary, repositoryRoot, Scope } from "../support/index.ts";
+import { allowsContainers } from "./host.ts";
+import { bootSystemd, type Shell } from "./systemd.ts";
+
+const canRun = allowsContainers && ["podman", "systemctl"].every((name) => realBinary(name) !== undefined);
+const timeout = 300_000;
+const scope = new Scope();
+let shell: Shell;
+
+const earlier = (name: string): string => readFileSync(join(repositoryRoot, "tests/releases", name), "utf8");
+/** Runs lines of the manual for a cluster that has only m1. */
+const run = (...lines: string[]): Promise<string> =>
+  shell(lines.join("\n").replaceAll(/,(m\d=http:\/\/)?10\.0\.0\.[23](:\d+)?/g, ""));
+const write = (path: string, text: string): string => `cat > ${path} <<'END'\n${text}\nEND`;
+const until = (command: string): string => `timeout 120 sh -c 'until ${command}; do sleep 0.2; done'`;
+const logs = (unit: string, text: string): string => until(`grep -q "${text}" /var/${unit}.log`);
+const restart = (unit: string, text: string): string =>
+  `systemctl stop ${unit}; : > /var/${unit}.log; systemctl start ${unit}; ${logs(unit, text)}`;
+const [serves, waits, follows] = ["ready to serve client", "waits for its cluster", "following the cluster"];
+const member = (settings: string): string => write("/etc/quorate/member.env", settings);
+
+describe.skipIf(!canRun)("under systemd", { timeout }, () => {
+  beforeAll(async () => {
+    shell = await bootSystemd(scope);
+    await run("ip address add 10.0.0.1/32 dev lo; install -d -o quorate /home/quorate");
+  }, timeout);
+  afterEach(async () => {
+    await run("systemctl stop quorate-backup quorate", "rm -rf /var/lib/quorate /var/*.log");
+    await run("rm -rf /etc/systemd/system/quorate*.d; systemctl daemon-reload");
+  }, timeout);
+  afterAll(() => scope.close(), timeout);
+
+  test("the member's unit runs the settings of 7aa57b88, and those after the move to the one start line", async () => {
+    const ctl = "quoratectl --endpoints=10.0.0.1:2379 --command-timeout=1m";
+    await run(member(earlier("member-7aa57b88.env")), restart("quorate", serves), `${ctl} put k v`);
+    await run(": > /var/quorate.log", blocksOf("etcd-flags.md", "Move to the one start line")[0]);
+    expect(await run(logs("quorate", serves), `${ctl} get k`)).toBe("k\nv\n");
+    const status = await run("cat /proc/$(systemctl show --value -p MainPID quorate)/status");
+    expect(status).toMatch(/^Name:\t(?!sh$).*^CapBnd:\t0+$.*^NoNewPrivs:\t1$.*^Seccomp:\t2$/ms);
+  });
+
+  test("both units run the manual's set-up, also with earlier settings of the agent and with the strict drop-in", async () => {
+    const [settings, issue, start] = blocksOf("continuous-backup.md", "Run the agent");
+    await run(
+      "cd /etc/quorate; quorateutl cluster-key new cluster.pem; chown quorate cluster.pem",
+      member(documentedSettings("../operations.md")),
+      restart("quorate", waits),
+      blocksOf("../operations.md", "Found the cluster")[0],
+      write("backup.env", settings),
+      issue,
+      start,
+      logs("quorate-backup", follows),
+    );
+    expect(await run("stat -c '%U %a' /var/backups/quorate")).toBe("quorate 700\n");
+
+    await run(
+      write("/etc/quorate/backup.env", `${earlier("backup-b8a1d962.env")}BACKUP_TARGET=/home/quorate/backup`),
+      "rm -r /var/backups/quorate",
+      restart("quorate-backup", follows),
+      "test -d /home/quorate/backup; test ! -e /var/backups/quorate",
+    );
+
+    await run(
+      write("/etc/quorate/backup.env", settings),
+      blocksOf("systemd.md", "Protections")[0],
+      restart("quorate", serves),
+      restart("quorate-backup", follows),
+    );
+    expect(await run("quoratectl backup list /var/backups/quorate")).toContain("can be restored");
+  });
+
+  test.each([
+    ["peers", "peers: 10.0.0.1\ninsecure: true\ndata-dir: /var/lib/quorate/m1", waits],
+    ["peers, from Windows", "\uFEFFpeers : 10.0.0.1\r\ninsecure: true\r\ndata-dir: /var/lib/quorate/m1\r", waits],
+    ["peers, in JSON", '{"insecure": true, "peers": "10.0.0.1", "data-dir": "/var/lib/quorate/m1"}', waits],
+    ["etcd's flags", "# peers: a\ninitial-cluster-token: my-peers:1\ndata-dir: /var/lib/quorate/m1", serves],
+  ])("the member's unit chooses the start line for a configuration file with %s", async (_, text, line) => {
+    await run(write("/etc/m1.yaml", text), member("ETCD_CONFIG_FILE=/etc/m1.yaml"), restart("quorate", line));
+  });
+
+  test("the member's unit keeps directories in a home and in /var/tmp where they are", async () => {
+    await run(member("ETCD_DATA_DIR=home/x/../quorate/m1\nETCD_WAL_DIR=/var/tmp/wal"), "mkdir /home/x");
+    await run(restart("quorate", serves), "ls /home/quorate/m1/member/snap/db /var/tmp/wal/*.wal");
+  });
+
+  test("the manual's exceptions give the member a directory below /etc and a low port", async () => {
+    const [right, url] = ["CAP_NET_BIND_SERVICE", "http://127.0.0.1:379"];
+    await run(
+      "install -d -o quorate /etc/data; cd /etc/systemd/system; mkdir quorate.service.d",
+      write(
+        "quorate.service.d/own.conf",
+        `[Service]\nReadWritePaths=/etc/data\nCapabilityBoundingSet=${right}\nAmbientCapabilities=${right}`,
+      ),
+      member(`ETCD_DATA_DIR=/etc/data\nETCD_LISTEN_CLIENT_URLS=${url}\nETCD_ADVERTISE_CLIENT_URLS=${url}`),
+      "systemctl daemon-reload",
+      restart("quorate", serves),
+    );
+  });
+
+  test.each([
+    ["ETCD_DATA_DIR", "/srv/my data"],
+    ["ETCD_WAL_DIR", "/srv/wal"],
+  ])("the member does not start while the mount of %s fails, and starts by itself after it", async (name, path) => {
+    await run(
+      `install -d -o quorate "${path}"`,
+      write(
+        `"/etc/systemd/system/$(systemd-escape --path "${path}").mount"`,
+        `[Unit]\nAssertPathExists=/run/${name}\n[Mount]\nWhat=tmpfs\nType=tmpfs\nWhere=${path}`,
+      ),
+      member(`ETCD_DATA_DIR=/var/lib/quorate/m1\n${name}="${path}/m1"`),
+      "systemctl daemon-reload; systemctl start --no-block quorate",
+      until('[ "$(grep -c "waiting for the mount of /srv" /var/quorate.log)" -ge 2 ]'),
+    );
+    expect(await run(`find "${path}" /var/lib/quorate -mindepth 1`)).toBe("");
+    expect(await run(`touch /run/${name}`, logs("quorate", serves), `stat -fc %T "${path}/m1"`)).toBe("tmpfs\n");
+  });
+});
