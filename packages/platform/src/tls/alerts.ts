@@ -7,6 +7,8 @@
  * TLS 1.3   23 | 3 3 | length | encrypted( 2 (fatal) | alert | 21 ) | tag
  * ```
  *
+ * docs/adr/0020-tls-alerts.md shows why no second record with the same key and nonce is sent.
+ *
  * Source: RFC 5246 §7.2; RFC 8446 §5.2, §5.3, §7.1 and §7.3.
  */
 import { type CipherGCMTypes, createCipheriv, createHmac } from "node:crypto";
@@ -47,32 +49,47 @@ function recordOf(socket: TLSSocket, alert: number, secret: Buffer | undefined):
 const verificationCodeOf = (socket: TLSSocket): string | undefined =>
   (socket as { ssl?: { verifyError?(): { code?: string } | null } }).ssl?.verifyError?.()?.code;
 
-/** Sends an alert to each client whose certificate the server cannot verify. */
+/** Sends an alert to each client whose certificate the server cannot verify. The server must have `rejectUnauthorized`. */
 export class Alerts {
   readonly #rawSocketOf: (socket: TLSSocket) => Socket;
   /** Only during a handshake of TLS 1.3. */
   readonly #secrets: WeakMap<TLSSocket, Buffer> = new WeakMap();
+  /** The bytes that the TCP socket had written when the client's `Finished` arrived. None of them has used the secret. */
+  readonly #handshakeBytes: WeakMap<TLSSocket, number> = new WeakMap();
 
   constructor(server: Server, rawSocketOf: (socket: TLSSocket) => Socket) {
     this.#rawSocketOf = rawSocketOf;
     server.on("keylog", (line, socket) => {
       const [label, , secret = ""] = line.toString().trim().split(" ");
+      if (label === "CLIENT_TRAFFIC_SECRET_0") this.#handshakeBytes.set(socket, rawSocketOf(socket).bytesWritten);
       if (label === "SERVER_TRAFFIC_SECRET_0") this.#secrets.set(socket, Buffer.from(secret, "hex"));
       else if (label !== "CLIENT_RANDOM") return;
       socket.prependOnceListener("secure", () => {
         const code = verificationCodeOf(socket);
-        if (code !== undefined) this.send(socket, alertFor(code));
+        // Node's listener comes next, and destroys the socket for the same code.
+        if (code !== undefined) this.#write(socket, alertFor(code));
       });
       socket.once("secure", () => this.#secrets.delete(socket));
     });
   }
 
   /**
-   * Call this only within the event that ends the handshake, and then destroy the socket. Until that event returns, Node
-   * holds back the last messages of the server, so the alert takes their place.
+   * Sends the alert, and destroys the socket. Call this within the event that ends the handshake. Until that event
+   * returns, Node holds back the last messages of the server, so the alert takes their place.
    */
   send(socket: TLSSocket, alert: number): void {
-    const [record, raw] = [recordOf(socket, alert, this.#secrets.get(socket)), this.#rawSocketOf(socket)];
-    if (record !== undefined && raw !== socket) raw.write(record);
+    this.#write(socket, alert);
+    // OpenSSL would use the alert's nonce for its next record. This closes the TCP socket at once. Do not close that one
+    // first: Node then frees the state of OpenSSL while the handshake uses it, and crashes.
+    socket.destroy();
+  }
+
+  #write(socket: TLSSocket, alert: number): void {
+    const raw = this.#rawSocketOf(socket);
+    if (raw === socket || socket.destroyed) return;
+    // A count of 0 would mean that Node does not count the records of OpenSSL.
+    const isKeyUnused = raw.bytesWritten > 0 && raw.bytesWritten === this.#handshakeBytes.get(socket);
+    const record = recordOf(socket, alert, isKeyUnused ? this.#secrets.get(socket) : undefined);
+    if (record !== undefined) raw.write(record);
   }
 }

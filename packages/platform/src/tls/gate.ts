@@ -76,7 +76,7 @@ export class TlsGate {
       // Health checks that only test whether the port is open send no bytes.
       const hasBegun = isSilent && options.endpoint === "peer" && rawSocketOf(socket).bytesRead > 0;
       if (hasBegun) this.#refuse(socket, closedEarly);
-      else this.#refuse(socket, text, isSilent);
+      else this.#refuse(socket, text, { isSilent });
     });
   }
 
@@ -147,21 +147,21 @@ export class TlsGate {
     const refusal = refusedCertificate(policy, certificate);
     if (refusal === undefined) return await refusedAddress(policy, certificate, socket.remoteAddress ?? "");
     // This cannot wait for the promise, because Node completes the handshake when the current event returns.
-    this.#alerts?.send(socket, alerts.badCertificate);
-    this.#refuse(socket, refusal);
+    this.#refuse(socket, refusal, { alert: alerts.badCertificate });
     return refusal;
   }
 
-  #refuse(socket: TLSSocket, error: string, isSilent = false): void {
+  #refuse(socket: TLSSocket, error: string, { isSilent, alert }: { isSilent?: boolean; alert?: number } = {}): void {
     const certificate = socket.destroyed ? undefined : socket.getPeerX509Certificate();
     const names = certificate === undefined ? undefined : alternativeNames(certificate);
     const remote = remoteOf(rawSocketOf(socket));
-    if (!isSilent) {
+    if (isSilent !== true) {
       this.#log(remote, error, {
         "server-name": typeof socket.servername === "string" ? socket.servername : "",
         ...(names === undefined ? {} : { "ip-addresses": names.addresses, "dns-names": names.dnsNames }),
       });
     }
+    if (alert !== undefined) this.#alerts?.send(socket, alert);
     socket.destroy();
   }
 
