@@ -6,6 +6,12 @@ const budgetMs = 3;
 /** The size of the first part of received data. Each following part is twice as large, up to the maximum. */
 const firstPartBytes = 1024;
 const partBytesMax = 8 * 1024;
+/**
+ * Over TLS, Node reports each write as done only in a later round of its event loop. A client may have read the response and
+ * sent its next request by then. It would look like a client that does not read, and lose its connection. So received data
+ * waits for open writes, for at most this many rounds.
+ */
+const writeRoundsMax = 4;
 
 /**
  * Tells whether Node's HTTP server accepts no more requests of a connection, because the client has not read much of its
@@ -41,10 +47,15 @@ export class InputBudget {
     socket.off("data", parse);
     const waiting: Buffer[] = [];
     let isResting = false;
-    const rest = (): void => {
+    const nextTurn = (go: () => void): void => this.#clock.nextTurn(go);
+    const afterWrites = (go: () => void, rounds = writeRoundsMax): void => {
+      if (rounds === 0 || socket.writableLength === 0) go();
+      else setImmediate(afterWrites, go, rounds - 1);
+    };
+    const rest = (until: (go: () => void) => void): void => {
       isResting = true;
       socket.pause();
-      this.#clock.nextTurn(() => {
+      until(() => {
         isResting = false;
         handle();
         if (!isResting && !isStopped(socket)) socket.resume();
@@ -67,12 +78,13 @@ export class InputBudget {
         else waiting.shift();
         size = Math.min(2 * size, partBytesMax);
       }
-      if (isLate && !socket.destroyed) rest();
+      if (isLate && !socket.destroyed) rest(nextTurn);
     };
     socket.on("data", (data: Buffer) => {
       waiting.push(data);
       // Node may have resumed the socket, because it wants the body of a request.
       if (isResting) socket.pause();
+      else if (socket.writableLength > 0) rest(afterWrites);
       else handle();
     });
   }
