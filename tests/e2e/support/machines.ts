@@ -51,7 +51,9 @@ export class Machines {
   readonly #ports: readonly number[];
   #electionMs = 500;
   readonly #processes: Map<string, Program> = new Map();
-  /** The `export` lines so far, as in the shell of an operator. */
+  /** The program of a unit, if it is not `quorate` of this release. */
+  readonly programs: Map<string, string> = new Map();
+  /** The `export` and `unset` lines so far, as in the shell of an operator. */
   #exports = "export ETCDCTL_ENDPOINTS=http://10.0.0.1:2379,http://10.0.0.2:2379,http://10.0.0.3:2379\n";
 
   private constructor(scope: Scope, ports: readonly number[]) {
@@ -96,6 +98,7 @@ export class Machines {
 
   translate(text: string, name = "m1"): string {
     return text
+      .replaceAll("chown -R quorate ", "chown -R $(id -u) ")
       .replaceAll(/(?<=QUORATE_PEERS=)\S+/g, (hosts) => hosts.replaceAll(/[^,]+/g, "$&:2380"))
       .replaceAll("/etc/quorate/cluster.pem", join(this.#folder, "cluster.pem"))
       .replaceAll(/\b10(\\?\.0\\?\.\d\\?\.)/g, "127$1")
@@ -156,7 +159,7 @@ export class Machines {
   attempt(commands: string, name = "m1"): Promise<Outcome> {
     if (commands.includes("systemctl")) throw new Error(`cannot play systemd in: ${commands}`);
     const script = this.translate(`set -e\n${this.#exports}${commands}`, name);
-    this.#exports += (commands.match(/^export .*\n/gm) ?? []).join("");
+    this.#exports += (commands.match(/^(?:export|unset) .*\n/gm) ?? []).join("");
     const path = [dirname(ownBinary("quorate")), process.env["PATH"]].join(delimiter);
     return runProgram("sh", ["-c", script], { env: { PATH: path }, cwd: this.#folder, timeoutMs: 90_000 });
   }
@@ -182,7 +185,8 @@ export class Machines {
       [...settings.matchAll(/^(\w+)="?(.*?)"?$/gm)].map(([, key = "", value = ""]) => [key, value]),
     );
     const args = "QUORATE_PEERS" in env ? ["start"] : [];
-    this.#processes.set(name, this.#scope.spawn({ name, command: ownBinary("quorate"), args, env }));
+    const command = this.programs.get(name) ?? ownBinary("quorate");
+    this.#processes.set(name, this.#scope.spawn({ name, command, args, env }));
   }
 
   #logs(): string {
