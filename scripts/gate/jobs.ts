@@ -14,8 +14,8 @@ export interface Job extends Scheduled, VitestRun {
 /** Ends a file that hangs. */
 const fileTimeoutMs = 25 * 60_000;
 
-/** Its containers are not its children, so the table lacks their CPU time. */
-const unmeasured = "tests/containers/containers.test.ts";
+/** Their containers are not their children, so the table lacks their CPU time. */
+const unmeasured = new Set(["tests/containers/containers.test.ts", "tests/containers/units.test.ts"]);
 
 export function fileJob(path: string, costs: Costs): Job {
   return {
@@ -25,7 +25,7 @@ export function fileJob(path: string, costs: Costs): Job {
     env: withSlowFiles,
     timeoutMs: fileTimeoutMs,
     cost: costs[path] ?? { cpu: 0, wall: 0 },
-    isAlone: path === unmeasured,
+    isAlone: unmeasured.has(path),
   };
 }
 

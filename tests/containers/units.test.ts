@@ -83,6 +83,14 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
     await run(write("/etc/m1.yaml", text), member("ETCD_CONFIG_FILE=/etc/m1.yaml"), restart("quorate", line));
   });
 
+  test.each(["export QUORATE_PEERS=10.0.0.1", "QUORATE_PEERS="])(
+    "the member's unit founds no cluster with the mistaken line %s",
+    async (line) => {
+      const settings = `${line}\nETCD_DATA_DIR=/var/lib/quorate/m1\nETCD_PEER_AUTO_TLS=true`;
+      await run(member(settings), restart("quorate", "failed to verify flags"), "test ! -e /var/lib/quorate/m1/member");
+    },
+  );
+
   test("the member's unit keeps directories in a home and in /var/tmp where they are", async () => {
     await run(member("ETCD_DATA_DIR=home/x/../quorate/m1\nETCD_WAL_DIR=/var/tmp/wal"), "mkdir /home/x");
     await run(restart("quorate", serves), "ls /home/quorate/m1/member/snap/db /var/tmp/wal/*.wal");
