@@ -18,6 +18,7 @@ import type { FieldPairs } from "../h2/hpack-encoder.ts";
 import { TurnFlusher } from "../h2/turn.ts";
 import { GrpcCode } from "../status.ts";
 import { systemClock } from "../system-clock.ts";
+import { watchAuthorities } from "./authority-watch.ts";
 import { Backoff, defaultBackoff, systemRandom } from "./backoff.ts";
 import { Call, type ClientCall } from "./call.ts";
 import { certificateHint, isBareClose } from "./connect-errors.ts";
@@ -260,6 +261,9 @@ export class GrpcClient implements SessionOwner {
     );
     this.#sessions.add(session);
     this.#session = session;
+    const [used, read] = [this.#tlsOptions, this.#options.tls];
+    if (socket instanceof TLSSocket && used !== undefined && typeof read === "function")
+      watchAuthorities(this.clock, socket, { used, read }, () => session.drain("the trusted authorities have changed"));
   }
 
   onReady(session: ClientSession): void {

@@ -37,7 +37,8 @@ export interface GrpcClientOptions {
   readonly newLookup?: () => { readonly lookup: LookupFunction; whyLate(): string | undefined };
   /**
    * Options for `tls.connect`, or a function that returns them for each connection. Without them, the client does not use
-   * TLS. The default for `servername` is the host.
+   * TLS. The default for `servername` is the host. An open connection ends when the function no longer returns its
+   * authority.
    */
   readonly tls?: ConnectionOptions | (() => ConnectionOptions);
   /** The `:authority` header. Default: host and port. */

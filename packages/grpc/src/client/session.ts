@@ -87,9 +87,9 @@ export class ClientSession extends Session {
   }
 
   /** Lets the running calls end, then closes the connection. */
-  drain(): void {
+  drain(reason = "the client was closed"): void {
     for (const stream of [...this.#older, ...this.#newer]) this.resetStream(stream, ErrorCode.cancel);
-    this.#drain("the client was closed");
+    this.#drain(reason);
     if (this.streams.size === 0) this.finish();
   }
 
