@@ -31,15 +31,21 @@ export function realPath(path: string): string {
  * Writes a file in one step. An existing one keeps its owner, its mode and the links to it, so its readers keep their
  * access.
  *
+ * @param keepsMode false gives `mode` to an existing file too.
  * @throws the system's error.
  */
-export function replaceFile(path: string, text: string, mode: number): void {
+export function replaceFile(
+  path: string,
+  text: string,
+  mode: number,
+  { keepsMode = true }: { readonly keepsMode?: boolean } = {},
+): void {
   const old = statSync(path, { throwIfNoEntry: false });
   const target = old === undefined ? path : realpathSync(path);
   const draft = `${target}.${process.pid}.new`;
   writeFileSync(draft, text, { mode, flush: true });
   if (old !== undefined) {
-    chmodSync(draft, old.mode);
+    if (keepsMode) chmodSync(draft, old.mode);
     if (process.getuid?.() === 0) chownSync(draft, old.uid, old.gid);
   }
   renameSync(draft, target);

@@ -5,12 +5,12 @@ import {
   request as plainRequest,
   type RequestOptions,
 } from "node:http";
-import { Agent as SecureAgent, request as secureRequest } from "node:https";
+import { request as secureRequest } from "node:https";
 import { connect, isIP, type Socket, type TcpNetConnectOpts } from "node:net";
-import { type ConnectionOptions, connect as secureConnect } from "node:tls";
 import { deadlinesFor } from "@quorate/base";
-import { clientTlsOptions, type HostLookups, hostLookups, type TlsPolicy } from "@quorate/platform";
+import { connectSecurely, type HostLookups, hostLookups, type TlsPolicy } from "@quorate/platform";
 import type { ResponseSplitter } from "../streams/response-splitter.ts";
+import { SecureAgent } from "./secure-agent.ts";
 import { parseTarget, type UrlTarget } from "./urls.ts";
 
 /**
@@ -102,8 +102,7 @@ export class Dialer {
       scheduling: "lifo",
     } as const;
     this.#plain = new PlainAgent(agent);
-    // The certificate is not sent again when a TLS session is resumed.
-    this.#secure = new SecureAgent({ ...agent, maxCachedSessions: 0 });
+    this.#secure = new SecureAgent(this.#tls, agent);
     if (options.ageMsMax !== undefined) for (const one of [this.#plain, this.#secure]) limitAge(one, options.ageMsMax);
   }
 
@@ -169,8 +168,8 @@ export class Dialer {
       return (target.secure ? secureRequest : plainRequest)({ ...common, createConnection });
     }
     if (!target.secure) return plainRequest({ ...common, agent: connection === "own" ? false : this.#plain });
-    const agent = connection === "own" ? false : this.#secure;
-    return secureRequest({ ...common, agent, ...this.#tlsOptions() });
+    const agent = connection === "own" ? new SecureAgent(this.#tls) : this.#secure;
+    return secureRequest({ ...common, agent });
   }
 
   #connectWithSplitter(target: UrlTarget, splitter: ResponseSplitter, { lookup, timeout }: RequestOptions): Socket {
@@ -179,9 +178,8 @@ export class Dialer {
     const options = { ...where, timeout, onread: splitter.onread };
     const name = hostname === "" ? target.authority : hostname;
     const socket = target.secure
-      ? secureConnect({
+      ? connectSecurely(this.#tls, {
           ...options,
-          ...this.#tlsOptions(),
           servername: isIP(name) === 0 ? name : "",
           ALPNProtocols: ["http/1.1"],
         })
@@ -193,10 +191,6 @@ export class Dialer {
   #route(port: number): Pick<TcpNetConnectOpts, "port" | "localAddress"> {
     const route = { port: this.#portFor?.(port) ?? port };
     return this.#localAddress === undefined ? route : { ...route, localAddress: this.#localAddress };
-  }
-
-  #tlsOptions(): ConnectionOptions {
-    return this.#tls === undefined ? {} : clientTlsOptions(this.#tls);
   }
 
   /** Makes a request and reads the response. */

@@ -81,7 +81,7 @@ export class StreamWriter {
     // A regular end loses no message. The next ones take the pipeline until the peer has called again.
     socket.once(distrustedEvent, () => {
       this.#flush();
-      if (this.#socket === socket) this.#detach("its generation of the cluster key was dropped", true);
+      if (this.#socket === socket) this.#detach("the cluster key has changed", true);
     });
     socket.on("drain", this.#flushSoon);
     this.#peer.activity.onStreamOpened();

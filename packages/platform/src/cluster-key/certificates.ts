@@ -3,12 +3,15 @@ import "reflect-metadata";
 import { generateKeyPairSync, type KeyObject, randomBytes, webcrypto, X509Certificate } from "node:crypto";
 import * as x509 from "@peculiar/x509";
 import { type CertificatePair, hostExtensions, randomSerial } from "../tls/self-signed.ts";
-import { type Authority, authorityName, type Generation, type Side } from "./key-file.ts";
+import { type Authority, authorityName, type Generation, hasSigned, type Side } from "./key-file.ts";
 
 const dayMs = 24 * 3_600_000;
 /** Machines with a clock that is behind accept a new authority too. */
 const backdatedMs = 365 * dayMs;
 const authorityMs = 100 * 365 * dayMs;
+
+/** In the subject of each certificate that a cluster key issues. */
+export const holderOrganization = "Quorate";
 
 const curves: Readonly<Record<string, string>> = { prime256v1: "P-256", secp384r1: "P-384", secp521r1: "P-521" };
 
@@ -33,8 +36,12 @@ const newKeys = (): Record<"publicKey" | "privateKey", KeyObject> => generateKey
 const opened = ({ certificate }: Authority): x509.X509Certificate => new x509.X509Certificate(certificate.toString());
 
 /** The explicit type keeps the library from reading escapes and hexadecimal values in a user's name. */
-const nameOf = (organization: string, commonName: string): x509.Name =>
-  new x509.Name([{ O: [organization] }, ...(commonName === "" ? [] : [{ CN: [{ utf8String: commonName }] }])]);
+const nameOf = (organization: string, commonName: string, units: readonly string[] = []): x509.Name =>
+  new x509.Name([
+    { O: [organization] },
+    ...units.map((unit) => ({ OU: [unit] })),
+    ...(commonName === "" ? [] : [{ CN: [{ utf8String: commonName }] }]),
+  ]);
 
 async function sign(
   content: Content & { readonly issuer: x509.Name; readonly notBefore: Date },
@@ -64,11 +71,15 @@ function signBy(authority: Authority, content: Content): Promise<string> {
   return sign({ ...content, extensions, issuer: issuer.subjectName, notBefore: issuer.notBefore }, authority.key);
 }
 
+const authorityUsage = (): x509.Extension =>
+  new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true);
+const hasUsage = (authority: Authority): boolean => opened(authority).getExtension(x509.KeyUsagesExtension) !== null;
+
 async function createAuthority(subject: x509.Name): Promise<Authority> {
   const { publicKey, privateKey: key } = newKeys();
   const extensions = [
     new x509.BasicConstraintsExtension(true, undefined, true),
-    new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),
+    authorityUsage(),
     await x509.SubjectKeyIdentifierExtension.create(spkiOf(publicKey), false, webcrypto as never),
   ];
   const validity = { notBefore: new Date(Date.now() - backdatedMs), notAfter: new Date(Date.now() + authorityMs) };
@@ -82,12 +93,13 @@ export async function createGeneration(number: number): Promise<Generation> {
   // With equal names, the key of another cluster would look like a damaged signature.
   const organization = `Quorate ${randomBytes(6).toString("hex")}`;
   const create = (side: Side): Promise<Authority> => createAuthority(nameOf(organization, authorityName(side, number)));
-  return { number, members: await create("members"), clients: await create("clients") };
+  return { number, members: await create("members"), clients: await create("clients"), revocations: [] };
 }
 
 export interface Holder {
   /** Empty for none. */
   readonly commonName: string;
+  readonly units?: readonly string[];
   readonly usages: readonly ("serverAuth" | "clientAuth")[];
   readonly hosts?: readonly string[];
   /** Default: as long as the authority. */
@@ -102,7 +114,7 @@ export async function issue(authority: Authority, holder: Holder): Promise<Certi
     throw new Error(`an authority of the cluster key has expired at ${new Date(endMs).toISOString()}; rotate the key`);
   const { publicKey, privateKey } = newKeys();
   const cert = await signBy(authority, {
-    subject: nameOf("Quorate", commonName),
+    subject: nameOf(holderOrganization, commonName, holder.units),
     publicKey,
     notAfter: new Date(Math.min(endMs, Date.now() + validDays * dayMs)),
     extensions: [
@@ -119,5 +131,15 @@ export async function issue(authority: Authority, holder: Holder): Promise<Certi
 export function crossSign(newer: Authority, older: Authority): Promise<string> {
   const { subjectName: subject, notAfter, extensions: all } = opened(newer);
   const extensions = all.filter((one) => !(one instanceof x509.AuthorityKeyIdentifierExtension));
+  if (!hasUsage(newer)) extensions.push(authorityUsage());
   return signBy(older, { subject, notAfter, extensions, publicKey: newer.certificate.publicKey });
+}
+
+/**
+ * Returns the certificate that clients trust. Many clients, such as grpc-js, need a self-signed one, and Python 3.13 needs
+ * a key usage. So an authority without these signs itself again. Its own root would admit the servers of others too.
+ */
+export async function anchorOf(authority: Authority): Promise<string> {
+  const isUsable = hasSigned(authority, authority.certificate) && hasUsage(authority);
+  return isUsable ? authority.certificate.toString() : await crossSign(authority, authority);
 }

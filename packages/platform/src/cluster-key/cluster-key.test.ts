@@ -7,7 +7,8 @@ import { connect, createServer } from "node:tls";
 import { afterAll, expect, test, vi } from "vitest";
 import { Certificates } from "../testing/index.ts";
 import { clientCredentials, createGeneration, KeyRing, materialFor, nextStep, rotated, saveKey } from "./index.ts";
-import { clusterKeyText, parseClusterKey } from "./key-file.ts";
+import { clusterKeyText, parseClusterKey, withRevocation } from "./key-file.ts";
+import { userRevocation } from "./revocations.ts";
 
 const files = new Certificates();
 afterAll(() => files.remove());
@@ -28,7 +29,7 @@ async function stagesOf(key) {
 }
 
 const stages = await stagesOf([await createGeneration(1)]);
-const text = clusterKeyText(stages[0]);
+const text = clusterKeyText(withRevocation(stages[0], userRevocation("Zoë")));
 const portOf = async (key, side) => (await materialFor(key, side, machine)).server;
 
 async function connects(client, port) {
@@ -50,6 +51,46 @@ test.each([
   ["one line", text.replaceAll("\n", " ")],
 ])("a file with %s gives the same key", (_, saved) => {
   expect(clusterKeyText(parse(saved))).toBe(text);
+});
+
+test("a file with revocations is refused if one of its lines is missing", () => {
+  const lines = text.trimEnd().split("\n");
+  for (const at of lines.keys()) expect(() => parse(lines.toSpliced(at, 1).join("\n"))).toThrow();
+});
+
+test("a file with its authorities in another order is refused", () => {
+  const [a, b] = stages[1];
+  for (const key of [
+    [{ ...a, members: a.clients, clients: a.members }],
+    [
+      { ...a, clients: b.members },
+      { ...b, members: a.clients },
+    ],
+    [
+      { ...a, clients: b.clients },
+      { ...b, clients: a.clients },
+    ],
+  ])
+    expect(() => parse(clusterKeyText(key))).toThrow("wrong order");
+  for (const name of ["clients", "members"]) files.authority(name);
+  expect(() => parse(pairOf("clients") + pairOf("members"))).toThrow("wrong order");
+});
+
+test("with intermediate authorities, ca.pem passes the strict checks of OpenSSL without their root", async () => {
+  files.authority("root");
+  for (const name of ["one", "two"])
+    files.certificate(name, { ca: "root", isAuthority: true, names: "", purposes: "" });
+  const own = await stagesOf(parse(pairOf("one") + pairOf("two")));
+  const client = await clientCredentials(own[0], "app");
+  writeFileSync(files.path("anchor.pem"), client.ca);
+  for (const key of [own[0], own[2]]) {
+    const port = await portOf(key, "clients");
+    // Unlike a member, the server of this test needs the root.
+    expect(await connects(client, { ...port, ca: port.ca + files.read("root.pem") })).toBe(true);
+    writeFileSync(files.path("port.pem"), port.cert);
+    const args = "verify -x509_strict -CAfile anchor.pem -untrusted port.pem port.pem".split(" ");
+    expect(String(execFileSync("openssl", args, { cwd: files.folder }))).toContain("OK");
+  }
 });
 
 test("a file is refused wherever it is cut, also during a rotation", () => {

@@ -2,12 +2,17 @@
 import { createSecureContext } from "node:tls";
 import { contextDefaults, stampOf } from "../tls/files.ts";
 import type { TlsMaterial, TlsPolicy, TlsVersions } from "../tls/policy.ts";
-import { crossSign, type Holder, issue } from "./certificates.ts";
+import { anchorOf, crossSign, type Holder, issue } from "./certificates.ts";
 import { followFile } from "./following.ts";
-import { type ClusterKey, type Generation, newest, readClusterKey, type Side, trustedBy } from "./key-file.ts";
+import { type ClusterKey, type Generation, newest, readClusterKey, revocationsOf, type Side } from "./key-file.ts";
+import { marksFor } from "./revocations.ts";
+import { certificateRefusal } from "./trust.ts";
 
 /** In PEM. */
 export type Credentials = Readonly<Record<"ca" | "cert" | "key", string>>;
+
+const anchorsOf = async (key: ClusterKey, side: Side): Promise<string> =>
+  (await Promise.all(key.map((one) => anchorOf(one[side])))).join("");
 
 /** @param user empty for a client that logs in with a password. */
 export async function clientCredentials(
@@ -15,11 +20,12 @@ export async function clientCredentials(
   user: string,
   { generation = key[0], validDays }: { readonly generation?: Generation; readonly validDays?: number } = {},
 ): Promise<Credentials> {
-  const pair = await issue(generation.clients, { commonName: user, usages: ["clientAuth"], validDays });
-  return { ...pair, ca: trustedBy(key, "clients") };
+  const units = marksFor(revocationsOf(key), user);
+  const pair = await issue(generation.clients, { commonName: user, units, usages: ["clientAuth"], validDays });
+  return { ...pair, ca: await anchorsOf(key, "clients") };
 }
 
-/** @param onRenewed receives new credentials during a rotation. A file that is half copied is ignored. */
+/** @param onRenewed receives new credentials when the file changes. A file that is half copied is ignored. */
 export function rootCredentials(path: string, onRenewed: (credentials: Credentials) => void): Promise<Credentials> {
   const read = async (): Promise<Credentials> => await clientCredentials(readClusterKey(path), "root");
   followFile(path, stampOf(path), () => read().then(onRenewed));
@@ -31,7 +37,7 @@ async function portCredentials(key: ClusterKey, signing: Generation, side: Side,
   const pair = await issue(signing[side], holder);
   const older = key.find((one) => one !== signing && signing === newest(key));
   const chain = older === undefined ? "" : await crossSign(signing[side], older[side]);
-  return { cert: pair.cert + chain, key: pair.key, ca: trustedBy(key, side) };
+  return { cert: pair.cert + chain, key: pair.key, ca: await anchorsOf(key, side) };
 }
 
 /**
@@ -61,10 +67,17 @@ export async function materialFor(key: ClusterKey, side: Side, machine: Machine)
   const { file, name, hosts, versions } = machine;
   const usages = side === "members" ? (["serverAuth", "clientAuth"] as const) : (["serverAuth"] as const);
   const own = await portCredentials(key, key[0], side, { commonName: name, usages, hosts });
-  const server = { ...contextDefaults(versions), ...own };
+  const server = { ...contextDefaults(versions), ...own, ca: key.map((one) => one[side].certificate).join("") };
   const context = createSecureContext(server);
   const certificates = key.map((one) => ({ file, certificate: one[side].certificate }));
-  return { server, serverContext: context, clientContext: context, revoked: new Set(), certificates };
+  return {
+    server,
+    serverContext: context,
+    clientContext: context,
+    revoked: new Set(),
+    certificates,
+    refusalOf: (certificate) => certificateRefusal(key, side, certificate),
+  };
 }
 
 /** Members do not check each other's names or addresses, because each member can issue a certificate for any name. */

@@ -4,6 +4,7 @@ import { statSync } from "node:fs";
 import { errorText } from "@quorate/base";
 import { parsed } from "../tls/files.ts";
 import { parseCertificates, pemText } from "../tls/pem.ts";
+import { parseRevocations, type Revocation, revocationBlock } from "./revocations.ts";
 
 export interface Authority {
   readonly certificate: X509Certificate;
@@ -15,12 +16,23 @@ export type Side = "members" | "clients";
 export interface Generation extends Readonly<Record<Side, Authority>> {
   /** Rises with each rotation. */
   readonly number: number;
+  /** Those that were made while this was the newest generation. They count for the older one too. */
+  readonly revocations: readonly Revocation[];
 }
 
 /** Members sign with the first generation, and trust both. */
 export type ClusterKey = readonly [signing: Generation] | readonly [signing: Generation, other: Generation];
 
 export const authorityName = (side: Side, number: number): string => `Quorate ${side} generation ${number}`;
+
+/** Reads the name of an authority from `authorityName`, or from the manual's recipe for OpenSSL, which has no number. */
+export function parseAuthorityName(name = ""): {
+  readonly side: string | undefined;
+  readonly number: number | undefined;
+} {
+  const [, side, number] = /^CN=(?:Quorate )?(members|clients)(?: generation (\d+))?$/m.exec(name) ?? [];
+  return { side, number: number === undefined ? undefined : Number(number) };
+}
 
 /** Tells the generations of different keys apart. It is no secret. */
 export const fingerprintOf = ({ members }: Generation): string =>
@@ -29,8 +41,22 @@ export const fingerprintOf = ({ members }: Generation): string =>
 export const newest = ([first, second]: ClusterKey): Generation =>
   second !== undefined && second.number > first.number ? second : first;
 
-/** Returns the authorities of one side in PEM, without their keys. */
-export const trustedBy = (key: ClusterKey, side: Side): string => key.map((one) => one[side].certificate).join("");
+export const authoritiesOf = (key: ClusterKey): Authority[] =>
+  key.flatMap(({ members, clients }) => [members, clients]);
+
+export const hasSigned = (authority: Authority, certificate: X509Certificate): boolean =>
+  certificate.verify(authority.certificate.publicKey);
+
+export const revocationsOf = (key: ClusterKey): Revocation[] => key.flatMap(({ revocations }) => revocations);
+
+/** @param fingerprint of the generation that holds it. Default: the newest one. */
+export function withRevocation(key: ClusterKey, revocation: Revocation, fingerprint?: string): ClusterKey {
+  if (revocationsOf(key).some(({ id }) => id === revocation.id)) return key;
+  const holder = key.find((one) => fingerprintOf(one) === fingerprint) ?? newest(key);
+  const add = (one: Generation): Generation =>
+    one === holder ? { ...one, revocations: [...one.revocations, revocation] } : one;
+  return key.length === 1 ? [add(key[0])] : [add(key[0]), add(key[1])];
+}
 
 const keyBlock = /-----BEGIN ([A-Z ]*PRIVATE KEY)-----[\s\S]*?-----END \1-----/g;
 
@@ -56,8 +82,15 @@ function toAuthority(certificate: X509Certificate, keys: readonly KeyObject[]): 
 
 function toGeneration([members, clients]: readonly Authority[], fallback: number): Generation[] {
   if (members === undefined || clients === undefined) return [];
-  const number = /^CN=Quorate members generation (\d+)$/m.exec(members.certificate.subject)?.[1];
-  return [{ members, clients, number: Number(number ?? fallback) }];
+  const first = parseAuthorityName(members.certificate.subject);
+  const second = parseAuthorityName(clients.certificate.subject);
+  if (first.side === "clients" || second.side === "members" || (first.number ?? 1) !== (second.number ?? 1)) {
+    const found = `${subjectOf(members.certificate)} stands before ${subjectOf(clients.certificate)}`;
+    throw new Error(
+      `the authorities are in the wrong order: ${found}; put that of the members first, and then that of the clients of the same generation`,
+    );
+  }
+  return [{ members, clients, number: first.number ?? fallback, revocations: [] }];
 }
 
 /** Tells whether the certificates of `clients` would pass as those of members. */
@@ -85,22 +118,26 @@ export function parseClusterKey(bytes: Uint8Array): ClusterKey {
     throw new Error(
       "every client could act as a member, because their authority is that of the members or signed by it",
     );
-  return key;
+  return parseRevocations(text).reduce((sum, { generation, ...one }) => withRevocation(sum, one, generation), key);
 }
 
 /** The keys are last, so that a file is refused wherever it is cut. */
 export function clusterKeyText(key: ClusterKey): string {
-  const all = key.flatMap(({ members, clients }) => [members, clients]);
+  const all = authoritiesOf(key);
+  const revoked = key.flatMap((one) => one.revocations.map((each) => ({ ...each, generation: fingerprintOf(one) })));
   const keys = all.map((one) => one.key.export({ type: "pkcs8", format: "pem" }));
-  return [...all.map(({ certificate }) => certificate), ...keys].join("");
+  return [revocationBlock(revoked), ...all.map(({ certificate }) => certificate), ...keys].join("");
 }
 
 /** @throws Error that names the file. */
 export const readClusterKey = (path: string): ClusterKey => parsed(path, parseClusterKey);
 
-/** Returns a warning if all users can read the file. Windows reports the same mode for all files. */
+/** Windows reports the same mode for all files. */
+export const isReadableByAll = (path: string): boolean =>
+  process.platform !== "win32" && ((statSync(path, { throwIfNoEntry: false })?.mode ?? 0) & 0o004) !== 0;
+
+/** Returns a warning if all users can read the file. */
 export function exposureOf(path: string): string | undefined {
-  const mode = statSync(path, { throwIfNoEntry: false })?.mode ?? 0;
-  if (process.platform === "win32" || (mode & 0o004) === 0) return undefined;
+  if (!isReadableByAll(path)) return undefined;
   return `all users of this machine can read the cluster key ${path}, which is root access to the cluster; set its mode with chmod 600`;
 }

@@ -1,25 +1,17 @@
-/** The cluster key of a running machine. It follows the file, and knows which generation each connection uses. */
-import type { X509Certificate } from "node:crypto";
-import type { Socket } from "node:net";
+/** The cluster key of a running machine. It follows the file. */
 import { errorText, type Logger } from "@quorate/base";
 import { stampOf } from "../tls/files.ts";
-import type { TlsMaterial, TlsPolicy } from "../tls/policy.ts";
+import type { SecureConnection, TlsMaterial, TlsPolicy } from "../tls/policy.ts";
+import { Connections } from "./connections.ts";
 import { keyPolicy, type Machine, materialFor } from "./credentials.ts";
 import { followFile } from "./following.ts";
-import { type ClusterKey, exposureOf, fingerprintOf, readClusterKey, type Side } from "./key-file.ts";
-
-const unrelated =
-  "it shares no generation with the key in use, so it may be the key of another cluster; put the right file back, or restart this member if it is right";
+import { type ClusterKey, exposureOf, fingerprintOf, readClusterKey, revocationsOf, type Side } from "./key-file.ts";
+import { revocationText, withoutPassword } from "./revocations.ts";
+import { changeRefusal } from "./trust.ts";
+import type { Use } from "./uses.ts";
 
 interface Loaded extends Readonly<Record<Side, TlsMaterial>> {
   readonly key: ClusterKey;
-}
-
-interface Visitor {
-  readonly side: Side;
-  /** Undefined if its certificate is from an authority below one of the key. */
-  readonly fingerprint: string | undefined;
-  readonly dismiss: () => void;
 }
 
 export interface GenerationInUse {
@@ -28,14 +20,16 @@ export interface GenerationInUse {
   readonly signs: boolean;
   /** Open connections of clients with a certificate of this generation. */
   readonly clients: number;
+  readonly uses: readonly Use[];
 }
 
+/** The key from which each material was issued. */
+const sources = new WeakMap<TlsMaterial, ClusterKey>();
+
 async function load(machine: Machine, key: ClusterKey = readClusterKey(machine.file)): Promise<Loaded> {
-  return {
-    key,
-    members: await materialFor(key, "members", machine),
-    clients: await materialFor(key, "clients", machine),
-  };
+  const [members, clients] = [await materialFor(key, "members", machine), await materialFor(key, "clients", machine)];
+  sources.set(members, key).set(clients, key);
+  return { key, members, clients };
 }
 
 export class KeyRing {
@@ -43,7 +37,7 @@ export class KeyRing {
   isFileRefused = false;
   #machine: Machine;
   readonly #logger: Logger;
-  readonly #visitors: Set<Visitor> = new Set();
+  readonly #connections: Connections = new Connections();
   #loaded: Loaded;
 
   private constructor(machine: Machine, logger: Logger, loaded: Loaded) {
@@ -72,30 +66,37 @@ export class KeyRing {
   }
 
   policy(side: Side): TlsPolicy {
-    return { ...keyPolicy(() => this.#loaded[side]), follow: (...visit) => this.#follow(side, ...visit) };
+    const follow = (connection: SecureConnection): void => {
+      const { key } = this.#loaded;
+      this.#connections.add(connection, side, sources.get(connection.material) ?? key, key);
+    };
+    return { ...keyPolicy(() => this.#loaded[side]), follow };
   }
 
   generations(): GenerationInUse[] {
-    const visitors = [...this.#visitors].filter(({ side }) => side === "clients");
     return this.#loaded.key.map((generation, at) => {
       const fingerprint = fingerprintOf(generation);
-      const clients = visitors.filter((one) => one.fingerprint === fingerprint).length;
-      return { number: generation.number, fingerprint, signs: at === 0, clients };
+      const uses = this.#connections.uses.of(fingerprint).map((use) => ({ ...use, user: withoutPassword(use.user) }));
+      const clients = uses.reduce((sum, { connections }) => sum + connections, 0);
+      return { number: generation.number, fingerprint, signs: at === 0, clients, uses };
     });
   }
 
-  #follow(side: Side, socket: Socket, certificate: X509Certificate, dismiss: () => void): void {
-    const generation = this.#loaded.key.find((one) => certificate.verify(one[side].certificate.publicKey));
-    const visitor = { side, fingerprint: generation && fingerprintOf(generation), dismiss };
-    this.#visitors.add(visitor);
-    socket.once("close", () => this.#visitors.delete(visitor));
+  /** The time that the uses of the generations cover. */
+  get watchedMs(): number {
+    return this.#connections.uses.watchedMs;
+  }
+
+  revocations(): string[] {
+    return revocationsOf(this.#loaded.key).map(revocationText);
   }
 
   async #reload(): Promise<void> {
-    const before = this.#loaded.key.map(fingerprintOf);
+    const before = this.#loaded.key;
     try {
       const loaded = await load(this.#machine);
-      if (!loaded.key.some((one) => before.includes(fingerprintOf(one)))) throw new Error(unrelated);
+      const refusal = changeRefusal(before, loaded.key);
+      if (refusal !== undefined) throw new Error(refusal);
       this.#loaded = loaded;
     } catch (error) {
       this.isFileRefused = true;
@@ -105,9 +106,7 @@ export class KeyRing {
     }
     this.isFileRefused = false;
     this.#announce();
-    const trusted = this.#loaded.key.map(fingerprintOf);
-    if (before.every((one) => trusted.includes(one))) return;
-    for (const { fingerprint = "", dismiss } of this.#visitors) if (!trusted.includes(fingerprint)) dismiss();
+    this.#connections.onKeyChanged(before, this.#loaded.key);
   }
 
   #announce(): void {
@@ -117,6 +116,7 @@ export class KeyRing {
       file,
       "signs-with": trusts[0],
       trusts,
+      revocations: this.revocations().length,
     });
     const error = exposureOf(file);
     if (error !== undefined) this.#logger.log("warn", "check file permission", { error });

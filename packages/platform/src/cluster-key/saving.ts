@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { replaceFile } from "../small-files.ts";
 import type { Credentials } from "./credentials.ts";
-import { type ClusterKey, clusterKeyText } from "./key-file.ts";
+import { type ClusterKey, clusterKeyText, isReadableByAll } from "./key-file.ts";
 
 /** @throws the system's error, with the code EEXIST if the file exists. */
 export function saveNewKey(path: string, key: ClusterKey): void {
@@ -27,6 +27,6 @@ export function saveCredentials(folder: string, { ca, cert, key }: Credentials, 
   const paths = credentialPaths(folder, prefix);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   replaceFile(paths.ca, ca, 0o644);
-  replaceFile(paths.key, key, 0o600);
+  replaceFile(paths.key, key, 0o600, { keepsMode: !isReadableByAll(paths.key) });
   replaceFile(paths.cert, cert, 0o644);
 }

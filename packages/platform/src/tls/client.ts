@@ -1,5 +1,5 @@
 import { X509Certificate } from "node:crypto";
-import type { ConnectionOptions } from "node:tls";
+import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
 import { isValidFor, mismatchText } from "./names.ts";
 import { refusedCertificate, type TlsPolicy } from "./policy.ts";
 
@@ -22,4 +22,19 @@ export function clientTlsOptions(policy: TlsPolicy): ConnectionOptions {
       return refusal === undefined ? undefined : new Error(refusal);
     },
   };
+}
+
+/** Opens a connection with the certificates that are in force now. The policy may dismiss it later. */
+export function connectSecurely(policy: TlsPolicy | undefined, options: ConnectionOptions): TLSSocket {
+  if (policy === undefined) return connect(options);
+  const material = policy.material();
+  const socket = connect({ ...options, ...clientTlsOptions(policy) });
+  return socket.once("secureConnect", () =>
+    policy.follow?.({
+      socket,
+      certificate: new X509Certificate(socket.getPeerCertificate().raw),
+      material,
+      isDialled: true,
+    }),
+  );
 }

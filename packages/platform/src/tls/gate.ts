@@ -10,9 +10,6 @@ import { refusedAddress, refusedCertificate, type TlsMaterial, type TlsPolicy } 
 
 /** Timeout of the handshake, and again of the checks of the client's certificate after it. */
 const handshakeTimeoutMs = 10_000;
-/** A socket emits this when its certificate is no longer trusted, with the milliseconds until it is cut. */
-export const distrustedEvent = "distrusted";
-const distrustedGraceMs = 1000;
 
 /**
  * Maximum length of a TLS alert. A client that refuses the certificate sends at most this before it closes the
@@ -55,6 +52,8 @@ export class TlsGate {
   readonly #repeats: RepeatFilter = new RepeatFilter(() => performance.now());
   readonly #handshakes: HandshakeQueue | undefined;
   readonly #alerts: Alerts | undefined;
+  /** The material of each handshake, by its TCP socket. */
+  readonly #begunWith: WeakMap<Socket, TlsMaterial> = new WeakMap();
   #material: TlsMaterial;
 
   constructor(options: TlsGateOptions) {
@@ -86,7 +85,10 @@ export class TlsGate {
     if (material !== this.#material) this.#use(material);
     socket.on("error", () => undefined);
     remoteOf(socket); // After this call, Node keeps the address even if the socket is closed.
-    const start = (): void => void this.#server.emit("connection", socket);
+    const start = (): void => {
+      this.#begunWith.set(socket, this.#material);
+      this.#server.emit("connection", socket);
+    };
     if (this.#handshakes === undefined) start();
     else this.#handshakes.add(socket, start);
   }
@@ -130,16 +132,12 @@ export class TlsGate {
       clearTimeout(late);
       if (socket.destroyed) return;
       if (refusal !== undefined) return this.#refuse(socket, refusal);
-      this.#options.policy.follow?.(socket, certificate, () => this.#dismiss(socket));
-      this.#accept(socket);
+      const material = this.#begunWith.get(rawSocketOf(socket)) ?? this.#material;
+      this.#options.policy.follow?.({ socket, certificate, material, isDialled: false });
+      if (!socket.destroyed) this.#accept(socket);
     };
     socket.on("error", () => undefined);
     this.#refusalOf(socket, certificate).then(settle, (error: unknown) => settle(errorText(error)));
-  }
-
-  #dismiss(socket: TLSSocket): void {
-    socket.emit(distrustedEvent, distrustedGraceMs);
-    setTimeout(() => socket.destroy(), distrustedGraceMs).unref();
   }
 
   async #refusalOf(socket: TLSSocket, certificate: X509Certificate): Promise<string | undefined> {

@@ -1,6 +1,7 @@
-export { clientTlsOptions } from "./client.ts";
+export { clientTlsOptions, connectSecurely } from "./client.ts";
+export { distrustedEvent } from "./dismissal.ts";
 export { type TlsFileEvents, type TlsFileNames, TlsFiles } from "./files.ts";
-export { distrustedEvent, TlsGate, type TlsGateOptions } from "./gate.ts";
+export { TlsGate, type TlsGateOptions } from "./gate.ts";
 export { dialFailure } from "./handshake-errors.ts";
 export { isHost } from "./names.ts";
 export { type OwnCertificate, ownCertificate } from "./own-certificate.ts";

@@ -1,6 +1,7 @@
 /** Checks for which hosts a certificate is valid. As in Go, the common name does not count as a host name. */
 import type { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
+import type { PeerCertificate } from "node:tls";
 import { findFastest } from "@quorate/base";
 import { HostLookups } from "../names/host-lookups.ts";
 
@@ -9,6 +10,15 @@ const lookups = new HostLookups(4096);
 
 /** Tells whether a text is a host name or an address, without a port. */
 export const isHost = (text: string): boolean => isIP(text) !== 0 || /^[\w-]+(\.[\w-]+)*\.?$/.test(text);
+
+/** Reading a subject is slow, and a change of the cluster key checks all open connections in one turn. */
+const subjects = new WeakMap<X509Certificate, PeerCertificate["subject"] | undefined>();
+
+/** Returns all values of one attribute of the subject, without escapes. */
+export function subjectValues(certificate: X509Certificate, attribute: "CN" | "O" | "OU"): string[] {
+  if (!subjects.has(certificate)) subjects.set(certificate, certificate.toLegacyObject().subject);
+  return [subjects.get(certificate)?.[attribute] ?? []].flat();
+}
 
 /** Subject alternative names. */
 export interface AlternativeNames {

@@ -2,7 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { plainAddress } from "@quorate/base";
 import type { Socket } from "node:net";
 import type { SecureContext, SecureContextOptions, SecureVersion } from "node:tls";
-import { alternativeNames, isValidFor, mismatchText, namesAddress } from "./names.ts";
+import { alternativeNames, isValidFor, mismatchText, namesAddress, subjectValues } from "./names.ts";
 import { type SerialNumbers, serialKey } from "./revocation-list.ts";
 
 /** A certificate and its file. */
@@ -19,6 +19,8 @@ export interface TlsMaterial {
   /** The same for outgoing connections. */
   readonly clientContext: SecureContext;
   readonly revoked: SerialNumbers;
+  /** Returns why a verified certificate is refused, for other causes than `revoked`. */
+  refusalOf?(certificate: X509Certificate): string | undefined;
   /** All certificates of the configured files, without those of the operating system. */
   readonly certificates: readonly CertificateInUse[];
 }
@@ -39,8 +41,17 @@ export interface TlsPolicy {
   readonly trustAnyServer: boolean;
   /** A server's certificate from a trusted authority need not be valid for its host. */
   readonly ignoresServerName?: boolean;
-  /** Learns of an accepted connection. Calls `dismiss` when it no longer trusts the certificate. */
-  follow?(socket: Socket, certificate: X509Certificate, dismiss: () => void): void;
+  /** Learns of each new connection, and dismisses it when it no longer trusts the certificate. */
+  follow?(connection: SecureConnection): void;
+}
+
+export interface SecureConnection {
+  readonly socket: Socket;
+  /** Of the other side. */
+  readonly certificate: X509Certificate;
+  /** In force when the handshake began. */
+  readonly material: TlsMaterial;
+  readonly isDialled: boolean;
 }
 
 /** Node's TLS options for all connections of a policy. */
@@ -53,13 +64,16 @@ export interface TlsVersions {
 
 /** Returns the common name of a certificate. Undefined if it has none or several. */
 export function commonName(certificate: X509Certificate): string | undefined {
-  const { CN } = certificate.toLegacyObject().subject as { readonly CN?: unknown };
-  return typeof CN === "string" ? CN : undefined;
+  const names = subjectValues(certificate, "CN");
+  return names.length === 1 ? names[0] : undefined;
 }
 
 /** Returns why the policy refuses a verified certificate. Undefined if it accepts the certificate. */
 export function refusedCertificate(policy: TlsPolicy, certificate: X509Certificate): string | undefined {
-  const revoked = revokedInChain(certificate, policy.material().revoked);
+  const material = policy.material();
+  const refusal = material.refusalOf?.(certificate);
+  if (refusal !== undefined) return refusal;
+  const revoked = revokedInChain(certificate, material.revoked);
   if (revoked !== undefined) return `transport: certificate serial ${revoked} revoked`;
   const { allowedCommonNames, allowedHostnames } = policy;
   const name = commonName(certificate);

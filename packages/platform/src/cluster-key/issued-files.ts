@@ -1,0 +1,75 @@
+/** Recognises the files that a cluster key has issued. */
+import type { X509Certificate } from "node:crypto";
+import { existsSync, statSync } from "node:fs";
+import { parsed } from "../tls/files.ts";
+import { subjectValues } from "../tls/names.ts";
+import { keyPairProblem, parseCertificates, pemText } from "../tls/pem.ts";
+import { holderOrganization } from "./certificates.ts";
+import type { Credentials } from "./credentials.ts";
+import { authoritiesOf, type ClusterKey, hasSigned, parseAuthorityName } from "./key-file.ts";
+import { userOf, withoutPassword } from "./revocations.ts";
+import { type CredentialPaths, credentialPaths } from "./saving.ts";
+
+const isFrom = (key: ClusterKey, certificate: X509Certificate): boolean =>
+  authoritiesOf(key).some((one) => hasSigned(one, certificate) || certificate.checkPrivateKey(one.key));
+
+/** A dropped generation has left no key to check with. An authority from another tool is the first generation. */
+const mayBeDropped = (key: ClusterKey, { issuer }: X509Certificate): boolean =>
+  key.every(({ number }) => number > (parseAuthorityName(issuer).number ?? 1));
+
+/** Empty if the text has anything else that could be lost. */
+function certificatesIn(text: string): X509Certificate[] {
+  try {
+    return text.includes("PRIVATE KEY") ? [] : parseCertificates(text);
+  } catch {
+    return [];
+  }
+}
+
+/** @param found the texts of the files, which are empty for missing ones. */
+function foreignPart(key: ClusterKey, holder: string, found: Credentials): [keyof Credentials, string] | undefined {
+  const foreign = "is not from this cluster key";
+  const isOwn = (one: X509Certificate): boolean => isFrom(key, one) || mayBeDropped(key, one);
+  const [[own], authorities] = [certificatesIn(found.cert), certificatesIn(found.ca)];
+  if (found.cert !== "") {
+    if (own === undefined || !isOwn(own) || !subjectValues(own, "O").includes(holderOrganization))
+      return ["cert", foreign];
+    const name = userOf(own);
+    if (name !== holder && !name.startsWith(`${holder}:`))
+      return [
+        "cert",
+        name === "" ? "is for a client without a user" : `belongs to ${JSON.stringify(withoutPassword(name))}`,
+      ];
+  }
+  if (found.key !== "" && keyPairProblem(found.cert, found.key) !== undefined) return ["key", foreign];
+  const belongs = (one: X509Certificate): boolean =>
+    isFrom(key, one) || (own !== undefined && authorities.length <= 2 && isOwn(one));
+  return found.ca === "" || (authorities.length > 0 && authorities.every(belongs)) ? undefined : ["ca", foreign];
+}
+
+/** Returns why these files must stay. Undefined if they are missing, empty, or earlier credentials of this holder. */
+export function overwriteRefusal(key: ClusterKey, holder: string, paths: CredentialPaths): string | undefined {
+  const read = (path: string): string => (existsSync(path) ? parsed(path, pemText) : "");
+  const part = foreignPart(key, holder, { ca: read(paths.ca), cert: read(paths.cert), key: read(paths.key) });
+  return part && `${paths[part[0]]} ${part[1]}`;
+}
+
+/**
+ * Reads a certificate, or those in a folder of credentials.
+ *
+ * @throws Error if this key has not issued them.
+ */
+export function readIssued(key: ClusterKey, path: string): X509Certificate[] {
+  const isFolder = statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+  const files = isFolder
+    ? [credentialPaths(path).cert, ...[credentialPaths(path, "peer-").cert].filter(existsSync)]
+    : [path];
+  return files.flatMap((file) =>
+    parsed(file, (bytes) => {
+      const found = parseCertificates(pemText(bytes)).filter(({ ca }) => !ca);
+      if (found.length === 0) throw new Error("it has only authorities; name the cert.pem of the credentials");
+      if (found.every((one) => isFrom(key, one))) return found;
+      throw new Error("this cluster key has not issued it, or its generation was dropped");
+    }),
+  );
+}
