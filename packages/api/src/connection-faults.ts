@@ -25,6 +25,7 @@ export const connectionErrorOf = ({ reason }: Pick<MemberHealth, "reason">): str
 export function connectionAdvice(error: string): string {
   const fault = connectionFaultOf(error);
   if (fault === "name") return "Check its host name, and DNS on the machines of all members.";
-  if (fault === "certificate") return "Check the peer certificates, and --peer-trusted-ca-file of all members.";
+  if (fault === "certificate")
+    return "Check that all members have the newest cluster key. Without a key, check the peer certificates, and --peer-trusted-ca-file of all members.";
   return "Check its peer URL, its machine and the firewall.";
 }

@@ -28,6 +28,7 @@ export * from "./policy-text.ts";
 export type { UpperSnake } from "./reasons.ts";
 export * from "./refusal-details.ts";
 export * from "./remedy/holder.ts";
+export * from "./remedy/limiting.ts";
 export * from "./remedy/machine.ts";
 export * from "./remedy/member-advice.ts";
 export * from "./remedy/printer.ts";

@@ -247,6 +247,7 @@ export async function statusFromEtcd(calls: StatusCalls, from: Endpoint): Promis
     commitIndex,
     missingGuarantees: [...missingGuarantees],
     connections: [],
+    clusterKey: undefined,
     policy: undefined,
     operation: "",
   };

@@ -32,6 +32,8 @@ export {
   FilterType,
   type HashKVResponse,
   type HealthCheckResponse,
+  type KeyStatus,
+  type KeyUse,
   type KeyValue,
   KvError,
   type KvErrorCode,

@@ -66,8 +66,11 @@ export const findingCodes = {
       "Users or certificates protect the client port, but strangers or clients can use the peer port.",
     "peer-url-unreachable": "A member does not listen at the peer URL that the cluster has stored for it.",
     "quota-nearly-full": "A database has reached 80 % of its quota.",
+    "revocation-missing": "A member lacks a revocation of the cluster key, so it accepts revoked credentials.",
     "slow-disk": "A member syncs its log slowly, which delays writes and can cost the leadership.",
     "tls-not-enforced": "A member has TLS flags that enforce nothing, so everyone can connect.",
+    "users-unlimited":
+      "A user without the role root has connected with credentials of the cluster key, and has all rights because authentication is off.",
   },
 } as const;
 

@@ -1,7 +1,8 @@
 /** Finds names and certificates that keep members from connecting, now or after their next restart. */
-import { connectionFaultOf } from "@quorate/api";
+import { connectionFaultOf, usesClusterKey } from "@quorate/api";
 import type { Case } from "./case.ts";
 import { type Finding, groupsOf, type Step, warning } from "./finding.ts";
+import { keyRepair } from "./key-rules.ts";
 import { checksConnections, type Look, type Patient } from "./look.ts";
 
 export interface Obstacle {
@@ -80,9 +81,22 @@ const kinds = {
   },
 } as const;
 
+const withKey = {
+  ...kinds.certificate,
+  title: "members refuse each other's certificates, so their cluster keys may differ",
+  steps: [
+    ...keyRepair,
+    {
+      text: "Write its files again with `quorateutl cluster-key issue --member`, and restart it.",
+      onlyIf: "a member runs without --cluster-key",
+    },
+  ],
+};
+
 export function connectionFindings({ look }: Case): Finding[] {
   return groupsOf(obstaclesIn(look), ({ kind }) => kind).map((obstacles) => {
-    const { code, title, steps } = kinds[obstacles[0].kind];
+    const [{ kind }] = obstacles;
+    const { code, title, steps } = kind === "certificate" && usesClusterKey(look.members) ? withKey : kinds[kind];
     const evidence = groupsOf(obstacles, ({ to, error }) => `${to.id} ${error}`).map(
       (same) => `from ${same.map(({ from }) => from).join(", ")} to ${same[0].to.label}: ${same[0].error}`,
     );

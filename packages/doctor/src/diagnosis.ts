@@ -7,6 +7,7 @@ import { Case, type CommandStart } from "./case.ts";
 import { withChoice } from "./choice-rules.ts";
 import { clockFindings } from "./clock-rules.ts";
 import { connectionFindings } from "./connection-rules.ts";
+import { revocationFindings, rightsFindings, rightsNotes, withUnknownRevocations } from "./credential-rules.ts";
 import { blockedFindings } from "./disk-rules.ts";
 import { bySeverity, counted, type Finding, type Report, warning } from "./finding.ts";
 import { keyFindings } from "./key-rules.ts";
@@ -82,18 +83,20 @@ function summaryOf({ members, status, own }: Look): string {
   return `Cluster ${hexId(own[0]?.clusterId ?? 0n)} has ${counted(members.length, "member")}; ${state}.`;
 }
 
-function policyIn({ members, status }: Look): Pick<Report, "policy"> {
+function policyIn(look: Look): Pick<Report, "policy"> {
+  const { members, status } = look;
   const spares = members
     .filter(({ isSpare }) => isSpare)
     .map(
       ({ label, isStandby, lagMs }) =>
         `${label} is a ${isStandby ? `standby, and lags by ${lagText(lagMs)}` : "spare"}.`,
     );
-  const policy = [...spares.sort(), ...policyLines(status.policy)];
+  const policy = [...spares.sort(), ...policyLines(status.policy), ...rightsNotes(look)];
   return policy.length === 0 ? {} : { policy };
 }
 
-function uncheckedIn({ members, status }: Look, isHashed: boolean): string[] {
+function uncheckedIn(look: Look, isHashed: boolean, revocations: readonly string[]): string[] {
+  const { members, status } = look;
   const running = members.filter(({ view }) => view?.status !== undefined);
   const line = (what: string, missing: typeof members, why: string): string[] =>
     missing.length === 0 ? [] : [`${what} of ${missing.map(({ label }) => label).join(", ")}: ${why}`];
@@ -110,6 +113,7 @@ function uncheckedIn({ members, status }: Look, isHashed: boolean): string[] {
       unhashed,
       "no hash arrived; it needs the role root, and for a large database a higher --command-timeout",
     ),
+    ...line("the revocations", withUnknownRevocations(look, revocations), "no status arrived"),
   ];
 }
 
@@ -127,10 +131,13 @@ export interface Examination {
 export class Diagnosis {
   readonly #prober: Prober;
   readonly #start: CommandStart;
+  readonly #revocations: readonly string[];
   readonly #looks: Look[] = [];
   #findings: readonly Finding[] = [];
 
-  constructor(prober: Prober, start: CommandStart) {
+  /** @param revocations those in the cluster key of the user, which all members must have. */
+  constructor(prober: Prober, start: CommandStart, revocations: readonly string[] = []) {
+    this.#revocations = revocations;
     this.#prober = prober;
     this.#start = start;
   }
@@ -149,6 +156,7 @@ export class Diagnosis {
       ...(isOneCluster ? [...clockFindings(c), ...connectionFindings(c), ...blockedFindings(c)] : []),
       ...agreement,
       ...(isOneCluster ? [...memberFindings(c), ...spaceFindings(c), ...setupFindings(c), ...keyFindings(c)] : []),
+      ...(isOneCluster ? [...revocationFindings(c, this.#revocations), ...rightsFindings(c)] : []),
       ...accessFindings(look, this.#prober, look.wallMs),
     ]);
     const before = new Set(this.#findings.map(keyOf));
@@ -166,7 +174,7 @@ export class Diagnosis {
       summary: summaryOf(look),
       ...policyIn(look),
       findings,
-      unchecked: uncheckedIn(look, hashTimeoutMs !== undefined),
+      unchecked: uncheckedIn(look, hashTimeoutMs !== undefined, this.#revocations),
     };
     return {
       look,

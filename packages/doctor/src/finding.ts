@@ -19,7 +19,7 @@ export interface Finding {
 export interface Report {
   /** One sentence about what was examined. */
   readonly summary: string;
-  /** Whole sentences about spares, standbys, and what the cluster will do by itself. They need no action. */
+  /** Whole sentences about spares, standbys, rights, and what the cluster will do by itself. They need no action. */
   readonly policy?: readonly string[];
   /** Critical ones first. */
   readonly findings: readonly Finding[];

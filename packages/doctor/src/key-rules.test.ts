@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import { rotationAdvice } from "./key-rules.ts";
 
-const generation = (name, signs, clients = 0) => ({ name, signs, clients });
+const generation = (name, signs, clients = 0, uses = []) => ({ name, signs, clients, uses });
+const app = (agoMs) => [{ user: "app", address: "10.0.0.9", connections: 0, agoMs }];
 const files = {
   silent: [],
   old: [generation("1", true)],
@@ -9,6 +10,9 @@ const files = {
   rival: [generation("1", true), generation("2 of another operator", false)],
   sign: [generation("1", false), generation("2", true, 3)],
   used: [generation("1", false, 1), generation("2", true)],
+  recent: [generation("1", false, 0, app(599_000)), generation("2", true, 0, app(5))],
+  nightly: [generation("1", false, 0, app(600_000)), generation("2", true)],
+  renewed: [generation("1", false), generation("2", true, 0, app(5))],
   drop: [generation("2", true)],
 };
 
@@ -22,8 +26,17 @@ test.each([
   ["sign trust", "no further step"],
   ["sign used", "in use on 1 connection"],
   ["sign sign", "safe to drop"],
+  ["sign recent", 'but the user "app" used the old one 9m59s ago'],
+  ["sign nightly", 'but the user "app" used the old one 10m0s ago'],
+  ["renewed nightly", "safe to drop"],
+  ["nightly recent", "9m59s ago"],
+  ["sign sign:599000", "knows only the clients since its start"],
+  ["sign sign:0", "does not tell who"],
   ["drop sign", "no further step"],
 ])("members with the keys %s: %s", (names, expected) => {
-  const states = names.split(" ").map((label) => ({ label, generations: files[label] }));
+  const states = names
+    .split(" ")
+    .map((one) => one.split(":"))
+    .map(([label, ms = 600_000]) => ({ label, generations: files[label], watchedMs: Number(ms) }));
   expect(rotationAdvice(states)?.title ?? "nothing").toContain(expected);
 });

@@ -1,24 +1,39 @@
 /** Tells when the next step of a rotation of the cluster key is safe. */
+import type { KeyUse } from "@quorate/api";
+import { durationText } from "@quorate/base";
 import type { Case } from "./case.ts";
-import { counted, type Finding, type Step, warning } from "./finding.ts";
+import { counted, type Finding, groupsOf, type Step, warning } from "./finding.ts";
 import type { Patient } from "./look.ts";
 
 /** The cluster key as one member has it. */
 export interface KeyState {
   readonly label: string;
   /** Oldest first. Empty if the member does not tell. */
-  readonly generations: readonly { readonly name: string; readonly signs: boolean; readonly clients: number }[];
+  readonly generations: readonly {
+    readonly name: string;
+    readonly signs: boolean;
+    readonly clients: number;
+    readonly uses: readonly Pick<KeyUse, "user" | "address" | "connections" | "agoMs">[];
+  }[];
+  /** The time that the uses cover. 0 if the member does not tell them. */
+  readonly watchedMs: number;
 }
 
+/** The old generation must be unused for this time. */
+const quietMs = 10 * 60_000;
+const usesShownMax = 20;
+
 function stateOf({ label, view }: Patient): KeyState {
+  const { uses = [], watchedMs = 0 } = view?.health?.clusterKey ?? {};
   const generations = (view?.metrics?.samples("quorate_cluster_key_signs") ?? [])
     .toSorted((a, b) => Number(a.labels["generation"]) - Number(b.labels["generation"]))
     .map(({ labels, value }) => ({
       name: `generation ${labels["generation"]} (${labels["fingerprint"]})`,
       signs: value === 1,
       clients: view?.metrics?.value("quorate_cluster_key_clients", labels) ?? 0,
+      uses: uses.filter(({ fingerprint }) => fingerprint === labels["fingerprint"]),
     }));
-  return { label, generations };
+  return { label, generations, watchedMs };
 }
 
 const textOf = ({ generations }: KeyState): string =>
@@ -26,6 +41,14 @@ const textOf = ({ generations }: KeyState): string =>
   "does not tell its key";
 
 const copy: Step = { text: "Copy the newest file of the cluster key to every member. Then run doctor again." };
+/** For members whose keys differ. */
+export const keyRepair: readonly Step[] = [
+  copy,
+  {
+    text: "Restart that member. It has missed a whole rotation.",
+    onlyIf: "a member logs that the file shares no generation with its key",
+  },
+];
 const issue: Step = {
   text: "Issue the credentials of all clients again with `quorateutl cluster-key issue`, and let the clients connect again.",
 };
@@ -37,13 +60,72 @@ const rotate = (step: string): Step[] => [
   copy,
 ];
 
+type Advice = Pick<Finding, "title" | "steps">;
+type Use = KeyState["generations"][number]["uses"][number] & { readonly label: string };
+
+const secondsText = (ms: number): string => durationText(1000 * Math.ceil(ms / 1000));
+const whoOf = ({ user }: Use): string => (user === "" ? "a client without a user" : `the user ${JSON.stringify(user)}`);
+
+/** Returns the last use of the old generation by each user, the latest first. */
+function oldUses(states: readonly KeyState[]): Use[] {
+  const all = states.flatMap(({ label, generations: [older, newer] }) =>
+    (newer === undefined ? [] : (older?.uses ?? [])).map((use) => ({ ...use, label })),
+  );
+  const byAge = (a: Use, b: Use): number => a.agoMs - b.agoMs;
+  return groupsOf(all.sort(byAge), ({ user }) => user)
+    .map(([last]) => last)
+    .sort(byAge);
+}
+
+function useEvidence(states: readonly KeyState[]): string[] {
+  const lines = oldUses(states).map((use) => {
+    const when =
+      use.connections > 0
+        ? "uses the old generation now"
+        : `last used the old generation ${secondsText(use.agoMs)} ago`;
+    return `${whoOf(use)} ${when}, from ${use.address} at ${use.label}`;
+  });
+  const more = lines.splice(usesShownMax).length;
+  return more === 0 ? lines : [...lines, `and ${counted(more, "more user")}`];
+}
+
+/** Returns why a client may still depend on the old generation. */
+function dropDoubt(states: readonly KeyState[]): string | undefined {
+  const open = states.reduce((sum, { generations }) => sum + (generations[0]?.clients ?? 0), 0);
+  if (open > 0) return `the old one is in use on ${counted(open, "connection")} of clients`;
+  const moved = new Set(states.flatMap(({ generations }) => generations[1]?.uses ?? []).map(({ user }) => user));
+  const uses = oldUses(states);
+  // A nightly job is quiet for a long time, so its user must have shown new credentials.
+  const last = uses.find(({ user }) => !moved.has(user)) ?? uses.find(({ agoMs }) => agoMs < quietMs);
+  if (last !== undefined) return `${whoOf(last)} used the old one ${secondsText(last.agoMs)} ago`;
+  const blind = states.find(({ watchedMs }) => watchedMs < quietMs);
+  if (blind?.watchedMs === 0) return `${blind.label} does not tell who has used the old one`;
+  return blind && `${blind.label} knows only the clients since its start ${secondsText(blind.watchedMs)} ago`;
+}
+
+function dropAdvice(states: readonly KeyState[]): Advice {
+  const [signed, doubt] = ["all members sign with the new cluster key", dropDoubt(states)];
+  const quiet = `${quietMs / 60_000} minutes`;
+  if (doubt === undefined)
+    return {
+      title: `${signed}, and no client has used the old one for ${quiet}, so it is safe to drop it`,
+      steps: rotate("drop"),
+    };
+  const wait = { text: `Run doctor again as root, when the old generation has been unused for ${quiet}.` };
+  const onlyIf = "all clients have their new files, or should lose their access";
+  return {
+    title: `${signed}, but ${doubt}`,
+    steps: [issue, wait, ...rotate("drop").map((step) => ({ ...step, onlyIf }))],
+  };
+}
+
 /** Returns undefined unless a rotation is under way. */
-export function rotationAdvice(states: readonly KeyState[]): Pick<Finding, "title" | "steps"> | undefined {
+export function rotationAdvice(states: readonly KeyState[]): Advice | undefined {
   const known = states.filter(({ generations }) => generations.length > 0);
   if (new Set(known.map(textOf)).size > 1)
     return {
       title: "the members have different cluster keys, so no further step of a rotation is safe",
-      steps: [copy],
+      steps: keyRepair,
     };
   const newer = known[0]?.generations[1];
   if (newer === undefined) return undefined;
@@ -57,17 +139,7 @@ export function rotationAdvice(states: readonly KeyState[]): Pick<Finding, "titl
       title: "all members trust the new cluster key, so it is safe to sign with it",
       steps: [issue, ...rotate("sign")],
     };
-  const old = known.reduce((sum, { generations }) => sum + (generations[0]?.clients ?? 0), 0);
-  if (old === 0)
-    return {
-      title: "all members sign with the new cluster key, so it is safe to drop the old one",
-      steps: rotate("drop"),
-    };
-  const onlyIf = "these clients have their new files, or should lose their access";
-  return {
-    title: `all members sign with the new cluster key, but the old one is in use on ${counted(old, "connection")} of clients`,
-    steps: [issue, ...rotate("drop").map((step) => ({ ...step, onlyIf }))],
-  };
+  return dropAdvice(known);
 }
 
 export function keyFindings({ look: { members } }: Case): Finding[] {
@@ -77,9 +149,9 @@ export function keyFindings({ look: { members } }: Case): Finding[] {
   return [
     ...refusing.map(({ label }) =>
       warning("cluster-key-refused", label, {
-        title: `${label} cannot use the file of its cluster key, so its next start may fail`,
+        title: `${label} cannot use the file of its cluster key, so its next start may fail or undo a revocation`,
         evidence: ["it still uses the previous key, and its log says why"],
-        steps: [{ text: "Copy the file of another member to it.", on: label }],
+        steps: keyRepair,
       }),
     ),
     ...(advice === undefined
@@ -87,7 +159,7 @@ export function keyFindings({ look: { members } }: Case): Finding[] {
       : [
           warning("cluster-key-rotation", "", {
             ...advice,
-            evidence: states.map((one) => `${one.label} ${textOf(one)}`),
+            evidence: [...states.map((one) => `${one.label} ${textOf(one)}`), ...useEvidence(states)],
           }),
         ]),
   ];

@@ -206,13 +206,14 @@ export class QuorateServer {
       this.#isRetired = true;
       return this.#listeners.close(this.member.requestTimeoutMs);
     };
-    this.#streams = this.#register(ports, around, onStop);
+    this.#streams = this.#register(ports, around, tls, onStop);
     logClusterVersion(this.member, logger);
   }
 
   #register(
     { clock, scheduler, random }: MemberPorts,
     { onWrite }: Surroundings,
+    { ring }: TlsPolicies,
     onStop: (reason: StopReason) => void,
   ): OpenStreams {
     const { grpc } = this.#listeners;
@@ -239,6 +240,7 @@ export class QuorateServer {
       scheduler,
       random,
       refusals,
+      ring,
       onWrite,
       onFatal: (error) => onStop({ kind: "fatal", error }),
     });

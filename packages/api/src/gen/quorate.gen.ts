@@ -117,6 +117,174 @@ export function decodeConnectionCheck(bytes: Uint8Array): ConnectionCheck {
   }
 }
 
+/** `quoratepb.KeyUse` */
+export interface KeyUse {
+  fingerprint: string;
+  user: string;
+  address: string;
+  connections: number;
+  agoMs: number;
+  isRoot: boolean;
+}
+
+/** Returns a `KeyUse` with every field at its default. */
+export function newKeyUse(): KeyUse {
+  return {
+    fingerprint: "",
+    user: "",
+    address: "",
+    connections: 0,
+    agoMs: 0,
+    isRoot: false,
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeKeyUse(w: Writer, m: Partial<KeyUse>): void {
+  w.boolField(48, m.isRoot);
+  w.numberField(40, m.agoMs);
+  w.numberField(32, m.connections);
+  w.stringField(26, m.address);
+  w.stringField(18, m.user);
+  w.stringField(10, m.fingerprint);
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeKeyUse(m: Partial<KeyUse>): Uint8Array {
+  const w = startWriter();
+  writeKeyUse(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readKeyUse(r: Reader, end: number): KeyUse {
+  const m = newKeyUse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.fingerprint = r.string();
+        break;
+      case 18:
+        m.user = r.string();
+        break;
+      case 26:
+        m.address = r.string();
+        break;
+      case 32:
+        m.connections = r.uint32();
+        break;
+      case 40:
+        m.agoMs = r.uint64();
+        break;
+      case 48:
+        m.isRoot = r.bool();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6]);
+    }
+    fields += 1;
+    if (fields > 6) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeKeyUse(bytes: Uint8Array): KeyUse {
+  const r = startReader(bytes);
+  try {
+    return readKeyUse(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.KeyStatus` */
+export interface KeyStatus {
+  revocations: string[];
+  uses: KeyUse[];
+  watchedMs: number;
+  isAuthEnabled: boolean;
+}
+
+/** Returns a `KeyStatus` with every field at its default. */
+export function newKeyStatus(): KeyStatus {
+  return {
+    revocations: [],
+    uses: [],
+    watchedMs: 0,
+    isAuthEnabled: false,
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeKeyStatus(w: Writer, m: Partial<KeyStatus>): void {
+  w.boolField(32, m.isAuthEnabled);
+  w.numberField(24, m.watchedMs);
+  if (m.uses !== undefined) {
+    for (let i = m.uses.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeKeyUse(w, m.uses[i] as KeyUse);
+      w.uvarint(end - w.mark());
+      w.uvarint(18);
+    }
+  }
+  if (m.revocations !== undefined) {
+    for (let i = m.revocations.length - 1; i >= 0; i--) {
+      w.string(m.revocations[i] as string);
+      w.uvarint(10);
+    }
+  }
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeKeyStatus(m: Partial<KeyStatus>): Uint8Array {
+  const w = startWriter();
+  writeKeyStatus(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readKeyStatus(r: Reader, end: number): KeyStatus {
+  const m = newKeyStatus();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.revocations.push(r.string());
+        continue;
+      case 18:
+        m.uses.push(readKeyUse(r, r.lengthEnd()));
+        continue;
+      case 24:
+        m.watchedMs = r.uint64();
+        break;
+      case 32:
+        m.isAuthEnabled = r.bool();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeKeyStatus(bytes: Uint8Array): KeyStatus {
+  const r = startReader(bytes);
+  try {
+    return readKeyStatus(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
 /** `quoratepb.CanLose` */
 export interface CanLose {
   members: number;
@@ -498,6 +666,7 @@ export interface ClusterStatusResponse {
   policy: PolicyStatus | undefined;
   quorumDoubt: string;
   choice: string;
+  clusterKey: KeyStatus | undefined;
 }
 
 /** Returns a `ClusterStatusResponse` with every field at its default. */
@@ -517,11 +686,18 @@ export function newClusterStatusResponse(): ClusterStatusResponse {
     policy: undefined,
     quorumDoubt: "",
     choice: "",
+    clusterKey: undefined,
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeClusterStatusResponse(w: Writer, m: Partial<ClusterStatusResponse>): void {
+  if (m.clusterKey !== undefined) {
+    const end = w.mark();
+    writeKeyStatus(w, m.clusterKey);
+    w.uvarint(end - w.mark());
+    w.uvarint(122);
+  }
   w.stringField(114, m.choice);
   w.stringField(106, m.quorumDoubt);
   if (m.policy !== undefined) {
@@ -628,11 +804,14 @@ export function readClusterStatusResponse(r: Reader, end: number): ClusterStatus
       case 114:
         m.choice = r.string();
         break;
+      case 122:
+        m.clusterKey = readKeyStatus(r, r.lengthEnd());
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15]);
     }
     fields += 1;
-    if (fields > 11) r.countExtraField();
+    if (fields > 12) r.countExtraField();
   }
   r.expectEnd(end);
   return m;

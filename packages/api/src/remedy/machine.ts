@@ -30,6 +30,9 @@ export function podAt([url = ""]: readonly string[]): Machine["pod"] {
 
 export const usesStartLine = (rows: readonly MemberHealth[]): boolean => rows.some(({ contacts }) => contacts !== "");
 
+export const usesClusterKey = (rows: readonly MemberHealth[]): boolean =>
+  rows.some(({ accessFlags }) => accessFlags.includes("--cluster-key"));
+
 /** A member that has not told its flags is taken to start as the others do. */
 export function machineIn(rows: readonly MemberHealth[], row: MemberHealth, name: string, ctl: string): Machine {
   const { id, peerUrls, isForeign, accessFlags, state } = row;

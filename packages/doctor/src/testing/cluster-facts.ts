@@ -62,6 +62,7 @@ const healthyMember = (key: Name) => ({
   peerCertificateEndMs: undefined as number | undefined,
   /** What the members of Quorate say about it. */
   choice: "",
+  clusterKey: undefined as ClusterStatusResponse["clusterKey"],
   health: {} as Partial<MemberHealth>,
   /** Replaces parts of its answer. */
   view: {} as Partial<View>,
@@ -189,7 +190,7 @@ export class FakeProber {
     } as View;
   }
 
-  #healthOf({ leader, dials, choice }: Member, listed: readonly Member[]): ClusterStatusResponse {
+  #healthOf({ leader, dials, choice, clusterKey }: Member, listed: readonly Member[]): ClusterStatusResponse {
     const members = listed.map(({ id, name, peerUrls, clientUrls, isLearner, isQuorate, peerPort, health }) => ({
       ...newMemberHealth(),
       id,
@@ -205,6 +206,7 @@ export class FakeProber {
     return {
       ...newClusterStatusResponse(),
       choice,
+      clusterKey,
       leader,
       hasQuorum: leader !== 0n,
       members,

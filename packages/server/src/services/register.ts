@@ -1,6 +1,7 @@
 import type { Answers, CallServer, Random } from "@quorate/base";
 import { Routes } from "@quorate/calls";
 import { Contest } from "@quorate/locks";
+import type { KeyRing } from "@quorate/platform/cluster-key";
 import type { Passwords } from "../auth/passwords.ts";
 import { admit } from "../calls/admit.ts";
 import type { CallContext } from "../calls/context.ts";
@@ -34,6 +35,7 @@ export interface ServiceParts extends Omit<CallContext, "headers" | "quota" | "s
   readonly answers: Answers;
   readonly status: StatusMonitor;
   readonly passwords: Passwords;
+  readonly ring?: KeyRing | undefined;
 }
 
 /**
@@ -61,7 +63,7 @@ export function registerServices(servers: readonly CallServer[], parts: ServiceP
   registerAuth(routes, context, parts.passwords);
   registerRangeStream(routes, context);
   registerCluster(routes, context);
-  registerMembership(routes, context, parts.status);
+  registerMembership(routes, context, parts.status, parts.ring);
   registerMaintenance(routes, context, {
     quotaBytes: config.quotaBackendBytes,
     stoppedByDefrag: config.featureGates.StopGRPCServiceOnDefrag ? serving : undefined,

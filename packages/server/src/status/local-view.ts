@@ -185,6 +185,7 @@ export class LocalView {
       missingGuarantees: missingGuarantees(rows),
       operation: member.operations.running?.id ?? "",
       connections: [],
+      clusterKey: undefined,
       policy: isQuorate ? member.policy.status() : undefined,
     };
   }

@@ -1,7 +1,9 @@
 import { encodeOperation, isRunning, MembershipMethods } from "@quorate/api";
 import { emptyBytes, equalBytes, type StreamCall } from "@quorate/base";
+import type { KeyRing } from "@quorate/platform/cluster-key";
 import { clientName } from "../../calls/admit.ts";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
+import { keyStatus } from "../../status/key-status.ts";
 import type { StatusMonitor } from "../../status/monitor.ts";
 
 /** A watch asks the leader this often. */
@@ -35,12 +37,19 @@ async function sendChanges(
 }
 
 /** `quoratepb.Membership`. Every member serves the status: also a learner, and one without a leader. */
-export function registerMembership(routes: ServiceRoutes, context: CallContext, monitor: StatusMonitor): void {
+export function registerMembership(
+  routes: ServiceRoutes,
+  context: CallContext,
+  monitor: StatusMonitor,
+  ring: KeyRing | undefined,
+): void {
   const { member, streams } = context;
   const { operations } = member;
-  routes.async(MembershipMethods.status, ({ checkConnections }, { call }) =>
-    checkConnections ? monitor.readWithConnections(call.deadlineMs) : monitor.read(),
-  );
+  routes.async(MembershipMethods.status, async ({ checkConnections }, { call, who }) => {
+    if (!checkConnections) return await monitor.read();
+    const status = await monitor.readWithConnections(call.deadlineMs);
+    return { ...status, clusterKey: ring && keyStatus(ring, member, who) };
+  });
   routes.async(MembershipMethods.plan, ({ edits }, { signal }) => operations.plan(edits, signal));
   routes.async(MembershipMethods.apply, (request, { signal, call, who }) =>
     operations.apply({ ...request, requestedBy: clientName(call, who, request.requestedBy) }, signal),

@@ -1,0 +1,40 @@
+import { expect, test } from "vitest";
+import { down, examined, quorate } from "./testing/cluster-facts.ts";
+import { expectFindings } from "./testing/findings.ts";
+
+const keyed = (more) => ({
+  ...quorate,
+  clusterKey: { revocations: [], uses: [], watchedMs: 1, isAuthEnabled: true, ...more },
+});
+const revoking = (...revocations) => keyed({ revocations });
+const usedBy = (user, isRoot, isAuthEnabled = false) => keyed({ isAuthEnabled, uses: [{ user, isRoot }] });
+const lacks = (label, what, ...steps) => ({
+  name: `warning revocation-missing ${label}`,
+  evidence: [`it lacks the revocation of ${what}`],
+  steps,
+});
+const unable = [lacks("m3", "a", "on m3: It reads no revocations…", "if you cannot upgrade it: Rotate…")];
+
+test.each([
+  ["all members have the revocation", { all: revoking("a") }, []],
+  ["a member lacks one revocation", { all: revoking("a", "b"), m2: revoking("a") }, [lacks("m2", "b", "on m2: Copy…")]],
+  ["an earlier release lacks all revocations", { all: revoking("a"), m3: { clusterKey: undefined } }, unable],
+  ["etcd lacks all revocations", { all: revoking("a"), m3: { isQuorate: false } }, unable],
+  ["a user has all rights", { all: usedBy("app", false) }, [{ name: "warning users-unlimited" }]],
+  ["authentication limits a user", { all: usedBy("app", false, true) }, []],
+  ["only an administrator has connected", { all: usedBy("alice", true) }, []],
+  ["only a client without a user has connected", { all: usedBy("", false) }, []],
+])("doctor's findings if %s", async (_, facts, findings) => {
+  expectFindings((await examined(facts)).report.findings, findings);
+});
+
+test("doctor leaves the revocations of a silent member open", async () => {
+  const { report } = await examined({ all: revoking("a"), m3: down });
+  expect(report.unchecked).toEqual(["the revocations of m3: no status arrived"]);
+  expect(report.findings.map(({ code }) => code)).not.toContain("revocation-missing");
+});
+
+test.each([true, false])("doctor notes unlimited credentials only without authentication (on: %s)", async (isOn) => {
+  const { report } = await examined({ all: usedBy("root", true, isOn) });
+  expect(/all rights.*auth enable/.test(String(report.policy))).toBe(!isOn);
+});

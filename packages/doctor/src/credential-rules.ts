@@ -1,0 +1,85 @@
+/** Finds credentials of a cluster key that can do more than the operator may think. */
+import { enablingWords, limitingWords } from "@quorate/api";
+import type { Case } from "./case.ts";
+import { counted, type Finding, warning } from "./finding.ts";
+import type { Look, Patient } from "./look.ts";
+
+const usersShownMax = 10;
+
+/** Undefined if the member has not told. Empty for etcd and earlier releases, which read no revocations. */
+function revocationsAt({ view, isForeign }: Patient): readonly string[] | undefined {
+  if (view?.health !== undefined) return view.health.clusterKey?.revocations ?? [];
+  return isForeign && view?.metrics?.samples("quorate_cluster_key_signs").length === 0 ? [] : undefined;
+}
+
+const allRevocations = ({ members }: Look, own: readonly string[]): string[] => [
+  ...new Set([...own, ...members.flatMap((member) => revocationsAt(member) ?? [])]),
+];
+
+/** @param own those in the cluster key that doctor was given. */
+export function revocationFindings({ look }: Case, own: readonly string[]): Finding[] {
+  const all = allRevocations(look, own);
+  return look.members.flatMap((member) => {
+    const { label, view } = member;
+    const missing = all.filter((one) => revocationsAt(member)?.includes(one) === false);
+    if (missing.length === 0) return [];
+    const copy = { text: "Copy the newest file of the cluster key to it. Then run doctor again.", on: label };
+    const upgrade = [
+      {
+        text: "It reads no revocations. Run it with this release of Quorate, and the newest --cluster-key.",
+        on: label,
+      },
+      { text: "Rotate the cluster key.", onlyIf: "you cannot upgrade it" },
+    ];
+    return warning("revocation-missing", label, {
+      title: `${label} lacks ${counted(missing.length, "revocation")}, so it still accepts revoked credentials`,
+      evidence: missing.map((one) => `it lacks the revocation of ${one}`),
+      steps: view?.health?.clusterKey === undefined ? upgrade : [copy],
+    });
+  });
+}
+
+/** Returns the members that may lack a revocation. */
+export const withUnknownRevocations = (look: Look, own: readonly string[]): Patient[] =>
+  allRevocations(look, own).length === 0 ? [] : look.members.filter((one) => revocationsAt(one) === undefined);
+
+/** Returns the users without the role root that have connected. Undefined unless all credentials have all rights. */
+function unlimitedUsers({ members }: Look): string[] | undefined {
+  const keys = members.flatMap(({ view }) => view?.health?.clusterKey ?? []);
+  if (keys.length === 0 || keys.some(({ isAuthEnabled }) => isAuthEnabled)) return undefined;
+  const limited = keys.flatMap(({ uses }) => uses).filter(({ user, isRoot }) => user !== "" && !isRoot);
+  return [...new Set(limited.map(({ user }) => user))].sort();
+}
+
+export function rightsFindings(c: Case): Finding[] {
+  const users = unlimitedUsers(c.look) ?? [];
+  if (users.length === 0) return [];
+  // A user or a role may exist already, so a failed command does not stop the next one.
+  const line = (all: readonly string[][]): string => all.map((words) => c.ctl(words)).join("; ");
+  const limits = users.slice(0, usersShownMax).map((user) => ({
+    text: `Give ${JSON.stringify(user)} a role. Replace the prefix by that of its keys.`,
+    command: line(limitingWords(user)),
+  }));
+  const enable = {
+    text: "Turn authentication on. Clients without a role then lose their access.",
+    command: line(enablingWords),
+    onlyIf: "all clients have their roles",
+  };
+  return [
+    warning("users-unlimited", "", {
+      title: "all credentials have all rights, because authentication is off",
+      evidence: [`these users have connected, and can do all that root can: ${users.join(", ")}`],
+      steps: [...limits, enable],
+    }),
+  ];
+}
+
+/** A cluster that only administrators use needs no action, so it gets a note instead of a finding. */
+export function rightsNotes(look: Look): string[] {
+  if (unlimitedUsers(look)?.length !== 0) return [];
+  const commands = [...limitingWords("NAME"), ...enablingWords].map((words) => `quoratectl ${words.join(" ")}`);
+  return [
+    "All credentials have all rights, because authentication is off.",
+    `To limit a user, run \`${commands.join("; ")}\`.`,
+  ];
+}

@@ -1,0 +1,15 @@
+import type { KeyStatus } from "@quorate/api";
+import type { Member } from "@quorate/member";
+import type { KeyRing } from "@quorate/platform/cluster-key";
+import type { Requester } from "@quorate/state";
+
+/** Returns what doctor needs to know about the cluster key. Only root learns who has connected. */
+export function keyStatus(ring: KeyRing, { machine: { auth } }: Member, who: Requester): KeyStatus {
+  const forAll = { revocations: ring.revocations(), isAuthEnabled: auth.isEnabled };
+  if (auth.checkAdmin(who) !== undefined) return { ...forAll, uses: [], watchedMs: 0 };
+  const isRoot = (user: string): boolean => user === "root" || auth.users.get(user)?.roles.includes("root") === true;
+  const uses = ring
+    .generations()
+    .flatMap(({ fingerprint, uses }) => uses.map((use) => ({ ...use, fingerprint, isRoot: isRoot(use.user) })));
+  return { ...forAll, uses, watchedMs: ring.watchedMs };
+}
