@@ -14,13 +14,19 @@ export const commandStartOf =
   (endpoints) =>
     c.adapt(`\`quoratectl --endpoints ${shellWord(endpoints.join())} `).slice(1, -1);
 
+async function ownRevocations({ options }: Context): Promise<string[]> {
+  if (!options.given("cluster-key")) return [];
+  const { readClusterKey, revocationsOf, revocationText } = await import("@quorate/platform/cluster-key");
+  return revocationsOf(readClusterKey(options.string("cluster-key"))).map(revocationText);
+}
+
 /** Returns a diagnosis of the endpoints of an invocation. It is closed together with it. */
 export async function diagnosisOf(c: Context): Promise<Diagnosis> {
   const options = await c.callerOptions();
   try {
     const firstMs = Math.max(firstMsMin, c.options.number("dial-timeout"), c.timeoutMs / 4);
     const prober = c.own(new Prober(options, { firstMs, lastMs: Math.max(firstMs, c.timeoutMs) }));
-    return new Diagnosis(prober, commandStartOf(c));
+    return new Diagnosis(prober, commandStartOf(c), await ownRevocations(c));
   } catch (error) {
     throw toCommandError(error);
   }

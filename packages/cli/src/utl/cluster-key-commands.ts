@@ -4,7 +4,7 @@ import { CommandError, Exit } from "../io.ts";
 import { soleArgument, type UtlCommand } from "./context.ts";
 
 const running =
-  (name: "create" | "issue" | "rotate"): UtlCommand["run"] =>
+  (name: "create" | "issue" | "revoke" | "rotate"): UtlCommand["run"] =>
   async (c) => {
     const path = soleArgument(c, "this command takes one argument: the file of the cluster key");
     const work = (await import("./cluster-key.ts"))[name];
@@ -45,6 +45,16 @@ export const clusterKeyCommands: readonly UtlCommand[] = [
       { name: "days", kind: "uint", fallback: "3650", help: "How long the certificate is valid" },
     ],
     run: running("issue"),
+  },
+  {
+    path: ["cluster-key", "revoke"],
+    usage: "<file>",
+    help: "Revokes one certificate, or all that a user has so far",
+    options: [
+      { name: "cert", kind: "string", fallback: "", help: "The cert.pem to revoke, or its folder" },
+      { name: "user", kind: "string", fallback: "", help: "The user whose certificates end. Later ones are valid" },
+    ],
+    run: running("revoke"),
   },
   {
     path: ["cluster-key", "rotate"],

@@ -1,4 +1,14 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import {
+  chmodSync,
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NodeDisk } from "@quorate/platform";
@@ -27,6 +37,13 @@ test.each([
   ["--out is missing", ["issue", path]],
   ["--user is empty", ["issue", path, "--user=", "--out", join(folder, "out")]],
   ["would overwrite the cluster key", ["issue", path, "--out", folder]],
+  ["takes no password", ["issue", path, "--user=app:secret", "--out", join(folder, "out")]],
+  ["needs --member NAME and --hosts", ["issue", path, "--member=a", "--out", join(folder, "out")]],
+  ["without ports", ["issue", path, "--member=a", "--hosts=a:2380", "--out", join(folder, "out")]],
+  ["name either", ["revoke", path]],
+  ["name either", ["revoke", path, "--user="]],
+  ["name either", ["revoke", path, "--user=app", "--cert=cert.pem"]],
+  ["only authorities", ["revoke", path, "--cert", path]],
   ["--step trust", ["rotate", path]],
   ["drop is not the next step", ["rotate", path, "--step=drop"]],
 ])("a mistake changes nothing: %s", async (message, args) => {
@@ -35,6 +52,51 @@ test.each([
   expect(code).not.toBe(0);
   expect(text).toContain(message);
   expect([readFileSync(path, "utf8"), readdirSync(folder)]).toEqual([before, ["key.pem"]]);
+});
+
+const at = (...names) => join(folder, ...names);
+const issue = (out, ...args) => run("issue", path, "--out", at(out), ...args);
+const contents = (out) => readdirSync(at(out)).map((name) => readFileSync(at(out, name), "utf8"));
+
+test("issue overwrites no file of another program, cluster or holder", async () => {
+  await run("new", at("other.pem"));
+  await run("issue", at("other.pem"), "--user=app", "--out", at("other"));
+  await issue("root", "--user=root");
+  await issue("member", "--member=a", "--hosts=a");
+  const folders = ["other", "root", "member"];
+  for (const name of ["ca.pem", "cert.pem", "key.pem"]) {
+    mkdirSync(at(`text-${name}`));
+    writeFileSync(at(`text-${name}`, name), "precious");
+    await issue(`mixed-${name}`, "--user=app");
+    copyFileSync(at("other", name), at(`mixed-${name}`, name));
+    folders.push(`text-${name}`, `mixed-${name}`);
+  }
+  for (const out of folders) {
+    const before = contents(out);
+    expect([(await issue(out, "--user=app")).code, contents(out)], out).toEqual([1, before]);
+  }
+  expect((await issue("member", "--member=b", "--hosts=b")).text).toContain('belongs to "a"');
+  expect((await issue("member", "--member=a", "--hosts=b")).code).toBe(0);
+});
+
+test("revoke takes both certificates of a member, and none of another cluster", async () => {
+  expect((await run("revoke", path, "--cert", at("member"))).text).toMatch(/certificate \w+ and the certificate/);
+  expect(await run("revoke", path, "--cert", at("other"))).toEqual({
+    code: 1,
+    text: expect.stringContaining("has not issued"),
+  });
+});
+
+test.each([
+  ["644", "600"],
+  ["640", "640"],
+])("issue replaces a key.pem with the mode %s by one with %s", async (before, after) => {
+  chmodSync(at("root", "key.pem"), before);
+  const { text } = await issue("root", "--user=root");
+  expect([statSync(at("root", "key.pem")).mode.toString(8).slice(-3), text.includes("Warning")]).toEqual([
+    after,
+    before !== after,
+  ]);
 });
 
 test("each step of two rotations names the next one, and cannot be taken twice", async () => {
@@ -46,5 +108,6 @@ test("each step of two rotations names the next one, and cannot be taken twice",
     }
     expect(text).toMatch(new RegExp(`signs with generation ${generation} .*trusts no other`));
   }
+  expect((await issue("root", "--user=root")).code).toBe(0);
   expect(statSync(path).mode & 0o777).toBe(0o600);
 });

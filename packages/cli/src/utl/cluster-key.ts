@@ -1,25 +1,25 @@
 /** What the commands under `quorateutl cluster-key` do. Each one returns its output. */
 import { shellCommand } from "@quorate/api";
-import { isHost, realPath } from "@quorate/platform";
 import {
-  clientCredentials,
+  certificateRevocation,
   type ClusterKey,
   createGeneration,
-  credentialPaths,
   exposureOf,
   fingerprintOf,
-  memberCredentials,
-  newest,
   nextStep,
   readClusterKey,
+  readIssued,
+  revocationText,
   rotated,
   type RotationStep,
   rotationSteps,
-  saveCredentials,
   saveKey,
   saveNewKey,
+  userRevocation,
+  withRevocation,
 } from "@quorate/platform/cluster-key";
 import { CommandError, Exit } from "../io.ts";
+import { issueClient, issueMember, rootCommand } from "./cluster-key-issue.ts";
 import type { UtlContext } from "./context.ts";
 
 const rotateCommand = (path: string, step: RotationStep): string =>
@@ -41,48 +41,32 @@ export async function create({ disk }: UtlContext, path: string): Promise<string
   return `Wrote ${path}. Copy it to each member, and keep it secret: it is root access to the cluster.\n`;
 }
 
-async function issueMember({ options }: UtlContext, key: ClusterKey): Promise<string> {
-  const [name, out, validDays] = [options.string("member"), options.string("out"), options.number("days")];
-  const given = options.strings("hosts").map((host) => host.replace(/^\[|[\].]$/g, "").toLowerCase());
-  if (name === "" || given.length === 0 || options.given("user"))
-    throw new CommandError(Exit.badArgs, "a member needs --member NAME and --hosts, and has no --user");
-  const wrong = given.find((host) => !isHost(host));
-  if (wrong !== undefined)
-    throw new CommandError(
-      Exit.badArgs,
-      `--hosts has ${JSON.stringify(wrong)}; write host names and addresses, without ports`,
-    );
-  const hosts = [...given, "localhost", "127.0.0.1", "::1"];
-  const { clients, members } = await memberCredentials(key, { name, hosts, validDays });
-  saveCredentials(out, clients);
-  saveCredentials(out, members, "peer-");
-  const flags = ["", "peer-"].map((prefix) => {
-    const paths = credentialPaths(out, prefix);
-    const all = [`trusted-ca-file=${paths.ca}`, `cert-file=${paths.cert}`, `key-file=${paths.key}`, "client-cert-auth"];
-    return `  ${shellCommand(...all.map((flag) => `--${prefix}${flag}`))}\n`;
-  });
-  return `Wrote the certificates of the member ${JSON.stringify(name)}. They give access to all data. Start it with:\n${flags.join("")}`;
+export async function issue(c: UtlContext, path: string): Promise<string> {
+  const { options } = c;
+  if (options.string("out") === "")
+    throw new CommandError(Exit.badArgs, "--out is missing; name a folder for the files");
+  if (options.number("days") === 0) throw new CommandError(Exit.badArgs, "--days must be at least 1");
+  return await (options.given("member") || options.given("hosts") ? issueMember : issueClient)(c, path, read(c, path));
 }
 
-export async function issue(c: UtlContext, path: string): Promise<string> {
-  const [user, out, validDays] = [c.options.string("user"), c.options.string("out"), c.options.number("days")];
-  if (out === "") throw new CommandError(Exit.badArgs, "--out is missing; name a folder for the three files");
-  if (user === "" && c.options.given("user")) throw new CommandError(Exit.badArgs, "--user is empty");
-  if (validDays === 0) throw new CommandError(Exit.badArgs, "--days must be at least 1");
+export async function revoke(c: UtlContext, path: string): Promise<string> {
+  const [user, cert] = [c.options.string("user"), c.options.string("cert")];
+  if (c.options.given("user") === c.options.given("cert") || user + cert === "")
+    throw new CommandError(
+      Exit.badArgs,
+      "name either one certificate with --cert FILE, or all of a user with --user NAME",
+    );
   const key = read(c, path);
-  const { ca, cert, key: own } = credentialPaths(out);
-  if (
-    [ca, cert, own, ...Object.values(credentialPaths(out, "peer-"))].some(
-      (file) => c.disk.info(file) !== undefined && realPath(file) === realPath(path),
-    )
-  )
-    throw new CommandError(Exit.badArgs, `--out ${out} would overwrite the cluster key; name another folder`);
-  if (c.options.given("member") || c.options.given("hosts")) return await issueMember(c, key);
-  saveCredentials(out, await clientCredentials(key, user, { generation: newest(key), validDays }));
+  const revocations = user === "" ? readIssued(key, cert).map(certificateRevocation) : [userRevocation(user)];
+  saveKey(
+    path,
+    revocations.reduce((sum, one) => withRevocation(sum, one), key),
+  );
   return [
-    `Wrote the credentials of ${user === "" ? "a client without a user" : `the user ${JSON.stringify(user)}`}. Use them with:`,
-    `  ${shellCommand("quoratectl", "--credentials", out)}`,
-    `  ${shellCommand("etcdctl", "--cacert", ca, "--cert", cert, "--key", own)}\n`,
+    `${path} now revokes ${revocations.map(revocationText).join(" and ")}.`,
+    ...(user === "" ? [] : ["Credentials that you issue from this file from now on are valid."]),
+    "The revocation takes effect when you copy the file to every member; they need no restart. This names those that lack it:",
+    `  ${rootCommand(c, path, ["doctor"])}\n`,
   ].join("\n");
 }
 

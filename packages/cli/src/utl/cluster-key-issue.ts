@@ -1,0 +1,104 @@
+/** `quorateutl cluster-key issue`, for a client and for a member. `path` is always that of the cluster key. */
+import { enablingWords, limitingWords, shellCommand } from "@quorate/api";
+import { isHost, realPath } from "@quorate/platform";
+import {
+  clientCredentials,
+  type ClusterKey,
+  credentialPaths,
+  isReadableByAll,
+  memberCredentials,
+  newest,
+  overwriteRefusal,
+  saveCredentials,
+} from "@quorate/platform/cluster-key";
+import { CommandError, Exit } from "../io.ts";
+import type { UtlContext } from "./context.ts";
+
+/** `quoratectl` refuses a flag for credentials together with a variable for them, so the command clears those. */
+function ctlCommand({ io }: UtlContext, ...words: readonly string[]): string {
+  const set = ["CREDENTIALS", "CACERT", "CERT", "KEY", "CLUSTER_KEY"]
+    .map((name) => `ETCDCTL_${name}`)
+    .filter((name) => (io.variables[name] ?? "") !== "");
+  return [...set.map((name) => `${name}=`), shellCommand("quoratectl", ...words)].join(" ");
+}
+
+export const rootCommand = (c: UtlContext, path: string, words: readonly string[]): string =>
+  ctlCommand(c, "--cluster-key", path, ...words);
+
+/** @param holders the common names of the new certificates, by the prefix of their files. */
+function checkOut(c: UtlContext, path: string, key: ClusterKey, holders: Readonly<Record<string, string>>): void {
+  const out = c.options.string("out");
+  for (const [prefix, holder] of Object.entries(holders)) {
+    const paths = credentialPaths(out, prefix);
+    if (Object.values(paths).some((file) => c.disk.info(file) !== undefined && realPath(file) === realPath(path)))
+      throw new CommandError(Exit.badArgs, `--out ${out} would overwrite the cluster key; name another folder`);
+    const refusal = overwriteRefusal(key, holder, paths);
+    if (refusal !== undefined)
+      throw new CommandError(Exit.error, refusal, "Nothing was changed. Name another folder, or move its files away.");
+  }
+  for (const file of Object.keys(holders)
+    .map((prefix) => credentialPaths(out, prefix).key)
+    .filter(isReadableByAll))
+    c.io.err(`Warning: all users of this machine could read ${file}. Only its owner can read the new one.\n`);
+}
+
+/** This command does not reach the cluster, so it cannot know whether authentication is on. */
+function rightsLines(c: UtlContext, path: string, user: string): string[] {
+  if (user === "root") return ["They have all rights."];
+  const lines = (all: readonly string[][]): string[] => all.map((words) => `  ${rootCommand(c, path, words)}`);
+  const limits =
+    user === ""
+      ? ["Add a user with a password and a role for this client."]
+      : [`To limit them to the keys that begin with ${user}/, give the user a role:`, ...lines(limitingWords(user))];
+  return [
+    "\nThey have all rights until authentication is on.",
+    ...limits,
+    "When all clients have their roles, turn authentication on:",
+    ...lines(enablingWords),
+  ];
+}
+
+export async function issueClient(c: UtlContext, path: string, key: ClusterKey): Promise<string> {
+  const [user, out, validDays] = [c.options.string("user"), c.options.string("out"), c.options.number("days")];
+  if (user === "" && c.options.given("user")) throw new CommandError(Exit.badArgs, "--user is empty");
+  if (user.includes(":")) {
+    const advice = "The certificate replaces the password. Give only the name, or no --user if the client logs in.";
+    throw new CommandError(Exit.badArgs, "--user has a colon, but takes no password", advice);
+  }
+  if (c.disk.info(credentialPaths(out, "peer-").cert) !== undefined)
+    throw new CommandError(Exit.error, `${out} has the certificates of a member; name another folder`);
+  checkOut(c, path, key, { "": user });
+  saveCredentials(out, await clientCredentials(key, user, { generation: newest(key), validDays }));
+  const paths = credentialPaths(out);
+  return [
+    `Wrote the credentials of ${user === "" ? "a client without a user" : `the user ${JSON.stringify(user)}`}. Use them with:`,
+    `  ${ctlCommand(c, "--credentials", out)}`,
+    `  ${shellCommand("etcdctl", "--cacert", paths.ca, "--cert", paths.cert, "--key", paths.key)}`,
+    ...rightsLines(c, path, user),
+    "",
+  ].join("\n");
+}
+
+export async function issueMember(c: UtlContext, path: string, key: ClusterKey): Promise<string> {
+  const [name, out, validDays] = [c.options.string("member"), c.options.string("out"), c.options.number("days")];
+  const given = c.options.strings("hosts").map((host) => host.replace(/^\[|[\].]$/g, "").toLowerCase());
+  if (name === "" || given.length === 0 || c.options.given("user"))
+    throw new CommandError(Exit.badArgs, "a member needs --member NAME and --hosts, and has no --user");
+  const wrong = given.find((host) => !isHost(host));
+  if (wrong !== undefined)
+    throw new CommandError(
+      Exit.badArgs,
+      `--hosts has ${JSON.stringify(wrong)}; write host names and addresses, without ports`,
+    );
+  checkOut(c, path, key, { "": "", "peer-": name });
+  const hosts = [...given, "localhost", "127.0.0.1", "::1"];
+  const { clients, members } = await memberCredentials(key, { name, hosts, validDays });
+  saveCredentials(out, clients);
+  saveCredentials(out, members, "peer-");
+  const flags = ["", "peer-"].map((prefix) => {
+    const paths = credentialPaths(out, prefix);
+    const all = [`trusted-ca-file=${paths.ca}`, `cert-file=${paths.cert}`, `key-file=${paths.key}`, "client-cert-auth"];
+    return `  ${shellCommand(...all.map((flag) => `--${prefix}${flag}`))}\n`;
+  });
+  return `Wrote the certificates of the member ${JSON.stringify(name)}. They give access to all data. Start it with:\n${flags.join("")}`;
+}
