@@ -126,7 +126,10 @@ describe.runIf(canHaveOwnNetwork && etcdctl !== "")("one line", { timeout: 180_0
 
   test("only a machine with the key joins", async () => {
     for (const [flags] of strangers) {
-      const stranger = machines.desk.spawn(quorate, "start", "--peers=a,b,c", ...flags);
+      // A port without a certificate needs its URL.
+      const urls = ["--listen-peer-urls=https://0.0.0.0:2380", "--listen-client-urls=http://0.0.0.0:2379"];
+      const own = flags[0] === "--peer-auto-tls" ? urls : [];
+      const stranger = machines.desk.spawn(quorate, "start", "--peers=a,b,c", ...flags, ...own);
       await stranger.waitForOutput(/waits for its cluster.*(certificate|TLS)/);
       await stranger.kill();
     }
