@@ -24,6 +24,7 @@ test.skipIf(!canPlayMachines)(
   { timeout: 300_000 },
   async () => {
     const machines = await Machines.found(scope);
+    await machines.runWhenConnected(blocksOf("../operations.md", "Found the cluster")[1]);
     const operator = new Operator(scope, [], machines.translate("/var/backups/quorate"));
     const write = async (line: string): Promise<number> =>
       JSON.parse(await machines.run(`quoratectl ${line} -w json`)).header.revision;

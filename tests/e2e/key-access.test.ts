@@ -1,0 +1,136 @@
+/** Limits and takes back the access that a cluster key has given, by following what the commands print. */
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { ownBinary, Scope, type ServerMember, waitFor } from "../support/index.ts";
+import { KeyCluster, secured } from "./support/key-cluster.ts";
+import { blocksOf } from "./support/machines.ts";
+
+const scope = new Scope();
+afterAll(() => scope.close());
+let cluster: KeyCluster;
+let [m1, m2, m3]: ServerMember[] = [];
+
+const root = "quoratectl --cluster-key cluster.pem";
+const patient = { timeoutMs: 90_000, intervalMs: 2000 };
+const key = (verb: string, flags: string) => cluster.run(`quorateutl cluster-key ${verb} cluster.pem ${flags}`);
+const findings = async (code: string, doctor = `${root} doctor`) =>
+  JSON.parse((await cluster.attempt(`${doctor} -w json`)).stdout).findings.filter((one) => one.code === code);
+const fails = async (words: string, at = m1) => {
+  const { code, stderr } = await cluster.attempt(
+    `ETCDCTL_COMMAND_TIMEOUT=2s ETCDCTL_DIAL_TIMEOUT=2s quoratectl ${words}`,
+    at,
+  );
+  expect(code, stderr).not.toBe(0);
+};
+
+describe.skipIf(process.platform === "win32")("the cluster key", { timeout: 240_000 }, () => {
+  beforeAll(async () => {
+    cluster = await KeyCluster.found(scope, ["quorate", "quorate", "quorate"]);
+    [m1, m2, m3] = cluster.servers.members;
+  }, 180_000);
+
+  test("the commands that issue and doctor print limit a user to its keys", async () => {
+    const printed = await key("issue", "--user app --out app-credentials");
+    await key("issue", "--user job --out job");
+    await cluster.run("quoratectl --credentials job put other 1");
+    const [{ steps }] = await findings("users-unlimited");
+    expect(printed).toContain("all rights");
+    await cluster.run(steps[0].command);
+    await cluster.run(printed.match(/^ +quoratectl --cluster-key .*\n/gm).join(""));
+    expect(await cluster.run(`set +e; ${steps[1].command}`)).toContain("Authentication Enabled");
+    for (const [user, folder] of [
+      ["app", "app-credentials"],
+      ["job", "job"],
+    ]) {
+      const put = `quoratectl --credentials ${folder} put`;
+      expect(await cluster.attempt(`${put} ${user}/k first; ${put} other 2`)).toMatchObject({
+        stdout: "OK\n",
+        stderr: expect.stringContaining("permission denied"),
+      });
+    }
+  });
+
+  test("a revocation closes an open watch, and doctor names the members that lack it", async () => {
+    const args = [
+      `--endpoints=${secured(m1.clientUrl)}`,
+      `--credentials=${join(cluster.folder, "app-credentials")}`,
+      "--dial-timeout=30s",
+      "watch",
+      "app/k",
+      "--rev=1",
+    ];
+    const watcher = scope.spawn({ name: "watcher", command: ownBinary("quoratectl"), args });
+    await watcher.waitForOutput(/first/, patient.timeoutMs);
+    const shell = "export ETCDCTL_CREDENTIALS=job\n";
+    const printed = await cluster.run(shell + blocksOf("../cluster-key.md", "Revoke credentials")[0]);
+    const lacking = async () =>
+      (await findings("revocation-missing", shell + printed.trim().split("\n").at(-1))).map(({ subject }) => subject);
+    expect(await lacking()).toEqual(["m1", "m2", "m3"]);
+    await cluster.distribute([m2, m3]);
+    expect(await lacking()).toEqual(["m1"]);
+    await cluster.distribute([m1]);
+    await waitFor(
+      "the watcher to be refused",
+      () => [m1, m2, m3].some(({ process }) => process.output.includes("is revoked")),
+      patient,
+    );
+    await fails("--credentials app-credentials get app/k");
+    await key("issue", "--user app --out renewed");
+    await cluster.run("quoratectl --credentials renewed put app/k second");
+    expect([await lacking(), watcher.output.includes("second")]).toEqual([[], false]);
+    await watcher.kill();
+  });
+
+  test("the step drop cuts off a member with only the old key, and doctor's advice brings it back", async () => {
+    for (const step of ["trust", "sign"]) {
+      await key("rotate", `--step ${step}`);
+      await cluster.distribute([m1, m2]);
+    }
+    await waitFor(
+      "a write through m3",
+      () => cluster.run("quoratectl --credentials job put job/k before", m3),
+      patient,
+    );
+    await key("rotate", "--step drop");
+    const count = (verb: string) => m3.process.output.split(`${verb} TCP streaming`).length;
+    await cluster.distribute([m1, m2]);
+    await waitFor("m3 to lose all its streams", () => count("lost") >= count("established"), { timeoutMs: 90_000 });
+    // The failing handshakes of m3 cost much time of the CPU, so these run together.
+    const [[{ steps }]] = await Promise.all([
+      findings("peer-certificate-refused"),
+      fails("--credentials job put job/k stolen", m3),
+      waitFor("a leader", () => cluster.run(`${root} put job/secret 1`), patient),
+    ]);
+    expect(await cluster.run("quoratectl --credentials job get job/ --prefix --consistency=s", m3)).toBe(
+      "job/k\nbefore\n",
+    );
+    expect(JSON.stringify(steps)).toMatch(
+      /Copy the newest file of the cluster key.*Restart that member.*shares no generation/,
+    );
+    await cluster.run("cp cluster.pem m3.pem");
+    await m3.process.waitForOutput(/shares no generation/, patient.timeoutMs);
+    await m3.kill();
+    await m3.start().waitForOutput(/ready to serve client requests/, patient.timeoutMs);
+    expect(await cluster.run(`${root} get job/ --prefix`, m3)).toBe("job/k\nbefore\njob/secret\n1\n");
+  });
+
+  test("doctor does not call the step drop safe after an old client has written, and names that client", async () => {
+    await key("issue", "--user job --out job");
+    for (const step of ["trust", "sign"]) {
+      await key("rotate", `--step ${step}`);
+      await cluster.distribute();
+    }
+    await cluster.run("quoratectl --credentials job put job/k late");
+    const [{ title, evidence }] = await findings("cluster-key-rotation");
+    expect(title).toMatch(/but the user "job" used the old one \w+ ago/);
+    expect(evidence.join()).toMatch(/"job" last used the old generation \w+ ago, from 127.0.0.1 at m/);
+  });
+
+  test("each command that removes a member says that its machine still has the key", async () => {
+    await key("issue", "--user root --out root");
+    for (const words of ["remove m3", "apply --remove m2 --allow-lower-tolerance --yes"]) {
+      const remove = () => cluster.run(`quoratectl --credentials root member ${words} 2>&1`);
+      expect(await waitFor(words, remove, patient)).toContain("still has the cluster key");
+    }
+  });
+});
