@@ -133,13 +133,15 @@ describe.skipIf(obstacle !== undefined)("in containers", () => {
       `podman tag ${image} ${["m1", "m2", "m3", "init"].map((name) => `docker.io/library/quorate-${name}`).join(" ")}`,
     );
     await waitFor("the service of podman", async () => await compose("ps"), patient);
-    expect(await compose("run --rm init")).toContain("Founded cluster");
-    expect(await compose("exec m1 node --version")).toMatch(/^v24\./);
+    // Compose can return before it has copied the last output of an attached container, so the log counts.
+    await compose("run --name founder init");
+    expect(await host.run("podman logs founder; podman rm founder")).toContain("Founded cluster");
+    expect(await host.run("podman exec quorate-m1-1 node --version")).toMatch(/^v24\./);
     await host.run("quoratectl --endpoints=127.0.0.1:23791 --command-timeout=1m put k kept");
     await compose("down");
     await compose("up --detach");
     await waitFor("the health check", () => host.run("podman healthcheck run quorate-m3-1"), patient);
-    expect(await compose("exec m3 quoratectl --command-timeout=1m get k")).toBe("k\nkept\n");
+    expect(await host.run("podman exec quorate-m3-1 quoratectl --command-timeout=1m get k")).toBe("k\nkept\n");
     await compose("down --volumes");
 
     // The file of 0.1.0 runs the new image, and the new file continues with its volumes.
@@ -147,7 +149,7 @@ describe.skipIf(obstacle !== undefined)("in containers", () => {
     await host.run("quoratectl --endpoints=127.0.0.1:23791 --dial-timeout=1m --command-timeout=1m put k earlier");
     await compose("up --detach");
     await waitFor("the health check", () => host.run("podman healthcheck run quorate-m3-1"), patient);
-    expect(await compose("exec m3 quoratectl --command-timeout=1m get k")).toBe("k\nearlier\n");
+    expect(await host.run("podman exec quorate-m3-1 quoratectl --command-timeout=1m get k")).toBe("k\nearlier\n");
     await compose("down --volumes");
   });
 
