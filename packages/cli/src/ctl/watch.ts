@@ -59,9 +59,9 @@ const unauthenticated = 16;
 async function printEvents(client: Client, request: WatchRequest, { command }: WatchWords, c: Context): Promise<void> {
   const printer = c.printer();
   // Only the simple format hides where a response ends. The other formats need complete responses, however large.
-  const fragment = c.options.string("write-out") === "simple";
+  const whole = c.options.string("write-out") === "simple" ? {} : { fragment: false };
   try {
-    for await (const batch of client.watch({ ...request, fragment }, { leaderTimeoutMs: c.timeoutMs })) {
+    for await (const batch of client.watch({ ...request, ...whole }, { leaderTimeoutMs: c.timeoutMs })) {
       if (batch.events.length === 0) c.io.out(`progress notify: ${batch.header.revision}\n`);
       printer.watch({ ...batch, compactRevision: 0, canceled: false });
       await c.io.drained();

@@ -79,6 +79,9 @@ async function answersInOrder(stream: CallerStream): Promise<boolean> {
   return minor === 5 ? patch >= 8 : minor === 4 && patch >= 25;
 }
 
+/** After a response that was too large, new streams ask for fragments for this time. */
+const fragmentsMs = 600_000;
+
 /** A create request without a response. */
 interface Creating {
   readonly watcher: Watcher;
@@ -123,6 +126,9 @@ export class WatchStream implements WatchOwner {
   #askedAtMs: number | undefined = undefined;
   /** True after a watch with a future start has held up progress requests. Then such watches start "now" at the member. */
   #avoidsFutureStarts = false;
+  #fragmentsUntilMs: number = Number.NEGATIVE_INFINITY;
+  /** True if the watches of the current stream ask for fragments by default. */
+  #needsFragments = false;
 
   /** @param metadata sent with each stream in addition to the caller's, for example the token of a user. */
   constructor(caller: Caller, metadata: Fields = []) {
@@ -231,10 +237,11 @@ export class WatchStream implements WatchOwner {
       this.#logIn();
       return;
     }
+    if (this.#stream === undefined) this.#needsFragments = this.#caller.nowMs() < this.#fragmentsUntilMs;
     for (const watcher of this.#waiting) {
       if (this.#creating.length >= createsMax) return;
       this.#waiting.delete(watcher);
-      const request = watcher.createRequest();
+      const request = watcher.createRequest(this.#needsFragments);
       const startsNow = this.#avoidsFutureStarts && request.startRevision > this.#memberRevision;
       watcher.startAtMember = startsNow ? 0 : request.startRevision;
       this.#creating.push({ watcher, startsNow });
@@ -267,7 +274,7 @@ export class WatchStream implements WatchOwner {
       leavesSilentMember: true,
       message: (message: Uint8Array) => this.#onMessage(message),
       ended: (error: KvError | ClientError, isResumable: boolean) => {
-        if (!this.#maybeRenewToken(error)) this.#onEnded(error, isResumable);
+        if (!this.#maybeRenewToken(error)) this.#onEnded(error, this.#maybeAskForFragments(error) || isResumable);
       },
     };
     this.#openedAtMs = this.#caller.nowMs();
@@ -321,6 +328,13 @@ export class WatchStream implements WatchOwner {
     this.#isTokenRefused = true;
     this.#stream?.cancel();
     this.#onEnded(refusal, true);
+    return true;
+  }
+
+  #maybeAskForFragments({ status, message }: KvError | ClientError): boolean {
+    if (this.#needsFragments || status !== Status.resourceExhausted || !message.includes("larger than max"))
+      return false;
+    this.#fragmentsUntilMs = this.#caller.nowMs() + fragmentsMs;
     return true;
   }
 

@@ -82,8 +82,8 @@ class ServedStream {
     this.send({ watchId, events, fragment }, revision);
   }
 
-  lose(message = "connection lost"): void {
-    this.#stream.fail(14, message);
+  lose(message = "connection lost", status = 14): void {
+    this.#stream.fail(status, message);
   }
 }
 
@@ -227,9 +227,21 @@ test("when a watch continues at a member that lags, events are not repeated and 
   expect(revisions(await watch.next())).toEqual([9]);
 });
 
-test("fragments of a response are joined, and a revision stays complete if the stream is lost between two fragments", async () => {
+test("a watch asks for fragments only after a response was too large, and fails if a fragment is too", async () => {
   const one = fakeCluster(["a:1"]);
   const { watch, served } = await watching(one, { key, startRevision: 1 });
+  const tooLarge = "grpc: received message larger than max (20 vs. 10)";
+  expect(served.creates[0]?.fragment).toBe(false);
+  served.lose(tooLarge, 8);
+  await settle();
+  expect(one.streams[1].creates).toMatchObject([{ startRevision: 1, fragment: true }]);
+  one.streams[1].lose(tooLarge, 8);
+  await expect(watch.next()).rejects.toThrow(tooLarge);
+});
+
+test("fragments of a response are joined, and a revision stays complete if the stream is lost between two fragments", async () => {
+  const one = fakeCluster(["a:1"]);
+  const { watch, served } = await watching(one, { key, startRevision: 1, fragment: true });
   expect(served.creates[0]?.fragment).toBe(true);
   served.events(0, [put(1), put(2), put(2)], 9, true);
   served.events(0, [put(2), put(3)], 9, true);

@@ -18,7 +18,10 @@ import {
 } from "@quorate/api";
 import { AbortError, emptyBytes } from "@quorate/base";
 
-/** What to watch. Missing fields have their defaults, except that `fragment` is true. */
+/**
+ * What to watch. Missing fields have their defaults. Without `fragment`, the client asks for fragments only after a
+ * response was too large for it, because etcd needs minutes to split a response with many events.
+ */
 export type WatchRequest = Partial<Omit<WatchCreateRequest, "watchId">>;
 
 /** One change of one key. */
@@ -142,7 +145,7 @@ export class Watcher {
   // Called by the stream
 
   /** Returns the request that continues the watch without a gap and without repeated events. */
-  createRequest(): WatchCreateRequest {
+  createRequest(needsFragments: boolean): WatchCreateRequest {
     this.#part = [];
     return {
       key: emptyBytes,
@@ -150,7 +153,7 @@ export class Watcher {
       progressNotify: false,
       filters: [],
       prevKv: false,
-      fragment: true,
+      fragment: needsFragments,
       ...this.#request,
       startRevision: this.#nextRevision,
       watchId: 0,
