@@ -122,12 +122,23 @@ groups:
         annotations:
           summary: "A certificate of {{ $labels.instance }} ends within 14 days. Replace its file"
       - alert: QuorateBackupIsOld
-        # The long range keeps the alert on when the agent is gone.
-        expr: time() - max by (job) (max_over_time(quorate_backup_complete_timestamp_seconds[7d])) > 120
+        # The long range keeps the alert on when the agent is gone. A time in the future is wrong too.
+        expr: min by (job) (abs(time() - last_over_time(quorate_backup_complete_timestamp_seconds[7d]))) > 120
         for: 3m
         labels: { severity: critical }
         annotations:
           summary: "The backup of {{ $labels.job }} lacks the latest writes. See the log of quoratectl backup run"
+      - alert: QuorateClusterLeftBackup
+        expr: quorate_backup_held_histories > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The cluster may lack writes that the backup of {{ $labels.job }} has. Run quoratectl backup list"
+      - alert: QuorateBackupSnapshotsFail
+        expr: quorate_backup_snapshot_overdue > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The backup of {{ $labels.job }} cannot save a snapshot. See the log of quoratectl backup run"
       - alert: QuorateBackupHasHole
         expr: increase(quorate_backup_holes_total[1h]) > 0
         labels: { severity: warning }

@@ -18,13 +18,13 @@ async function esbuild(options) {
 }
 
 /**
- * Gives `require` to the CommonJS library ws, which needs it for the modules of Node. `node:http` is loaded in the same
+ * Gives `require` to the CommonJS libraries, which need it for the modules of Node. `node:http` is loaded in the same
  * way, because an import reads all its exports, and one of them loads a whole client for `fetch` and WebSocket.
  */
 const nodeRequire = {
   name: "node-require",
   setup(build) {
-    build.onResolve({ filter: /^[a-z]+$/ }, ({ kind, path }) => {
+    build.onResolve({ filter: /^(node:)?[a-z][a-z\d_/]*$/ }, ({ kind, path }) => {
       if (kind !== "require-call" || !isBuiltin(path)) return undefined;
       return { path, namespace: "node-require" };
     });

@@ -31,6 +31,8 @@ test.each([
   ["backup run TARGET --keep 14", 128, "such as 90m, 12h or 14d"],
   ["backup run TARGET --encrypt-to=", 128, "--encrypt-to is empty"],
   ["backup run TARGET --encrypt-to key.txt", 1, "not a public key"],
+  ["backup run TARGET --interval 5m", 128, "from 1s to 1m"],
+  ["undo k --lost-after 1 --from TARGET", 128, "--lost-after needs --history"],
   ["backup list TARGET", 1, "has no backup"],
   ["backup export TARGET x.db --to-time 10m ago", 128, "quotation marks"],
   ["backup export TARGET x.db --to-revision=", 128, "--to-revision is empty"],
@@ -44,7 +46,7 @@ test.each([
   expect(readdirSync(operator.target)).toEqual([]);
 });
 
-test("undo skips ended leases, stops at a newer change, and a second run finishes it", async () => {
+test("undo skips ended leases and a newer change, finishes the rest, and a second run shows what is left", async () => {
   const operator = new Operator(scope, endpoints);
   const range = { key: Buffer.from("u/"), rangeEnd: Buffer.from("u0") };
   const [kept, ended] = [toLeaseId((await client.leaseGrant(600)).id), toLeaseId((await client.leaseGrant(600)).id)];
@@ -59,16 +61,51 @@ test("undo skips ended leases, stops at a newer change, and a second run finishe
   );
   expect(await operator.ctl(`${line} --yes --max-txn-ops 500`, 1)).toContain("a lower --max-txn-ops");
 
-  const plan = await planUndo(client, { range, past });
+  const plan = await planUndo(client, { ranges: [range], past });
   await put(client, "u/299", "newer");
-  await expect(applyUndo(client, plan)).rejects.toThrow("stopped after 1 of 2 transactions");
+  await put(client, "u/100");
+  expect((await applyUndo(client, plan)).map(({ key, why }) => `${Buffer.from(key).toString()} ${why}`)).toEqual([
+    "u/299 changed",
+  ]);
   const second = await operator.ctl(`${line} --yes`);
-  expect(second).toMatch(/"u\/299" = "v", now "newer".*73 to put/s);
+  expect(second).toMatch(/"u\/299" = "v", now "newer".*Keys: 1 to put, 0 to delete/s);
   expect((await client.range({ ...range, rangeEnd: Buffer.from("u1") })).count).toBe(202);
   expect((await client.leaseTimeToLive(kept, true)).keys).toHaveLength(1);
   expect(await operator.ctl(line)).toContain("Nothing to undo");
   await operator.ctl(`undo --yes --to-revision=${/this undo is revision (\d+)/.exec(second)?.[1]} -- u/299`);
   expect(await operator.ctl("get u/298 u/3")).toBe("u/298\nv\nu/299\nnewer\n");
+});
+
+test("undo finds a burst under several prefixes, and --deleted-only leaves all other keys", async () => {
+  const operator = new Operator(scope, endpoints);
+  const line = "undo --prefix y,/ --prefix x/ --prefix x/1";
+  expect(await operator.ctl(line, 128)).toContain("No deletion was found there");
+  const keys = Array.from({ length: 30 }, (_, at) => `${at % 2 === 0 ? "x/" : "y,/"}${at}`);
+  await Promise.all([...keys, "x/beat"].map((key) => put(client, key)));
+  const past = await revisionOf(client);
+  for (const key of keys) {
+    await client.deleteRange({ key: Buffer.from(key) });
+    await put(client, "x/beat", key);
+  }
+  await Promise.all([put(client, "x/new"), put(client, "x/0", "again")]);
+  expect(await operator.ctl(line, 128)).toMatch(
+    new RegExp(`--to-revision ${past} is just before the deletion of 30 keys\n.*\n$`),
+  );
+  expect(await operator.ctl(`${line} --to-revision ${past} --deleted-only --yes`)).toMatch(
+    /^skip +"x\/0": it was created again.*29 to put, 0 to delete, 1 to skip/s,
+  );
+  expect(await operator.ctl("get x/b x/o")).toBe("x/beat\ny,/29\nx/new\nv\n");
+});
+
+test("undo skips a key whose lease ends after the preview", async () => {
+  const range = { key: Buffer.from("l/"), rangeEnd: Buffer.from("l0") };
+  const lease = toLeaseId((await client.leaseGrant(600)).id);
+  const [, past] = [await put(client, "l/a", "v", lease), await put(client, "l/b")];
+  await client.deleteRange(range);
+  const plan = await planUndo(client, { ranges: [range], past });
+  await client.leaseRevoke(lease);
+  expect(await applyUndo(client, plan)).toMatchObject([{ why: "leaseEnded" }]);
+  expect((await client.range(range)).count).toBe(1);
 });
 
 test("verify names a damaged piece, and a restarted agent replaces it, or saves a snapshot after a compaction", async () => {

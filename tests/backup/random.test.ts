@@ -184,7 +184,7 @@ async function expectStates(story: Story): Promise<void> {
   for (const history of [1, 2]) {
     const offered = await story.offered(history);
     for (const revision of new Set(Array.from({ length: 20 }, () => story.pick(offered)))) {
-      const { keys } = await keysInBackup(client, target, { range: allKeys, revision, history: `${history}` }, work);
+      const { keys } = await keysInBackup(client, target, { ranges: [allKeys], revision, history: `${history}` }, work);
       expect(textOf(keys), `history ${history}, revision ${revision}`).toEqual(states[history - 1].get(revision));
     }
   }
@@ -213,6 +213,7 @@ async function expectUsersAndLeases(story: Story, program: string): Promise<void
   expect(await stateAt(restored, revision)).toEqual(await stateAt(client, revision));
   expect((await restored.auth.userList()).users).toEqual(["ada"]);
   expect((await restored.leaseTimeToLive(long)).grantedTtl).toBe(777);
+  await operator.ctl("backup accept TARGET --yes");
   expect(await operator.ctl("backup verify TARGET")).toContain("the cluster had the same keys");
   await waitFor(
     "the lease to end",
@@ -229,6 +230,8 @@ test.skipIf(versions.some((program) => restorerOf(program) === undefined)).each(
   { timeout: 300_000 },
   async (program, seed) => {
     const story = new Story(await ServerCluster.start(scope, { program, flags: quickElections }), seed);
+    // After a hole, an agent recognises the cluster by a key that has stayed.
+    await retried(() => put(story.client, "stays"));
     await story.shipped();
     for (const left = [...faults]; left.length > 0; ) {
       await story.write();

@@ -3,13 +3,15 @@ import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
-import { type IncomingMessage, request, type ServerResponse } from "node:http";
+import { connect } from "node:net";
+import { createServer as createPlainServer, type IncomingMessage, request, type ServerResponse } from "node:http";
 import { createServer } from "node:https";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { openTarget } from "@quorate/backup";
 import { Certificates } from "@quorate/platform/testing";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { namesIn } from "@quorate/backup/testing";
 import { clientOf } from "../e2e/support/operations.ts";
 import { freePorts, type Program, realBinary, runProgram, Scope, ServerCluster, waitFor } from "../support/index.ts";
 import { Operator, patient, put } from "./support.ts";
@@ -75,7 +77,7 @@ describe.runIf(servesS3)("S3", () => {
 
   test("a listing of S3 follows its pages, and signs the session token", async () => {
     seen.length = 0;
-    const names = await (await storeAt("s3://bucket")).list("many");
+    const names = await namesIn(await storeAt("s3://bucket"), "many");
     expect(names.sort()).toEqual(Array.from({ length: 1100 }, (_, at) => `a&b ${at}`).sort());
     expect(seen.at(-1)?.url).toContain("continuation-token");
     expect(seen[0].headers).toMatchObject({
@@ -105,7 +107,7 @@ describe.runIf(servesS3)("S3", () => {
     expect([faults, seen.at(-1)?.headers.range]).toEqual([[], expect.stringMatching(/^bytes=\d+-$/)]);
     const sizes = seen.filter(({ url }) => url?.includes("partNumber")).map(({ headers }) => headers["content-length"]);
     expect([...new Set(sizes)]).toEqual([`${2 ** 23}`, "5"]);
-    expect(await store.list("")).toEqual(["large"]);
+    expect(await namesIn(store, "")).toEqual(["large"]);
 
     faults.push([/partNumber=1/, failing(403, "QuotaExceeded")]);
     await expect(store.write("refused", [content])).rejects.toThrow("QuotaExceeded");
@@ -114,8 +116,44 @@ describe.runIf(servesS3)("S3", () => {
     await expect(buffer(store.read("large"))).rejects.toMatchObject({ failure: "missing" });
   });
 
+  test("a request to S3 outlasts many failures, waits as long as it is told, and needs an ETag", async () => {
+    const store = await storeAt("s3://bucket/patient");
+    const page = (response: ServerResponse) => response.writeHead(200, { "content-type": "text/html" }).end("Log in");
+    faults.push([/^PUT/, (response) => response.end()], ...Array(5).fill([/^PUT/, failing(503, "SlowDown")]));
+    await store.write("file", [Buffer.from("stored")]);
+    faults.push([/^GET/, failing(503, "SlowDown", { "retry-after": "2" })], [/^GET/, page]);
+    const startedMs = performance.now();
+    expect([String(await buffer(store.read("file"))), faults]).toEqual(["stored", []]);
+    expect(performance.now() - startedMs).toBeGreaterThan(1990);
+
+    const hasty = (await openTarget("s3://bucket", env, { patienceMs: 0 })).store;
+    faults.push(...Array(5).fill([/^PUT/, (response: ServerResponse) => response.end()]));
+    await expect(hasty.write("file", [Buffer.from("lost")])).rejects.toThrow("has no ETag");
+  });
+
+  test("S3 is reached through HTTPS_PROXY with its password, unless NO_PROXY names it", async () => {
+    const tunnels: string[] = [];
+    const { host, port: front } = new URL(env["AWS_ENDPOINT_URL_S3"]);
+    const proxy = createPlainServer().on("connect", ({ url, headers }, socket) => {
+      tunnels.push(`${url} ${headers["proxy-authorization"]}`);
+      const onward = connect(Number(front), "127.0.0.1", () => socket.write("HTTP/1.1 200 OK\r\n\r\n"));
+      socket
+        .on("error", () => onward.destroy())
+        .pipe(onward)
+        .on("error", () => socket.destroy())
+        .pipe(socket);
+    });
+    await once(proxy.listen(0, "127.0.0.1"), "listening");
+    scope.defer(() => void proxy.close());
+    const variables = { HTTPS_PROXY: `http://ada:p%40ss@127.0.0.1:${proxy.address().port}` };
+    await (await storeAt("s3://bucket/proxy", { ...variables, NO_PROXY: "127.0.0.0/8" })).write("file", [Buffer.of(1)]);
+    expect(tunnels).toEqual([]);
+    expect(await namesIn(await storeAt("s3://bucket/proxy", variables), "")).toEqual(["file"]);
+    expect(tunnels).toEqual([`${host} Basic ${btoa("ada:p@ss")}`]);
+  });
+
   test("a wrong secret, bucket or region of S3 is named", async () => {
-    const list = async (name: string, more = {}) => (await storeAt(name, more)).list("");
+    const list = async (name: string, more = {}) => namesIn(await storeAt(name, more), "");
     await expect(list("s3://bucket", { AWS_SECRET_ACCESS_KEY: "wrong" })).rejects.toThrow("SignatureDoesNotMatch");
     await expect(list("s3://other")).rejects.toThrow("NoSuchBucket");
     faults.push([/^GET/, failing(301, "PermanentRedirect", { "x-amz-bucket-region": "eu-west-1" })]);

@@ -1,7 +1,7 @@
-import { openTarget, type Span, spansOf } from "@quorate/backup";
+import { AgentClock, newMetrics, openTarget, runAgent, type Span, spansOf } from "@quorate/backup";
 import type { Client } from "@quorate/client";
 import { expect } from "vitest";
-import { ownBinary, type Program, runProgram, type Scope, waitFor } from "../support/index.ts";
+import { ownBinary, type Program, runProgram, type Scope, type ServerMember, waitFor } from "../support/index.ts";
 
 type Variables = Record<string, string>;
 
@@ -67,4 +67,38 @@ export const revisionOf = (client: Client): Promise<number> =>
 /** Returns the revision of the write. */
 export async function put(client: Client, key: string, value: string | Buffer = "v", lease = 0n): Promise<number> {
   return (await client.put({ key: Buffer.from(key), value: Buffer.from(value), lease })).header?.revision ?? 0;
+}
+
+/** Returns when the client reaches the member again. */
+export async function restart(member: ServerMember, client: Client, meanwhile?: () => void): Promise<void> {
+  await member.stop();
+  meanwhile?.();
+  member.start();
+  await member.ready(patient.timeoutMs);
+  await revisionOf(client);
+}
+
+/** Runs an agent in this process, with shorter times than its flags allow. The test can change `wall` at any time. */
+export async function runAgentHere(scope: Scope, client: Client, folder: string, settings = {}, wall = { aheadMs: 0 }) {
+  const [ended, target, metrics] = [new AbortController(), await openTarget(folder, {}), newMetrics()];
+  const lines: string[] = [];
+  const logger = { log: (...line: unknown[]) => void lines.push(JSON.stringify(line)) };
+  const clock = new AgentClock({ nowMs: () => performance.now(), wallMs: () => Date.now() + wall.aheadMs }, logger);
+  const times = { intervalMs: 50, stallMs: 30_000, snapshotIntervalMs: 3_600_000, ...settings };
+  const running = runAgent({
+    client,
+    target,
+    metrics,
+    logger,
+    clock,
+    signal: ended.signal,
+    onProgress: () => undefined,
+    ...times,
+  });
+  const stop = (): Promise<void> => {
+    ended.abort();
+    return running;
+  };
+  scope.defer(stop);
+  return { target, metrics, lines, stop };
 }

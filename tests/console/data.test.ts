@@ -76,7 +76,8 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     await inspect(page, `${program}-undo`);
     await keys.put("app/users/1000", "after the preview");
     await press(page, "Apply");
-    await see(page, "another client has changed a key since the preview");
+    await see(page, '"app/users/1000": another client has changed it');
+    expect(await keys.count()).toBe(152);
     await press(page, "Close");
     await press(page, "Undo…");
     await see(page, 'now "after the preview"');

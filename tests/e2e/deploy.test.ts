@@ -147,14 +147,22 @@ test.skipIf(promtool === undefined)(
         firing(20, "QuorateDiskNearlyFull", "QuorateDiskFull"),
       ],
     };
-    // The agent works for ten minutes, and is then gone, together with its metrics.
+    // The agent works for ten minutes, once with a wrong clock, and is then gone.
     const backups = {
       interval: "1m",
       input_series: [
-        { series: 'quorate_backup_complete_timestamp_seconds{job="backup"}', values: "0+60x10 stale" },
+        { series: 'quorate_backup_complete_timestamp_seconds{job="backup"}', values: "0 2000000 120+60x8 stale" },
         { series: 'quorate_backup_holes_total{job="backup"}', values: "0+0x9 1 stale" },
+        { series: 'quorate_backup_held_histories{job="backup"}', values: "0 1 0 stale" },
+        { series: 'quorate_backup_snapshot_overdue{job="backup"}', values: "0+0x70 1+0x16 stale" },
       ],
-      promql_expr_test: [firing(9), firing(11, "QuorateBackupHasHole"), firing(90, "QuorateBackupIsOld")],
+      promql_expr_test: [
+        firing(1, "QuorateClusterLeftBackup"),
+        firing(87, "QuorateBackupIsOld", "QuorateBackupSnapshotsFail"),
+        firing(9),
+        firing(11, "QuorateBackupHasHole"),
+        firing(90, "QuorateBackupIsOld"),
+      ],
     };
     writeFileSync(
       join(dir, "story.yaml"),

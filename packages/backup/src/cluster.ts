@@ -1,7 +1,7 @@
 /** Reads of a running cluster, with etcd's API only. */
 import { decodeKeyValue, type KeyValue, KvError } from "@quorate/api";
-import { concatBytes, hexId } from "@quorate/base";
-import { type Client, ClientError, Status } from "@quorate/client";
+import { compareBytes, concatBytes, equalBytes, hexId } from "@quorate/base";
+import { type Client, ClientError, prefixEnd, Status } from "@quorate/client";
 
 /** As in etcd's requests. Without `rangeEnd`, it is one key. */
 export interface KeyRange {
@@ -11,6 +11,17 @@ export interface KeyRange {
 
 const zero = Uint8Array.of(0);
 export const allKeys: KeyRange = { key: zero, rangeEnd: zero };
+
+export function contains({ key: start, rangeEnd }: KeyRange, key: Uint8Array): boolean {
+  if (rangeEnd === undefined) return equalBytes(start, key);
+  return compareBytes(start, key) <= 0 && (equalBytes(rangeEnd, zero) || compareBytes(key, rangeEnd) < 0);
+}
+
+/** Returns the ranges of prefixes in order, without those inside another one. */
+export function rangesOfPrefixes(prefixes: readonly Uint8Array[]): KeyRange[] {
+  const ranges = prefixes.toSorted(compareBytes).map((key) => ({ key, rangeEnd: prefixEnd(key) }));
+  return ranges.filter(({ key }, at) => !ranges.slice(0, at).some((range) => contains(range, key)));
+}
 
 export interface ClusterHead {
   /** Hexadecimal. */

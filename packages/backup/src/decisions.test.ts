@@ -1,12 +1,22 @@
 import { newKeyValue } from "@quorate/api";
 import { SeededRandom } from "@quorate/base";
 import { expect, test } from "vitest";
-import { decideStart, expiredPieces, snapshotReason, tailBeforeHole } from "./agent/decisions.ts";
-import { parseHistory, pathOf, snapshotsOf } from "./format/names.ts";
+import { decideStart, snapshotReason, tailBeforeHole } from "./agent/decisions.ts";
+import { Ages, defaultKeepMs, expiryOf } from "./agent/expiry.ts";
+import { Listing } from "./format/listing.ts";
+import { type History, pathOf, snapshotsOf } from "./format/names.ts";
+import { heldHistories, heldText } from "./restore/held.ts";
+import { checkSnapshots } from "./restore/verify.ts";
 import { routeTo, spansOf } from "./restore/coverage.ts";
 import { chooseHistory } from "./restore/point.ts";
 import { historiesOf, piecesOf, wordsOf } from "./testing/pieces.ts";
-import { differencesOf, planLines, toTransactions } from "./undo/plan.ts";
+import { differencesOf, planLines, select, toTransactions } from "./undo/plan.ts";
+
+/** As if agents had seen each piece at its time. */
+const expiredPieces = (histories: History[], nowMs: number, keepMs: number) =>
+  histories.flatMap((one) =>
+    [...one.pieces, ...one.unfinished].filter(expiryOf(one, histories, ({ lastMs }) => nowMs - lastMs, keepMs)),
+  );
 
 test.each([
   ["s5 6-8 9-9", "restorable 5-9"],
@@ -74,9 +84,11 @@ test.each([
   ["s1 2-4 5-7 s6 8-12 s11", 10, "s1 2-4"],
   ["s1 2-4 5-7 s6 8-12 s11", 5, ""],
   ["s1 2-4 s4 5-7", 99, "s1 2-4"],
-  ["s1 2-4 | s2@20", 19, ""],
-  ["s1 2-4 | s2@20", 20, "s1 2-4"],
-  ["s1 2-4@30 | s2@20", 25, ""],
+  ["s1 2-4 released-4 | s2@20", 19, ""],
+  ["s1 2-4 released-4 | s2@20", 20, "s1 2-4"],
+  ["s1 2-4@30 released-4 | s2@20", 25, ""],
+  ["s1 2-4 s4 | s2@20 s3@21", 99, "s2@20"],
+  ["s4 s4@50", 10, ""],
   ["s1 2-4 s4", Number.NEGATIVE_INFINITY, ""],
 ])("of %s, keeping the times since %d removes '%s'", (words, sinceMs, expired) => {
   expect(wordsOf(expiredPieces(historiesOf(words), 100, 100 - sinceMs))).toBe(expired);
@@ -85,9 +97,76 @@ test.each([
 test("pruning removes an unfinished file after a day, and never a file with another name", () => {
   const [history] = historiesOf("2-3");
   const name = pathOf(history.pieces[0], new Uint8Array(32)).slice(1);
-  const parsed = parseHistory(history, [`${name}.0123abcd.part`, `${name}.bak`, `copy of ${name}`, "notes.part"]);
+  const listing = new Listing(history.name).add([
+    `${name}.0123abcd.part`,
+    `${name}.bak`,
+    `copy of ${name}`,
+    "notes.part",
+  ]);
+  const parsed = { ...history, ...listing.finish() };
   expect([parsed.pieces, expiredPieces([parsed], 3_600_000, 1000)]).toEqual([[], []]);
   expect(wordsOf(expiredPieces([parsed], 90_000_000, 1000))).toBe(`${history.name}/${name}.0123abcd.part`);
+});
+
+test("the age of a piece is measured, continues from the stored one, and ignores the time in its name", () => {
+  const histories = historiesOf("s1@999999 s2");
+  const [first, second] = [new Ages(), new Ages()];
+  first.see(histories, {}, 100);
+  first.see(histories, { s2: 5 }, 150);
+  expect(first.toRecord(170)).toEqual({ "s1@999999": 70, s2: 70 });
+  const [later] = historiesOf("s2 3-4 s4");
+  second.see([later], first.toRecord(170), 9000);
+  expect(later.pieces.map((piece) => second.of(piece, 9001))).toEqual([71, 0, 1]);
+});
+
+const day = 86_400_000;
+
+test.each([
+  ["s1", 14 * day],
+  [`s1 s2@${80 * day} 3-3@${94 * day}`, 14 * day],
+  [`s1 s2 3-3@${16 * day}`, undefined],
+])("without a stored period, a target with %s is kept for %s ms", (words, keepMs) => {
+  expect(defaultKeepMs(historiesOf(words))).toBe(keepMs);
+});
+
+test.each([
+  ["s1 2-9", []],
+  ["s1 2-9 | s1", ["revisions 2 to 9"]],
+  ["s1 2-9 parted-8 | s1 2-5 parted-4 parted-2 | s1", ["revisions 9 to 9", "revisions 3 to 5"]],
+  ["s1 2-9 parted-9 | s1", ["000a$"]],
+  ["s1 2-9 released-9 | s1", []],
+  ["s1 2-9 released-8 | s1", ["revisions 2 to 9"]],
+])("of the histories %s, those with %j are held", (words, texts) => {
+  expect(heldHistories(historiesOf(words)).map(heldText)).toEqual(texts.map((text) => expect.stringMatching(text)));
+});
+
+test("an accepted cluster releases only the history just before it, also after that one has expired", () => {
+  const [first, second, third] = historiesOf("s5 | s1 | s9");
+  const accepted = { ...third, clusterId: "b" };
+  expect([heldHistories([first, second, accepted]), heldHistories([first, accepted])]).toEqual([[first], [first]]);
+});
+
+test.each([
+  ["s1 2-3 overdue-1", undefined, 1],
+  ["s1 2-3 s3 overdue-1", 1000, 0],
+  ["s1 2-3@3601001", 1000, 0],
+  ["s1 2-3@3601002", 1000, 1],
+  ["s1 2-3@3601002", undefined, 0],
+])("with %s and an interval of %s ms, verify has %i errors about snapshots", (words, intervalMs, count) => {
+  expect(checkSnapshots(historiesOf(words)[0], intervalMs)).toHaveLength(count);
+});
+
+test.each([
+  [false, "1-1 2-4 4-5 6-6 8-9"],
+  [true, "1-1 2-6 8-9"],
+])("a long listing drops covered pieces, and keeps the holes (outline: %s)", (isOutline, expected) => {
+  const pieces = piecesOf("s1 2-2 3-3 4-4 2-4 4-5 6-6 8-8 9-9 8-9").map((one) => ({ ...one, setup: one.mark }));
+  const names = pieces.map((piece) => pathOf(piece, new Uint8Array(32)).slice(1));
+  for (const order of [names, names.toReversed()]) {
+    const listed = new Listing("h", { isOutline, foldStep: 3 }).add(order).finish();
+    expect(listed.pieces.map(({ first, last }) => `${first ?? last}-${last}`).join(" ")).toBe(expected);
+    expect([listed.isFolded, spansOf(listed.pieces)]).toEqual([true, spansOf(pieces)]);
+  }
 });
 
 const [newest] = historiesOf("s5 6-9");
@@ -99,7 +178,7 @@ test.each([
   ["its own target", {}, { kind: "compare", tail: { last: 9 } }],
   ["the same last revision", { overlap: "same" }, { kind: "continue", history: newest.name }],
   ["another last revision", { overlap: "different" }, { kind: "newHistory", history: "0002-000000000000000a" }],
-  ["a compacted last revision", { overlap: "compacted" }, { kind: "hole", history: newest.name, lostFrom: 10 }],
+  ["a compacted last revision", { overlap: "unknown" }, { kind: "unsure", history: "0002-000000000000000a" }],
   ["a cluster that went back", { head: { clusterId: "a", revision: 8 } }, { kind: "newHistory" }],
   ["another cluster", { head: other }, { kind: "otherCluster", owner: "a" }],
   ["a third cluster", { head: other, acceptedClusterId: "a" }, { kind: "otherCluster" }],
@@ -125,6 +204,7 @@ const [base] = snapshotsOf(newest.pieces);
 test.each([
   ["no reason", {}],
   ["the interval", { nowMs: 105 }],
+  ["in the future", { nowMs: -5000 }],
   ["users", { setup: "other" }],
   ["lacks a piece", { base: undefined }],
   ["many events", { eventBytes: 2 ** 26 }],
@@ -183,4 +263,33 @@ test.each([
 ])("an undo of values with %j bytes has transactions of %j keys", (sizes, counts) => {
   const differences = sizes.map((size) => ({ key: Buffer.from("k"), past: kv("k", "v".repeat(size)), now: undefined }));
   expect(toTransactions(differences, 3).map(({ length }) => length)).toEqual(counts);
+});
+
+const state = (createRevision?: number, modRevision?: number) =>
+  createRevision && kv("k", "", { createRevision, modRevision });
+
+test.each([
+  [{}, [], [9, 9], "undo"],
+  [{ isDeletedOnly: true }, [2, 2], [], "undo"],
+  [{ isDeletedOnly: true }, [], [9, 9], "leave"],
+  [{ isDeletedOnly: true }, [2, 2], [2, 9], "leave"],
+  [{ isDeletedOnly: true }, [2, 2], [9, 9], "createdAgain"],
+  [{ lostAfter: 5 }, [6, 6], [], "undo"],
+  [{ lostAfter: 5 }, [2, 6], [2, 5], "undo"],
+  [{ lostAfter: 5 }, [], [2, 5], "undo"],
+  [{ lostAfter: 5 }, [2, 6], [2, 9], "changed"],
+  [{ lostAfter: 5 }, [2, 5], [2, 9], "leave"],
+  [{ lostAfter: 5 }, [2, 5], [], "leave"],
+  [{ lostAfter: 5 }, [], [6, 6], "leave"],
+])("an undo with %j of a key that had the revisions %j and has %j decides: %s", (selection, past, now, verdict) => {
+  expect(select({ key: Buffer.from("k"), past: state(...past), now: state(...now) }, selection)).toBe(verdict);
+});
+
+test("an undo puts keys back in the order of their creation, and deletes last", () => {
+  const differences = [undefined, 7, 3].map((created) => ({
+    key: Buffer.from("k"),
+    past: state(created),
+    now: undefined,
+  }));
+  expect(toTransactions(differences, 2).flat()).toEqual(differences.toReversed());
 });

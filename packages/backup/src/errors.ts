@@ -2,6 +2,8 @@
 export class BackupError extends Error {
   override readonly name = "BackupError";
   readonly advice: string | undefined;
+  /** Lines to show between the two. */
+  details: readonly string[] = [];
 
   constructor(message: string, advice?: string) {
     super(message);
@@ -36,6 +38,9 @@ export class PieceError extends BackupError {
     this.isGone = isGone;
   }
 }
+
+/** The piece may be intact, but is encrypted to another key. */
+export class LockedPieceError extends PieceError {}
 
 /** The intact pieces do not lead to a revision. */
 export class UnrestorableError extends BackupError {}

@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
 import { parseLocation } from "./stores/location.ts";
+import { proxyFor } from "./stores/proxies.ts";
+import { retryAfterMs } from "./stores/s3-requests.ts";
 import { parseTime, periodMs, timeText } from "./times.ts";
 
 const berlin = (atMs: number): number =>
@@ -74,4 +76,37 @@ test.each([
   ["s3://b", { AWS_SECRET_ACCESS_KEY: "" }, "AWS_SECRET_ACCESS_KEY is not set"],
 ])("the target %j with %j is refused: %s", (typed, variables, message) => {
   expect(() => parseLocation(typed, { ...keys, ...variables })).toThrow(message);
+});
+
+test.each([
+  [{ HTTP_PROXY: "p:1" }, "s3.example.com", undefined],
+  [{ HTTPS_PROXY: "p:1\r" }, "s3.example.com", "http://p:1/"],
+  [{ https_proxy: "https://a:b@p", HTTPS_PROXY: "other" }, "s3.example.com", "https://a:b@p/"],
+  ...["*", "x, Example.com", ".example.com", "*.example.com", "s3.example.com:443"].map((NO_PROXY) => [
+    { HTTPS_PROXY: "p", NO_PROXY },
+    "s3.example.com",
+    undefined,
+  ]),
+  [{ HTTPS_PROXY: "p", no_proxy: "ample.com,example.com:80,10.0.0.0/8," }, "s3.example.com", "http://p/"],
+  [{ HTTPS_PROXY: "p", no_proxy: "10.0.0.0/8" }, "10.1.2.3", undefined],
+  [{ HTTPS_PROXY: "p", no_proxy: "10.0.0.0/16" }, "10.1.2.3", "http://p/"],
+  [{ HTTPS_PROXY: "p", no_proxy: "fd00::/8" }, "[fd00::1]", undefined],
+])("with %j, the proxy for https://%s is %s", (variables, host, href) => {
+  expect(proxyFor(parseLocation("s3://b", variables).proxies, "https", host, 443)?.href).toBe(href);
+});
+
+test("a proxy of another kind is refused, without its password", () => {
+  const { proxies } = parseLocation("s3://b", { HTTPS_PROXY: "socks5://a:secret@p" });
+  expect(() => proxyFor(proxies, "https", "h", 443)).toThrow(/^HTTPS_PROXY is not the URL of an HTTP proxy$/);
+});
+
+test.each([
+  [undefined, 0],
+  ["4", 4000],
+  ["soon", 0],
+  ["86400", 300_000],
+  ["Thu, 01 Jan 2026 00:00:07 GMT", 7000],
+  ["Wed, 01 Jan 2025 00:00:07 GMT", 0],
+])("Retry-After: %s asks for %i ms", (after, ms) => {
+  expect(retryAfterMs({ "retry-after": after, date: "Thu, 01 Jan 2026 00:00:00 GMT" })).toBe(ms);
 });

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { errorText, invariant } from "@quorate/base";
 import type { Decrypter, Encrypter } from "age-encryption";
-import { BackupError, isMissing, PieceError, StoreError } from "./errors.ts";
+import { BackupError, isMissing, LockedPieceError, PieceError, StoreError } from "./errors.ts";
 import { decodeEvents, encodeEvents, type Events } from "./format/events.ts";
 import {
   digestOf,
@@ -10,21 +10,25 @@ import {
   type EventsPiece,
   type History,
   type HistoryName,
-  parseHistory,
+  type Note,
+  noteName,
+  notesOf,
   parseHistoryName,
   pathOf,
   type Piece,
   type SnapshotFacts,
 } from "./format/names.ts";
+import { Listing, type ListingOptions } from "./format/listing.ts";
+import type { Patience } from "./stores/s3-requests.ts";
 import { decrypterOf, encrypterOf, pack, unpack } from "./format/packing.ts";
 import { FolderStore } from "./stores/folder.ts";
 import { parseLocation, type Variables } from "./stores/location.ts";
-import { type Chunks, joined, type Store } from "./stores/store.ts";
+import { type Chunks, joined, namesIn, type Store } from "./stores/store.ts";
 
 const formatFile = "quorate-backup.json";
 const formatVersion = 1;
 
-export interface TargetKeys {
+export interface TargetOptions extends Patience {
   /** Public keys of age, to which new pieces are encrypted. */
   readonly recipients?: readonly string[];
   /** The content of a file with secret keys of age. */
@@ -32,11 +36,13 @@ export interface TargetKeys {
 }
 
 /** Checks the settings, and does not touch the target yet. @throws BackupError */
-export async function openTarget(name: string, variables: Variables, keys: TargetKeys = {}): Promise<Target> {
-  const { recipients = [], identities } = keys;
+export async function openTarget(name: string, variables: Variables, options: TargetOptions = {}): Promise<Target> {
+  const { recipients = [], identities } = options;
   const location = parseLocation(name, variables);
   const store =
-    location.kind === "s3" ? new (await import("./stores/s3.ts")).S3Store(location) : new FolderStore(location.name);
+    location.kind === "s3"
+      ? new (await import("./stores/s3.ts")).S3Store(location, options)
+      : new FolderStore(location.name);
   const encrypter = recipients.length === 0 ? undefined : await encrypterOf(recipients);
   return new Target(store, recipients, encrypter, identities === undefined ? undefined : await decrypterOf(identities));
 }
@@ -55,24 +61,32 @@ export class Target {
   }
 
   /** Returns the histories that have pieces, the oldest first. */
-  async histories(): Promise<History[]> {
-    const names = await this.store.list("");
+  async histories(options: ListingOptions = {}): Promise<History[]> {
+    const names = await namesIn(this.store, "");
     const folders = names.sort().flatMap((name) => parseHistoryName(name) ?? []);
     if (folders.length > 0 || names.includes(formatFile)) await this.#checkFormat(names.includes(formatFile));
     const histories: History[] = [];
-    for (const folder of folders) histories.push(await this.history(folder));
+    for (const folder of folders)
+      histories.push(await this.history({ ...folder, notes: notesOf(folder.name, names) }, options));
     return histories.filter(({ pieces }) => pieces.length > 0).sort((a, b) => a.number - b.number);
   }
 
   /** Like `histories`. @throws BackupError if there is none. */
-  async existingHistories(): Promise<History[]> {
-    const histories = await this.histories();
+  async existingHistories(options: ListingOptions = {}): Promise<History[]> {
+    const histories = await this.histories(options);
     if (histories.length > 0) return histories;
     throw new BackupError(`${this.store.name} has no backup`, "Name the same target as for `quoratectl backup run`.");
   }
 
-  async history(folder: HistoryName): Promise<History> {
-    return parseHistory(folder, await this.store.list(folder.name));
+  /** Lists the pieces again. */
+  async history(folder: HistoryName & Pick<History, "notes">, options: ListingOptions = {}): Promise<History> {
+    const listing = new Listing(folder.name, options);
+    for await (const page of this.store.pages(folder.name)) listing.add(page);
+    return { ...folder, ...listing.finish() };
+  }
+
+  writeNote(history: string, note: Note): Promise<void> {
+    return this.store.write(noteName(history, note), [Buffer.from("\n")]);
   }
 
   async #checkFormat(exists: boolean): Promise<void> {
@@ -90,7 +104,7 @@ export class Target {
   /** Prepares the target for the first piece of a history. */
   async begin(history: string): Promise<void> {
     await this.store.makeFolder("");
-    if (!(await this.store.list("")).includes(formatFile))
+    if (!(await namesIn(this.store, "")).includes(formatFile))
       await this.store.write(formatFile, [Buffer.from(`{"format":${formatVersion}}\n`)]);
     await this.store.makeFolder(history);
   }
@@ -141,7 +155,7 @@ export class Target {
       if (isMissing(error)) throw new PieceError(path, "is missing", true);
       if (error instanceof StoreError) throw error;
       const cause = errorText(error);
-      if (cause.startsWith("no identity matched")) throw new PieceError(path, "fits no key in --identity");
+      if (cause.startsWith("no identity matched")) throw new LockedPieceError(path, "fits no key in --identity");
       throw new PieceError(path, `is cut or altered (${cause})`);
     }
     if (pathOf(piece, hash.digest()) !== path) throw new PieceError(path, "is cut or altered (wrong checksum)");

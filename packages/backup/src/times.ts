@@ -1,8 +1,11 @@
 /** Times and periods as people type them. */
 import { BackupError } from "./errors.ts";
 
+/** Times that differ by less do not contradict each other. A revision that was not late is at most so much older. */
+export const skewMsMax = 5000;
+
 const minuteMs = 60_000;
-const dayMs = 1440 * minuteMs;
+export const dayMs: number = 1440 * minuteMs;
 const units: readonly (readonly [RegExp, number])[] = [
   [/^(s|secs?|seconds?)$/i, 1000],
   // "M" could mean months.

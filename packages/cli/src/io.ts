@@ -57,6 +57,8 @@ export const Exit = {
   badFeature: 4,
   interrupted: 5,
   io: 6,
+  /** The command has done a part of its job, and has named the rest. */
+  incomplete: 7,
   badArgs: 128,
 } as const;
 

@@ -14,7 +14,10 @@ export interface Option {
   readonly help: string;
   /** The command line is invalid without it. */
   readonly required?: boolean;
-  /** Every character of the value counts, as in a password or a key. Other values lose quotation marks and white space. */
+  /**
+   * Every character of the value counts, as in a password or a key, also a comma in a list. Other values lose quotation
+   * marks and white space.
+   */
   readonly isExact?: boolean;
 }
 
@@ -54,7 +57,7 @@ function convert(option: Option, typed: string): OptionValue {
   if (option.kind === "int") return integer(text);
   if (option.kind === "uint") return unsigned(text);
   if (option.kind === "duration") return Math.min(durationMs(text), timerMsMax);
-  if (option.kind === "list") return settingItems(text);
+  if (option.kind === "list") return option.isExact === true ? [text] : settingItems(text);
   if (option.kind === "string") return text;
   const value = words.get(text);
   if (value === undefined) throw new Error(`strconv.ParseBool: parsing ${JSON.stringify(text)}: invalid syntax`);

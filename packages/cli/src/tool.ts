@@ -66,8 +66,9 @@ async function runCommand<C>(tool: Tool<C>, command: Command<C>, args: readonly 
     return Exit.error;
   }
   const context = await tool.prepare(io, options, words);
-  for (const { name, isExact } of options.list) {
-    if (isExact === true) warnOfStrayCharacters(`the value of --${name}`, options.string(name), (text) => io.err(text));
+  for (const { name, kind } of options.list.filter(({ isExact }) => isExact === true)) {
+    for (const value of kind === "list" ? options.strings(name) : [options.string(name)])
+      warnOfStrayCharacters(`the value of --${name}`, value, (text) => io.err(text));
   }
   try {
     return await command.run(context);

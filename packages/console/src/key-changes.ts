@@ -9,7 +9,15 @@ import {
   newRequestOp,
   shellWord,
 } from "@quorate/api";
-import { applyUndo, isCompactedError, planLines, planSummary, planUndo, type UndoPlan } from "@quorate/backup";
+import {
+  applyUndo,
+  isCompactedError,
+  planLines,
+  planSummary,
+  planUndo,
+  skipLine,
+  type UndoPlan,
+} from "@quorate/backup";
 import { goQuoteBytes, hexId, leaseHex, toLeaseId } from "@quorate/base";
 import { counted } from "@quorate/doctor";
 import type { Actions } from "./actions.ts";
@@ -114,7 +122,7 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
         ? "# No command line can contain the zero byte of this key."
         : `${ctl("undo", `--to-revision=${past}`, ...flags, change.isPrefix ? "--prefix" : "--")} ${keyWord(key)}`;
     const planAt = (basis?: number): Promise<UndoPlan> =>
-      planUndo(client, { range, past, basis }).catch((error: unknown) => {
+      planUndo(client, { ranges: [range], past, basis }).catch((error: unknown) => {
         if (!isCompactedError(error)) throw error;
         throw new Refusal(`Revision ${past} is compacted. With a continuous backup, run:\n${command("--from=TARGET")}`);
       });
@@ -131,7 +139,12 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
           basis: String(plan.basis),
         };
       },
-      run: async (basis) => applyUndo(client, await planAt(counterOf(Number(basis)))),
+      run: async (basis) => {
+        const skipped = await applyUndo(client, await planAt(counterOf(Number(basis))));
+        if (skipped.length === 0) return;
+        const summary = `The undo has skipped ${counted(skipped.length, "key")}, and has finished the rest.`;
+        throw new Refusal([summary, ...skipped.slice(0, rowsPerPage).map(skipLine)].join("\n"));
+      },
     };
   },
 

@@ -10,28 +10,38 @@
 import { ClientError, isTemporary, Status } from "@quorate/client";
 import { isCompactedError, readHead } from "../cluster.ts";
 import { BackupError, StoreError, WrongTargetError } from "../errors.ts";
-import type { History, SnapshotFacts } from "../format/names.ts";
+import { hasNote, type History, type SnapshotFacts } from "../format/names.ts";
 import { routeTo } from "../restore/coverage.ts";
 import { pause } from "../work.ts";
 import { type AgentContext, Failures } from "./context.ts";
-import { decideStart, expiredPieces, type Start, type StartFacts, tailBeforeHole } from "./decisions.ts";
-import { type Position, Recording } from "./recording.ts";
+import { decideStart, type StartFacts, tailBeforeHole } from "./decisions.ts";
+import { type Position, Recording, StalledError } from "./recording.ts";
 import { findOverlap } from "./revisions.ts";
-import { saveSnapshot } from "./snapshots.ts";
+import { startWithSnapshot } from "./fresh-start.ts";
+import { Upkeep } from "./upkeep.ts";
 
 const retryMs = { min: 250, max: 5000 } as const;
-const upkeepMs = 600_000;
+/** A cluster cannot be emptied, pass the old revision and compact it within this time. */
+const followingMs = 5000;
+const outline = { isOutline: true } as const;
 
 /** Returns the snapshot from which the newest revision can be restored. */
 const baseOf = (history: History | undefined): SnapshotFacts | undefined =>
   history && routeTo(history.pieces, history.pieces.at(-1)?.last ?? 0)?.snapshot;
 
-/** etcd 3.4 and 3.5 refuse a snapshot with a status that otherwise means a passing failure. */
-const mayPass = (error: unknown): boolean =>
-  error instanceof StoreError ? error.failure === "away" : isTemporary(error) && !error.message.startsWith("auth: ");
+function mayPass(error: unknown): boolean {
+  if (error instanceof StoreError) return error.failure === "away";
+  // After a response that was too large, the client asks for fragments.
+  if (error instanceof ClientError && error.status === Status.resourceExhausted) return true;
+  // etcd 3.4 and 3.5 refuse a snapshot with a status that otherwise means a passing failure.
+  return isTemporary(error) && !error.message.startsWith("auth: ");
+}
 
 class Agent {
   readonly #context: AgentContext;
+  readonly #upkeep: Upkeep;
+  /** Why the last attempt has ended. */
+  #lastError: unknown;
   /** The current one, or the last one. */
   #recording: Recording | undefined;
   /** The cluster for which the target was accepted. */
@@ -39,6 +49,7 @@ class Agent {
 
   constructor(context: AgentContext) {
     this.#context = context;
+    this.#upkeep = new Upkeep(context);
   }
 
   async record(): Promise<void> {
@@ -50,13 +61,16 @@ class Agent {
       try {
         const recording = new Recording(this.#context, await this.#findPosition());
         recording.needsSnapshot = last?.needsSnapshot ?? false;
+        await this.#upkeep.storeGivenKeep();
         this.#recording = recording;
+        this.#upkeep.isDue ||= recording.position.history !== last?.position.history;
         failures.clear();
         await recording.run().finally(() => {
           if (performance.now() - startedMs > retryMs.max) pauseMs = retryMs.min;
         });
       } catch (error) {
         if (signal.aborted) return;
+        this.#lastError = error;
         // Wrong settings end the command at its start. Later, the agent waits for a repair.
         if (error instanceof WrongTargetError || (this.#recording === undefined && !mayPass(error))) throw error;
         if (!isCompactedError(error)) failures.add(error);
@@ -72,7 +86,7 @@ class Agent {
     const { client, target, signal, acceptedClusterId } = this.#context;
     // This can wait long for the cluster, and another agent may write meanwhile. So the listing comes after it.
     await readHead(client, signal);
-    const newest = (await target.histories()).at(-1);
+    const newest = (await target.histories(outline)).at(-1);
     if (newest === undefined && this.#recording !== undefined)
       throw new BackupError(
         `${target.store.name} is empty now`,
@@ -80,88 +94,72 @@ class Agent {
       );
     const head = await readHead(client, signal);
     const encrypts = target.recipients.length > 0;
-    return await this.#act({ newest, head, acceptedClusterId, encrypts, overlap: undefined });
+    const overlap = this.#lastError instanceof StalledError ? "unknown" : undefined;
+    return await this.#act({ newest, head, acceptedClusterId, encrypts, overlap });
   }
 
   async #act(facts: StartFacts): Promise<Position> {
-    const { client, target, signal, metrics } = this.#context;
+    const { target, metrics } = this.#context;
     const { clusterId } = facts.head;
     const start = decideStart(facts);
     if (start.kind === "otherCluster") {
       throw new WrongTargetError(
         `${target.store.name} has the backup of cluster ${start.owner}, but the endpoints belong to cluster ${clusterId}`,
-        `Use another target. If this cluster has replaced that one, as after a restore, add --accept-cluster ${clusterId}.`,
+        `Use another target. If this cluster has replaced that one, as after a restore, add --accept-cluster ${clusterId}. ` +
+          `A restore then takes this cluster, which is at revision ${facts.head.revision}, and the old history up to revision ${facts.newest?.pieces.at(-1)?.last} expires.`,
       );
     }
     if (start.kind === "needsEncryption")
       throw new WrongTargetError(`${target.store.name} is encrypted`, "Add --encrypt-to, or use another target.");
     this.#clusterId = clusterId;
     if (start.kind === "compare")
-      return await this.#act({ ...facts, overlap: await findOverlap(client, clusterId, start.tail, signal) });
-    if (start.kind !== "continue") return await this.#startWithSnapshot(start, facts);
+      return await this.#act({ ...facts, overlap: await findOverlap(this.#context, clusterId, start.tail) });
+    if (start.kind !== "continue") {
+      const newest = facts.newest?.clusterId === clusterId ? facts.newest : undefined;
+      const known = { mayContinue: start.kind === "unsure", wasFollowing: this.#wasFollowing() };
+      return await startWithSnapshot(this.#context, { head: facts.head, newest, next: start.history, ...known });
+    }
     const base = baseOf(facts.newest);
     metrics.snapshot_timestamp_seconds = (base?.lastMs ?? 0) / 1000;
+    metrics.snapshot_overdue = Number(facts.newest !== undefined && hasNote(facts.newest, "overdue", base?.lastMs));
     const earlier = tailBeforeHole(facts.newest?.pieces ?? []);
-    const canFill = earlier !== undefined && (await findOverlap(client, clusterId, earlier, signal)) === "same";
+    const canFill = earlier !== undefined && (await findOverlap(this.#context, clusterId, earlier)) === "same";
     return { clusterId, history: start.history, tail: canFill ? earlier : start.tail, base };
   }
 
-  async #startWithSnapshot(
-    start: Extract<Start, { lostFrom: number }>,
-    { head, newest }: StartFacts,
-  ): Promise<Position> {
-    const { client, target, signal, logger, metrics } = this.#context;
-    const { kind, history, lostFrom } = start;
-    const beforeStoring = async (revision: number): Promise<void> => {
-      if (revision >= head.revision && (await readHead(client, signal)).clusterId === head.clusterId) return;
-      throw new ClientError(Status.unavailable, "the snapshot has come from a member that is not current", "");
-    };
-    await target.begin(history);
-    const reason = kind === "hole" ? "the cluster has compacted the last shipped revision" : "a history begins";
-    const base = await saveSnapshot(this.#context, { history, lostFrom, reason, beforeStoring });
-    if (kind === "hole" && base.last > lostFrom) {
-      metrics.holes_total += 1;
-      logger.log("warn", "a compaction has left a hole in the backup", { first: lostFrom, last: base.last - 1 });
-    } else if (kind === "newHistory" && newest !== undefined) {
-      logger.log("warn", "the cluster does not continue the last history", { last: newest.name, next: history });
-    }
-    return { clusterId: head.clusterId, history, tail: base, base };
+  /** Tells whether the agent has only just fallen behind, on a stream that was not lost. */
+  #wasFollowing(): boolean {
+    const hasFallenBehind = isCompactedError(this.#lastError) || this.#lastError instanceof StalledError;
+    return hasFallenBehind && performance.now() - (this.#recording?.endedMs ?? -Infinity) < followingMs;
   }
 
   /** Runs next to the recording, because a full target needs it most. */
   async keepUp(): Promise<void> {
-    const { signal, keepMs } = this.#context;
+    const { signal, target } = this.#context;
     const failures = new Failures(this.#context, "remove expired pieces");
     while (this.#clusterId === undefined && !signal.aborted) await pause(retryMs.min, signal);
-    // The first recording has just read the target itself.
-    for (let recording: Recording | undefined; !signal.aborted; recording = this.#recording) {
+    for (; !signal.aborted; await this.#upkeep.pause()) {
+      // A recording that has asked for this round has just read the target itself.
+      const recording = this.#upkeep.isDue ? undefined : this.#recording;
+      this.#upkeep.isDue = false;
       try {
-        await this.#inspect(recording);
+        const histories = await target.histories(outline).catch((error: unknown) => {
+          // A bucket that was emptied still takes pieces, but nobody can restore them.
+          if (!(error instanceof StoreError)) recording?.end(error);
+          throw error;
+        });
+        const newest = histories.at(-1);
+        if (newest?.name !== recording?.position.history)
+          recording?.end(new BackupError("the target was emptied, or another history has begun"));
+        else if (recording !== undefined && baseOf(newest) === undefined) recording.needsSnapshot = true;
+        if (newest?.clusterId === this.#clusterId) await this.#upkeep.round(histories);
         failures.clear();
       } catch (error) {
-        failures.add(error);
-        // A bucket that was emptied still takes pieces, but nobody can restore them.
-        if (!(error instanceof StoreError)) recording?.end(error);
+        if (!signal.aborted) failures.add(error);
       }
-      await pause(Math.min(upkeepMs, keepMs), signal);
     }
-  }
-
-  /** Removes expired pieces, and notices pieces that have disappeared. */
-  async #inspect(recording: Recording | undefined): Promise<void> {
-    const { target, signal, keepMs, logger } = this.#context;
-    const histories = await target.histories();
-    const newest = histories.at(-1);
-    if (newest?.name !== recording?.position.history)
-      recording?.end(new BackupError("the target was emptied, or another history has begun"));
-    else if (recording !== undefined && baseOf(newest) === undefined) recording.needsSnapshot = true;
-    if (newest?.clusterId !== this.#clusterId) return;
-    const expired = expiredPieces(histories, Date.now(), keepMs);
-    for (const { path } of expired) {
-      if (signal.aborted) return;
-      await target.store.remove(path);
-    }
-    if (expired.length > 0) logger.log("info", "removed expired pieces", { pieces: expired.length });
+    // Without them, the next agent only prunes later.
+    await this.#upkeep.storeAges().catch(() => undefined);
   }
 }
 

@@ -3,6 +3,7 @@ import type { Client } from "@quorate/client";
 import { BackupError } from "../errors.ts";
 import type { Target } from "../target.ts";
 import type { Work } from "../work.ts";
+import type { AgentClock } from "./agent-clock.ts";
 import type { AgentMetrics } from "./metrics.ts";
 
 /** What the parts of an agent share. `signal` stops them. */
@@ -11,7 +12,13 @@ export interface AgentContext extends Work {
   readonly target: Target;
   readonly logger: Logger;
   readonly metrics: AgentMetrics;
-  readonly keepMs: number;
+  readonly clock: AgentClock;
+  /** Undefined for the period that the target has stored. */
+  readonly keepMs: number | undefined;
+  /** Between two uploads of events. */
+  readonly intervalMs: number;
+  /** A watch that is behind, and delivers nothing for so long, is replaced by a snapshot. */
+  readonly stallMs: number;
   readonly snapshotIntervalMs: number;
   readonly acceptedClusterId: string | undefined;
 }

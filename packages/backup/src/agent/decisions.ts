@@ -1,10 +1,11 @@
 /** What the agent does, as pure functions. */
 import type { ClusterHead } from "../cluster.ts";
-import { type History, historyName, type Piece, type SnapshotFacts, snapshotsOf, type Tail } from "../format/names.ts";
+import { type History, historyName, type Piece, type SnapshotFacts, type Tail } from "../format/names.ts";
 import { spansOf } from "../restore/coverage.ts";
+import { skewMsMax } from "../times.ts";
 
-/** What the cluster has at the last revision of the target. */
-export type Overlap = "same" | "different" | "compacted";
+/** What the cluster has at the last revision of the target. `unknown`: it is compacted, or did not arrive in time. */
+export type Overlap = "same" | "different" | "unknown";
 
 export interface StartFacts {
   /** The newest history of the target. */
@@ -23,19 +24,20 @@ export type Start =
   /** Find the overlap, and decide again. */
   | { readonly kind: "compare"; readonly tail: Tail }
   | { readonly kind: "continue"; readonly history: string; readonly tail: Tail }
-  | { readonly kind: "newHistory" | "hole"; readonly history: string; readonly lostFrom: number };
+  /** `unsure`: only the snapshot shows whether it begins the next history, or continues the newest one. */
+  | { readonly kind: "newHistory" | "unsure"; readonly history: string };
 
 /** Decides how to go on, at the start and after each lost connection. Two agents choose the same name. */
 export function decideStart({ newest, head, acceptedClusterId, encrypts, overlap }: StartFacts): Start {
   const history = historyName((newest?.number ?? 0) + 1, head.clusterId);
-  const newHistory: Start = { kind: "newHistory", history, lostFrom: 1 };
+  const newHistory: Start = { kind: "newHistory", history };
   const tail = newest?.pieces.at(-1);
   if (newest === undefined || tail === undefined) return newHistory;
   const isOther = newest.clusterId !== head.clusterId;
   if (isOther && acceptedClusterId !== head.clusterId) return { kind: "otherCluster", owner: newest.clusterId };
   if (tail.isEncrypted && !encrypts) return { kind: "needsEncryption" };
   if (isOther || head.revision < tail.last || overlap === "different") return newHistory;
-  if (overlap === "compacted") return { kind: "hole", history: newest.name, lostFrom: tail.last + 1 };
+  if (overlap === "unknown") return { kind: "unsure", history };
   return overlap === "same" ? { kind: "continue", history: newest.name, tail } : { kind: "compare", tail };
 }
 
@@ -64,20 +66,6 @@ export function snapshotReason({ base, setup, eventBytes, nowMs, intervalMs }: S
   if (setup !== base.setup) return "users, roles or public keys have changed";
   // An export contains all these events, and must fit the quota.
   if (eventBytes >= Math.max(eventBytesMin, base.bytes / 2)) return "many events were shipped";
+  if (base.lastMs > nowMs + skewMsMax) return "the last one has a time in the future";
   return nowMs - base.lastMs >= intervalMs ? "the interval has passed" : undefined;
-}
-
-const unfinishedMsMax = 24 * 3_600_000;
-
-/** Returns the pieces that no time since `nowMs - keepMs` needs. Snapshots come first, so that no hole appears. */
-export function expiredPieces(histories: readonly History[], nowMs: number, keepMs: number): Piece[] {
-  const isOld = ({ lastMs }: Piece): boolean => lastMs <= nowMs - keepMs;
-  const current = histories.findLastIndex(({ pieces }) => snapshotsOf(pieces).some(isOld));
-  const expired = histories.flatMap(({ pieces }, at) => {
-    if (at < current && pieces.every(isOld)) return pieces;
-    const base = snapshotsOf(pieces).findLast(isOld);
-    return pieces.filter((piece) => base !== undefined && piece !== base && piece.last <= base.last && isOld(piece));
-  });
-  const abandoned = histories.flatMap((one) => one.unfinished.filter(({ lastMs }) => lastMs < nowMs - unfinishedMsMax));
-  return [...snapshotsOf(expired), ...expired.filter(({ kind }) => kind === "events"), ...abandoned];
 }

@@ -31,7 +31,8 @@ export class Merger {
   /** Takes the piece that was written next. A merge runs in the background, and is left out while another one runs. */
   add(events: Events, path: string): void {
     const bytes = events.revisions.reduce((sum, one) => sum + memoryOf(one), 0);
-    if (this.#small.length >= mergedPiecesMax || this.#bytes + bytes > pieceBytesMax) {
+    const isSetBack = (events.revisions[0]?.atMs ?? 0) < (this.#small.at(-1)?.revisions.at(-1)?.atMs ?? 0);
+    if (isSetBack || this.#small.length >= mergedPiecesMax || this.#bytes + bytes > pieceBytesMax) {
       this.#running ??= this.#merge(this.#small)
         .catch(this.#onError)
         .finally(() => {

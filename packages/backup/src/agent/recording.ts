@@ -1,5 +1,7 @@
 import { readHead } from "../cluster.ts";
 import type { SnapshotFacts, Tail } from "../format/names.ts";
+import { skewMsMax } from "../times.ts";
+import { isInDoubt } from "./agent-clock.ts";
 import { pause } from "../work.ts";
 import { type AgentContext, Failures } from "./context.ts";
 import { snapshotReason } from "./decisions.ts";
@@ -22,15 +24,23 @@ const confirmMs = 1000;
 const setupCheckMs = 5000;
 const snapshotPauseMsMax = 600_000;
 
+export class StalledError extends Error {}
+
 /** The work of an agent while one stream of its watch lasts. So long, the cluster has one history. */
 export class Recording {
   readonly position: Position;
   /** The target lacks a piece or the time of a lease, and no snapshot was saved since. */
   needsSnapshot = false;
+  /** By the monotonic clock. */
+  endedMs: number | undefined;
   readonly #ended: AbortController = new AbortController();
   /** Its signal also fires when the recording ends. */
   readonly #context: AgentContext;
   readonly #shipper: Shipper;
+  /** The agent has received all writes from before this time of the monotonic clock. */
+  #followedMs: number = performance.now();
+  /** The time of the snapshot for which the target has a note `overdue`. */
+  #notedMs: number | undefined;
 
   constructor(context: AgentContext, position: Position) {
     this.position = position;
@@ -51,6 +61,7 @@ export class Recording {
   }
 
   end(reason: unknown): void {
+    this.endedMs ??= performance.now();
     this.#ended.abort(reason);
   }
 
@@ -61,17 +72,16 @@ export class Recording {
   }
 
   async #follow(): Promise<void> {
-    const { client, signal, logger } = this.#context;
+    const { client, signal, logger, clock } = this.#context;
     const { clusterId, history, tail } = this.position;
     let lateUpTo = (await readHead(client, signal)).revision;
-    let atMs = 0;
     logger.log("info", "following the cluster", { history, revision: tail.last });
     for await (const revisions of revisionsAfter(client, clusterId, tail, signal)) {
       signal.throwIfAborted();
-      // The name of a piece has its earliest and its latest time, also if the clock is set back.
-      atMs = Math.max(atMs, Date.now());
+      const time = clock.read();
+      const isUnsure = isInDoubt(time) || performance.now() - this.#followedMs > skewMsMax;
       for (const { revision, changes } of revisions)
-        this.#shipper.add({ revision, changes, atMs, isLate: revision <= lateUpTo });
+        this.#shipper.add({ revision, changes, atMs: time.latestMs, isLate: isUnsure || revision <= lateUpTo });
       if (!this.#shipper.isFull) continue;
       await this.#until(() => !this.#shipper.isFull);
       lateUpTo = (await readHead(client, signal)).revision;
@@ -80,25 +90,63 @@ export class Recording {
 
   /** The time of the last write would also age in an idle cluster. So the agent asks whether it has everything. */
   async #confirm(): Promise<void> {
-    const { client, signal, metrics } = this.#context;
+    const { client, signal, metrics, clock } = this.#context;
+    let unshipped: { readonly revision: number; readonly atMs: number } | undefined;
     while (!signal.aborted) {
-      const askedAtMs = Date.now();
-      const shipped = this.#shipper.tail.last;
+      const [askedMs, atMs, shipped] = [performance.now(), clock.read().earliestMs, this.#shipper.tail.last];
       const { clusterId, revision } = await readHead(client, signal);
       // A proxy keeps the stream open across a restore.
       if (clusterId !== this.position.clusterId || revision < shipped) throw new Error("the cluster was replaced");
-      await this.#until(() => this.#shipper.tail.last >= revision);
-      metrics.complete_timestamp_seconds = askedAtMs / 1000;
+      await this.#untilReceived(revision);
+      this.#followedMs = askedMs;
+      unshipped ??= { revision, atMs };
+      if (this.#shipper.tail.last >= unshipped.revision) {
+        const isCurrent = this.#shipper.tail.last >= revision;
+        metrics.complete_timestamp_seconds = (isCurrent ? atMs : unshipped.atMs) / 1000;
+        unshipped = isCurrent ? undefined : { revision, atMs };
+      }
       await pause(confirmMs, signal);
+    }
+  }
+
+  /** It counts its own pauses, so a suspended process does not blame the cluster. @throws StalledError */
+  async #untilReceived(revision: number): Promise<void> {
+    const [shipper, { stallMs }] = [this.#shipper, this.#context];
+    let [received, silentMs] = [shipper.received, 0];
+    await this.#until(() => {
+      silentMs = shipper.isFull || shipper.received > received ? 0 : silentMs + pollMs;
+      received = shipper.received;
+      if (silentMs > stallMs)
+        throw new StalledError(`revision ${received + 1} did not arrive within ${stallMs / 1000} s`);
+      return received >= revision;
+    });
+  }
+
+  /** A failure leaves a note, by which `verify` knows it. */
+  async #replaceSnapshot(base: SnapshotFacts | undefined, reason: string): Promise<SnapshotFacts> {
+    const { target, metrics, signal } = this.#context;
+    const { history } = this.position;
+    try {
+      return await saveSnapshot(this.#context, async (revision) => {
+        // If a snapshot were ahead of the events, a restart of the agent would continue after it, and leave a hole.
+        await this.#until(() => this.#shipper.tail.last >= revision);
+        return { history, lostFrom: 0, reason };
+      });
+    } catch (error) {
+      signal.throwIfAborted();
+      metrics.snapshot_overdue = 1;
+      if (base !== undefined && this.#notedMs !== base.lastMs) {
+        await target.writeNote(history, { kind: "overdue", value: base.lastMs });
+        this.#notedMs = base.lastMs;
+      }
+      throw error;
     }
   }
 
   async #saveSnapshots(): Promise<void> {
     const [context, shipper] = [this.#context, this.#shipper];
-    const { signal, snapshotIntervalMs: intervalMs } = context;
+    const { signal, clock, snapshotIntervalMs: intervalMs } = context;
     const failures = new Failures(context, "keep the snapshot current");
-    // If a snapshot were ahead of the events, a restart of the agent would continue after it, and leave a hole.
-    const beforeStoring = (revision: number): Promise<void> => this.#until(() => shipper.tail.last >= revision);
     let { base } = this.position;
     let bytesAtBase = 0;
     while (!signal.aborted) {
@@ -106,10 +154,11 @@ export class Recording {
       try {
         const { shippedBytes } = shipper;
         const needs = { setup: await readSetup(context), eventBytes: shippedBytes - bytesAtBase, intervalMs };
-        const { needsSnapshot } = this;
-        const reason = snapshotReason({ ...needs, base: needsSnapshot ? undefined : base, nowMs: Date.now() });
-        if (reason !== undefined) {
-          base = await saveSnapshot(context, { history: this.position.history, lostFrom: 0, reason, beforeStoring });
+        const [{ needsSnapshot }, time] = [this, clock.read()];
+        const usable = needsSnapshot || context.metrics.snapshot_overdue > 0 ? undefined : base;
+        const reason = snapshotReason({ ...needs, base: usable, nowMs: time.latestMs });
+        if (reason !== undefined && !isInDoubt(time)) {
+          base = await this.#replaceSnapshot(base, reason);
           shipper.snapshotMs = base.lastMs;
           bytesAtBase = shippedBytes;
           if (needsSnapshot) this.needsSnapshot = false;

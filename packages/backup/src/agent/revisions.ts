@@ -5,6 +5,7 @@ import { type Client, ClientError, CompactedError, isTemporary, Status, type Wat
 import { allKeys, isCompacted, isCompactedError } from "../cluster.ts";
 import { type Change, encodeChanges, type Recorded } from "../format/events.ts";
 import { digestOf, noMark, type Tail } from "../format/names.ts";
+import type { AgentContext } from "./context.ts";
 import type { Overlap } from "./decisions.ts";
 
 export type Revision = Pick<Recorded, "revision" | "changes">;
@@ -77,28 +78,25 @@ export async function* revisionsAfter(
   }
 }
 
-const overlapTimeoutMs = 60_000;
-
 /** Reads the last revision of the target from the cluster again. */
 export async function findOverlap(
-  client: Client,
+  { client, signal, stallMs }: AgentContext,
   clusterId: string,
   tail: Tail,
-  signal: AbortSignal,
 ): Promise<Overlap> {
-  if (await isCompacted(client, Math.max(1, tail.last - 1), signal)) return "compacted";
+  if (await isCompacted(client, Math.max(1, tail.last - 1), signal)) return "unknown";
   // Every history begins without keys.
   if (tail.last === 1) return "same";
   if (tail.mark === noMark) return "different";
   const late = new AbortController();
-  const timer = setTimeout(() => late.abort(), overlapTimeoutMs);
+  const timer = setTimeout(() => late.abort(), stallMs);
   try {
     for await (const [found] of watchRevisions(client, clusterId, tail.last, AbortSignal.any([signal, late.signal])))
       return found !== undefined && digestOf(found.changes) === tail.mark ? "same" : "different";
   } catch (error) {
-    if (!isCompactedError(error)) throw error;
+    if (!isCompactedError(error) && !late.signal.aborted) throw error;
   } finally {
     clearTimeout(timer);
   }
-  return "compacted";
+  return "unknown";
 }

@@ -6,7 +6,7 @@ import { type AgentContext, Failures } from "./context.ts";
 import type { LeaseTimes } from "./lease-times.ts";
 import { memoryOf, Merger, pieceBytesMax } from "./merger.ts";
 
-const intervalMs = 1000;
+const pauseMsMax = 1000;
 /** Above this, the agent stops reading. The cluster's history keeps the further revisions. */
 const waitingBytesMax = 2 * pieceBytesMax;
 
@@ -38,8 +38,13 @@ export class Shipper {
     return this.#context.metrics.waiting_bytes >= waitingBytesMax;
   }
 
+  /** The last revision that was added. */
+  get received(): number {
+    return this.tail.last + this.#waiting.length;
+  }
+
   add(recorded: Recorded): void {
-    invariant(recorded.revision === this.tail.last + this.#waiting.length + 1, "revisions are shipped without gaps");
+    invariant(recorded.revision === this.received + 1, "revisions are shipped without gaps");
     this.#waiting.push(recorded);
     this.#context.metrics.waiting_bytes += memoryOf(recorded);
   }
@@ -50,6 +55,8 @@ export class Shipper {
     let bytes = 0;
     for (const recorded of this.#waiting) {
       if (bytes > 0 && bytes + memoryOf(recorded) > pieceBytesMax) break;
+      // The name of a piece has its earliest and its latest time, also if the clock is set back.
+      if (recorded.atMs < (revisions.at(-1)?.atMs ?? 0)) break;
       revisions.push(recorded);
       bytes += memoryOf(recorded);
     }
@@ -69,18 +76,19 @@ export class Shipper {
    * stop of the agent gives it up.
    */
   async run(watchEnded: AbortSignal): Promise<void> {
-    const { signal, metrics } = this.#context;
+    const { signal, metrics, intervalMs } = this.#context;
     const failures = new Failures(this.#context, "write to the target");
     while (!watchEnded.aborted || this.#waiting.length > 0) {
       const dueMs = performance.now() + intervalMs;
       try {
         if (this.#waiting.length > 0) await this.#shipPiece();
         failures.clear();
-        if (metrics.waiting_bytes < pieceBytesMax) await pause(dueMs - performance.now(), watchEnded);
+        while (metrics.waiting_bytes < pieceBytesMax && performance.now() < dueMs && !watchEnded.aborted)
+          await pause(Math.min(pauseMsMax, dueMs - performance.now()), watchEnded);
       } catch (error) {
         failures.add(error);
         if (signal.aborted) break;
-        await pause(intervalMs, signal);
+        await pause(pauseMsMax, signal);
       }
     }
     await this.#merger.whenIdle();

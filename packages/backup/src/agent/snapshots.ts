@@ -26,26 +26,30 @@ export async function readSetup({ client, target, signal }: AgentContext): Promi
   return digestOf(JSON.stringify([users, target.recipients.toSorted()]));
 }
 
-export interface SnapshotOrder {
+export interface Place {
   readonly history: string;
   readonly lostFrom: number;
   /** For the log. */
   readonly reason: string;
-  /** Runs before the snapshot enters the target. */
-  readonly beforeStoring: (revision: number) => Promise<void>;
 }
 
-/** The snapshot passes a local file. That shows its revision, and a slow target does not hold pages of the member. */
-export async function saveSnapshot(context: AgentContext, order: SnapshotOrder): Promise<SnapshotFacts> {
-  const { client, target, signal } = context;
-  const { history, lostFrom, reason } = order;
+/**
+ * The snapshot passes a local file. That shows its revision, and a slow target does not hold pages of the member.
+ *
+ * @param place runs before the snapshot enters the target.
+ */
+export async function saveSnapshot(
+  context: AgentContext,
+  place: (revision: number, path: string) => Promise<Place>,
+): Promise<SnapshotFacts & Pick<Place, "history">> {
+  const { client, target, signal, clock } = context;
   const setup = await readSetup(context);
   let [lastMs, bytes] = [0, 0];
   /** The last message is the SHA-256 of the others. */
   let lastBlob: Uint8Array = new Uint8Array(0);
   async function* receive(): AsyncGenerator<Uint8Array, void> {
     for await (const { blob, remainingBytes } of checkedSnapshot(client.snapshot({ signal }))) {
-      lastMs ||= Date.now();
+      lastMs ||= clock.read().latestMs;
       bytes += lastBlob.length;
       yield lastBlob;
       lastBlob = blob;
@@ -55,11 +59,12 @@ export async function saveSnapshot(context: AgentContext, order: SnapshotOrder):
   return await withScratchFile(async (path) => {
     await writeDatabase(path, receive());
     const tail = await withDatabase(path, "read", tailOf);
+    const { history, lostFrom, reason } = await place(tail.last, path);
     const facts: SnapshotFacts = { kind: "snapshot", ...tail, lastMs, lostFrom, bytes, setup };
-    await order.beforeStoring(tail.last);
     await target.write(history, facts, readDatabase(path, "Storing the snapshot:", context), lastBlob);
     context.metrics.snapshot_timestamp_seconds = lastMs / 1000;
+    context.metrics.snapshot_overdue = 0;
     context.logger.log("info", "saved a snapshot", { revision: tail.last, bytes, reason });
-    return facts;
+    return { ...facts, history };
   });
 }

@@ -3,15 +3,7 @@ import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { leasepb } from "@quorate/api";
 import { Backend } from "@quorate/backend";
-import {
-  compareBytes,
-  emptyBytes,
-  equalBytes,
-  type LeaseId,
-  silentLogger,
-  textOfBytes,
-  utf8Encode,
-} from "@quorate/base";
+import { emptyBytes, type LeaseId, silentLogger, textOfBytes, utf8Encode } from "@quorate/base";
 import {
   decodeKeyValue,
   isTombstoneKey,
@@ -21,7 +13,7 @@ import {
   storedCompactRevision,
 } from "@quorate/mvcc";
 import { NodeClock, NodeDisk } from "@quorate/platform";
-import type { KeyRange } from "../cluster.ts";
+import { contains, type KeyRange } from "../cluster.ts";
 import type { Chunks } from "../stores/store.ts";
 import type { Work } from "../work.ts";
 import { type Change, decodeChanges, encodeChanges, type Recorded } from "./events.ts";
@@ -30,7 +22,7 @@ import { digestOf, noMark, type Tail } from "./names.ts";
 /** The time to live of a lease that had ended before the agent could ask for it. */
 export const unknownLeaseSeconds = 60;
 
-const keyBucket = utf8Encode("key");
+export const keyBucket: Uint8Array = utf8Encode("key");
 const leaseBucket = utf8Encode("lease");
 const metaBucket = utf8Encode("meta");
 
@@ -97,18 +89,31 @@ export async function withDatabase<Result>(
   }
 }
 
-/** Returns the revision of a database, which etcd does not send with a snapshot. */
-export function tailOf({ batch }: Backend): Omit<Tail, "lastMs"> {
-  const cursor = batch.cursor(keyBucket);
-  const last = cursor.last() ? mainOf(cursor.key) : 1;
-  // A compaction may have removed the newest rows, if they were deletions.
-  const compacted = Math.max(1, storedCompactRevision({ get: (name) => batch.get(metaBucket, name) }));
-  if (last <= compacted) return { last: compacted, mark: noMark };
+export const compactedAt = ({ batch }: Backend): number =>
+  Math.max(1, storedCompactRevision({ get: (name) => batch.get(metaBucket, name) }));
+
+/** It rises with each change of users or roles. */
+export function authRevisionOf({ batch }: Backend): number {
+  const stored = batch.get(utf8Encode("auth"), utf8Encode("authRevision"));
+  return Math.max(1, stored === undefined ? 0 : Number(Buffer.from(stored).readBigUInt64BE()));
+}
+
+/** Returns the digest of the rows that a compaction has left of a revision, or `noMark` if there are none. */
+export function markAt({ batch }: Backend, revision: number): string {
   const changes: Change[] = [];
-  batch.range(keyBucket, revisionBound(last), undefined, (key, row) => {
+  batch.range(keyBucket, revisionBound(revision), revisionBound(revision + 1), (key, row) => {
     changes.push({ isDeletion: isTombstoneKey(key), row });
   });
-  return { last, mark: digestOf(encodeChanges(changes)) };
+  return changes.length === 0 ? noMark : digestOf(encodeChanges(changes));
+}
+
+/** Returns the revision of a database, which etcd does not send with a snapshot. */
+export function tailOf(database: Backend): Omit<Tail, "lastMs"> {
+  const cursor = database.batch.cursor(keyBucket);
+  const last = cursor.last() ? mainOf(cursor.key) : 1;
+  // A compaction may have removed the newest rows, if they were deletions.
+  const compacted = compactedAt(database);
+  return last <= compacted ? { last: compacted, mark: noMark } : { last, mark: markAt(database, last) };
 }
 
 function addLease({ batch }: Backend, id: LeaseId, seconds: number): void {
@@ -127,22 +132,16 @@ export function addRevision(database: Backend, recorded: Recorded, leases: Reado
   }
 }
 
-function contains({ key: start, rangeEnd }: KeyRange, key: Uint8Array): boolean {
-  if (rangeEnd === undefined) return equalBytes(start, key);
-  const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
-  return compareBytes(start, key) <= 0 && (isOpen || compareBytes(key, rangeEnd) < 0);
-}
-
 /** Returns what `keep` makes of the newest row of each existing key, by `textOfBytes` of the key. */
 export function liveKeys<Kept>(
   { batch }: Backend,
-  range: KeyRange,
+  ranges: readonly KeyRange[],
   keep: (row: Uint8Array) => Kept,
 ): Map<string, Kept> {
   const live = new Map<string, Kept>();
   batch.range(keyBucket, emptyBytes, undefined, (revision, row) => {
     const { key } = decodeKeyValue(row);
-    if (!contains(range, key)) return;
+    if (!ranges.some((range) => contains(range, key))) return;
     if (isTombstoneKey(revision)) live.delete(textOfBytes(key));
     else live.set(textOfBytes(key), keep(row));
   });

@@ -18,7 +18,7 @@ export interface Change {
 export interface Recorded {
   readonly revision: number;
   readonly atMs: number;
-  /** The agent was catching up, so the revision may be much older than `atMs`. */
+  /** The agent was catching up, or its clock had jumped, so the revision may be much older than `atMs`. */
   readonly isLate: boolean;
   /** From `encodeChanges`. */
   readonly changes: Buffer;

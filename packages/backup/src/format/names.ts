@@ -2,7 +2,8 @@
  * The names in a target. They tell everything that an agent needs, because it cannot read encrypted pieces.
  *
  * ```
- * quorate-backup.json
+ * quorate-backup.json, agent.json, ages.json
+ * <number>-<cluster ID>.<kind>-<value>                                            a note about a history
  * <number>-<cluster ID>/                                                          one history
  *   snapshot-<revision>-<lost from>-<time>-<bytes>-<setup>-<mark>-<checksum>.gz[.age]
  *   events-<first>-<last>-<first time>-<last time>-<mark>-<checksum>.gz[.age]
@@ -53,7 +54,32 @@ export interface HistoryName {
   readonly clusterId: string;
 }
 
+/**
+ * - `parted`: the cluster has left this history. It still had the revisions up to `value`.
+ * - `released`: an operator has agreed to that, when the history ended at the revision `value`.
+ * - `overdue`: the snapshot with the time `value` needs a successor, and an agent has failed to save one.
+ */
+export interface Note {
+  readonly kind: "parted" | "released" | "overdue";
+  readonly value: number;
+}
+
+export const noteName = (history: string, { kind, value }: Note): string => `${history}.${kind}-${value}`;
+
+export const notesOf = (history: string, names: readonly string[]): Note[] =>
+  names.flatMap((name) => {
+    const [, of, kind, value] = /^(.*)\.(parted|released|overdue)-(\d{1,16})$/.exec(name) ?? [];
+    return of === history ? [{ kind: kind as Note["kind"], value: Number(value) }] : [];
+  });
+
+export const hasNote = ({ notes }: History, kind: Note["kind"], value: number | undefined): boolean =>
+  notes.some((note) => note.kind === kind && note.value === value);
+
 export interface History extends HistoryName {
+  readonly notes: readonly Note[];
+  /** True if `pieces` leaves out some events, as `Listing` describes. */
+  readonly isFolded: boolean;
+  /** Sorted by their last revision, and then by its time. */
   readonly pieces: readonly Piece[];
   /** Files that an agent is writing, or was writing when it was killed. */
   readonly unfinished: readonly Piece[];
@@ -91,7 +117,11 @@ export function pathOf(piece: (SnapshotFacts | EventsFacts) & Omit<Stored, "path
 const pieceName =
   /^(snapshot-\d{16}-\d{1,16}(-\d{1,14}){2}-[\da-f]{16}|events(-\d{16}){2}(-\d{1,14}){2})(-[\da-f]{16}){2}\.gz(\.age)?(\.[\da-f]{8}\.part)?$/;
 
-function parsePiece(history: string, name: string): Piece {
+/** Returns undefined for a file with another name. */
+export function parsePiece(history: string, listed: string): Piece | undefined {
+  if (!pieceName.test(listed)) return undefined;
+  // Without this copy, the piece would keep the whole page of a listing in memory.
+  const name = Buffer.from(listed).toString();
   const fields = name.split("-");
   const [kind, a, b, c, d, setup = ""] = fields;
   const shared = { history, path: `${history}/${name}`, mark: fields.at(-2) ?? "", isEncrypted: name.includes(".age") };
@@ -100,13 +130,7 @@ function parsePiece(history: string, name: string): Piece {
     : { kind: "events", first: Number(a), last: Number(b), firstMs: Number(c), lastMs: Number(d), ...shared };
 }
 
-/** Ignores files with other names. The pieces are sorted by their last revision, and then by its time. */
-export function parseHistory(history: HistoryName, names: readonly string[]): History {
-  const all = names.filter((name) => pieceName.test(name)).map((name) => parsePiece(history.name, name));
-  all.sort((a, b) => a.last - b.last || a.lastMs - b.lastMs);
-  const isUnfinished = ({ path }: Piece): boolean => path.endsWith(".part");
-  return { ...history, pieces: all.filter((piece) => !isUnfinished(piece)), unfinished: all.filter(isUnfinished) };
-}
+export const isUnfinished = ({ path }: Piece): boolean => path.endsWith(".part");
 
 export const snapshotsOf = (pieces: readonly Piece[]): SnapshotPiece[] =>
   pieces.filter((piece) => piece.kind === "snapshot");

@@ -4,7 +4,7 @@ import { type EventsPiece, eventsOf, type Piece, type SnapshotPiece, snapshotsOf
 /** Revisions from `first` up to and including `last`. */
 export interface Span {
   /**
-   * - `unrecorded`: the cluster had compacted them before an agent read them.
+   * - `unrecorded`: the cluster had compacted or skipped them, or did not send them.
    * - `missing`: an agent has written a piece for `first`, which is not there.
    * - `baseless`: no snapshot precedes them, as during a pruning.
    */

@@ -6,7 +6,8 @@ import { type Span, spansOf } from "./coverage.ts";
 
 export function holeText(history: string, { state, first, last }: Span): string {
   const revisions = `revisions ${first} to ${last} of history ${history}`;
-  if (state === "unrecorded") return `the cluster had compacted the ${revisions} before an agent could read them`;
+  if (state === "unrecorded")
+    return `the cluster had compacted or skipped the ${revisions}, or did not send them to an agent`;
   if (state === "baseless") return `the snapshot before the ${revisions} is missing`;
   return `the piece with revision ${first} is missing, and the ${revisions} need it`;
 }

@@ -1,9 +1,10 @@
 /** Finds the history and the revision that a user means. */
 import { invariant } from "@quorate/base";
 import { BackupError } from "../errors.ts";
-import { eventsOf, type History } from "../format/names.ts";
+import type { Recorded } from "../format/events.ts";
+import { eventsOf, type History, type Piece } from "../format/names.ts";
 import type { Target } from "../target.ts";
-import { timeText } from "../times.ts";
+import { skewMsMax, timeText } from "../times.ts";
 import { spansOf } from "./coverage.ts";
 import { holeText, nearestText } from "./explain.ts";
 
@@ -42,18 +43,43 @@ export function chooseHistory(histories: readonly History[], wish: Wish): Histor
 
 export interface Point {
   readonly revision: number;
-  readonly warnings: readonly string[];
+  /** Why later revisions may be from before the time too. */
+  readonly doubt: string | undefined;
 }
+
+/**
+ * Finds a revision up to `revision` that was received after the time. Then one of the two has a wrong time. A time that
+ * is still in the future is known to be the wrong one.
+ */
+async function findLater(
+  target: Target,
+  pieces: readonly Piece[],
+  revision: number,
+  atMs: number,
+): Promise<Recorded | undefined> {
+  const [fromMs, toMs] = [atMs + skewMsMax, Date.now() + skewMsMax];
+  for (const piece of eventsOf(pieces)) {
+    if (piece.first > revision || piece.lastMs <= fromMs || piece.firstMs > toMs) continue;
+    const { revisions } = await target.readEvents(piece);
+    const later = revisions.find((one) => one.revision <= revision && !one.isLate && one.atMs > fromMs);
+    if (later !== undefined) return later;
+  }
+  return undefined;
+}
+
+/** Tells whether the time of a revision is after that of a later revision, or in the future. */
+const isAhead = ({ revision, atMs }: Recorded, pieces: readonly Piece[]): boolean =>
+  atMs - skewMsMax > Date.now() || pieces.some(({ last, lastMs }) => last >= revision && atMs - skewMsMax > lastMs);
 
 /** Returns the highest revision that an agent had received at a time. @throws BackupError, PieceError */
 export async function pointAt(target: Target, { name, pieces }: History, atMs: number): Promise<Point> {
   let revision = pieces.findLast(({ lastMs }) => lastMs <= atMs)?.last ?? 0;
-  const punctual = new Set<number>();
+  const punctual = new Map<number, Recorded>();
   for (const piece of eventsOf(pieces)) {
     if (piece.last <= revision || (piece.firstMs > atMs && piece.first > revision + 1)) continue;
     for (const recorded of (await target.readEvents(piece)).revisions) {
       if (recorded.atMs <= atMs) revision = Math.max(revision, recorded.revision);
-      else if (!recorded.isLate) punctual.add(recorded.revision);
+      else if (!recorded.isLate) punctual.set(recorded.revision, recorded);
     }
   }
   const spans = spansOf(pieces);
@@ -64,10 +90,18 @@ export async function pointAt(target: Target, { name, pieces }: History, atMs: n
   const hole = spans.find(({ state, first }) => state !== "restorable" && first === revision + 1);
   if (hole !== undefined && atMs > hole.firstMs)
     throw new BackupError(`the state of ${time} is unknown: ${holeText(name, hole)}`, nearestText(spans, hole.first));
-  if (punctual.has(revision + 1)) return { revision, warnings: [] };
-  const warning =
+  const next = punctual.get(revision + 1);
+  const odd = next !== undefined && isAhead(next, pieces) ? next : await findLater(target, pieces, revision, atMs);
+  if (odd !== undefined) {
+    throw new BackupError(
+      `the state of ${time} is unknown, because a clock was wrong: revision ${odd.revision} has the time ${timeText(odd.atMs)}`,
+      `Name the state with --to-revision. The last revision with an earlier time than yours is ${revision}.`,
+    );
+  }
+  if (next !== undefined) return { revision, doubt: undefined };
+  const doubt =
     revision === end.last
       ? `this history has no write after ${timeText(end.lastMs)}. If no agent ran after that, later writes are missing`
-      : `no agent was following when revision ${revision + 1} was written, so that may have been before ${time}`;
-  return { revision, warnings: [warning] };
+      : `no agent was following when revision ${revision + 1} was written, or its clock had jumped, so that may have been before ${time}`;
+  return { revision, doubt };
 }

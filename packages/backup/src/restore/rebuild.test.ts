@@ -14,7 +14,9 @@ import { encodeChanges, type Events, type Recorded } from "../format/events.ts";
 import { digestOf, historyName, noMark } from "../format/names.ts";
 import { openTarget, type Target } from "../target.ts";
 import type { Wish } from "./point.ts";
-import { exportSnapshot, rebuild } from "./rebuild.ts";
+import { exportSnapshot } from "./export.ts";
+import { checkPieces } from "./verify-pieces.ts";
+import { rebuild } from "./rebuild.ts";
 
 const history = historyName(1, "a");
 const work = { signal: new AbortController().signal, onProgress: () => undefined };
@@ -59,7 +61,7 @@ async function exported(wish: Wish = {}, from = target): Promise<string> {
   try {
     const { warnings } = await exportSnapshot(from, wish, path, work);
     const valueOf = (row: Uint8Array): string => Buffer.from(decodeKeyValue(row).value).toString();
-    const keys = await withDatabase(path, "read", (database) => liveKeys(database, allKeys, valueOf));
+    const keys = await withDatabase(path, "read", (database) => liveKeys(database, [allKeys], valueOf));
     return [keys.get("k"), ...warnings].join("; ");
   } catch (error) {
     return `${error.message}. ${error.advice}`;
@@ -127,6 +129,34 @@ test("a time gives the last revision before it, and a warning if no agent was fo
   expect(await exported({ atMs: 60 })).toMatch(/^6; this history has no write after/);
 });
 
+const future = 4_000_000_000;
+
+test.each([
+  ["has jumped ahead and back", [10, -7200, 30, 40], 35, /^5$/],
+  ["has just jumped", [10, -7200, 30, 40], 25, /^3; .*its clock had jumped/],
+  ["was far ahead, and was then corrected", [10, future, 30, 40], 35, /^5$/],
+  ["is far ahead", [10, future], 25, /a clock was wrong: revision 4.* than yours is 3/],
+  ["was ahead at the next write", [10, 7200, 30, 40], 25, /a clock was wrong: revision 4/],
+  ["was set back", [100, 200, 30, 40], 150, /a clock was wrong: revision 4.* than yours is 6/],
+  ["was corrected by a little", [10, 33, 30, 40], 31, /^5$/],
+])("a time gives the right state or an error if the clock %s", async (_how, times, wanted, expected) => {
+  await snapshot(2);
+  // In seconds, from revision 3 on. A negative one is late.
+  for (const [at, time] of times.entries())
+    await events(at + 3, at + 3, {
+      revisions: [{ ...recorded(at + 3), atMs: Math.abs(time) * 1000, isLate: time < 0 }],
+    });
+  expect(await exported({ atMs: wanted * 1000 })).toMatch(expected);
+});
+
+test("small pieces replace a damaged merged one, although a folded listing has left them out", async () => {
+  const [merged] = await Promise.all([events(3, 4), snapshot(2), events(3, 3), events(4, 4)]);
+  truncateSync(merged, 20);
+  const [listed] = await target.histories({ foldStep: 1 });
+  expect(listed.pieces).toHaveLength(2);
+  expect(await rebuild(target, listed, {}, join(dir, "out.db"), work)).toMatchObject({ revision: 4 });
+});
+
 test("merged pieces replace small ones, and a reader with an older listing finds them", async () => {
   await snapshot(2);
   const errors: unknown[] = [];
@@ -153,6 +183,10 @@ test("an encrypted target needs its secret key, and shows damage", async () => {
   const [, path] = await Promise.all([snapshot(2), events(3, 4)]);
   expect(await exported()).toContain("is encrypted. Name the file");
   expect(await exported({}, await openTarget(dir, {}, { identities: other }))).toContain("fits no key in --identity");
+  const stranger = await openTarget(dir, {}, { identities: other });
+  expect(await checkPieces(stranger, (await stranger.histories())[0], work)).toEqual([
+    { level: "error", text: expect.stringContaining("2 pieces were not checked, because they fit no key") },
+  ]);
   const reader = await openTarget(dir, {}, { identities: `# keys\r\n${other}\r\n${identity}\r\n` });
   expect(await exported({}, reader)).toBe("4");
   writeFileSync(path, flipped(readFileSync(path)));

@@ -1,7 +1,7 @@
 /** Writes the events as rows into a copy of a snapshot. No member runs meanwhile, so no lease can end. */
 import type { Backend } from "@quorate/backend";
-import { BackupError, PieceError } from "../errors.ts";
-import { addRevision, sealDatabase, withDatabase, writeDatabase } from "../format/database.ts";
+import { BackupError, LockedPieceError, PieceError, UnrestorableError } from "../errors.ts";
+import { addRevision, withDatabase, writeDatabase } from "../format/database.ts";
 import {
   digestOf,
   eventsOf,
@@ -12,18 +12,21 @@ import {
   type SnapshotPiece,
   snapshotsOf,
 } from "../format/names.ts";
-import { publishFile } from "../stores/folder.ts";
 import type { Target } from "../target.ts";
 import { timeText } from "../times.ts";
 import { mapAhead, type Work } from "../work.ts";
 import { type Route, routeTo, spansOf } from "./coverage.ts";
 import { nearestText, unrestorable } from "./explain.ts";
-import { chooseHistory, type Point, pointAt, type Wish } from "./point.ts";
+import { type Point, pointAt, type Wish } from "./point.ts";
 
-export interface Rebuilt extends Point {
+export interface Rebuilt {
+  readonly revision: number;
+  readonly warnings: readonly string[];
   readonly history: HistoryName;
   /** When the agent has received the revision. */
   readonly atMs: number;
+  /** As in `Point`. It is also one of the warnings. */
+  readonly doubt: string | undefined;
 }
 
 /** Number of pieces that are read at once. */
@@ -68,19 +71,29 @@ async function replay(
   return { atMs: lastMs, snapshotMs: newestMs };
 }
 
+export const identityAdvice = "Name the file with the secret key that belongs to the agent's --encrypt-to.";
+
+function wrongKey(failed: ReadonlyMap<string, PieceError>): UnrestorableError | undefined {
+  const locked = [...failed.values()].find((error) => error instanceof LockedPieceError);
+  return locked && new UnrestorableError(locked.message, identityAdvice);
+}
+
 /** Damage never changes the result: other pieces give the same state, or the rebuild fails. */
 export async function rebuild(target: Target, listed: History, wish: Wish, path: string, work: Work): Promise<Rebuilt> {
   const failed = new Map<string, PieceError>();
   const damage = (): string[] => [...failed.values()].filter(({ isGone }) => !isGone).map(({ message }) => message);
-  const named = { revision: wish.revision ?? listed.pieces.at(-1)?.last ?? 0, warnings: [] };
+  const named = { revision: wish.revision ?? listed.pieces.at(-1)?.last ?? 0, doubt: undefined };
   let point: Point | undefined;
   for (let history = listed; ; ) {
     try {
       point ??= wish.atMs === undefined ? named : await pointAt(target, history, wish.atMs);
       const { revision } = point;
       const route = routeTo(history.pieces, revision, wish.atMs);
-      if (route === undefined) throw unrestorable(history, revision, damage());
-      const warnings = [...point.warnings, ...damage().map((text) => `${text}; other pieces were used`)];
+      if (route === undefined) throw wrongKey(failed) ?? unrestorable(history, revision, damage());
+      const warnings = [
+        ...(point.doubt === undefined ? [] : [point.doubt]),
+        ...damage().map((text) => `${text}; other pieces were used`),
+      ];
       if (route.snapshot.setup !== routeTo(listed.pieces, revision, wish.atMs)?.snapshot.setup)
         warnings.push(`the users and roles are those of revision ${route.snapshot.last}, and may have changed since`);
       await writeDatabase(path, download(target, route.snapshot, work));
@@ -92,26 +105,17 @@ export async function rebuild(target: Target, listed: History, wish: Wish, path:
         !snapshotsOf(history.pieces).some(({ lastMs }) => lastMs === snapshotMs)
       )
         warnings.push(`the snapshot of ${timeText(snapshotMs)} is lost, so users and roles may be older than the keys`);
-      return { history, revision, atMs, warnings };
+      return { history, revision, atMs, warnings, doubt: point.doubt };
     } catch (error) {
       if (!(error instanceof PieceError)) throw error;
       failed.set(error.path, error);
       const lost = history.pieces.find((piece) => piece.path === error.path)?.last ?? 0;
-      if (error.isGone) history = await target.history(history);
+      if (error.isGone || (history.isFolded && !(error instanceof LockedPieceError)))
+        history = await target.history(history, { without: failed });
       history = { ...history, pieces: history.pieces.filter((piece) => !failed.has(piece.path)) };
       // Without the times in this piece, an earlier revision would seem to be the wanted one.
       if (point === undefined && !eventsOf(history.pieces).some(({ first, last }) => first <= lost && lost <= last))
-        throw new BackupError(error.message, nearestText(spansOf(history.pieces), lost));
+        throw wrongKey(failed) ?? new BackupError(error.message, nearestText(spansOf(history.pieces), lost));
     }
   }
-}
-
-/** Writes an ordinary snapshot file. An existing file is replaced only by a complete one. @throws BackupError */
-export async function exportSnapshot(target: Target, wish: Wish, path: string, work: Work): Promise<Rebuilt> {
-  const history = chooseHistory(await target.existingHistories(), wish);
-  return await publishFile(path, async (part) => {
-    const rebuilt = await rebuild(target, history, wish, part, work);
-    await sealDatabase(part, work);
-    return rebuilt;
-  });
 }

@@ -2,42 +2,68 @@
 import { encodeKeyValue, KvError } from "@quorate/api";
 import { check } from "@quorate/backend";
 import { bytesOfText, goQuoteBytes, textOfBytes } from "@quorate/base";
-import { type Client, ClientError } from "@quorate/client";
+import { type Client, ClientError, isTemporary, Status } from "@quorate/client";
 import { NodeDisk } from "@quorate/platform";
-import { allKeys, readHead, readKeys } from "../cluster.ts";
-import { PieceError, UnrestorableError } from "../errors.ts";
-import { liveKeys, withDatabase } from "../format/database.ts";
-import { digestOf, type History, type Piece } from "../format/names.ts";
+import { allKeys, type ClusterHead, isCompactedError, readHead, readKeys } from "../cluster.ts";
+import { UnrestorableError } from "../errors.ts";
+import { authRevisionOf, liveKeys, withDatabase } from "../format/database.ts";
+import { digestOf, hasNote, type History, snapshotsOf } from "../format/names.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { Target } from "../target.ts";
-import { timeText } from "../times.ts";
-import { mapAhead, type Work } from "../work.ts";
-import { routeTo, spansOf } from "./coverage.ts";
-import { holeText, nearestText } from "./explain.ts";
+import { skewMsMax, timeText } from "../times.ts";
+import type { Work } from "../work.ts";
+import { isBehind, storedSettings, waitForAgent, type Waiting } from "./catching-up.ts";
+import { endOf, heldAdvice, heldHistories, heldText } from "./held.ts";
 import { chooseHistory } from "./point.ts";
-import { readsMax, rebuild, type Rebuilt } from "./rebuild.ts";
+import { rebuild } from "./rebuild.ts";
+import { type Check, checkPieces } from "./verify-pieces.ts";
 
-export interface Check {
-  readonly level: "ok" | "warning" | "error";
-  readonly text: string;
+const failed = (text: string): Check => ({ level: "error", text });
+const seeLog = "See whether `quoratectl backup run` is running, and read its log.";
+
+/** What the cluster had when the check began. */
+interface Goal extends ClusterHead {
+  readonly atMs: number;
+  /** 0 for etcd 3.4, and for a user who may not read it. */
+  readonly authRevision: number;
 }
 
-const notCompared = (why: string): Check => ({ level: "warning", text: `not compared with the cluster: ${why}` });
+async function readGoal(client: Client, { signal }: Work): Promise<Goal> {
+  const [atMs, head] = [Date.now(), await readHead(client, signal)];
+  const { authRevision } = await client.auth.status({ signal }).catch(() => ({ authRevision: 0 }));
+  return { ...head, atMs, authRevision };
+}
+
+/** A backup must be verifiable after the loss of its cluster. But a cluster that refuses the question is running. */
+function notCompared(client: Client, error: unknown): Check {
+  if (!(error instanceof KvError || error instanceof ClientError)) throw error;
+  const isExcused = error.status === Status.deadlineExceeded || isCompactedError(error) || isTemporary(error);
+  const why = `${client.endpoints.join()}: ${error.message}`;
+  return {
+    level: isExcused ? "warning" : "error",
+    text: `not compared with the cluster, so later writes may be missing: ${why}`,
+  };
+}
+
+function checkAge(history: History, goal: Goal): Check {
+  if (history.clusterId !== goal.clusterId)
+    return failed(
+      `this is the backup of cluster ${history.clusterId}, but the endpoints belong to cluster ${goal.clusterId}`,
+    );
+  if (isBehind(history, goal))
+    return failed(
+      `the backup ends at revision ${endOf(history)}, but the cluster is at revision ${goal.revision}. ${seeLog}`,
+    );
+  return { level: "ok", text: `the backup has every write from before ${timeText(goal.atMs)}` };
+}
 
 /** Compares keys, and not `HashKV`, which depends on compactions. @param rows the digest of each key's row. */
-async function compare(client: Client, rebuilt: Rebuilt, rows: Map<string, string>, work: Work): Promise<Check> {
-  const { revision, history } = rebuilt;
+async function compare(client: Client, revision: number, rows: Map<string, string>, work: Work): Promise<Check> {
   const head = await readHead(client, work.signal);
-  if (head.clusterId !== history.clusterId) return notCompared(`the endpoints belong to cluster ${head.clusterId}`);
   if (head.revision < revision)
-    return {
-      level: "error",
-      text: `the cluster is only at revision ${head.revision}, so it has lost writes or was restored`,
-    };
-  const differs = (key: Uint8Array): Check => ({
-    level: "error",
-    text: `the backup and the cluster differ in the key ${goQuoteBytes(key)} at revision ${revision}`,
-  });
+    return failed(`the cluster is only at revision ${head.revision}, so it has lost writes or was restored`);
+  const differs = (key: Uint8Array): Check =>
+    failed(`the backup and the cluster differ in the key ${goQuoteBytes(key)} at revision ${revision}`);
   const count = rows.size;
   for await (const kv of readKeys(client, allKeys, revision, work.signal)) {
     const key = textOfBytes(kv.key);
@@ -50,77 +76,75 @@ async function compare(client: Client, rebuilt: Rebuilt, rows: Map<string, strin
   return { level: "ok", text: `the cluster had the same keys then, and is now at revision ${head.revision}` };
 }
 
-async function checkNewest(
-  target: Target,
-  history: History,
-  client: Client,
-  path: string,
-  work: Work,
-): Promise<Check[]> {
-  const rebuilt = await rebuild(target, history, {}, path, work);
+const lacksUsers = failed(`the backup lacks the latest change of users or roles. ${seeLog}`);
+
+interface Verifying {
+  readonly target: Target;
+  readonly client: Client;
+  readonly work: Waiting;
+  /** The check tells why there is none. */
+  readonly goal: Goal | Check;
+}
+
+async function checkState({ target, client, work, goal }: Verifying, history: History, path: string): Promise<Check[]> {
+  const { revision, atMs, warnings } = await rebuild(target, history, {}, path, work);
   const [problem] = check(new NodeDisk(), path);
-  if (problem !== undefined) return [{ level: "error", text: `the rebuilt database is damaged: ${problem.message}` }];
-  const rows = await withDatabase(path, "read", (database) => liveKeys(database, allKeys, digestOf));
-  const text = `rebuilt revision ${rebuilt.revision} of ${timeText(rebuilt.atMs)}; keys: ${rows.size}`;
-  const comparison = await compare(client, rebuilt, rows, work).catch((error: unknown) => {
-    if (!(error instanceof KvError || error instanceof ClientError)) throw error;
-    return notCompared(`${client.endpoints.join()}: ${error.message}`);
-  });
+  if (problem !== undefined) return [failed(`the rebuilt database is damaged: ${problem.message}`)];
+  const rows = await withDatabase(path, "read", (database) => liveKeys(database, [allKeys], digestOf));
+  const checks: Check[] = [
+    { level: "ok", text: `rebuilt revision ${revision} of ${timeText(atMs)}; keys: ${rows.size}` },
+    ...warnings.map((text): Check => ({ level: "warning", text })),
+  ];
+  if (atMs > Date.now() + skewMsMax) {
+    const text = "that time is in the future, so the clock of the agent or of this machine was wrong";
+    // Without the cluster, nothing else tells the age of the backup.
+    checks.push({ level: "level" in goal ? "error" : "warning", text });
+  }
+  if ("level" in goal) return [...checks, goal];
+  const age = checkAge(history, goal);
+  if (age.level !== "ok") return [...checks, age];
+  const comparison = await compare(client, revision, rows, work).catch((error: unknown) => notCompared(client, error));
+  if (comparison.level === "error") return [...checks, comparison];
   return [
-    { level: "ok", text },
-    ...rebuilt.warnings.map((one): Check => ({ level: "warning", text: one })),
+    ...checks,
     comparison,
+    (await withDatabase(path, "read", authRevisionOf)) < goal.authRevision ? lacksUsers : age,
   ];
 }
 
-async function damageOf(target: Target, piece: Piece, { signal }: Work): Promise<[Piece, string] | undefined> {
-  try {
-    for await (const _chunk of target.read(piece)) signal.throwIfAborted();
-    return undefined;
-  } catch (error) {
-    if (!(error instanceof PieceError)) throw error;
-    return error.isGone ? undefined : [piece, error.message];
-  }
-}
+const checkNewest = (verifying: Verifying, histories: readonly History[]): Promise<Check[]> =>
+  withScratchFile((path) => checkState(verifying, chooseHistory(histories, {}), path)).catch((error: unknown) => {
+    if (!(error instanceof UnrestorableError)) throw error;
+    return [failed(`${error.message}. ${error.advice}`)];
+  });
 
-const damageShownMax = 20;
+/** A large snapshot and the pause after it take less. */
+const snapshotDelayMsMax = 3_600_000;
 
-async function checkPieces(target: Target, { name, pieces }: History, work: Work): Promise<Check[]> {
-  const damaged = new Map<Piece, string>();
-  let done = 0;
-  for await (const damage of mapAhead(pieces, readsMax, (piece) => damageOf(target, piece, work))) {
-    if (damage !== undefined) damaged.set(...damage);
-    work.onProgress("Reading pieces:", ++done, pieces.length, "items");
-  }
-  const intact = pieces.filter((piece) => !damaged.has(piece));
-  const spans = spansOf(intact);
-  const text = `history ${name}: ${intact.length} of ${pieces.length} pieces are intact`;
-  const checks: Check[] = [{ level: damaged.size === 0 ? "ok" : "error", text }];
-  for (const [piece, problem] of [...damaged].slice(0, damageShownMax)) {
-    const first = piece.kind === "events" ? piece.first : piece.last;
-    const lost = [first, piece.last].find((revision) => routeTo(intact, revision) === undefined);
-    const effect = lost === undefined ? "Other pieces have its revisions." : nearestText(spans, lost);
-    checks.push({ level: "error", text: `${problem}. ${effect}` });
-  }
-  for (const hole of spansOf(pieces).filter(({ state }) => state !== "restorable")) {
-    const level = hole.state === "missing" ? "error" : "warning";
-    checks.push({ level, text: `${holeText(name, hole)}. ${nearestText(spans, hole.first)}` });
-  }
-  return checks;
+/** A snapshot that hangs leaves no note, but the events go on. */
+export function checkSnapshots(history: History, intervalMs: number = Infinity): Check[] {
+  const [base, end] = [snapshotsOf(history.pieces).at(-1), history.pieces.at(-1)];
+  if (base === undefined || end === undefined) return [];
+  const isLate = Math.min(end.lastMs, Date.now()) - base.lastMs > intervalMs + snapshotDelayMsMax;
+  if (!isLate && !hasNote(history, "overdue", base.lastMs)) return [];
+  return [failed(`the agent has failed to save a snapshot after that of ${timeText(base.lastMs)}. ${seeLog}`)];
 }
 
 /** Rebuilds the newest state, compares it with the cluster if that answers, and reads every piece. */
-export async function verifyTarget(target: Target, client: Client, work: Work): Promise<Check[]> {
-  const histories = await target.existingHistories();
-  const checks: Check[] = [];
-  try {
-    // This comes first, because the cluster may soon compact the revision.
-    const newest = chooseHistory(histories, {});
-    checks.push(...(await withScratchFile((path) => checkNewest(target, newest, client, path, work))));
-  } catch (error) {
-    if (!(error instanceof UnrestorableError)) throw error;
-    checks.push({ level: "error", text: `${error.message}. ${error.advice}` });
+export async function verifyTarget(target: Target, client: Client, work: Waiting): Promise<Check[]> {
+  const goal = await readGoal(client, work).catch((error: unknown) => notCompared(client, error));
+  const verifying = { target, client, work, goal };
+  let histories = await waitForAgent(target, (newest) => "level" in goal || !isBehind(newest, goal), work);
+  // This comes first, because the cluster may soon compact the revision.
+  let checks = await checkNewest(verifying, histories);
+  if (checks.includes(lacksUsers)) {
+    const setupOf = ({ pieces }: History): string | undefined => snapshotsOf(pieces).at(-1)?.setup;
+    const old = setupOf(chooseHistory(histories, {}));
+    histories = await waitForAgent(target, (newest) => setupOf(newest) !== old, work);
+    checks = await checkNewest(verifying, histories);
   }
+  checks.push(...checkSnapshots(chooseHistory(histories, {}), (await storedSettings(target)).snapshotIntervalMs));
+  for (const held of heldHistories(histories)) checks.push(failed(`${heldText(held)}. ${heldAdvice(target, held)}`));
   for (const history of histories) checks.push(...(await checkPieces(target, history, work)));
   return checks;
 }

@@ -1,12 +1,13 @@
 import { randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { mkdir, readdir, rename, rm, rmdir, writeFile } from "node:fs/promises";
+import { mkdir, opendir, rename, rm, rmdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { DiskError } from "@quorate/base";
 import { NodeDisk } from "@quorate/platform";
-import { isMissing, StoreError } from "../errors.ts";
+import { StoreError } from "../errors.ts";
 import type { Chunks, Store } from "./store.ts";
 
+const pageNames = 1000;
 const refusals: readonly string[] = ["EACCES", "EPERM", "EROFS", "ENOTDIR", "EEXIST", "EISDIR", "ENAMETOOLONG"];
 
 /** Some file systems cannot sync a directory. The file itself is durable then. */
@@ -46,13 +47,15 @@ export class FolderStore implements Store {
     throw new StoreError(failure, `cannot use the folder ${this.name}: ${message}`);
   };
 
-  async list(folder: string): Promise<string[]> {
+  async *pages(folder: string): AsyncGenerator<string[], void> {
+    const page: string[] = [];
     try {
-      return await readdir(join(this.name, folder)).catch(this.#fail);
+      for await (const { name } of await opendir(join(this.name, folder), { bufferSize: pageNames }))
+        if (page.push(name) === pageNames) yield page.splice(0);
     } catch (error) {
-      if (isMissing(error)) return [];
-      throw error;
+      if ((error as NodeJS.ErrnoException).code !== "ENOENT") this.#fail(error);
     }
+    yield page;
   }
 
   async *read(path: string): AsyncGenerator<Uint8Array, void> {

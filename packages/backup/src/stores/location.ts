@@ -1,8 +1,15 @@
-/** Where a target is: the text of the user, and AWS's variables. Nothing else is asked for credentials. */
+/** Where a target is: the text of the user, and AWS's variables. */
 import { cleanSetting, doubtfulPart, typedVariableName } from "@quorate/base";
 import { BackupError } from "../errors.ts";
+import { type Proxies, readProxies } from "./proxies.ts";
 
 export type Variables = Readonly<Record<string, string | undefined>>;
+
+export interface Credentials {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken?: string;
+}
 
 export interface S3Location {
   readonly kind: "s3";
@@ -12,11 +19,9 @@ export interface S3Location {
   /** Empty, or with a slash at its end. */
   readonly prefix: string;
   readonly region: string;
-  readonly credentials: {
-    readonly accessKeyId: string;
-    readonly secretAccessKey: string;
-    readonly sessionToken?: string;
-  };
+  /** Undefined if the variables have none. AWS's chain of providers is asked then. */
+  readonly credentials: Credentials | undefined;
+  readonly proxies: Proxies;
   /** Empty for the authorities of the system. */
   readonly authoritiesFile: string;
 }
@@ -49,7 +54,7 @@ function s3Location(name: string, variables: Variables): S3Location {
     if (/^[ -~]+$/.test(value)) return value;
     throw new BackupError(
       `${variable} ${value === "" ? "is not set" : "has characters that are not printable ASCII"}`,
-      "S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Profiles and the roles of machines are not read.",
+      "Set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For a profile or a role, set none of them.",
     );
   };
   return {
@@ -58,11 +63,15 @@ function s3Location(name: string, variables: Variables): S3Location {
     bucketUrl: bucketUrlOf(bucket, region, first("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")),
     prefix: path.map((part) => part && `${part}/`).join(""),
     region,
-    credentials: {
-      accessKeyId: secret("AWS_ACCESS_KEY_ID"),
-      secretAccessKey: secret("AWS_SECRET_ACCESS_KEY"),
-      ...(first("AWS_SESSION_TOKEN") !== "" && { sessionToken: secret("AWS_SESSION_TOKEN") }),
-    },
+    credentials:
+      first("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY") === ""
+        ? undefined
+        : {
+            accessKeyId: secret("AWS_ACCESS_KEY_ID"),
+            secretAccessKey: secret("AWS_SECRET_ACCESS_KEY"),
+            ...(first("AWS_SESSION_TOKEN") !== "" && { sessionToken: secret("AWS_SESSION_TOKEN") }),
+          },
+    proxies: readProxies(first),
     authoritiesFile: first("AWS_CA_BUNDLE"),
   };
 }

@@ -6,11 +6,11 @@ import { createHash } from "node:crypto";
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { errorText } from "@quorate/base";
-import { readBytes, readSystemAuthorities } from "@quorate/platform";
 import type { XmlElement } from "@rgrove/parse-xml";
-import { BackupError, StoreError, type StoreFailure } from "../errors.ts";
+import { StoreError, type StoreFailure } from "../errors.ts";
 import { pause } from "../work.ts";
 import type { S3Location } from "./location.ts";
+import { S3Access, silenceMsMax } from "./s3-access.ts";
 import { joined } from "./store.ts";
 
 export interface S3Request {
@@ -22,9 +22,32 @@ export interface S3Request {
   readonly body?: Uint8Array;
 }
 
-const attemptsMax = 5;
-const firstPauseMs = 100;
-const silenceMsMax = 30_000;
+/** How long a request is repeated, after its first attempts. */
+export interface Patience {
+  readonly patienceMs?: number;
+  /** Ends the patience. */
+  readonly signal?: AbortSignal;
+}
+
+const attemptsMin = 5;
+const patienceMsDefault = 120_000;
+const pauseMs = { first: 100, max: 5000, askedMax: 300_000 } as const;
+const endedCredentials: readonly string[] = [
+  "ExpiredToken",
+  "InvalidToken",
+  "InvalidAccessKeyId",
+  "TokenRefreshRequired",
+];
+
+class Refusal extends StoreError {
+  retryAfterMs = 0;
+}
+
+/** `Retry-After` has seconds or a date. The date counts from that of the answer, because the own clock may differ. */
+export function retryAfterMs({ "retry-after": after = "", date = "" }: IncomingMessage["headers"]): number {
+  const ms = /^[\d.]+$/.test(after) ? Number(after) * 1000 : Date.parse(after) - (Date.parse(date) || Date.now());
+  return Math.min(Math.max(0, ms || 0), pauseMs.askedMax);
+}
 
 export const childrenOf = (parent: XmlElement | undefined, name: string): XmlElement[] =>
   (parent?.children ?? []).filter((child): child is XmlElement => "name" in child && child.name === name);
@@ -55,22 +78,22 @@ async function documentOf(response: IncomingMessage): Promise<XmlElement | undef
 
 export class S3Requests {
   readonly #location: S3Location;
-  readonly #authorities: Buffer | string | undefined;
+  readonly #access: S3Access;
+  readonly #patience: Patience;
+  /** Until then, a failure may come from a typo, which should show soon. */
+  #hasAnswered = false;
 
-  constructor(location: S3Location) {
+  constructor(location: S3Location, patience: Patience) {
     this.#location = location;
-    const { authoritiesFile } = location;
-    try {
-      this.#authorities = authoritiesFile === "" ? readSystemAuthorities() : readBytes(authoritiesFile);
-    } catch (error) {
-      throw new BackupError(`cannot read AWS_CA_BUNDLE: ${errorText(error)}`);
-    }
+    this.#access = new S3Access(location);
+    this.#patience = patience;
   }
 
-  /** Makes one attempt. The caller must read the response, and pass errors to `backOff`. */
+  /** Makes one attempt. The caller must read the response, and pass errors to the result of `retries`. */
   async open({ method, path, query = {}, headers, body }: S3Request): Promise<IncomingMessage> {
     const { AwsV4Signer } = await import("../backup-libraries.ts");
-    const { bucketUrl, prefix, region, credentials } = this.#location;
+    const { bucketUrl, prefix, region } = this.#location;
+    const [credentials, agents] = [await this.#access.credentials(), await this.#access.agents()];
     const url = new URL([bucketUrl, ...(path === undefined ? [] : (prefix + path).split("/").map(encoded))].join("/"));
     const pairs = Object.entries(query).map(([name, value]) => `${name}=${encoded(value)}`);
     url.search = pairs.join("&");
@@ -84,47 +107,78 @@ export class S3Requests {
     const signer = new AwsV4Signer({ ...credentials, service: "s3", region, method, url: url.href, headers: all });
     const signed = Object.fromEntries((await signer.sign()).headers);
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const options = { method, headers: signed, timeout: silenceMsMax, ca: this.#authorities };
-      const request = (url.protocol === "https:" ? httpsRequest : httpRequest)(url, options, resolve);
-      request.on("timeout", () => request.destroy(new Error(`no answer for ${silenceMsMax / 1000} s`)));
+      const [send, agent] =
+        url.protocol === "https:" ? [httpsRequest, agents.httpsAgent] : [httpRequest, agents.httpAgent];
+      const request = send(url, { method, headers: signed, timeout: silenceMsMax, agent }, resolve);
+      const giveUp = (): void => {
+        const error = new Error(`no answer for ${silenceMsMax / 1000} s`);
+        request.destroy(error);
+        reject(error);
+      };
+      // The request has no socket, and so no timeout, until a proxy has answered.
+      const connecting = setTimeout(giveUp, silenceMsMax).unref();
+      request.on("socket", () => clearTimeout(connecting)).setTimeout(silenceMsMax, giveUp);
       request.on("error", reject).end(body);
     });
-    if ((response.statusCode ?? 0) >= 300) throw this.#refusal(response, await documentOf(response));
-    return response;
+    this.#hasAnswered = true;
+    // A proxy or a login page can answer with 200 in place of the server.
+    const { etag = "", "content-type": type = "" } = response.headers;
+    const isForeign = etag === "" && (method === "PUT" || (method === "GET" && type.startsWith("text/html")));
+    if ((response.statusCode ?? 0) < 300 && !isForeign) return response;
+    const document = await documentOf(response);
+    const refusal = this.#refusal(response, document);
+    const isRenewed =
+      endedCredentials.includes(fieldOf(document, "Code")) && (await this.#access.maybeRenew(credentials));
+    throw isRenewed ? new StoreError("away", refusal.message) : refusal;
   }
 
-  #refusal({ statusCode = 0, headers }: IncomingMessage, document: XmlElement | undefined): StoreError {
+  #refusal({ statusCode = 0, headers }: IncomingMessage, document: XmlElement | undefined): Refusal {
     const { name, region } = this.#location;
     const code = fieldOf(document, "Code");
     const words = [...new Set([code, fieldOf(document, "Message")])].filter(Boolean).join(": ");
     const home = String(headers["x-amz-bucket-region"] ?? fieldOf(document, "Region")) || region;
-    const access = "Check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN, and the policy of the bucket.";
+    const access = "Check the credentials, and the policy of the bucket.";
     const advice = home !== region ? `Set AWS_REGION=${home}.` : statusCode === 403 ? access : undefined;
-    const message = `${name} answers with status ${statusCode}: ${words || "this is no answer of S3"}`;
-    return new StoreError(failureOf(statusCode, code), message, advice);
+    const foreign = `this answer from ${this.#access.way} is not one of S3${statusCode < 300 ? ", and has no ETag" : ""}`;
+    const message = `${name} answers with status ${statusCode}: ${words || foreign}`;
+    const refusal = new Refusal(failureOf(statusCode, code), message, advice);
+    refusal.retryAfterMs = retryAfterMs(headers);
+    return refusal;
   }
 
-  /** Waits with exponential backoff and jitter. @throws StoreError if no further attempt should be made. */
-  async backOff(error: unknown, attempts: number): Promise<void> {
-    const { name, bucketUrl } = this.#location;
-    const known =
-      error instanceof StoreError
-        ? error
-        : new StoreError("away", `cannot reach ${name} at ${new URL(bucketUrl).origin}: ${errorText(error)}`);
-    if (known.failure !== "away" || attempts >= attemptsMax) throw known;
-    await pause(Math.random() * firstPauseMs * 2 ** attempts);
+  /**
+   * Returns the function to call after each failure of one request. It waits with exponential backoff and jitter, and
+   * throws a `StoreError` if no further attempt should be made.
+   */
+  retries(): (error: unknown) => Promise<void> {
+    const { patienceMs = patienceMsDefault, signal } = this.#patience;
+    let attempts = 0;
+    let endMs: number | undefined;
+    return async (error) => {
+      const unreached = `cannot reach ${this.#location.name} at ${this.#access.way}: ${errorText(error)}`;
+      const known = error instanceof StoreError ? error : new StoreError("away", unreached);
+      if (known.failure !== "away") throw known;
+      endMs ??= performance.now() + patienceMs;
+      // This comes before giving up, because an agent would ask again at once.
+      const askedMs = known instanceof Refusal ? known.retryAfterMs : 0;
+      await pause(askedMs, signal);
+      const isStopping = signal?.aborted === true;
+      const isPatient = this.#hasAnswered && !isStopping && performance.now() < endMs;
+      if ((++attempts >= attemptsMin && !isPatient) || (isStopping && askedMs > 0)) throw known;
+      await pause(Math.random() * Math.min(pauseMs.first * 2 ** attempts, pauseMs.max), signal);
+    };
   }
 
   /** Repeats a request until it succeeds. @param field an element that only a successful answer has. */
   async call(request: S3Request, field?: string): Promise<{ etag: string; document: XmlElement | undefined }> {
-    for (let attempts = 1; ; attempts++) {
+    for (const backOff = this.retries(); ; ) {
       try {
         const response = await this.open(request);
         const document = await documentOf(response);
         if (field !== undefined && childrenOf(document, field).length === 0) throw this.#refusal(response, document);
         return { etag: response.headers.etag ?? "", document };
       } catch (error) {
-        await this.backOff(error, attempts);
+        await backOff(error);
       }
     }
   }

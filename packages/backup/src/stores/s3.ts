@@ -1,6 +1,6 @@
 import { isMissing, StoreError } from "../errors.ts";
 import type { S3Location } from "./location.ts";
-import { childrenOf, fieldOf, S3Requests } from "./s3-requests.ts";
+import { childrenOf, fieldOf, type Patience, S3Requests } from "./s3-requests.ts";
 import type { Chunks, Store } from "./store.ts";
 
 /** S3 takes 10,000 parts of at least 5 MiB, so a file can have 78 GiB. Some servers need parts of equal size. */
@@ -32,23 +32,22 @@ export class S3Store implements Store {
   readonly #prefix: string;
   readonly #requests: S3Requests;
 
-  constructor(location: S3Location) {
+  constructor(location: S3Location, patience: Patience) {
     this.name = location.name;
     this.#prefix = location.prefix;
-    this.#requests = new S3Requests(location);
+    this.#requests = new S3Requests(location, patience);
   }
 
-  async list(folder: string): Promise<string[]> {
+  async *pages(folder: string): AsyncGenerator<string[], void> {
     const prefix = this.#prefix + (folder && `${folder}/`);
-    const names: string[] = [];
     for (let token = ""; ; ) {
       const query = { "list-type": "2", delimiter: "/", prefix, ...(token !== "" && { "continuation-token": token }) };
       const { document } = await this.#requests.call({ method: "GET", query }, "Name");
       const files = childrenOf(document, "Contents").map((one) => fieldOf(one, "Key"));
       const folders = childrenOf(document, "CommonPrefixes").map((one) => fieldOf(one, "Prefix"));
-      for (const key of [...files, ...folders]) names.push(key.slice(prefix.length).replace(/\/$/, ""));
+      yield [...files, ...folders].map((key) => key.slice(prefix.length).replace(/\/$/, ""));
       // A page may be short or empty although more follow.
-      if (fieldOf(document, "IsTruncated") !== "true") return names;
+      if (fieldOf(document, "IsTruncated") !== "true") return;
       token = fieldOf(document, "NextContinuationToken");
       if (token === "") throw new StoreError("refused", `the server of ${this.name} does not support ListObjectsV2`);
     }
@@ -56,7 +55,7 @@ export class S3Store implements Store {
 
   /** A broken download continues where it has ended. */
   async *read(path: string): AsyncGenerator<Uint8Array, void> {
-    for (let attempts = 1, at = 0; ; attempts++) {
+    for (let backOff = this.#requests.retries(), at = 0; ; ) {
       try {
         const headers = at === 0 ? {} : { range: `bytes=${at}-` };
         const response = await this.#requests.open({ method: "GET", path, headers });
@@ -65,12 +64,12 @@ export class S3Store implements Store {
           response.destroy(new Error("the download cannot be continued"));
         for await (const chunk of response as AsyncIterable<Buffer>) {
           at += chunk.length;
-          attempts = 1;
+          backOff = this.#requests.retries();
           yield chunk;
         }
         return;
       } catch (error) {
-        await this.#requests.backOff(error, attempts);
+        await backOff(error);
       }
     }
   }

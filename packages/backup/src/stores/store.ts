@@ -4,8 +4,8 @@ export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 export interface Store {
   /** As the user has named it. */
   readonly name: string;
-  /** Returns the names of the files and folders in a folder. A missing folder is empty. */
-  list(folder: string): Promise<string[]>;
+  /** Yields the names of the files and folders in a folder, in any order. A missing folder is empty. */
+  pages(folder: string): AsyncIterable<readonly string[]>;
   read(path: string): AsyncIterable<Uint8Array>;
   /** Call it before the first `write` to a folder. */
   makeFolder(folder: string): Promise<void>;
@@ -13,6 +13,13 @@ export interface Store {
   write(path: string, content: Chunks): Promise<void>;
   /** A missing file is no error. A folder disappears with its last file. */
   remove(path: string): Promise<void>;
+}
+
+/** For a folder with few files. */
+export async function namesIn(store: Store, folder: string): Promise<string[]> {
+  const names: string[] = [];
+  for await (const page of store.pages(folder)) names.push(...page);
+  return names;
 }
 
 export async function joined(chunks: Chunks): Promise<Buffer> {

@@ -1,4 +1,4 @@
-import { type History, historyName, noMark, type Piece } from "../format/names.ts";
+import { type History, historyName, noMark, notesOf, type Piece } from "../format/names.ts";
 
 /**
  * Makes pieces from words such as `s5` (a snapshot), `s9<7` (one after the loss of revisions from 7 on) and `6-8`
@@ -21,10 +21,15 @@ export function piecesOf(words: string): Piece[] {
   return pieces.sort((a, b) => a.last - b.last || a.lastMs - b.lastMs);
 }
 
-/** A bar separates the histories. They belong to the cluster `a`. */
+/** A bar separates the histories. They belong to the cluster `a`. A word such as `parted-4` is a note. */
 export const historiesOf = (words: string): History[] =>
   words.split(" | ").map((text, at) => {
-    return { name: historyName(at + 1, "a"), number: at + 1, clusterId: "a", pieces: piecesOf(text), unfinished: [] };
+    const names = { name: historyName(at + 1, "a"), number: at + 1, clusterId: "a" };
+    const notes = notesOf(
+      "",
+      text.split(" ").map((word) => `.${word}`),
+    );
+    return { ...names, pieces: piecesOf(text.replace(/ [a-z]+-\d+/g, "")), unfinished: [], notes, isFolded: false };
   });
 
 export const wordsOf = (pieces: readonly Piece[]): string => pieces.map(({ path }) => path).join(" ");

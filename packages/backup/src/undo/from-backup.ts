@@ -4,22 +4,28 @@ import type { Client } from "@quorate/client";
 import { type KeyRange, readHead } from "../cluster.ts";
 import { BackupError } from "../errors.ts";
 import { liveKeys, withDatabase } from "../format/database.ts";
-import { chooseHistory, type Wish } from "../restore/point.ts";
+import { isBehind, waitForAgent, type Waiting } from "../restore/catching-up.ts";
+import { chooseSafely } from "../restore/choice.ts";
+import type { Wish } from "../restore/point.ts";
+import type { History } from "../format/names.ts";
 import { rebuild, type Rebuilt } from "../restore/rebuild.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { Target } from "../target.ts";
-import type { Work } from "../work.ts";
 
-/** Returns the keys of a range in a backup of the client's cluster, in order. @throws BackupError */
+/** Returns the keys of some ranges in a backup of the client's cluster, in order. @throws BackupError */
 export async function keysInBackup(
   client: Client,
   target: Target,
-  wish: Wish & { readonly range: KeyRange },
-  work: Work,
+  wish: Wish & { readonly ranges: readonly KeyRange[] },
+  work: Waiting,
 ): Promise<Rebuilt & { readonly keys: readonly KeyValue[] }> {
-  const { clusterId } = await readHead(client, work.signal, wish.range.key);
-  const histories = await target.existingHistories();
-  const history = chooseHistory(histories, wish);
+  const head = await readHead(client, work.signal, wish.ranges[0]?.key);
+  const { clusterId } = head;
+  const { atMs } = wish;
+  const hasTime = (newest: History): boolean =>
+    atMs === undefined || !isBehind(newest, head) || newest.pieces.some(({ lastMs }) => lastMs > atMs);
+  const histories = await waitForAgent(target, hasTime, work);
+  const history = await chooseSafely(target, histories, wish, work);
   if (wish.history === undefined && !histories.some((one) => one.clusterId === clusterId)) {
     throw new BackupError(
       `${target.store.name} has the backup of cluster ${history.clusterId}, but the endpoints belong to cluster ${clusterId}`,
@@ -28,7 +34,16 @@ export async function keysInBackup(
   }
   return await withScratchFile(async (path) => {
     const rebuilt = await rebuild(target, history, wish, path, work);
-    const rows = await withDatabase(path, "read", (database) => liveKeys(database, wish.range, copyBytes));
+    // An earlier state than the wanted one would delete good keys.
+    const isCurrent =
+      history === histories.at(-1) && history.clusterId === clusterId && rebuilt.revision === head.revision;
+    if (rebuilt.doubt !== undefined && !isCurrent) {
+      throw new BackupError(
+        `the backup does not know the state of that time: ${rebuilt.doubt}`,
+        `The cluster is at revision ${head.revision}. The last known state before that time is --to-revision ${rebuilt.revision}. With --deleted-only, it removes no newer key.`,
+      );
+    }
+    const rows = await withDatabase(path, "read", (database) => liveKeys(database, wish.ranges, copyBytes));
     const keys = [...rows.values()].map((row) => decodeKeyValue(row));
     return { ...rebuilt, keys: keys.sort((a, b) => compareBytes(a.key, b.key)) };
   });

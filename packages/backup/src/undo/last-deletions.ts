@@ -1,28 +1,89 @@
-import { type Client, CompactedError, FilterType } from "@quorate/client";
-import { type KeyRange, readHead } from "../cluster.ts";
+/** Helps to find the revision of a mistake. */
+import { decodeKeyValue } from "@quorate/api";
+import { copyBytes } from "@quorate/base";
+import { type Client, CompactedError, FilterType, type WatchEvent } from "@quorate/client";
+import { isCompactedError, type KeyRange, readHead } from "../cluster.ts";
+import { mapAhead } from "../work.ts";
+import { type Burst, burstsOf, type Deletion } from "./bursts.ts";
+import { isMarkedForDeletion } from "./kubernetes.ts";
 
 const revisionsMax = 100_000;
-/** A watch of a range does not tell when it has caught up. */
-const searchMs = 2000;
+const progressMs = 200;
+const burstsMax = 5;
+const readsMax = 32;
 
-/** Helps to find the revision of a mistake. @returns the number of deleted keys by revision, the oldest first. */
-export async function lastDeletions(client: Client, range: KeyRange): Promise<Map<number, number>> {
-  const { revision } = await readHead(client, undefined, range.key);
-  const counts = new Map<number, number>();
-  const signal = AbortSignal.timeout(searchMs);
-  for (let startRevision = Math.max(1, revision - revisionsMax); !signal.aborted && !counts.has(revision); ) {
-    try {
-      for await (const { events } of client.watch(
-        { ...range, startRevision, filters: [FilterType.NOPUT] },
-        { signal },
-      )) {
-        for (const { kv } of events) counts.set(kv.modRevision, (counts.get(kv.modRevision) ?? 0) + 1);
-        if (counts.has(revision)) break;
-      }
-    } catch (error) {
-      if (error instanceof CompactedError) startRevision = error.compactRevision;
-      else if (!signal.aborted) throw error;
+export interface Search {
+  readonly bursts: readonly Burst[];
+  /** The search began with this revision. */
+  readonly first: number;
+  /** False if the member fell silent, and has not confirmed the end. Old versions of etcd cannot confirm it. */
+  readonly isComplete: boolean;
+}
+
+/** A deletion whose last value was marked has its key. */
+type Found = Deletion & { readonly key?: Uint8Array };
+
+function toFound({ kv: { key, modRevision: deleted }, prevKv }: WatchEvent): Found {
+  const [created, written] = [prevKv?.createRevision ?? 0, prevKv?.modRevision ?? 0];
+  const isMarked = prevKv !== undefined && isMarkedForDeletion(prevKv.value);
+  return { created, written, begun: deleted, deleted, ...(isMarked && { key: copyBytes(key) }) };
+}
+
+/** Goes back to the last value without a mark. If that is compacted, only a backup has it. */
+async function beforeMark(client: Client, { key, ...deletion }: Found): Promise<Deletion> {
+  if (key === undefined) return deletion;
+  const revision = deletion.written - 1;
+  const { kvs } = await client.range({ key, revision }).catch((error: unknown) => {
+    if (isCompactedError(error)) return { kvs: [] };
+    throw error;
+  });
+  const earlier = kvs[0] && decodeKeyValue(kvs[0]);
+  const found = { ...deletion, written: earlier?.modRevision ?? revision, begun: deletion.written };
+  return earlier !== undefined && isMarkedForDeletion(earlier.value)
+    ? await beforeMark(client, { ...found, key })
+    : found;
+}
+
+async function searchRange(
+  client: Client,
+  range: KeyRange,
+  revisions: { readonly first: number; readonly last: number },
+  silenceMs: number,
+): Promise<Omit<Search, "bursts"> & { readonly found: Found[] }> {
+  const { first, last } = revisions;
+  const found: Found[] = [];
+  const silence = new AbortController();
+  const timer = setTimeout(() => silence.abort(), silenceMs);
+  try {
+    const request = { ...range, startRevision: first, prevKv: true, filters: [FilterType.NOPUT] };
+    for await (const { header, events } of client.watch(request, { signal: silence.signal })) {
+      for (const event of events) found.push(toFound(event));
+      if ((events.at(-1)?.kv.modRevision ?? header.revision) >= last) return { found, first, isComplete: true };
+      if (events.length > 0) timer.refresh();
     }
+  } catch (error) {
+    if (error instanceof CompactedError)
+      return await searchRange(client, range, { first: error.compactRevision, last }, silenceMs);
+    if (!silence.signal.aborted) throw error;
+  } finally {
+    clearTimeout(timer);
   }
-  return counts;
+  return { found, first, isComplete: false };
+}
+
+/** @param silenceMs how long to wait for the next deletion. */
+export async function lastDeletions(client: Client, ranges: readonly KeyRange[], silenceMs: number): Promise<Search> {
+  const { revision: last } = await readHead(client, undefined, ranges[0]?.key);
+  const revisions = { first: Math.max(1, last - revisionsMax), last };
+  const asking = setInterval(() => client.requestProgress(), progressMs);
+  const searching = ranges.map((range) => searchRange(client, range, revisions, silenceMs));
+  const searches = await Promise.all(searching).finally(() => clearInterval(asking));
+  const deletions: Deletion[] = [];
+  const found = searches.flatMap((search) => search.found);
+  for await (const deletion of mapAhead(found, readsMax, (one) => beforeMark(client, one))) deletions.push(deletion);
+  return {
+    bursts: burstsOf(deletions, burstsMax),
+    first: Math.max(...searches.map(({ first }) => first)),
+    isComplete: searches.every(({ isComplete }) => isComplete),
+  };
 }

@@ -9,13 +9,40 @@ export interface Difference {
   readonly now: KeyValue | undefined;
 }
 
+export interface Skipped extends Difference {
+  /**
+   * - `leaseEnded`: without its lease, the key would stay for ever.
+   * - `createdAgain`: it was deleted, but exists by now.
+   * - `changed`: a client has written it since the preview, or since the loss.
+   */
+  readonly why: "leaseEnded" | "createdAgain" | "changed";
+}
+
+/** Limits an undo to a part of the differences. */
+export interface Selection {
+  /** Only puts back the keys that do not exist. */
+  readonly isDeletedOnly?: boolean;
+  /** Only repeats the writes after this revision, at which the cluster has left the history of `past`. */
+  readonly lostAfter?: number | undefined;
+}
+
+export function select(
+  { past, now }: Difference,
+  { isDeletedOnly, lostAfter }: Selection,
+): "undo" | "leave" | Skipped["why"] {
+  if (isDeletedOnly === true && now !== undefined)
+    return past === undefined || past.createRevision === now.createRevision ? "leave" : "createdAgain";
+  // The cluster has not touched this key since, so the difference comes from a lost write.
+  if (lostAfter === undefined || (now !== undefined && now.modRevision <= lostAfter)) return "undo";
+  if (past === undefined || past.modRevision <= lostAfter) return "leave";
+  return now === undefined ? "undo" : "changed";
+}
+
 export interface UndoPlan {
   /** The revision of `now` in the differences. */
   readonly basis: number;
-  /** In the order of the keys. */
   readonly transactions: readonly (readonly Difference[])[];
-  /** Keys whose lease has ended. Without the lease, they would stay for ever. */
-  readonly skipped: readonly Difference[];
+  readonly skipped: readonly Skipped[];
 }
 
 /** etcd's default. */
@@ -26,6 +53,11 @@ const txnBytesMax = 1024 * 1024;
 export type SortedKeys = AsyncIterator<KeyValue, unknown> | Iterator<KeyValue, unknown>;
 
 /** Compares values and leases, and not revisions. So a second run finds only what the first one has left. */
+export const isSame = (past: KeyValue | undefined, now: KeyValue | undefined): boolean =>
+  past === undefined || now === undefined
+    ? past === now
+    : past.lease === now.lease && equalBytes(past.value, now.value);
+
 export async function differencesOf(pastKeys: SortedKeys, nowKeys: SortedKeys): Promise<Difference[]> {
   const take = async (keys: SortedKeys): Promise<KeyValue | undefined> => {
     const next = await keys.next();
@@ -43,17 +75,22 @@ export async function differencesOf(pastKeys: SortedKeys, nowKeys: SortedKeys): 
       differences.push({ key: now.key, past: undefined, now });
       now = await take(nowKeys);
     } else {
-      if (past.lease !== now.lease || !equalBytes(past.value, now.value)) differences.push({ key: now.key, past, now });
+      if (!isSame(past, now)) differences.push({ key: now.key, past, now });
       [past, now] = [await take(pastKeys), await take(nowKeys)];
     }
   }
 }
 
+/**
+ * The keys return in the order of their creation, and deletions come last. So an owner exists before its dependents,
+ * which a garbage collector such as that of Kubernetes would otherwise delete again.
+ */
 export function toTransactions(differences: readonly Difference[], opsMax: number): Difference[][] {
   const transactions: Difference[][] = [];
   let bytes = 0;
-  for (const difference of differences) {
-    const size = 2 * difference.key.length + (difference.past?.value.length ?? 0) + 64;
+  const rank = ({ past }: Difference): number => past?.createRevision ?? Number.MAX_SAFE_INTEGER;
+  for (const difference of differences.toSorted((a, b) => rank(a) - rank(b))) {
+    const size = 3 * difference.key.length + (difference.past?.value.length ?? 0) + 64;
     const open = transactions.at(-1);
     bytes += size;
     if (open !== undefined && open.length < opsMax && bytes <= txnBytesMax) open.push(difference);
@@ -72,11 +109,19 @@ function stateText({ value, lease }: KeyValue): string {
   return `${goQuoteBytes(value.subarray(0, valueBytesShown))}${rest}${lease === 0n ? "" : ` with lease ${leaseHex(lease)}`}`;
 }
 
+export function skipLine({ key, past, why }: Skipped): string {
+  const reasons: Record<Skipped["why"], string> = {
+    leaseEnded: `its lease ${leaseHex(past?.lease ?? 0n)} has ended`,
+    createdAgain: "it was created again",
+    changed: "another client has changed it",
+  };
+  return `skip   ${goQuoteBytes(key)}: ${reasons[why]}`;
+}
+
 /** Yields one line for each key. */
 export function* planLines({ transactions, skipped }: UndoPlan): Generator<string, void> {
-  for (const { key, past } of skipped)
-    yield `skip   ${goQuoteBytes(key)}: its lease ${leaseHex(past?.lease ?? 0n)} has ended`;
-  for (const { key, past, now } of transactions.flat()) {
+  yield* skipped.map(skipLine);
+  for (const { key, past, now } of transactions.flat().sort((a, b) => compareBytes(a.key, b.key))) {
     const action =
       past === undefined ? `delete ${goQuoteBytes(key)}` : `put    ${goQuoteBytes(key)} = ${stateText(past)}`;
     yield now === undefined ? action : `${action}, now ${stateText(now)}`;

@@ -3,13 +3,19 @@ import type { CtlCommand } from "../ctl/command.ts";
 import { bool, exact, string } from "../ctl/options.ts";
 import { identityOption, pointOptions } from "./flags.ts";
 
+const yes = { ...bool("yes", "false", "Do not ask"), letter: "y" };
+
 const commands: readonly CtlCommand[] = [
   {
     path: ["backup", "run"],
     usage: "<folder | s3://bucket/prefix>",
     help: "Saves snapshots and ships all changes every second, until it is stopped; works with etcd too",
     options: [
-      string("keep", "How far back a restore must be possible, or forever", "14d"),
+      string(
+        "keep",
+        "How far back a restore must be possible, or forever (default: what the target has stored, or 14d)",
+      ),
+      string("interval", "The time between two uploads of changes, up to 1m", "1s"),
       string("snapshot-interval", "The longest time between two snapshots", "6h"),
       { name: "encrypt-to", kind: "list", fallback: "", help: "Public keys of age, separated by commas" },
       string("metrics-addr", "Address for /metrics, for example 127.0.0.1:2382"),
@@ -27,9 +33,16 @@ const commands: readonly CtlCommand[] = [
   {
     path: ["backup", "verify"],
     usage: "<target>",
-    help: "Reads every piece, rebuilds the newest state, and compares it with the cluster if that runs",
+    help: "Reads every piece, rebuilds the newest state, and fails if a running cluster has other or newer writes",
     options: [identityOption],
     run: async (c) => (await import("./read.ts")).verify(c),
+  },
+  {
+    path: ["backup", "accept"],
+    usage: "<target>",
+    help: "Agrees that the cluster has left earlier histories, so that they expire; shows their keys, and asks first",
+    options: [identityOption, yes],
+    run: async (c) => (await import("./accept.ts")).accept(c),
   },
   {
     path: ["backup", "export"],
@@ -43,12 +56,14 @@ const commands: readonly CtlCommand[] = [
     usage: "(--prefix <prefix> | <key>) (--to-revision <revision> | --to-time <time>)",
     help: "Brings keys back to an earlier state; shows the difference, and asks first",
     options: [
-      exact("prefix", "The keys that begin with this text"),
+      { ...exact("prefix", "The keys that begin with this text; can be repeated"), kind: "list" },
       bool("all-keys", "false", "All keys of the cluster"),
+      bool("deleted-only", "false", "Only put back keys that do not exist now; never delete or overwrite"),
+      string("lost-after", "Only repeat the writes of --history after this revision, which the cluster has lost"),
       string("from", "The target of backup run; needed for --to-time, and after a compaction"),
       ...pointOptions,
       { name: "max-txn-ops", kind: "uint", fallback: "128", help: "Maximum number of keys in a transaction" },
-      { ...bool("yes", "false", "Do not ask"), letter: "y" },
+      yes,
     ],
     run: async (c) => (await import("./undo.ts")).undo(c),
   },

@@ -1,12 +1,12 @@
 import { exportSnapshot, withScratchFile } from "@quorate/backup";
-import { type Invocation, printRebuilt, targetOf, throwExplained, wishOf, withWork } from "./invocation.ts";
+import { type Invocation, printRebuilt, throwExplained, wishOf, withTarget } from "./invocation.ts";
 
 /** Exports the target in `--from` to a temporary snapshot file, for `quorate init`. */
 export function withExport<Result>(c: Invocation, use: (path: string) => Promise<Result>): Promise<Result> {
   return withScratchFile(async (path) => {
-    const [wish, target] = [wishOf(c), await targetOf(c, c.options.string("from"))];
-    const rebuilt = await withWork(c.io, (work) => exportSnapshot(target, wish, path, work));
-    c.io.out(`Read the backup in ${target.store.name}.\n`);
+    const [wish, name] = [wishOf(c), c.options.string("from")];
+    const rebuilt = await withTarget(c, name, (target, work) => exportSnapshot(target, wish, path, work));
+    c.io.out(`Read the backup in ${name}.\n`);
     printRebuilt(c.io, wish, rebuilt);
     return await use(path);
   }).catch(throwExplained);

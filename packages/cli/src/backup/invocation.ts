@@ -26,7 +26,8 @@ export const badArgs = (message: string, advice?: string): CommandError =>
 export function throwExplained(error: unknown): never {
   if (error instanceof CorruptError) throw new CommandError(Exit.error, error.message);
   if (!(error instanceof BackupError)) throw error;
-  throw new CommandError(Exit.error, escapeControls(error.message), error.advice && escapeControls(error.advice));
+  const lines = error.advice === undefined ? undefined : [...error.details, error.advice];
+  throw new CommandError(Exit.error, escapeControls(error.message), lines?.map(escapeControls).join("\n"));
 }
 
 /** An empty value is refused. An unset variable in a script must not choose the default. */
@@ -50,22 +51,26 @@ export function formOf({ options }: Invocation, ...others: readonly string[]): s
   throw new CommandError(Exit.badFeature, "unsupported output format", `This command has: ${forms.join(", ")}.`);
 }
 
-export function wishOf(c: Invocation): Wish {
-  const [revision, time, history] = ["to-revision", "to-time", "history"].map((name) => givenText(c, name));
-  if (revision === undefined) return { history, atMs: time === undefined ? undefined : parseTime(time, Date.now()) };
-  if (time !== undefined) throw badArgs("--to-revision and --to-time exclude each other");
+export function givenRevision(c: Invocation, name: string): number | undefined {
+  const text = givenText(c, name);
+  if (text === undefined) return undefined;
   // Names of pieces have leading zeros, which must not mean an octal number.
-  if (/^0*[1-9]\d*$/.test(revision) && Number.isSafeInteger(Number(revision)))
-    return { history, revision: Number(revision) };
-  throw badArgs(`--to-revision must be a whole number of 1 or more, not ${JSON.stringify(revision)}`);
+  if (/^0*[1-9]\d*$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
+  throw badArgs(`--${name} must be a whole number of 1 or more, not ${JSON.stringify(text)}`);
 }
 
-/** Opens a target for reading. */
-export function targetOf(c: Invocation, name: string): Promise<Target> {
+export function wishOf(c: Invocation): Wish {
+  const [revision, time, history] = [givenRevision(c, "to-revision"), givenText(c, "to-time"), givenText(c, "history")];
+  if (time === undefined) return { history, revision };
+  if (revision !== undefined) throw badArgs("--to-revision and --to-time exclude each other");
+  return { history, atMs: parseTime(time, Date.now()) };
+}
+
+function identitiesOf(c: Invocation): string | undefined {
   const path = givenText(c, "identity");
   if (path?.includes("AGE-SECRET-KEY-") === true) throw badArgs("--identity takes the name of a file, and not the key");
   try {
-    return openTarget(name, c.io.variables, { identities: path && decodeText(c.io.readFile(path)) });
+    return path && decodeText(c.io.readFile(path));
   } catch (error) {
     throw badArgs(`--identity: ${errorText(error)}`);
   }
@@ -95,6 +100,18 @@ export async function withWork<Result>(
     shown?.progress.end();
     release();
   }
+}
+
+/** Like `withWork`, with a target that is open for reading. */
+export function withTarget<Result>(
+  c: Invocation,
+  name: string,
+  use: (target: Target, work: Work) => Promise<Result>,
+): Promise<Result> {
+  const identities = identitiesOf(c);
+  return withWork(c.io, async (work) =>
+    use(await openTarget(name, c.io.variables, { identities, signal: work.signal }), work),
+  );
 }
 
 /** Tells which state was taken from a backup. */

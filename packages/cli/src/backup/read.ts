@@ -1,16 +1,25 @@
 /** backup list, verify and export */
-import { exportSnapshot, type Span, spansOf, timeText, verifyTarget } from "@quorate/backup";
+import {
+  exportSnapshot,
+  heldAdvice,
+  heldHistories,
+  heldText,
+  type Span,
+  spansOf,
+  timeText,
+  verifyTarget,
+} from "@quorate/backup";
 import { escapeControls } from "@quorate/base";
 import { hasOtherBytes } from "../byte-text.ts";
 import type { Context } from "../ctl/context.ts";
 import { Exit } from "../io.ts";
 import { warnOfStrayCharacters } from "../pflag.ts";
 import { asciiTable, columns } from "../print/table.ts";
-import { badArgs, expectArguments, formOf, printRebuilt, targetOf, wishOf, withWork } from "./invocation.ts";
+import { badArgs, expectArguments, formOf, printRebuilt, wishOf, withTarget } from "./invocation.ts";
 
 const stateTexts: Readonly<Record<Span["state"], string>> = {
   restorable: "can be restored",
-  unrecorded: "HOLE: compacted before an agent read it",
+  unrecorded: "HOLE: compacted or skipped before an agent read it",
   missing: "HOLE: a piece is missing",
   baseless: "HOLE: its snapshot is missing",
 };
@@ -18,7 +27,11 @@ const stateTexts: Readonly<Record<Span["state"], string>> = {
 export async function list(c: Context): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
   const form = formOf(c, "json", "table");
-  const histories = await (await targetOf(c, name)).existingHistories();
+  const [target, histories] = await withTarget(
+    c,
+    name,
+    async (one) => [one, await one.existingHistories({ isOutline: true })] as const,
+  );
   const spans = histories.flatMap(({ name: history, pieces }) =>
     spansOf(pieces).map(({ state, first, last, firstMs, lastMs }) => ({
       history,
@@ -34,14 +47,16 @@ export async function list(c: Context): Promise<number> {
   const note = "The times are from the agent's clock. This list is made from names; backup verify reads the content.";
   if (form === "json") c.io.out(`${JSON.stringify({ spans })}\n`);
   else c.io.out(form === "table" ? asciiTable(header, rows) : `${columns([header, ...rows])}\n${note}\n`);
+  for (const held of heldHistories(histories))
+    c.io.err(`Warning: ${heldText(held)}. ${escapeControls(heldAdvice(target, held))}\n`);
   return Exit.success;
 }
 
 export async function verify(c: Context): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
   const form = formOf(c, "json");
-  const [target, client] = [await targetOf(c, name), await c.statusClient()];
-  const checks = await withWork(c.io, (work) => verifyTarget(target, client, work));
+  const client = await c.statusClient();
+  const checks = await withTarget(c, name, (target, work) => verifyTarget(target, client, work));
   if (form === "json") c.io.out(`${JSON.stringify({ checks })}\n`);
   else for (const { level, text } of checks) c.io.out(`${level.padEnd(8)} ${escapeControls(text)}\n`);
   return checks.some(({ level }) => level === "error") ? Exit.error : Exit.success;
@@ -56,8 +71,7 @@ export async function exportFile(c: Context): Promise<number> {
   // The complete file replaces an existing one. For root, this could be /dev/null.
   if (((await c.io.openDisk()).info(path)?.kind ?? "file") !== "file")
     throw badArgs(`${path} exists and is not a regular file`);
-  const target = await targetOf(c, name);
-  const rebuilt = await withWork(c.io, (work) => exportSnapshot(target, wish, path, work));
+  const rebuilt = await withTarget(c, name, (target, work) => exportSnapshot(target, wish, path, work));
   c.io.out(`Snapshot saved at ${path}\n`);
   printRebuilt(c.io, wish, rebuilt);
   return Exit.success;

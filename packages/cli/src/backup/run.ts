@@ -1,19 +1,39 @@
 /** backup run */
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { metricsText, newMetrics, openTarget, periodMs, runAgent } from "@quorate/backup";
+import { AgentClock, metricsText, newMetrics, openTarget, periodMs, runAgent } from "@quorate/backup";
 import { errorText, hexId, listenHost, type Logger, parseHexId } from "@quorate/base";
 import { Client } from "@quorate/client";
+import { NodeClock } from "@quorate/platform";
 import type { Context } from "../ctl/context.ts";
 import { CommandError, Exit } from "../io.ts";
 import { consoleLogger } from "../utl/console-logger.ts";
 import { badArgs, expectArguments, formOf, givenText, withWork } from "./invocation.ts";
+
+/** The alert for an old backup, and the wait of `verify`, count on it. */
+const intervalMsMax = 60_000;
+const stallMs = 30_000;
+/** The agent repeats each job by itself, and logs a failure only after this time. */
+const patienceMs = 10_000;
+/** etcd sends up to 1,000 revisions at once. Above this size, the client asks for fragments. */
+const responseBytesMax = 64 * 1024 * 1024;
 
 function period(c: Context, name: string): number {
   const text = c.options.string(name);
   const ms = periodMs(text);
   if (ms !== undefined && ms >= 1000) return ms;
   throw badArgs(`--${name} must be a period of at least 1s, such as 90m, 12h or 14d, not ${JSON.stringify(text)}`);
+}
+
+function keepOf(c: Context): number | undefined {
+  if (!c.options.given("keep")) return undefined;
+  return c.options.string("keep") === "forever" ? Number.POSITIVE_INFINITY : period(c, "keep");
+}
+
+function intervalOf(c: Context): number {
+  const ms = periodMs(c.options.string("interval")) ?? 0;
+  if (ms >= 1000 && ms <= intervalMsMax) return ms;
+  throw badArgs(`--interval must be a period from 1s to 1m, not ${JSON.stringify(c.options.string("interval"))}`);
 }
 
 function acceptedCluster(c: Context): string | undefined {
@@ -48,21 +68,32 @@ export async function run(c: Context): Promise<number> {
   if (c.options.given("encrypt-to") && recipients.length === 0) throw badArgs("--encrypt-to is empty");
   const metrics = newMetrics();
   const settings = {
-    keepMs: c.options.string("keep") === "forever" ? Number.POSITIVE_INFINITY : period(c, "keep"),
+    keepMs: keepOf(c),
+    intervalMs: intervalOf(c),
+    stallMs,
     snapshotIntervalMs: period(c, "snapshot-interval"),
     acceptedClusterId: acceptedCluster(c),
-    target: await openTarget(name, c.io.variables, { recipients }),
     // It logs in with its first call, so the agent can start before the cluster.
-    client: c.own(new Client({ ...(await c.callerOptions()), followMembers: true, namesLastError: true })),
+    client: c.own(
+      new Client({ responseBytesMax, ...(await c.callerOptions()), followMembers: true, namesLastError: true }),
+    ),
   };
   await serveMetrics(c, () => metricsText(metrics));
   const lines = consoleLogger(c.io);
-  await withWork(c.io, (work, endLine) => {
+  await withWork(c.io, async (work, endLine) => {
     const log: Logger["log"] = (...line) => {
       endLine();
       lines.log(...line);
     };
-    return runAgent({ ...settings, ...work, metrics, logger: { log } });
+    const target = await openTarget(name, c.io.variables, { recipients, patienceMs, signal: work.signal });
+    await runAgent({
+      ...settings,
+      ...work,
+      target,
+      metrics,
+      logger: { log },
+      clock: new AgentClock(new NodeClock(), { log }),
+    });
   });
   if (metrics.waiting_bytes > 0)
     throw new CommandError(Exit.error, `stopped, but the target has not taken the revisions after ${metrics.revision}`);

@@ -9,64 +9,98 @@ import {
   planLines,
   planSummary,
   planUndo,
+  rangesOfPrefixes,
+  skipLine,
   type UndoPlan,
 } from "@quorate/backup";
-import { type Client, prefixEnd } from "@quorate/client";
+import type { Client } from "@quorate/client";
 import { textToBytes } from "../byte-text.ts";
 import { confirm } from "../confirm.ts";
 import type { Context } from "../ctl/context.ts";
 import { CommandError, Exit } from "../io.ts";
-import { badArgs, expectArguments, formOf, givenText, printRebuilt, targetOf, wishOf, withWork } from "./invocation.ts";
+import {
+  badArgs,
+  expectArguments,
+  formOf,
+  givenRevision,
+  givenText,
+  printRebuilt,
+  wishOf,
+  withTarget,
+  withWork,
+} from "./invocation.ts";
 
-function rangeOf({ options, args }: Context): KeyRange {
+const keysText = (count: number): string => `${count} ${count === 1 ? "key" : "keys"}`;
+
+function rangesOf({ options, args }: Context): KeyRange[] {
   const [isPrefix, isAll] = [options.given("prefix"), options.bool("all-keys")];
   if (isPrefix && isAll) throw badArgs("--prefix and --all-keys exclude each other");
   // `del app/ --prefix` has this order.
-  if (args.length > 0 && options.string("prefix").startsWith("-"))
+  if (args.length > 0 && options.strings("prefix").some((prefix) => prefix.startsWith("-")))
     throw badArgs("here, the prefix comes after its flag, as in: undo --prefix app/");
-  const [text = options.string("prefix")] = expectArguments(
-    args,
-    ...(isPrefix || isAll ? [] : ["--prefix or one key"]),
-  );
-  if (isAll) return allKeys;
-  if (text === "") throw badArgs("the prefix or key is empty", "To undo the changes of all keys, use --all-keys.");
-  const key = textToBytes(text);
-  return isPrefix ? { key, rangeEnd: prefixEnd(key) } : { key };
+  expectArguments(args, ...(isPrefix || isAll ? [] : ["--prefix or one key"]));
+  if (isAll) return [allKeys];
+  const texts = isPrefix ? options.strings("prefix") : args;
+  if (texts.includes(""))
+    throw badArgs("the prefix or key is empty", "To undo the changes of all keys, use --all-keys.");
+  const keys = texts.map((text) => textToBytes(text));
+  return isPrefix ? rangesOfPrefixes(keys) : keys.map((key) => ({ key }));
 }
 
 /** `del` does not print its revision, so the error helps to find it. */
-async function withoutRevision(client: Client, range: KeyRange, message: string): Promise<CommandError> {
-  const newest = [...(await lastDeletions(client, range))].reverse();
-  const largest = newest.sort(([, a], [, b]) => b - a).slice(0, 5);
-  const lines = largest.map(
-    ([revision, keys]) =>
-      `  --to-revision ${revision - 1} is just before the deletion of ${keys} ${keys === 1 ? "key" : "keys"}`,
+async function withoutRevision(c: Context, client: Client, message: string): Promise<CommandError> {
+  const { bursts, first, isComplete } = await lastDeletions(client, rangesOf(c), c.timeoutMs);
+  const lines = bursts.map(
+    ({ before, keys }) => `  --to-revision ${before} is just before the deletion of ${keysText(keys)}`,
   );
-  const none =
-    "No recent deletion was found there. `quoratectl get KEY -w fields` shows the revision of a key's last write.";
-  return badArgs(message, lines.length === 0 ? none : ["The largest recent deletions there:", ...lines].join("\n"));
+  if (lines.length > 0) {
+    lines.unshift("The largest recent deletions there:");
+    lines.push("With --deleted-only, the undo puts deleted keys back, and leaves all others as they are.");
+  } else if (isComplete) {
+    lines.push(`No deletion was found there from revision ${first} on.`);
+  }
+  if (!isComplete)
+    lines.push(
+      `The search may be incomplete: the member has not confirmed its end within ${c.timeoutMs / 1000} s (--command-timeout).`,
+    );
+  if (bursts.length === 0) lines.push("`quoratectl get KEY -w fields` shows the revision of a key's last write.");
+  return badArgs(message, lines.join("\n"));
 }
 
 async function planOf(c: Context, client: Client): Promise<UndoPlan> {
-  const [range, wish, from, txnOpsMax] = [rangeOf(c), wishOf(c), givenText(c, "from"), c.options.number("max-txn-ops")];
-  if (txnOpsMax === 0) throw badArgs("--max-txn-ops must be at least 1");
-  const unused = from === undefined ? ["history", "identity"].find((name) => c.options.given(name)) : undefined;
+  const [ranges, wish, from, lostAfter] = [
+    rangesOf(c),
+    wishOf(c),
+    givenText(c, "from"),
+    givenRevision(c, "lost-after"),
+  ];
+  const request = {
+    ranges,
+    lostAfter,
+    isDeletedOnly: c.options.bool("deleted-only"),
+    txnOpsMax: c.options.number("max-txn-ops"),
+  };
+  if (request.txnOpsMax === 0) throw badArgs("--max-txn-ops must be at least 1");
+  const unused =
+    from === undefined ? ["history", "identity", "lost-after"].find((name) => c.options.given(name)) : undefined;
   if (unused !== undefined) throw badArgs(`--${unused} needs --from`);
-  if (wish.revision === undefined && wish.atMs === undefined)
-    throw await withoutRevision(client, range, "undo needs --to-revision or --to-time");
+  if (lostAfter !== undefined && wish.history === undefined)
+    throw badArgs("--lost-after needs --history", "`quoratectl backup list` prints the whole command.");
+  if (wish.revision === undefined && wish.atMs === undefined && lostAfter === undefined)
+    throw await withoutRevision(c, client, "undo needs --to-revision or --to-time");
   if (from !== undefined) {
-    const target = await targetOf(c, from);
-    const found = await withWork(c.io, (work) => keysInBackup(client, target, { ...wish, range }, work));
+    const found = await withTarget(c, from, (target, work) => keysInBackup(client, target, { ...wish, ranges }, work));
     printRebuilt(c.io, wish, found);
-    return await planUndo(client, { range, past: found.keys.values(), txnOpsMax });
+    if ((lostAfter ?? 0) > found.revision) throw badArgs(`--lost-after is above revision ${found.revision}`);
+    return await planUndo(client, { ...request, past: found.keys.values() });
   }
   if (wish.revision === undefined)
     throw await withoutRevision(
+      c,
       client,
-      range,
       "--to-time needs --from, because only a backup knows the times of revisions",
     );
-  return await planUndo(client, { range, past: wish.revision, txnOpsMax }).catch((error: unknown) => {
+  return await planUndo(client, { ...request, past: wish.revision }).catch((error: unknown) => {
     if (!isCompactedError(error)) throw error;
     const advice = "Add --from with the target of `quoratectl backup run`.";
     throw new CommandError(Exit.error, `the cluster has compacted revision ${wish.revision}`, advice);
@@ -78,13 +112,26 @@ export async function undo(c: Context): Promise<number> {
   const client = await c.client();
   const plan = await planOf(c, client);
   for (const line of planLines(plan)) c.io.out(`${line}\n`);
+  let left = plan.skipped.filter(({ why }) => why === "changed").length;
   if (plan.transactions.length === 0) {
-    c.io.out(`Nothing to undo: no ${plan.skipped.length > 0 ? "other " : ""}key there differs from that state.\n`);
-    return Exit.success;
+    const state = c.options.bool("deleted-only") ? "of that state is missing" : "there differs from that state";
+    c.io.out(
+      `Nothing to undo: no ${plan.skipped.length > 0 ? "other " : ""}key ${c.options.given("lost-after") ? "lacks a write" : state}.\n`,
+    );
+  } else {
+    c.io.out(`\n${planSummary(plan)}\n`);
+    await confirm(c);
+    const skipped = await withWork(c.io, (work) => applyUndo(client, plan, work));
+    for (const one of skipped) c.io.out(`${skipLine(one)}\n`);
+    left += skipped.length;
+    c.io.out(
+      `${left === 0 ? "Undone." : "The other keys are undone."} The state before this undo is revision ${plan.basis}.\n`,
+    );
   }
-  c.io.out(`\n${planSummary(plan)}\n`);
-  await confirm(c);
-  await withWork(c.io, (work) => applyUndo(client, plan, work));
-  c.io.out(`Undone. The state before this undo is revision ${plan.basis}.\n`);
-  return Exit.success;
+  if (left === 0) return Exit.success;
+  throw new CommandError(
+    Exit.incomplete,
+    `skipped ${keysText(left)} with a newer change`,
+    "The lines with `skip` name them.",
+  );
 }

@@ -1,0 +1,80 @@
+import { encodeKeyValue } from "@quorate/api";
+import { Backend } from "@quorate/backend";
+import { silentLogger } from "@quorate/base";
+import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
+import { revisionKey } from "@quorate/mvcc";
+import { expect, test } from "vitest";
+import { keyBucket, markAt, tailOf } from "../format/database.ts";
+import { type Lineage, lineageByMarks, lineageByRows } from "./lineage.ts";
+
+/** From revision 2 on, `a` puts that key, and `-a` deletes it. `|` compacts, and `^` is the jump of a recovery. */
+async function databaseOf(words: string): Promise<Backend> {
+  const limits = { pageCacheBytesMax: 65_536, batchIntervalMs: 100, batchLimit: 1000, growBytes: 0 };
+  const database = await Backend.open(new MemoryDisk(), "/db", {
+    ...limits,
+    clock: new VirtualClock(),
+    logger: silentLogger,
+  });
+  const [{ batch }, meta] = [database, Buffer.from("meta")];
+  for (const bucket of [keyBucket, meta]) batch.createBucket(bucket);
+  const live = new Map<string, { createRevision: number; modRevision: number; version: number }>();
+  const dead: Uint8Array[] = [];
+  let revision = 1;
+  for (const word of words.split(" ")) {
+    if (word === "^") batch.put(keyBucket, revisionKey((revision += 1000), 0, false), new Uint8Array());
+    if (word === "^" || word === "|") {
+      for (const key of dead.splice(0)) batch.delete(keyBucket, key);
+      batch.put(meta, Buffer.from("scheduledCompactRev"), revisionKey(revision, 0, false));
+      continue;
+    }
+    const [name, isDeletion] = [word.slice(-1), word.startsWith("-")];
+    const [old, at] = [live.get(name), revisionKey(++revision, 0, isDeletion)];
+    if (old !== undefined) dead.push(revisionKey(old.modRevision, 0, false));
+    live.delete(name);
+    if (isDeletion) dead.push(at);
+    else
+      live.set(name, {
+        createRevision: old?.createRevision ?? revision,
+        modRevision: revision,
+        version: (old?.version ?? 0) + 1,
+      });
+    batch.put(keyBucket, at, encodeKeyValue({ key: Buffer.from(name), ...live.get(name) }));
+  }
+  return database;
+}
+
+function textOf({ shared, isRelated, hasParted, hasOnlyJumped }: Lineage): string {
+  if (hasParted) return `parted ${shared}`;
+  if (!isRelated) return "unproven";
+  return hasOnlyJumped ? "jumped" : "continues";
+}
+
+test.each([
+  ["a b", "a b c", "continues", "continues"],
+  ["a b", "a b b c |", "continues", "continues"],
+  ["a a |", "a a c", "continues", "continues"],
+  ["a b", "a b a b |", "continues", "unproven"],
+  ["a -a", "a -a |", "continues", "continues"],
+  ["a b", "a b -a -b c |", "unproven", "unproven"],
+  ["a b c", "a x c", "parted 2", "parted 2"],
+  ["a b c", "a b", "parted 3", "parted 3"],
+  ["a b", "x y z |", "parted 1", "unproven"],
+  ["a b c", "a a a a a |", "parted 1", "unproven"],
+  ["a b", "b a a b |", "parted 1", "unproven"],
+  ["a b a", "a b x x x |", "parted 3", "continues"],
+  ["a b", "a b ^ c", "jumped", "jumped"],
+  ["a b -b", "a b -b ^", "jumped", "parted 2"],
+  ["a b", "a b c ^", "continues", "continues"],
+  ["a b c", "a b ^ x", "parted 3", "parted 3"],
+  ["a b -a", "a b ^", "parted 3", "parted 3"],
+  ["a ^ b", "a ^ b b b |", "continues", "continues"],
+  ["a ^ b", "a ^ ^", "parted 1002", "parted 1002"],
+])(
+  "with %s in the backup and %s in the cluster, the rows say %s, and the marks say %s",
+  async (saved, live, rows, marks) => {
+    const [backup, snapshot] = [await databaseOf(saved), await databaseOf(live)];
+    const { last } = tailOf(backup);
+    const tails = Array.from({ length: last }, (_, at) => ({ last: at + 1, lastMs: 0, mark: markAt(backup, at + 1) }));
+    expect([lineageByRows(snapshot, backup, last), lineageByMarks(snapshot, tails)].map(textOf)).toEqual([rows, marks]);
+  },
+);

@@ -1,0 +1,123 @@
+/**
+ * Whether a new snapshot continues a history, where no watch can show it. The cluster ID proves nothing: a member that
+ * was emptied, restored or recovered keeps it. But each row that a compaction leaves has the revision of its write.
+ */
+import type { Backend } from "@quorate/backend";
+import { emptyBytes, equalBytes, textOfBytes } from "@quorate/base";
+import { decodeKeyValue, isTombstoneKey, mainOf, revisionBound } from "@quorate/mvcc";
+import { compactedAt, keyBucket, markAt } from "../format/database.ts";
+import { noMark, type Tail } from "../format/names.ts";
+
+export interface Lineage {
+  /** The highest revision that both are known to have. 1 if there is none. */
+  readonly shared: number;
+  /** Some key or revision is the same in both. */
+  readonly isRelated: boolean;
+  /** The cluster lacks a write of the history, or has another one in its place. */
+  readonly hasParted: boolean;
+  /** A recovery or a restore has raised the revision, and nothing was written between the history's end and that. */
+  readonly hasOnlyJumped: boolean;
+}
+
+/** Returns the last revision with a row before the first jump after `last`. A jump leaves a row without content. */
+function revisionBeforeJump({ batch }: Backend, last: number): number | undefined {
+  const cursor = batch.cursor(keyBucket);
+  let before = 1;
+  for (let has = cursor.first(); has; has = cursor.next()) {
+    if (mainOf(cursor.key) > last && cursor.value.length === 0) return before;
+    before = mainOf(cursor.key);
+  }
+  return undefined;
+}
+
+/** For a target that the agent cannot read. The names have the marks of some revisions. @param tails in order. */
+export function lineageByMarks(snapshot: Backend, tails: readonly Tail[]): Lineage {
+  const last = tails.at(-1)?.last ?? 1;
+  const [compacted, beforeJump] = [compactedAt(snapshot), revisionBeforeJump(snapshot, last)];
+  const marked = tails.filter(({ mark }) => mark !== noMark);
+  const fits = (tail: Tail): boolean => markAt(snapshot, tail.last) === tail.mark;
+  const differing = marked.find((tail) => tail.last > compacted && !fits(tail))?.last ?? Infinity;
+  const proven = marked.findLast((tail) => tail.last < differing && fits(tail))?.last ?? 1;
+  return {
+    shared: beforeJump === undefined ? proven : Math.min(beforeJump, last),
+    isRelated: proven > 1 || [1, compacted, beforeJump].includes(last),
+    hasParted: differing < Infinity || (beforeJump ?? last) < last,
+    hasOnlyJumped: beforeJump !== undefined && beforeJump <= last,
+  };
+}
+
+/** Compares the rows up to the first one that the backup contradicts. */
+function compareRows(snapshot: Backend, backup: Backend, last: number): { shared: number; differs: boolean } {
+  const [cursor, compacted] = [snapshot.batch.cursor(keyBucket), compactedAt(backup)];
+  let shared = 1;
+  for (let has = cursor.first(); has && mainOf(cursor.key) <= last; has = cursor.next()) {
+    const [revision, row] = [mainOf(cursor.key), backup.batch.get(keyBucket, cursor.key)];
+    if (row !== undefined && equalBytes(row, cursor.value)) shared = revision;
+    else if (row !== undefined || revision > compacted)
+      return { shared: Math.min(shared, revision - 1), differs: true };
+  }
+  return { shared, differs: false };
+}
+
+const newestKeysMax = 100_000;
+
+/** Undefined for a deleted key. */
+type Version = { readonly createRevision: number; readonly version: number } | undefined;
+
+/** Returns the last state of the keys that were written last, after a revision. */
+function newestKeys({ batch }: Backend, after: number): Map<string, Version> {
+  const [cursor, keys] = [batch.cursor(keyBucket), new Map<string, Version>()];
+  for (let has = cursor.last(); has && mainOf(cursor.key) > after && keys.size < newestKeysMax; has = cursor.prev()) {
+    const { key, createRevision, version } = decodeKeyValue(cursor.value);
+    if (!keys.has(textOfBytes(key)))
+      keys.set(textOfBytes(key), isTombstoneKey(cursor.key) ? undefined : { createRevision, version });
+  }
+  return keys;
+}
+
+/** Tells whether, at the end of the history, the snapshot still had an older state of one of these keys. */
+function hasOlderState({ batch }: Backend, keys: ReadonlyMap<string, Version>, last: number): boolean {
+  const live = new Set<string>();
+  batch.range(keyBucket, emptyBytes, revisionBound(last + 1), (revision, row) => {
+    const key = textOfBytes(decodeKeyValue(row).key);
+    if (keys.has(key) && !isTombstoneKey(revision)) live.add(key);
+    else live.delete(key);
+  });
+  return live.size > 0;
+}
+
+/** Keys that were written again since the history's end keep their first revision, and count their writes. */
+function compareVersions(
+  { batch }: Backend,
+  keys: ReadonlyMap<string, Version>,
+  last: number,
+): Set<"fits" | "differs"> {
+  const found = new Set<"fits" | "differs">();
+  batch.range(keyBucket, revisionBound(last + 1), undefined, (_revision, row) => {
+    const { key, createRevision, modRevision, version } = decodeKeyValue(row);
+    if (version === 0 || createRevision > last || !keys.has(textOfBytes(key))) return;
+    const known = keys.get(textOfBytes(key));
+    const writes = version - (known?.version ?? 0);
+    found.add(
+      known?.createRevision === createRevision && writes > 0 && writes <= modRevision - last ? "fits" : "differs",
+    );
+  });
+  return found;
+}
+
+/** @param backup the history at its revision `last`. */
+export function lineageByRows(snapshot: Backend, backup: Backend, last: number): Lineage {
+  const { shared, differs } = compareRows(snapshot, backup, last);
+  const later = newestKeys(backup, shared);
+  const versions = compareVersions(snapshot, later, last);
+  const hasLaterPuts = [...later.values()].some((one) => one !== undefined);
+  const hasOnlyJumped = (revisionBeforeJump(snapshot, last) ?? Infinity) <= last;
+  // A put can lose its row only through a later write that was compacted too.
+  const lacksPuts = hasLaterPuts && (hasOnlyJumped || compactedAt(snapshot) <= last);
+  return {
+    shared,
+    isRelated: shared > 1 || versions.has("fits") || !hasLaterPuts,
+    hasParted: differs || lacksPuts || versions.has("differs") || hasOlderState(snapshot, later, last),
+    hasOnlyJumped,
+  };
+}

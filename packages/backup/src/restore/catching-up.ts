@@ -1,0 +1,38 @@
+import type { ClusterHead } from "../cluster.ts";
+import type { History } from "../format/names.ts";
+import { emptyIfDamaged, readRecord, settingsFile, type StoredSettings } from "../format/records.ts";
+import type { Target } from "../target.ts";
+import { pause, type Work } from "../work.ts";
+import { endOf } from "./held.ts";
+
+export interface Waiting extends Work {
+  /** How long a working agent may need, in addition to its interval. */
+  readonly graceMs?: number;
+}
+
+const graceMsDefault = 10_000;
+const pollMs = 500;
+
+export const storedSettings = ({ store }: Target): Promise<StoredSettings> =>
+  readRecord(store, settingsFile).catch(emptyIfDamaged);
+
+/** Lists the target until its newest history is as wanted, or until a working agent would have made it so. */
+export async function waitForAgent(
+  target: Target,
+  isWanted: (newest: History) => boolean,
+  work: Waiting,
+): Promise<History[]> {
+  const { signal, graceMs = graceMsDefault } = work;
+  const startedMs = performance.now();
+  for (let settings: StoredSettings | undefined; ; await pause(pollMs, signal)) {
+    signal.throwIfAborted();
+    const waitedMs = performance.now() - startedMs;
+    const histories = await target.existingHistories();
+    if (histories.slice(-1).every(isWanted)) return histories;
+    settings ??= await storedSettings(target);
+    if (waitedMs >= graceMs + (settings.intervalMs ?? 0)) return histories;
+  }
+}
+
+export const isBehind = (history: History, head: ClusterHead): boolean =>
+  history.clusterId === head.clusterId && endOf(history) < head.revision;

@@ -1,0 +1,17 @@
+import { sealDatabase } from "../format/database.ts";
+import { publishFile } from "../stores/folder.ts";
+import type { Target } from "../target.ts";
+import type { Work } from "../work.ts";
+import { chooseSafely } from "./choice.ts";
+import type { Wish } from "./point.ts";
+import { rebuild, type Rebuilt } from "./rebuild.ts";
+
+/** Writes an ordinary snapshot file. An existing file is replaced only by a complete one. @throws BackupError */
+export async function exportSnapshot(target: Target, wish: Wish, path: string, work: Work): Promise<Rebuilt> {
+  const history = await chooseSafely(target, await target.existingHistories(), wish, work);
+  return await publishFile(path, async (part) => {
+    const rebuilt = await rebuild(target, history, wish, part, work);
+    await sealDatabase(part, work);
+    return rebuilt;
+  });
+}

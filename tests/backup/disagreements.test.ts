@@ -1,0 +1,197 @@
+/** The cluster and its backup disagree. Each test follows the printed advice. */
+import { cpSync, mkdirSync, renameSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { generateIdentity, identityToRecipient } from "@quorate/backup/testing";
+import { afterEach, expect, test } from "vitest";
+import { clientOf, quickElections } from "../e2e/support/operations.ts";
+import { freePort, pause, realBinary, Scope, ServerCluster, waitFor } from "../support/index.ts";
+import { Operator, patient, put, restart, runAgentHere } from "./support.ts";
+
+const scope = new Scope();
+afterEach(() => scope.close());
+const slow = { timeout: 240_000 };
+
+async function setUp(program = "quorate") {
+  const cluster = await ServerCluster.start(scope, { program, members: 1, flags: quickElections });
+  return {
+    member: cluster.members[0],
+    client: clientOf(scope, cluster.members),
+    operator: new Operator(scope, cluster.endpoints),
+  };
+}
+
+const commandsIn = (text: string): string[] => [...text.matchAll(/`quoratectl (.*?)`/g)].map(([, line]) => line);
+
+test("the history of an emptied cluster is held and needs a choice, until an operator agrees", slow, async () => {
+  const { member, client, operator } = await setUp();
+  const address = `127.0.0.1:${await freePort()}`;
+  const held = (count: number) =>
+    waitFor(
+      "the metric",
+      async () => (await (await fetch(`http://${address}/metrics`)).text()).includes(`held_histories ${count}`),
+      patient,
+    );
+  await Promise.all(Array.from({ length: 100 }, (_, at) => put(client, `k${at}`)));
+  const agent = operator.startAgent("--keep=1s", "--snapshot-interval=1s", "--metrics-addr", address);
+  await operator.shipped(client);
+  await restart(member, client, () => rmSync(member.dataDir, { recursive: true }));
+  await held(1);
+  const seen = agent.output.length;
+  await waitFor("a pruning", () => agent.output.slice(seen).includes("removed expired"), patient);
+
+  const line = `backup export TARGET ${join(scope.dir(), "db")}`;
+  const choice = await operator.ctl(line, 1);
+  expect(choice).toMatch(/0001-\w+ has 100 keys.*\n.*0002-\w+ has 0 keys/);
+  await operator.ctl(`${line} --to-time now`, 1);
+  expect(await operator.ctl(`${line} ${/--history \d+/.exec(choice)?.[0]}`)).toContain("revision 101 of history 0001");
+  const [undo, accept] = commandsIn(await operator.ctl("backup verify TARGET", 1));
+  expect(await operator.ctl(accept, 1)).toMatch(/100 keys.*not confirmed/s);
+  await operator.ctl(`${undo} --yes`);
+  await operator.ctl(`${accept} --yes`);
+  await held(0);
+  await waitFor("the pruning", () => !readdirSync(operator.target).join().includes("0001-"), patient);
+  await operator.shipped(client);
+  await agent.stop();
+  expect(await operator.ctl("backup verify TARGET")).toMatch(/keys: 100.*has every write from before/s);
+  expect(await operator.ctl(accept)).toContain("No history waits");
+});
+
+test.each(["plain", "encrypted"])(
+  "after a recovery from old files, the agent of a target that is %s names the lost writes",
+  slow,
+  async (kind) => {
+    const { member, client, operator } = await setUp();
+    const [identity, keyFile, copy] = [await generateIdentity(), join(scope.dir(), "key"), scope.dir()];
+    writeFileSync(keyFile, identity);
+    for (const key of ["deleted", "overwritten", "disputed"]) await put(client, key, "old");
+    await restart(member, client, () => cpSync(member.dataDir, copy, { recursive: true }));
+    const agent = operator.startAgent(
+      ...(kind === "plain" ? [] : ["--encrypt-to", await identityToRecipient(identity)]),
+    );
+    await operator.shipped(client);
+    await client.deleteRange({ key: Buffer.from("deleted") });
+    for (const key of ["overwritten", "disputed", "added"]) await put(client, key, "lost");
+    await operator.shipped(client);
+    member.flags.push("--force-new-cluster", "--jump-revision");
+    await restart(member, client, () => {
+      rmSync(member.dataDir, { recursive: true });
+      cpSync(copy, member.dataDir, { recursive: true });
+    });
+    for (const key of ["disputed", "later"]) await put(client, key, "new");
+    const [said] = await agent.waitForOutput(/may lack the writes of its revisions 5 to 8.*\n/, patient.timeoutMs);
+    const undo = commandsIn(said)[0].replace("KEY-FILE", keyFile);
+    expect(await operator.ctl(`${undo} --yes`, 7)).toContain('skip   "disputed": another client has changed it');
+    expect((await operator.ctl("get a z")).replaceAll("\n", " ")).toBe(
+      "added lost disputed new later new overwritten lost ",
+    );
+
+    await operator.shipped(await put(client, "last"), 2);
+    member.flags.splice(-2);
+    await restart(member, client);
+    member.flags.push("--force-new-cluster", "--jump-revision");
+    await restart(member, client);
+    await agent.waitForOutput(/has raised its revision, and has all writes/, patient.timeoutMs);
+    expect(agent.output).not.toContain("compaction");
+  },
+);
+
+test(
+  "verify and undo --to-time fail for a dead agent, and undo also for its outage after its return",
+  slow,
+  async () => {
+    const { member, client, operator } = await setUp();
+    const agent = operator.startAgent("--keep=90d");
+    await agent.waitForOutput(/stored the settings/, patient.timeoutMs);
+    await agent.kill();
+    await put(client, "good");
+    const undo = `undo --all-keys --from TARGET --yes --to-time ${new Date().toISOString()}`;
+    expect(await Promise.all([operator.ctl("backup verify TARGET", 1), operator.ctl(undo, 1)])).toEqual([
+      expect.stringContaining("the backup ends at revision 1, but the cluster is at revision 2"),
+      expect.stringContaining("does not know the state of that time"),
+    ]);
+    const second = operator.startAgent("--interval=3s");
+    await second.waitForOutput(/stored the settings/, patient.timeoutMs);
+    expect(JSON.parse(readFileSync(join(operator.target, "agent.json"), "utf8"))).toMatchObject({
+      keepMs: 90 * 86_400_000,
+      intervalMs: 3000,
+    });
+    await put(client, "newest");
+    await operator.ctl("backup verify TARGET");
+    expect(await operator.ctl(undo, 1)).toContain("no agent was following when revision 2");
+    expect(await operator.ctl("undo --all-keys --from TARGET --to-time now")).toContain("Nothing to undo");
+    await second.stop();
+    await client.auth.userAdd("ada", undefined);
+    expect(await operator.ctl("backup verify TARGET", 1)).toContain("lacks the latest change of users");
+    await member.kill();
+    operator.env["ETCDCTL_COMMAND_TIMEOUT"] = "1s";
+    expect(await operator.ctl("backup verify TARGET")).toMatch(/^warning +not compared with the cluster/m);
+  },
+);
+
+test("verify fails while only the snapshots fail", slow, async () => {
+  const { client, operator } = await setUp();
+  const reader = new Operator(scope, client.endpoints, operator.target);
+  const agent = operator.startAgent("--snapshot-interval=1s");
+  await operator.shipped(client);
+  renameSync(operator.env["TMPDIR"], join(scope.dir(), "away"));
+  await agent.waitForOutput(/cannot keep the snapshot current/, patient.timeoutMs);
+  await operator.shipped(await put(client, "k"));
+  expect(await reader.ctl("backup verify TARGET", 1)).toContain("has failed to save a snapshot");
+  mkdirSync(operator.env["TMPDIR"]);
+  await agent.waitForOutput(/can keep the snapshot current again/, patient.timeoutMs);
+  await reader.ctl("backup verify TARGET");
+});
+
+test("an agent whose watch delivers nothing continues the same history with snapshots", slow, async () => {
+  const { member, client, operator } = await setUp();
+  const mute = clientOf(scope, [member]);
+  const watch = mute.watch.bind(mute);
+  mute.watch = (_request, options) => watch({ key: Buffer.from("never written") }, options);
+  await put(client, "a");
+  for (let round = 0; round < 2; round++) {
+    const agent = await runAgentHere(scope, mute, operator.target, { stallMs: 300 });
+    await operator.shipped(client);
+    await put(client, "b");
+    await operator.shipped(await put(client, "c"));
+    await agent.stop();
+    await put(client, "d");
+  }
+  expect(await operator.spans()).toHaveLength(1);
+});
+
+test("after a short jump of the agent's clock, later writes have their true time", slow, async () => {
+  const { client, operator } = await setUp();
+  const clock = { aheadMs: 0 };
+  await runAgentHere(scope, client, operator.target, {}, clock);
+  await operator.shipped(client);
+  clock.aheadMs = 7_200_000;
+  await operator.shipped(await put(client, "during"));
+  clock.aheadMs = 0;
+  await operator.shipped(await put(client, "good"));
+  const time = new Date().toISOString();
+  await pause(5);
+  await put(client, "mistake");
+  expect(await operator.ctl(`undo --all-keys --from TARGET --yes --to-time ${time}`)).toMatch(
+    /^delete "mistake".*0 to put, 1 to delete/ms,
+  );
+});
+
+test.skipIf(realBinary("etcd-3.7") === undefined)(
+  "the agent ships, and undo finds, a deletion of 50,000 keys in etcd",
+  slow,
+  async () => {
+    const { client, operator } = await setUp("etcd-3.7");
+    for (let batch = 0; batch < 400; batch++) {
+      const keyAt = (at: number) => Buffer.from(`many/${batch}/${at}/`.padEnd(50, "k"));
+      await client.txn({ success: Array.from({ length: 125 }, (_, at) => ({ requestPut: { key: keyAt(at) } })) });
+    }
+    const agent = operator.startAgent();
+    const past = await operator.shipped(client);
+    await operator.ctl("del --prefix many/");
+    await operator.shipped(client);
+    expect(agent.output.match(/saved a snapshot/g)).toHaveLength(1);
+    expect(await operator.ctl("undo --prefix many/", 128)).toContain(
+      `${past} is just before the deletion of 50000 keys`,
+    );
+  },
+);
