@@ -2,13 +2,14 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { applyUndo, planUndo } from "@quorate/backup";
+import { applyUndo, lastDeletions, openTarget, planUndo, verifyTarget } from "@quorate/backup";
+import { StoreError } from "@quorate/backup/testing";
 import { toLeaseId } from "@quorate/base";
 import type { Client } from "@quorate/client";
-import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { clientOf } from "../e2e/support/operations.ts";
 import { freePort, repositoryRoot, Scope, ServerCluster, waitFor } from "../support/index.ts";
-import { Operator, patient, put, revisionOf } from "./support.ts";
+import { Operator, patient, put, revisionOf, runAgentHere } from "./support.ts";
 
 const [shared, scope] = [new Scope(), new Scope()];
 let endpoints: string[];
@@ -101,11 +102,36 @@ test("undo skips a key whose lease ends after the preview", async () => {
   const range = { key: Buffer.from("l/"), rangeEnd: Buffer.from("l0") };
   const lease = toLeaseId((await client.leaseGrant(600)).id);
   const [, past] = [await put(client, "l/a", "v", lease), await put(client, "l/b")];
+  expect((await planUndo(client, { ranges: [range], past })).transactions).toEqual([]);
   await client.deleteRange(range);
   const plan = await planUndo(client, { ranges: [range], past });
   await client.leaseRevoke(lease);
   expect(await applyUndo(client, plan)).toMatchObject([{ why: "leaseEnded" }]);
   expect((await client.range(range)).count).toBe(1);
+});
+
+test("a search for deletions whose end the member does not confirm is incomplete", async () => {
+  const old = Object.assign(clientOf(scope, [{ clientUrl: endpoints[0] }]), { requestProgress: () => undefined });
+  expect(await lastDeletions(old, [{ key: Buffer.from("never") }], 100)).toMatchObject({
+    bursts: [],
+    isComplete: false,
+  });
+});
+
+test("an agent waits for a target that is away at its start, and verify waits for the snapshot with a new user", async () => {
+  const operator = new Operator(scope, endpoints);
+  const target = await openTarget(operator.target, {});
+  vi.spyOn(target, "histories").mockRejectedValueOnce(new StoreError("away", "no answer"));
+  await client.compact({ revision: await put(client, "a"), physical: true });
+  const { lines } = await runAgentHere(scope, client, target);
+  await operator.shipped(client);
+  await operator.shipped(await put(client, "b"));
+  await client.auth.userAdd("ada", undefined);
+  const work = { signal: new AbortController().signal, onProgress: () => undefined, graceMs: patient.timeoutMs };
+  expect((await verifyTarget(target, client, work)).filter(({ level }) => level !== "ok")).toEqual([]);
+  expect(lines.filter((line) => /saved a snapshot|cannot/.test(line))).toEqual(
+    ["no answer", "a history begins", "users, roles"].map((text) => expect.stringContaining(text)),
+  );
 });
 
 test("verify names a damaged piece, and a restarted agent replaces it, or saves a snapshot after a compaction", async () => {

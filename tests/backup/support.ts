@@ -1,4 +1,4 @@
-import { AgentClock, newMetrics, openTarget, runAgent, type Span, spansOf } from "@quorate/backup";
+import { AgentClock, newMetrics, openTarget, runAgent, type Span, spansOf, type Target } from "@quorate/backup";
 import type { Client } from "@quorate/client";
 import { expect } from "vitest";
 import { ownBinary, type Program, runProgram, type Scope, type ServerMember, waitFor } from "../support/index.ts";
@@ -79,8 +79,15 @@ export async function restart(member: ServerMember, client: Client, meanwhile?: 
 }
 
 /** Runs an agent in this process, with shorter times than its flags allow. The test can change `wall` at any time. */
-export async function runAgentHere(scope: Scope, client: Client, folder: string, settings = {}, wall = { aheadMs: 0 }) {
-  const [ended, target, metrics] = [new AbortController(), await openTarget(folder, {}), newMetrics()];
+export async function runAgentHere(
+  scope: Scope,
+  client: Client,
+  folder: string | Target,
+  settings = {},
+  wall = { aheadMs: 0 },
+) {
+  const target = typeof folder === "string" ? await openTarget(folder, {}) : folder;
+  const [ended, metrics] = [new AbortController(), newMetrics()];
   const lines: string[] = [];
   const logger = { log: (...line: unknown[]) => void lines.push(JSON.stringify(line)) };
   const clock = new AgentClock({ nowMs: () => performance.now(), wallMs: () => Date.now() + wall.aheadMs }, logger);

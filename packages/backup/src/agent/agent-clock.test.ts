@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { AgentClock } from "./agent-clock.ts";
+import { AgentClock, isInDoubt } from "./agent-clock.ts";
 
 // Each step is the monotonic time, the wall time, and the expected bounds. All are seconds.
 test.each([
@@ -43,6 +43,7 @@ test.each([
   const clock = new AgentClock({ nowMs: () => now * 1000, wallMs: () => wall * 1000 }, { log: () => logged++ });
   for (const step of steps) {
     [now, wall] = step;
+    expect(isInDoubt(clock.read())).toBe(step[2] !== step[3]);
     expect(clock.read()).toEqual({ earliestMs: step[2] * 1000, latestMs: step[3] * 1000 });
   }
   expect(logged).toBe(warnings);
