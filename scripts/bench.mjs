@@ -3,7 +3,7 @@ import { becomeProgram } from "./lib/program.mjs";
 import { setup } from "./setup.mjs";
 
 const usage = `usage: npm run bench -- [--quick] [options]
-       npm run bench -- --bounds | --light | --turns | --costs | --growth | --sizes | --proxy | --backup | --agent | --replace | --large | --standby | --lifecycle | --access | --library [options]
+       npm run bench -- --bounds | --light | --overload | --turns | --costs | --growth | --sizes | --proxy | --backup | --agent | --replace | --large | --standby | --lifecycle | --access | --library [options]
 
 docs/benchmarks.md describes the method, and what each of these measures.
 
@@ -41,6 +41,15 @@ With --light, compared with etcd 3.7:
   warm-puts         the same clients after 40,000 puts, without TLS
   kubernetes        12,500 writes of 16 clients through an API server, with mutual TLS. Needs kube-apiserver in PATH
   watchers          one new member, one writer, and 500 watchers of all keys with a connection each
+
+With --overload, compared with etcd 3.7:
+
+  put-flood         one connection keeps 2,000 puts of 4 kB in flight: alone, and next to a quiet client
+  list-flood        the same with 48 lists of 10 MB
+  dead-peers        the CPU of a member whose two peers are dead, with TLS
+  start             the CPU of a new member until its first put
+  handshakes        the CPU for a new connection with mutual TLS
+  ceiling           the leader's CPU for a request of 1,000 clients: Quorate's main thread, and all threads of etcd
 
 Watches and leases, compared with etcd 3.7. The results also show the longest turn of Quorate's event loop, in
 milliseconds of CPU time:

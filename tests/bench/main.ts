@@ -18,6 +18,8 @@ import { runDatabaseUsage } from "./database-usage.ts";
 import { runLifecycle } from "./lifecycle.ts";
 import { runStandby } from "./standby.ts";
 import { runLight } from "./light/run.ts";
+import { lightWorkloads } from "./light/workloads.ts";
+import { overloadWorkloads } from "./overload/workloads.ts";
 import {
   type Load,
   type LoadResult,
@@ -80,7 +82,8 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   if (values["library"] === true)
     return () =>
       runLibrary({ rounds: Number(values["rounds"] ?? 5), requests: values["quick"] === true ? 2000 : 10_000 });
-  if (values["light"] === true) return () => runLight(readLightOptions(values));
+  if (values["light"] === true) return () => runLight(readLightOptions(values, lightWorkloads));
+  if (values["overload"] === true) return () => runLight(readLightOptions(values, overloadWorkloads));
   if (values["proxy"] === true) return () => runProxies(readProxyOptions(values));
   if (values["costs"] === true) return () => runCosts(readCostOptions(values));
   if (values["growth"] === true) return () => runGrowth(readGrowthOptions(values));

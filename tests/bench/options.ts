@@ -10,7 +10,7 @@ import type { ReplaceOptions } from "./replace.ts";
 import { growthAxes, type GrowthAxis, type GrowthOptions } from "./growth.ts";
 import { type LargeOptions, largeParts } from "./large-store.ts";
 import type { LightOptions } from "./light/run.ts";
-import { lightWorkloads } from "./light/workloads.ts";
+import type { Workloads } from "./light/workloads.ts";
 import { type Workload, workloads } from "./load.ts";
 import { type SizeOptions, sizeParts } from "./sizes.ts";
 import type { TurnOptions } from "./turns.ts";
@@ -59,6 +59,7 @@ export function readValues(): Values {
       access: { type: "boolean", default: false },
       library: { type: "boolean", default: false },
       light: { type: "boolean", default: false },
+      overload: { type: "boolean", default: false },
       proxy: { type: "boolean", default: false },
       costs: { type: "boolean", default: false },
       growth: { type: "boolean", default: false },
@@ -203,13 +204,13 @@ export function readOwnClientsOptions(values: Values): OwnClientsOptions {
   };
 }
 
-/** Reads the options of `--light`. */
-export function readLightOptions(values: Values): LightOptions {
-  const all = Object.keys(lightWorkloads);
+/** Reads the options of `--light` and `--overload`. */
+export function readLightOptions(values: Values, table: Workloads): LightOptions {
+  const all = Object.keys(table);
   const unknown = list(textOf(values["only"]))?.find((name) => !all.includes(name));
-  if (unknown !== undefined) throw new Error(`--only ${unknown}: with --light there are ${all.join(", ")}`);
+  if (unknown !== undefined) throw new Error(`--only ${unknown}: choose from ${all.join(", ")}`);
   const { quick, ...shared } = readOwnClientsOptions(values);
-  return { ...shared, only: chosen(all, values), scale: quick ? 0.1 : 1 };
+  return { ...shared, workloads: table, only: chosen(all, values), scale: quick ? 0.1 : 1 };
 }
 
 export function readOptions(values: Values): Options {

@@ -48,6 +48,10 @@ export function threadMicrosOf(pids: readonly number[]): number {
   return threads.reduce((sum, path) => sum + Number.parseInt(readFileSync(`${path}/schedstat`, "utf8")) / 1000, 0);
 }
 
+export function mainThreadMicrosOf(pid: number): number {
+  return Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, "utf8")) / 1000;
+}
+
 /** Resets the highest resident memory to the current one. */
 export function resetPeak(pids: readonly number[]): void {
   for (const pid of pids) writeFileSync(`/proc/${pid}/clear_refs`, "5");

@@ -1,10 +1,11 @@
-// `npm run bench -- --light`: runs the light workloads, and divides the figures by those of the first server.
+// `npm run bench -- --light` and `--overload`: runs workloads, and divides the figures by those of the first server.
 import { Certificates } from "@quorate/platform/testing";
 import { realBinary, Scope } from "../../support/index.ts";
 import { median } from "../table.ts";
-import { type Figures, lightWorkloads } from "./workloads.ts";
+import type { Figures, Workloads } from "./workloads.ts";
 
 export interface LightOptions {
+  readonly workloads: Workloads;
   readonly rounds: number;
   readonly servers: readonly string[];
   readonly only: readonly string[];
@@ -43,14 +44,20 @@ function print(results: readonly LightResult[], servers: readonly string[]): voi
   }
 }
 
-export async function runLight({ rounds, servers, only, ...setup }: LightOptions): Promise<readonly LightResult[]> {
+export async function runLight({
+  workloads,
+  rounds,
+  servers,
+  only,
+  ...setup
+}: LightOptions): Promise<readonly LightResult[]> {
   const certificates = new Certificates();
   process.once("exit", () => certificates.remove());
   certificates.authority("ca");
   certificates.certificate("member");
   const results: LightResult[] = [];
   console.log(" ".repeat(30) + servers.map((server) => server.slice(-16).padStart(18)).join(""));
-  for (const [workload, run] of Object.entries(lightWorkloads).filter(([name]) => only.includes(name))) {
+  for (const [workload, run] of Object.entries(workloads).filter(([name]) => only.includes(name))) {
     if (workload === "kubernetes" && !hasApiServer()) {
       console.log("kubernetes: not measured, because kube-apiserver is not in PATH");
       continue;

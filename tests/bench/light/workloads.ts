@@ -82,8 +82,10 @@ async function watchers(trial: Trial): Promise<Figures> {
   });
 }
 
-/** The workloads by name, for `--only`. */
-export const lightWorkloads: Readonly<Record<string, (trial: Trial) => Promise<Figures>>> = {
+/** Workloads by name, for `--only`. */
+export type Workloads = Readonly<Record<string, (trial: Trial) => Promise<Figures>>>;
+
+export const lightWorkloads: Workloads = {
   idle,
   "first-puts": firstPuts,
   "warm-puts": warmPuts,
