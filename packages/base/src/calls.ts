@@ -9,6 +9,18 @@ export interface FailDetails {
   readonly statusDetails?: Uint8Array;
 }
 
+/** The client of a connection. All its calls have the same object, so queues and accounts use it as a key. */
+export interface CallPeer {
+  readonly address: string;
+  readonly port?: number | undefined;
+  /** That of a verified client certificate. */
+  readonly commonName?: string | undefined;
+  /** The same, where a certificate gives no rights. */
+  readonly shownName?: string | undefined;
+  /** The latest `user` of its calls. */
+  lastUser?: string;
+}
+
 /** Common part of unary and streaming calls. */
 export interface Call {
   /** The method, as `/package.Service/Method`. */
@@ -17,8 +29,9 @@ export interface Call {
   readonly metadata: { get(name: string): string | undefined; pairs(): readonly string[] };
   /** The deadline, comparable with `nowMs()` of the server's clock. Undefined if the call has none. */
   readonly deadlineMs: number | undefined;
-  /** `commonName` is that of a verified client certificate. */
-  readonly peer: { readonly address: string; readonly port?: number; readonly commonName?: string | undefined };
+  readonly peer: CallPeer;
+  /** Set when the call is admitted, with one character for each byte. It is only shown, and gives no rights. */
+  user?: string;
   /** True if the client no longer waits for the response. Responding then has no effect. */
   readonly cancelled: boolean;
   /**
@@ -42,6 +55,8 @@ export interface UnaryCall extends Call {
    * and until the call ends. The chunk is not modified.
    */
   readonly message: Uint8Array;
+  /** The handler sets the number of keys that it has found or deleted, for the log. */
+  keyCount?: number;
   /** Returns the request in memory of its own. Use this instead of `message` if the call may take long. */
   ownMessage(): Uint8Array;
   /**

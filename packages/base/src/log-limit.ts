@@ -19,19 +19,21 @@ export class LogLimit implements Logger {
     this.#rate = new RateLimit(clock, burst, linesPerSecond);
   }
 
-  log(level: LogLevel, message: string, fields?: LogFields): void {
-    if (level === "debug") {
-      this.#logger.log(level, message, fields);
-      return;
-    }
+  /** @param fields a function is called only if the line passes. */
+  log(level: LogLevel, message: string, fields?: LogFields | (() => LogFields)): void {
+    if (level === "debug" || this.#passes())
+      this.#logger.log(level, message, typeof fields === "function" ? fields() : fields);
+  }
+
+  #passes(): boolean {
     if (!this.#rate.passes()) {
       this.#dropped += 1;
-      return;
+      return false;
     }
     if (this.#dropped > 0) {
       this.#logger.log("warn", "dropped log lines, because there were too many", { lines: this.#dropped });
       this.#dropped = 0;
     }
-    this.#logger.log(level, message, fields);
+    return true;
   }
 }

@@ -36,6 +36,8 @@ export interface MethodRule {
   readonly isLeaderless?: true;
   /** Can take long, and needs no other member. */
   readonly isLocal?: true;
+  /** Waits on purpose, so its duration says nothing about the load. */
+  readonly waits?: true;
   /** Frequent, and answered within seconds. So a proxy need not tell the cluster that a client has given up. */
   readonly isBrief?: true;
   /** Refuses requests above `shortBytesMax` before they are decoded. */
@@ -101,9 +103,9 @@ const rules: Readonly<Record<MethodPath, MethodRule>> = {
   [HealthMethods.check]: read("anybody"),
   [HealthMethods.list]: read("anybody"),
   [HealthMethods.watch]: read("anybody"),
-  [LockMethods.lock]: write("handler", "lock/lock"),
+  [LockMethods.lock]: { ...write("handler", "lock/lock"), waits: true },
   [LockMethods.unlock]: write("handler", "lock/unlock"),
-  [ElectionMethods.campaign]: write("handler", "election/campaign"),
+  [ElectionMethods.campaign]: { ...write("handler", "election/campaign"), waits: true },
   [ElectionMethods.proclaim]: write("handler", "election/proclaim"),
   [ElectionMethods.leader]: write("handler", "election/leader"),
   [ElectionMethods.observe]: read("handler", "election/observe"),

@@ -1,6 +1,17 @@
-import type { Asked, Clock, ClusterId, Disk, Logger, MemberId, MemorySizes, Random, Scheduler } from "@quorate/base";
+import type {
+  Asked,
+  CallPeer,
+  Clock,
+  ClusterId,
+  Disk,
+  Logger,
+  MemberId,
+  MemorySizes,
+  Random,
+  Scheduler,
+} from "@quorate/base";
 import type { Message } from "@quorate/raft";
-import type { Span } from "@quorate/state";
+import type { RaftRequest, Span } from "@quorate/state";
 
 /** Settings of a member. Durations are in milliseconds, sizes in bytes. */
 export interface MemberOptions {
@@ -202,8 +213,10 @@ export interface MemberObserver {
    *
    * @param kind field number of `InternalRaftRequest`.
    * @param ms time that each of them took.
+   * @param request the last of them.
+   * @param peer its client, if that has called this member.
    */
-  onApplied?(kind: number, succeeded: boolean, ms: number, count: number): void;
+  onApplied?(kind: number, succeeded: boolean, ms: number, count: number, request?: RaftRequest, peer?: CallPeer): void;
   /** The database was committed. */
   onBackendCommit?(ms: number): void;
   /** The database was defragmented. */

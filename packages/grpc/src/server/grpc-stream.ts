@@ -18,6 +18,7 @@ import { MessageReader, type MessageFault, type MessageSink } from "../message-r
 import { Metadata } from "../metadata.ts";
 import { encodeGrpcMessage, GrpcCode } from "../status.ts";
 import type { CallBase, IncompleteRequest } from "./calls.ts";
+import type { GrpcServerObserver } from "./options.ts";
 import type { Peer } from "./peer.ts";
 import { noTimeout, type RequestHead } from "./request-head.ts";
 
@@ -38,7 +39,8 @@ export interface CallServer {
   runningCalls: number;
   readonly stats: { messagesReceived: number; messagesSent: number };
   readonly beforeDeadline: ((call: CallBase) => FailDetails | undefined) | undefined;
-  callEnded(call: GrpcStream, code: number): void;
+  readonly settings: { readonly observer: GrpcServerObserver };
+  callEnded(call: GrpcStream, code: number, responseBytes?: number): void;
 }
 
 /** The part of the connection that its calls use. */
@@ -74,6 +76,7 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
   wheelSlot = -1;
   wheelNext: Expiring | undefined = undefined;
   wheelPrevious: Expiring | undefined = undefined;
+  user = "";
   cancelled = false;
   /** True if the call has ended with an error. */
   hasFailed = false;
@@ -209,10 +212,10 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
 
   #cancel(reason: CancelReason): void {
     if (this.cancelled) return;
-    this.release();
-    if (this.answered) return;
+    if (this.answered) return this.release();
     this.answered = true;
     this.session.server.callEnded(this, reason === "deadline" ? GrpcCode.deadlineExceeded : GrpcCode.cancelled);
+    this.release();
     this.#onCancelled(reason);
   }
 
@@ -276,16 +279,16 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
   }
 
   /** Marks the call as answered. Returns false if the client no longer waits for the response. */
-  protected beginAnswer(code: number): boolean {
+  protected beginAnswer(code: number, responseBytes = 0): boolean {
     if (this.answered) {
       this.#unabandon();
       return false;
     }
     this.answered = true;
     this.#cancelListener = undefined;
+    this.session.server.callEnded(this, code, responseBytes);
     this.release();
     this.onHandlerEnd();
-    this.session.server.callEnded(this, code);
     return !this.localClosed;
   }
 

@@ -1,5 +1,13 @@
 /** Options of the gRPC server, with their defaults. */
-import { type Clock, largestLimits, newScheduler, type Scheduler, type ServingMemorySizes } from "@quorate/base";
+import {
+  type Call,
+  type Clock,
+  largestLimits,
+  newScheduler,
+  type Scheduler,
+  type ServingMemorySizes,
+  type UnaryCall,
+} from "@quorate/base";
 import type { Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
 import { defaultFloodLimits, type FloodLimits } from "../h2/flood-guard.ts";
@@ -20,6 +28,11 @@ export interface GrpcServerObserver {
   callStarted?(path: string, streaming: boolean): void;
   /** @param code the status of the call. For a cancelled call, the status that would have been sent. */
   callEnded?(path: string, streaming: boolean, code: number, tookMs: number): void;
+  /** Follows `callEnded` for a unary call, which still has its request. */
+  unaryEnded?(call: UnaryCall, code: number, tookMs: number, responseBytes: number): void;
+  /** Called for each message of a stream. */
+  streamReceived?(call: Call, message: Uint8Array): void;
+  streamSent?(call: Call, bytes: number): void;
 }
 
 export interface KeepaliveOptions {

@@ -7,6 +7,7 @@ export class Peer {
   readonly #socket: Socket;
   readonly address: string;
   readonly port: number;
+  lastUser = "";
   #certificate: PeerCertificate | undefined | null = null;
 
   constructor(socket: Socket) {

@@ -30,7 +30,7 @@ import { Routes, type StreamHandler, type UnaryHandler } from "./routes.ts";
 import { ServerSession } from "./session.ts";
 import type { CallBase, IncompleteRequest } from "./calls.ts";
 import { SlowReaders } from "./slow-readers.ts";
-import { StreamCall } from "./stream-call.ts";
+import { UnaryCall } from "./unary-call.ts";
 
 const sweepMs = 1000;
 /** Interval in which a closing server looks for connections without running calls. */
@@ -249,13 +249,12 @@ export class GrpcServer implements PrefaceOutcome {
     this.settings.observer.callStarted?.(path, streaming);
   }
 
-  callEnded(call: GrpcStream, code: number): void {
-    this.settings.observer.callEnded?.(
-      call.path,
-      call instanceof StreamCall,
-      code,
-      this.settings.clock.nowMs() - call.startedMs,
-    );
+  callEnded(call: GrpcStream, code: number, responseBytes = 0): void {
+    const { observer, clock } = this.settings;
+    const tookMs = clock.nowMs() - call.startedMs;
+    const isUnary = call instanceof UnaryCall;
+    observer.callEnded?.(call.path, !isUnary, code, tookMs);
+    if (isUnary) observer.unaryEnded?.(call, code, tookMs, responseBytes);
   }
 
   // Listeners

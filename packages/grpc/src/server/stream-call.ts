@@ -62,6 +62,7 @@ export class StreamCall extends GrpcStream implements ServerStream {
   takeMessage(message: Uint8Array): void {
     if (this.answered) return;
     this.session.server.stats.messagesReceived += 1;
+    this.session.server.settings.observer.streamReceived?.(this, message);
     this.#messageListener?.(message);
   }
 
@@ -164,7 +165,9 @@ export class StreamCall extends GrpcStream implements ServerStream {
     this.sendHead();
     this.session.server.stats.messagesSent += 1;
     const parts = message instanceof Uint8Array ? [message] : message;
-    return this.session.sender.message(this, parts, totalBytes(parts), false);
+    const bytes = totalBytes(parts);
+    this.session.server.settings.observer.streamSent?.(this, bytes);
+    return this.session.sender.message(this, parts, bytes, false);
   }
 
   end(): void {

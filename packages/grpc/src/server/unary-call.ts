@@ -25,6 +25,7 @@ const onePart: Uint8Array[] = [noMessage];
 export class UnaryCall extends GrpcStream implements ServerCall {
   readonly #handler: UnaryHandler;
   message: Uint8Array = noMessage;
+  keyCount = 0;
   #messages = 0;
   #keptBytes = 0;
   /** Counted bytes of the request while the handler runs. */
@@ -136,7 +137,7 @@ export class UnaryCall extends GrpcStream implements ServerCall {
       this.fail(GrpcCode.unavailable, answerDropped);
       return;
     }
-    if (!this.beginAnswer(GrpcCode.ok)) return;
+    if (!this.beginAnswer(GrpcCode.ok, length)) return;
     this.session.wantFlush(true);
     this.sendHead();
     this.session.server.stats.messagesSent += 1;

@@ -26,7 +26,15 @@ function admitNow({ member, metrics, users }: CallContext, call: Call, method: M
     if (method.isLeaderless === true) return anonymous;
     if (requiresLeader(call)) throw new KvError("noLeader");
   }
-  return users.admit(call, method.access);
+  const who = users.admit(call, method.access);
+  return who instanceof Promise ? who.then((found) => noteUser(call, found)) : noteUser(call, who);
+}
+
+function noteUser(call: Call, who: Requester): Requester {
+  if (who.username === "") return who;
+  call.user = who.username;
+  call.peer.lastUser = who.username;
+  return who;
 }
 
 function isForLearner(call: Call, { learner }: Method): boolean {

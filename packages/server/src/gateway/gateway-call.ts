@@ -23,6 +23,9 @@ import type { Schema } from "./schema.ts";
 /** Messages of a stream that are delivered before other work gets its turn. */
 const messagesAtOnce = 64;
 
+const sizeOf = (message: Uint8Array | readonly Uint8Array[]): number =>
+  message instanceof Uint8Array ? message.length : message.reduce((sum, part) => sum + part.length, 0);
+
 /** What all calls of the gateway share. The accounts are those of the gRPC server. */
 export interface GatewayParts extends ResponderParts {
   readonly clock: Clock;
@@ -170,7 +173,10 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
         Status.resourceExhausted,
       );
     }
-    if (this.#isStream) return this.#onMessage?.(message);
+    if (this.#isStream) {
+      this.#parts.observer.streamReceived?.(this, message);
+      return this.#onMessage?.(message);
+    }
     if (!requests.tryAdd(message.length)) {
       throw new JsonError("grpc: the server processes too many large requests; try again", Status.resourceExhausted);
     }
@@ -180,17 +186,19 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
   }
 
   /** @returns false if the call had ended before. */
-  #finish(code: number): boolean {
+  #finish(code: number, responseBytes = 0): boolean {
     if (this.#isOver) return false;
     const { clock, incoming, observer } = this.#parts;
     this.#isOver = true;
     this.#values = undefined;
     this.#timer?.cancel();
+    const tookMs = clock.nowMs() - this.#startedMs;
+    observer.callEnded?.(this.path, this.#isStream, code, tookMs);
+    if (!this.#isStream) observer.unaryEnded?.(this, code, tookMs, responseBytes);
     this.forgetMessage();
     incoming.release(this);
     // The rest of the body is dropped.
     this.#http.resume();
-    observer.callEnded?.(this.path, this.#isStream, code, clock.nowMs() - this.#startedMs);
     return true;
   }
 
@@ -224,7 +232,7 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
   }
 
   respond(message: Uint8Array | readonly Uint8Array[]): void {
-    if (this.#finish(Status.ok)) this.#responder.respond(message);
+    if (this.#finish(Status.ok, sizeOf(message))) this.#responder.respond(message);
   }
 
   fail(code: number, message: string, details?: FailDetails): void {
@@ -248,7 +256,9 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
   }
 
   write(message: Uint8Array | readonly Uint8Array[]): boolean {
-    return this.#isOver || this.#responder.write(message);
+    if (this.#isOver) return true;
+    this.#parts.observer.streamSent?.(this, sizeOf(message));
+    return this.#responder.write(message);
   }
 
   end(): void {

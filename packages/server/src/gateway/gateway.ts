@@ -1,5 +1,12 @@
 import { methodSchemas, Status } from "@quorate/api";
-import { type Call, type CallServer, EvictingAccount, type StreamCall, type UnaryCall } from "@quorate/base";
+import {
+  type Call,
+  type CallPeer,
+  type CallServer,
+  EvictingAccount,
+  type StreamCall,
+  type UnaryCall,
+} from "@quorate/base";
 import { methods } from "@quorate/calls";
 import { type GrpcServer, parseTimeout } from "@quorate/grpc";
 import type { HttpCall } from "../http/http-call.ts";
@@ -29,6 +36,7 @@ function webSocketToken(call: HttpCall): string | undefined {
 export class Gateway implements CallServer {
   readonly #handlers: Map<string, Pick<GatewayRoute, "method" | "handler">> = new Map();
   readonly #routes: Map<string, GatewayRoute> = new Map();
+  readonly #peers: WeakMap<CallPeer, CallPeer> = new WeakMap();
   readonly #parts: GatewayParts;
   readonly #namesUsers: () => boolean;
 
@@ -81,8 +89,14 @@ export class Gateway implements CallServer {
       pairs: () => [],
     };
     const http = isWebSocket ? await call.webSocket?.(jsonBytesOf(this.#parts.messageBytesMax)) : call.stream();
-    // As in etcd, a certificate names no user here.
     if (http !== undefined)
-      new GatewayCall(http, route, this.#parts, { metadata, peer: { address: peer.address }, timeoutMs }).start();
+      new GatewayCall(http, route, this.#parts, { metadata, peer: this.#withoutRights(peer), timeoutMs }).start();
+  }
+
+  /** As in etcd, a certificate names no user here. */
+  #withoutRights(peer: CallPeer): CallPeer {
+    const plain = this.#peers.get(peer) ?? { address: peer.address, port: peer.port, shownName: peer.commonName };
+    this.#peers.set(peer, plain);
+    return plain;
   }
 }

@@ -3,6 +3,9 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { type HttpExchange, Peer } from "@quorate/grpc";
 import { Http1Stream, Http2Stream, type HttpStream } from "./http-stream.ts";
 
+/** The clients of HTTP/1.1, by their sockets. */
+const peers: WeakMap<object, Peer> = new WeakMap();
+
 /** An HTTP request and its response, over HTTP/1.1 or HTTP/2. Header names are in lower case. */
 export interface HttpCall {
   readonly method: string;
@@ -60,7 +63,10 @@ export class NodeHttpCall implements HttpCall {
   }
 
   get peer(): Call["peer"] {
-    return new Peer(this.#req.socket);
+    const { socket } = this.#req;
+    const peer = peers.get(socket) ?? new Peer(socket);
+    peers.set(socket, peer);
+    return peer;
   }
 
   stream(): HttpStream {

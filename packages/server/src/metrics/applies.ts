@@ -1,4 +1,6 @@
-import { RequestKind } from "@quorate/state";
+import { KVMethods, LeaseMethods } from "@quorate/api";
+import type { CallPeer, UnaryCall } from "@quorate/base";
+import { type RaftRequest, RequestKind } from "@quorate/state";
 import { exponentialBounds, Histogram, type MetricsWriter, type Sample } from "./exposition.ts";
 
 /** etcd's names for the kinds of applied requests. */
@@ -22,8 +24,20 @@ const operations: ReadonlyMap<number, string> = new Map([
   [RequestKind.downgradeVersionTest, "DowngradeVersionTest"],
 ]);
 
+/** The methods whose requests are the bodies of entries. */
+const paths: ReadonlyMap<number, string> = new Map([
+  [RequestKind.put, KVMethods.put],
+  [RequestKind.deleteRange, KVMethods.deleteRange],
+  [RequestKind.txn, KVMethods.txn],
+  [RequestKind.compaction, KVMethods.compact],
+  [RequestKind.leaseRevoke, LeaseMethods.leaseRevoke],
+]);
+
+/** A slow request. Only the member that has received it knows its connection. */
+export type SlowSource = Pick<UnaryCall, "path" | "message" | "user"> & { readonly peer: CallPeer | undefined };
+
 /** Called for each slow request, with etcd's name of its kind. */
-export type SlowListener = (operation: string, ms: number) => void;
+export type SlowListener = (operation: string, ms: number, source?: SlowSource) => void;
 
 /** Measures how long entries take to apply, and counts slow entries and slow reads. */
 export class ApplyMetrics {
@@ -39,7 +53,7 @@ export class ApplyMetrics {
     this.#onSlow = onSlow;
   }
 
-  onApplied(kind: number, succeeded: boolean, ms: number, count: number): void {
+  onApplied(kind: number, succeeded: boolean, ms: number, count: number, request?: RaftRequest, peer?: CallPeer): void {
     let times = this.#times.get(kind);
     if (times === undefined) {
       const bounds = exponentialBounds(0.0001, 2, 20);
@@ -49,14 +63,15 @@ export class ApplyMetrics {
     (succeeded ? times.succeeded : times.failed).observe(ms / 1000, count);
     if (ms <= this.#slowMs) return;
     this.#slow += count;
-    this.#onSlow(operations.get(kind) ?? "PUT", ms);
+    const source = request && { path: paths.get(kind) ?? "", message: request.body, user: request.username, peer };
+    this.#onSlow(operations.get(kind) ?? "PUT", ms, source);
   }
 
   /** Called after a range that did not go through the log. */
-  onRead(ms: number): void {
+  onRead(ms: number, source?: SlowSource): void {
     if (ms <= this.#slowMs) return;
     this.#slow += 1;
-    this.#onSlow("Range", ms);
+    this.#onSlow("Range", ms, source);
   }
 
   write(w: MetricsWriter): void {

@@ -1,3 +1,4 @@
+import type { UnaryCall } from "@quorate/base";
 import { methods } from "@quorate/calls";
 import type { GrpcServerObserver } from "@quorate/grpc";
 import { Histogram, type MetricsWriter } from "./exposition.ts";
@@ -63,13 +64,16 @@ export class CallMetrics implements GrpcServerObserver {
     if (method !== undefined) method.started += 1;
   }
 
-  callEnded(path: string, isStream: boolean, code: number, tookMs: number): void {
+  callEnded(path: string, _isStream: boolean, code: number, tookMs: number): void {
     const method = this.#methods.get(path) ?? this.#add(path);
     if (method === undefined) return;
     method.ended[code] = (method.ended[code] ?? 0) + 1;
     if (this.hasHistograms) method.seconds.observe(tookMs / 1000);
-    if (!isStream && this.onSlow !== undefined && tookMs > this.onSlow.ms)
-      this.onSlow.report(path, codeNames[code] ?? "", tookMs);
+  }
+
+  unaryEnded(call: UnaryCall, code: number, tookMs: number, responseBytes: number): void {
+    if (this.onSlow !== undefined && tookMs > this.onSlow.ms)
+      this.onSlow.report(call, codeNames[code] ?? "", tookMs, responseBytes);
   }
 
   /** @param bytes total of all connections since the start. */

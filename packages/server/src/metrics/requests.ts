@@ -1,4 +1,4 @@
-import type { ApplyMetrics } from "./applies.ts";
+import type { ApplyMetrics, SlowSource } from "./applies.ts";
 import { exponentialBounds, Histogram, type MetricsWriter, type Sample } from "./exposition.ts";
 
 /** Maximum number and length of client versions that are counted separately, because clients can invent versions. */
@@ -66,9 +66,9 @@ export class RequestMetrics {
     (type === "unary" ? this.#unary : this.#streams).add(version);
   }
 
-  onRange(ms: number, ok: boolean): void {
+  onRange(ms: number, ok: boolean, source?: SlowSource): void {
     (ok ? this.#ranges : this.#failedRanges).observe(ms / 1000);
-    this.#applies.onRead(ms);
+    this.#applies.onRead(ms, source);
   }
 
   /** Measures a hash of the rows up to a revision. */

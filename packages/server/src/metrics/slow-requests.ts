@@ -1,31 +1,48 @@
-import { ElectionMethods, LockMethods } from "@quorate/api";
-import { type Clock, type Logger, LogLimit } from "@quorate/base";
+import { type Clock, type LogFields, type Logger, LogLimit, type UnaryCall } from "@quorate/base";
+import { clientFields, methods } from "@quorate/calls";
 import { formatDurationMs } from "../flags/index.ts";
-import type { SlowListener } from "./applies.ts";
+import { contentOf } from "../traffic/request-content.ts";
+import type { SlowListener, SlowSource } from "./applies.ts";
 
 /** Logs requests that took longer than `slowMs`, with a limit, because clients can cause any number of them. */
 export function slowRequestLog(logger: Logger, clock: Clock, slowMs: number): SlowListener {
   const limited = new LogLimit(logger, clock);
   const expected = formatDurationMs(slowMs);
-  return (request, ms) => {
-    const fields = { took: formatDurationMs(ms), "expected-duration": expected, request };
-    limited.log("warn", "apply request took too long", fields);
-  };
+  return (request, ms, source) =>
+    limited.log("warn", "apply request took too long", () => ({
+      took: formatDurationMs(ms),
+      "expected-duration": expected,
+      request,
+      ...(source !== undefined && sourceFields(source)),
+    }));
+}
+
+function sourceFields({ path, message, peer, user }: SlowSource): LogFields {
+  const { count, bytes, text } = contentOf(path, message);
+  return { ...clientFields(peer, user), "request count": count, "request size": bytes, "request content": text };
 }
 
 export interface SlowCalls {
   readonly ms: number;
-  report(path: string, code: string, tookMs: number): void;
+  report(call: UnaryCall, code: string, tookMs: number, responseBytes: number): void;
 }
 
-/** Logs calls whose clients have waited longer than `ms`. Calls that wait for a lock or an election do not count. */
+/** Logs calls whose clients have waited longer than `ms`, unless they have asked to wait. */
 export function slowCallLog(logger: Logger, clock: Clock, ms: number): SlowCalls {
   const limited = new LogLimit(logger, clock);
   return {
     ms,
-    report(path, code, tookMs) {
-      if (path === LockMethods.lock || path === ElectionMethods.campaign) return;
-      limited.log("warn", "request stats", { "time spent": formatDurationMs(tookMs), "response type": path, code });
+    report(call, code, tookMs, responseBytes) {
+      if (methods.get(call.path)?.waits === true) return;
+      limited.log("warn", "request stats", () => ({
+        "start time": new Date(clock.wallMs() - tookMs).toISOString(),
+        "time spent": formatDurationMs(tookMs),
+        "response type": call.path,
+        code,
+        "response count": call.keyCount ?? 0,
+        "response size": responseBytes,
+        ...sourceFields(call),
+      }));
     },
   };
 }

@@ -28,7 +28,7 @@ export class StoreMetrics {
       onSnapshotSync: (what, ms) => this.#snapshotSyncs[what].observe(ms / 1000),
       onBackendCommit: (ms) => this.#backendCommit.observe(ms / 1000),
       onDefragmented: (ms) => this.#defragment.observe(ms / 1000),
-      onApplied: (kind, succeeded, ms, count) => applies.onApplied(kind, succeeded, ms, count),
+      onApplied: applies.onApplied.bind(applies),
     };
   }
 

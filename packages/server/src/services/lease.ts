@@ -28,6 +28,7 @@ function answerWhenApplied(
 ): Waiter<Outcome> {
   const fail = (error: Error): void => failCall(context, call, error);
   return {
+    peer: call.peer,
     settle: (outcome) => (outcome.kind === "refused" ? fail(new KvError(outcome.code)) : call.respond(encode(outcome))),
     fail,
   };

@@ -85,6 +85,7 @@ export class TestStream {
     const stream: Partial<ServerStream> = {
       path,
       metadata,
+      peer: { address: "127.0.0.1" } as ServerCall["peer"],
       onMessage: (listener) => {
         this.#take = listener;
       },

@@ -278,7 +278,7 @@ export class Applier {
       throw error;
     }
     if ("kind" in result) {
-      this.#settle(request.kind, result, waiter);
+      this.#settle(request, result, waiter);
       return;
     }
     this.#unfinished = {
@@ -286,13 +286,13 @@ export class Applier {
       waiter,
       end: (outcome) => {
         this.#onEntryApplied(entry);
-        this.#settle(request.kind, outcome, waiter);
+        this.#settle(request, outcome, waiter);
       },
     };
   }
 
-  #settle(kind: number, outcome: Outcome, waiter: Waiter<Outcome> | undefined): void {
-    this.#times?.after(kind, outcome.kind !== "refused" || outcome.code === "compacted");
+  #settle(request: RaftRequest, outcome: Outcome, waiter: Waiter<Outcome> | undefined): void {
+    this.#times?.after(request.kind, outcome.kind !== "refused" || outcome.code === "compacted", request, waiter?.peer);
     waiter?.settle(outcome);
   }
 

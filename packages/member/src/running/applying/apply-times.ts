@@ -1,5 +1,5 @@
-import type { Clock } from "@quorate/base";
-import { RequestKind } from "@quorate/state";
+import type { CallPeer, Clock } from "@quorate/base";
+import { type RaftRequest, RequestKind } from "@quorate/state";
 import type { MemberObserver } from "../../options.ts";
 
 /** Number of puts that share one clock reading. */
@@ -16,6 +16,8 @@ export class ApplyTimes {
   readonly #onApplied: NonNullable<MemberObserver["onApplied"]>;
   #sinceMs = 0;
   #puts = 0;
+  #lastPut: RaftRequest | undefined;
+  #lastPeer: CallPeer | undefined;
 
   constructor(clock: Clock, onApplied: NonNullable<MemberObserver["onApplied"]>) {
     this.#clock = clock;
@@ -38,21 +40,25 @@ export class ApplyTimes {
   }
 
   /** Called after a request was applied. */
-  after(kind: number, succeeded: boolean): void {
+  after(kind: number, succeeded: boolean, request?: RaftRequest, peer?: CallPeer): void {
     if (kind === RequestKind.put && succeeded) {
       this.#puts += 1;
+      this.#lastPut = request;
+      this.#lastPeer = peer;
       if (this.#puts === putsPerReading) this.#endPuts();
       return;
     }
     this.#endPuts();
-    this.#onApplied(kind, succeeded, this.#read(), 1);
+    this.#onApplied(kind, succeeded, this.#read(), 1, request, peer);
   }
 
   #endPuts(): void {
     const puts = this.#puts;
     if (puts === 0) return;
     this.#puts = 0;
-    this.#onApplied(RequestKind.put, true, this.#read() / puts, puts);
+    this.#onApplied(RequestKind.put, true, this.#read() / puts, puts, this.#lastPut, this.#lastPeer);
+    this.#lastPut = undefined;
+    this.#lastPeer = undefined;
   }
 
   /** Reads the clock, and returns the milliseconds since the last reading. */

@@ -1,9 +1,11 @@
 import { KvError } from "@quorate/api";
-import { type Clock, IntegerMap, invariant, type Lane, type Scheduler, type Term } from "@quorate/base";
+import { type CallPeer, type Clock, IntegerMap, invariant, type Lane, type Scheduler, type Term } from "@quorate/base";
 import type { RequestIds } from "../../records/ids.ts";
 
 /** Receives the outcome of a proposal. Exactly one of the methods is called, once. */
 export interface Waiter<T> {
+  /** The client that waits, for the log. */
+  readonly peer?: CallPeer;
   settle(outcome: T): void;
   fail(error: Error): void;
 }

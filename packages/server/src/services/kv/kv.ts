@@ -14,7 +14,7 @@ import {
   type RangeRequest,
   type TxnRequest,
 } from "@quorate/api";
-import { AbortError, type Answers, type Steps, type UnaryCall } from "@quorate/base";
+import { AbortError, type Answers, type CallPeer, type Steps, type UnaryCall } from "@quorate/base";
 import { failCall } from "@quorate/calls";
 import type { ReadWaiter, Requester, Waiter } from "@quorate/member";
 import {
@@ -55,6 +55,10 @@ class WriteCall implements Waiter<Outcome> {
   constructor(service: KvService, call: UnaryCall) {
     this.#service = service;
     this.#call = call;
+  }
+
+  get peer(): CallPeer {
+    return this.#call.peer;
   }
 
   settle(outcome: Outcome): void {
@@ -185,7 +189,7 @@ export class KvService {
       const startedMs = performance.now();
       if (request.rangeEnd.length > 0 && this.#readInSlices(call, request, startedMs)) return;
       const outcome = member.machine.kv.range(request);
-      metrics.onRange(performance.now() - startedMs, outcome.kind !== "refused");
+      metrics.onRange(performance.now() - startedMs, outcome.kind !== "refused", call);
       this.answer(call, outcome);
     });
   }
@@ -193,9 +197,9 @@ export class KvService {
   #readInSlices(call: UnaryCall, request: RangeRequest, startedMs: number): boolean {
     const { member, metrics } = this.#context;
     return sliceRange(call, request, member, this.#slices, {
-      done: () => metrics.onRange(performance.now() - startedMs, true),
+      done: () => metrics.onRange(performance.now() - startedMs, true, call),
       fail: (error) => {
-        metrics.onRange(performance.now() - startedMs, false);
+        metrics.onRange(performance.now() - startedMs, false, call);
         this.fail(call, error);
       },
     });
@@ -326,9 +330,11 @@ export class KvService {
         call.respond(encodePutResponse({ header, prevKv: outcome.response.prevKv }));
         return;
       case "range":
+        call.keyCount = outcome.response.count ?? 0;
         call.respond(encodeRangeResponse({ ...outcome.response, header }));
         return;
       case "deleteRange": {
+        call.keyCount = outcome.response.deleted ?? 0;
         const response = { ...outcome.response, header };
         if (isLarge(response.prevKvs))
           this.#respondInSteps(call, deleteRangeParts(response), outcome.bytes, isCommitted);

@@ -170,7 +170,9 @@ class SlicedRange {
       pushVarint(tail, cursor.count);
     }
     this.#reservation.close();
-    this.#call.respond([head, ...this.#parts, Uint8Array.from(tail)]);
+    this.#call.keyCount = cursor.count;
+    // The call forgets its request when it is answered.
     this.#end.done();
+    this.#call.respond([head, ...this.#parts, Uint8Array.from(tail)]);
   }
 }
