@@ -4,7 +4,7 @@ import { afterAll, expect, test } from "vitest";
 import { cheapHashes } from "../e2e/support/users.ts";
 import { clientOfTest, scopeOfTest } from "../library/support.ts";
 import { etcdVersions, ServerCluster, serverCommand, waitFor } from "../support/index.ts";
-import { apply, card, goTo, hasBrowser, open, press, see, startConsole } from "./support.ts";
+import { apply, card, goTo, hasBrowser, inspect, open, press, see, startConsole } from "./support.ts";
 
 const programs = ["quorate", ...etcdVersions].filter((one) => serverCommand(one) !== undefined);
 
@@ -58,6 +58,17 @@ test.runIf(hasBrowser).each(programs)(
       await expect.poll(text, { timeout: 30_000 }).not.toContain("Loading");
       expect(await text()).not.toMatch(/very-secret|etcdserver:/);
     }
+    const watching = new AbortController();
+    const events = root.client.watch({ key: Buffer.from("<b>/watched") }, { signal: watching.signal });
+    const ended = events[Symbol.asyncIterator]()
+      .next()
+      .catch(() => undefined);
+    await goTo(page, "Clients");
+    for (const text of program === "quorate" ? ["user root", "<b>/watched"] : ["which take no samples"])
+      await see(page, text);
+    await inspect(page, `${program}-clients`);
+    watching.abort();
+    await ended;
     expect(served.program.tail()).not.toContain(password);
   },
 );

@@ -58,9 +58,11 @@ test("thirty clients that do not read responses of 75 MB use limited memory, and
       await pause(100);
     }
     expect((await client.range(everything, 60_000)).kvs).toHaveLength(values);
+    await expect
+      .poll(() => member.process.output, { timeout: 60_000 })
+      .toContain("dropped responses that clients did not read");
     for (const session of stalled) session.destroy();
   }
   const moreMib = memoryMib(member, "VmHWM") - beforeMib;
   expect(moreMib).toBeLessThan((readers * values * valueBytes) / mib / 2);
-  expect(member.process.output).toContain("dropped responses that clients did not read");
 });

@@ -37,6 +37,7 @@ export * from "./remedy/remedy-text.ts";
 export * from "./remedy/status-holders.ts";
 export * from "./status-details.ts";
 export * from "./tolerance.ts";
+export * from "./traffic-amounts.ts";
 export * from "./txn-size.ts";
 export * from "./user-agent.ts";
 export * from "./wire.ts";

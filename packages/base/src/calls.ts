@@ -108,7 +108,7 @@ export interface CallServer {
 /** Limits the memory for responses. */
 export interface Answers {
   /** @param resume continues a response that had to wait. */
-  open(resume: () => void): AnswerReservation;
+  open(resume: () => void, peer?: CallPeer): AnswerReservation;
 }
 
 /** The memory of one response that is built in slices. Always call `close` at the end. */

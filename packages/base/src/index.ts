@@ -21,6 +21,7 @@ export * from "./durations.ts";
 export * from "./errors.ts";
 export { withoutOpensslPrefix } from "./openssl-text.ts";
 export { findFastest } from "./find-fastest.ts";
+export * from "./fair-queue.ts";
 export * from "./fifo.ts";
 export * from "./free-space.ts";
 export * from "./go-quote.ts";

@@ -1,3 +1,5 @@
+import type { CallPeer } from "./calls.ts";
+
 /** Counts the memory for one purpose. Its user refuses further work when it is full. */
 export class MemoryAccount {
   readonly bytesMax: number;
@@ -29,52 +31,117 @@ export class MemoryAccount {
   }
 }
 
+/**
+ * Tells whether a connection that has `held` of an account may take more (dynamic thresholds, as in the buffers of
+ * switches). Up to seven eighths of the account, each may. Then the threshold falls with the square of the free part. So
+ * the largest holder is refused first, and many leaks, one after the other, still leave room for small holders.
+ */
+export function isWithinShare(held: number, used: number, max: number): boolean {
+  return held / max <= (8 * Math.max(0, 1 - used / max)) ** 2;
+}
+
+export interface Holding {
+  readonly peer: CallPeer;
+  readonly bytes: number;
+}
+
+/** An account that clients share. Memory without a `peer` is the server's own, and has only the limit of the account. */
+export class SharedAccount extends MemoryAccount {
+  /** Called whenever a client is refused, or must wait. */
+  onFull: (() => void) | undefined;
+  readonly #held: Map<CallPeer, number> = new Map();
+
+  heldBy(peer: CallPeer | undefined): number {
+    return peer === undefined ? 0 : (this.#held.get(peer) ?? 0);
+  }
+
+  /** Visits all connections that hold memory. */
+  largest(): Holding | undefined {
+    let found: Holding | undefined;
+    for (const [peer, bytes] of this.#held) if (bytes > (found?.bytes ?? 0)) found = { peer, bytes };
+    return found;
+  }
+
+  override hasRoom(bytes: number, peer?: CallPeer): boolean {
+    return super.hasRoom(bytes) && isWithinShare(this.heldBy(peer), this.bytes, this.bytesMax);
+  }
+
+  override tryAdd(bytes: number, peer?: CallPeer): boolean {
+    const hasRoom = this.hasRoom(bytes, peer);
+    if (hasRoom) this.add(bytes, peer);
+    else this.onFull?.();
+    return hasRoom;
+  }
+
+  override add(bytes: number, peer?: CallPeer): void {
+    super.add(bytes);
+    if (peer === undefined) return;
+    const held = this.heldBy(peer) + bytes;
+    if (held === 0) this.#held.delete(peer);
+    else this.#held.set(peer, held);
+  }
+}
+
 /** `older` is the oldest holder too, but spares the one that has just grown. */
 export type EvictionOrder = "oldest" | "older" | "largest";
 
-/** Counts the memory of several holders. Above its limit it evicts some, so that those that stall cannot keep others out. */
+/**
+ * Counts the memory of several holders. Above its limit it evicts some, so that those that stall cannot keep others out.
+ * A connection that has more than half of the memory loses its holders first.
+ */
 export class EvictingAccount<Holder> {
-  readonly #bytesMax: number;
+  /** The same memory by connection. Only this class adds to it. */
+  readonly shares: SharedAccount;
   readonly #order: EvictionOrder;
   readonly #evict: (holder: Holder) => void;
   /** The oldest first. */
-  readonly #holders: Map<Holder, number> = new Map();
-  #bytes = 0;
+  readonly #holders: Map<Holder, { bytes: number; readonly peer: CallPeer | undefined }> = new Map();
 
   /** @param evict must free the memory of a holder. It no longer counts. */
   constructor(bytesMax: number, order: EvictionOrder, evict: (holder: Holder) => void) {
-    this.#bytesMax = bytesMax;
+    this.shares = new SharedAccount(bytesMax);
     this.#order = order;
     this.#evict = evict;
   }
 
   get bytes(): number {
-    return this.#bytes;
+    return this.shares.bytes;
   }
 
-  add(holder: Holder, bytes: number): void {
-    this.set(holder, (this.#holders.get(holder) ?? 0) + bytes);
+  add(holder: Holder, bytes: number, peer?: CallPeer): void {
+    this.set(holder, (this.#holders.get(holder)?.bytes ?? 0) + bytes, peer);
   }
 
-  set(holder: Holder, bytes: number): void {
+  set(holder: Holder, bytes: number, peer?: CallPeer): void {
     if (bytes === 0) return this.release(holder);
-    this.#bytes += bytes - (this.#holders.get(holder) ?? 0);
-    this.#holders.set(holder, bytes);
-    while (this.#bytes > this.#bytesMax) {
-      const victim = this.#victim();
+    const held = this.#holders.get(holder) ?? { bytes: 0, peer };
+    this.shares.add(bytes - held.bytes, held.peer);
+    held.bytes = bytes;
+    this.#holders.set(holder, held);
+    while (this.bytes > this.shares.bytesMax) {
+      const victim = this.#ofLargestConnection(holder) ?? this.#victim();
       if (victim === holder && this.#order === "older") return;
+      this.shares.onFull?.();
       this.release(victim);
       this.#evict(victim);
     }
   }
 
   release(holder: Holder): void {
-    this.#bytes -= this.#holders.get(holder) ?? 0;
+    const held = this.#holders.get(holder);
+    if (held !== undefined) this.shares.add(-held.bytes, held.peer);
     this.#holders.delete(holder);
+  }
+
+  #ofLargestConnection(spared: Holder): Holder | undefined {
+    const largest = this.shares.largest();
+    if (largest === undefined || 2 * largest.bytes <= this.bytes) return undefined;
+    for (const [holder, { peer }] of this.#holders) if (peer === largest.peer && holder !== spared) return holder;
+    return undefined;
   }
 
   #victim(): Holder {
     if (this.#order !== "largest") return this.#holders.keys().next().value as Holder;
-    return [...this.#holders].reduce((largest, other) => (other[1] > largest[1] ? other : largest))[0];
+    return [...this.#holders].reduce((largest, other) => (other[1].bytes > largest[1].bytes ? other : largest))[0];
   }
 }

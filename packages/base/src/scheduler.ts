@@ -1,3 +1,4 @@
+import { FairQueue } from "./fair-queue.ts";
 import { Fifo } from "./fifo.ts";
 import type { Clock } from "./ports.ts";
 import type { Steps } from "./steps.ts";
@@ -13,13 +14,13 @@ export const unfinished: unique symbol = Symbol("unfinished");
 
 /**
  * Work that shares one budget in each turn, first in, first out. If each piece had a budget of its own, a thousand of them
- * would make one turn very long.
+ * would make one turn very long. Work can have an `owner`, such as its connection. Then the owners take turns.
  */
 export class Lane {
   readonly #clock: Clock;
   readonly #budget: LaneBudget;
   /** By rank. Work that returns `unfinished` stays first in its queue. */
-  readonly #waiting: readonly Fifo<() => unknown>[] = [new Fifo(), new Fifo(), new Fifo()];
+  readonly #waiting: readonly FairQueue<() => unknown>[] = [new FairQueue(), new FairQueue(), new FairQueue()];
   #length = 0;
   /** How many of them may still run in this turn. Work that is added meanwhile waits for the next one. */
   #left = 0;
@@ -45,29 +46,29 @@ export class Lane {
   }
 
   /** Calls `run` now if this turn has room for it, otherwise in a later turn. */
-  start(run: () => void): void {
+  start(run: () => void, owner?: object): void {
     if (this.tryStart()) run();
-    else this.continue(run);
+    else this.continue(run, owner);
   }
 
-  /** Calls `run` in a later turn, after all waiting work. */
-  continue(run: () => void): void {
-    this.finish(run, lastRank);
+  /** Calls `run` in a later turn, after all waiting work of its owner. */
+  continue(run: () => void, owner?: object): void {
+    this.finish(run, lastRank, owner);
   }
 
   /**
    * Calls `step` in later turns until it does not return `unfinished`. Later work of the same or a higher rank waits that
    * long, so only one piece has intermediate results.
    */
-  finish(step: () => unknown, rank: Rank): void {
-    this.#waiting[rank]?.push(step);
+  finish(step: () => unknown, rank: Rank, owner?: object): void {
+    this.#waiting[rank]?.push(step, owner);
     this.#length += 1;
     this.#schedule();
   }
 
   /** @returns undefined if the caller may work now. Otherwise it must wait for this promise. */
-  enter(): Promise<void> | undefined {
-    return this.tryStart() ? undefined : new Promise((resolve) => this.continue(resolve));
+  enter(owner?: object): Promise<void> | undefined {
+    return this.tryStart() ? undefined : new Promise((resolve) => this.continue(resolve, owner));
   }
 
   /** Does a job in as many turns as it needs. @param slice its time in one turn. */
@@ -134,7 +135,7 @@ export class Lane {
     this.#schedule();
     do {
       this.#starts += 1;
-      const queue = this.#waiting.find(({ length }) => length > 0);
+      const queue = this.#waiting.find(({ isEmpty }) => !isEmpty);
       let result: unknown;
       // Running work does not wait, so it can start more if the turn has room.
       this.#length -= 1;

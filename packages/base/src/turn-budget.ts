@@ -22,7 +22,7 @@ export interface LaneBudget extends Partial<Budget> {
 export const budgets = {
   /** One job or one caller in a lane, so that the others get time too. */
   slice: { ms: 2 },
-  /** Messages of one stream that have waited. */
+  /** Messages of one stream that have waited, and writes that have waited for their turn. */
   delivery: { ms: 2, leastMs: 2 },
   progressNotifications: { ms: 1 },
   apply: { ms: 4 },
@@ -37,10 +37,16 @@ export const budgets = {
   /** Writes while no unary response waits. Between such short turns, the member reads new requests. */
   streamWrites: { ms: 1 },
   lanes: {
-    /** Long work for clients, such as large ranges, and the end of thousands of calls. */
+    /** Long work for clients, such as large responses in JSON, and the end of thousands of calls. */
     clients: { ms: 4, leastMs: 1, jobsMax: 16 },
+    /** The first slices of ranges. Most need no other, so they do not wait for the slices of large ones. */
+    ranges: { ms: 4, leastMs: 1 },
+    /** Their further slices. A small call of another client needs several turns, so these stay short. */
+    largeRanges: { ms: 0.25, leastMs: 0.25 },
     /** Thousands of requests of watch streams can arrive in one turn. */
     watchRequests: { ms: 4 },
+    /** Counting the watches for `quoratectl top`. Clients cannot use up its time. */
+    samples: { ms: 2, leastMs: 2 },
     renewals: { startsMax: 128 },
     /** The parts of large posted messages. */
     posts: { startsMax: 1 },

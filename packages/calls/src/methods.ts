@@ -13,6 +13,7 @@ import {
   type MethodCodecs,
   methodCodecs,
   type MethodTypes,
+  TrafficMethods,
   WatchMethods,
 } from "@quorate/api";
 
@@ -120,6 +121,7 @@ const rules: Readonly<Record<MethodPath, MethodRule>> = {
   [MembershipMethods.checkPeer]: { ...read("admin", "membership/checkpeer"), ...operation },
   [MembershipMethods.getSettings]: { ...read("user", "membership/settings/get"), learner: true },
   [MembershipMethods.setSettings]: { ...write("admin", "membership/settings/set"), learner: true },
+  [TrafficMethods.sample]: { ...read("admin", "traffic/sample"), learner: true, isLocal: true, waits: true },
 };
 
 export function methodOf<Path extends MethodPath>(path: Path): Method<Path> {

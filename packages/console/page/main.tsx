@@ -4,6 +4,7 @@ import "./style.css";
 import { type JSX, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Undoable } from "../src/messages.ts";
+import { ClientsScreen } from "./clients.tsx";
 import { Confirm, Propose, type Wish } from "./confirm.tsx";
 import { KeysScreen } from "./keys.tsx";
 import { LeasesScreen } from "./leases.tsx";
@@ -18,6 +19,7 @@ const screens = {
   keys: "Keys",
   leases: "Locks and leases",
   space: "Space",
+  clients: "Clients",
 } as const;
 type Screen = keyof typeof screens;
 
@@ -63,6 +65,7 @@ function App(): JSX.Element {
       keys: () => <KeysScreen hasQuorum={state.hasQuorum} />,
       leases: () => <LeasesScreen />,
       space: () => <SpaceScreen health={health} />,
+      clients: () => <ClientsScreen />,
     }[screen]();
   return (
     <Propose.Provider value={(change, onDone) => setWish({ change, onDone })}>

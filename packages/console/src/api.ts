@@ -2,7 +2,15 @@
 import { type ClusterStatusResponse, type MemberHealth, newMachineWords, policyLines, shellWord } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import { Caller, type CallerOptions, checkedSnapshot, Client } from "@quorate/client";
-import { type CommandStart, type DatabaseUsage, type Diagnosis, type Look, usageOfCluster } from "@quorate/doctor";
+import {
+  type CommandStart,
+  type DatabaseUsage,
+  type Diagnosis,
+  type Look,
+  sampleCluster,
+  type Top,
+  usageOfCluster,
+} from "@quorate/doctor";
 import type { Action, Actions, Tools } from "./actions.ts";
 import { clusterActions } from "./cluster-changes.ts";
 import { downtimeOf } from "./downtime.ts";
@@ -32,6 +40,8 @@ export interface Backend {
   backup(signal: AbortSignal): AsyncIterable<{ readonly blob: Uint8Array }>;
   close(): Promise<void>;
 }
+
+const sampleMs = 3000;
 
 const actions: Actions = { ...keyActions, ...clusterActions };
 
@@ -90,6 +100,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
       ? await client.range(request)
       : await readFromSurvivor(caller, monitor.look ?? (await tools.look()))(request);
   let usage: Promise<DatabaseUsage> | undefined;
+  let top: Promise<Top> | undefined;
   const api: Api = {
     state: async () => {
       const {
@@ -132,6 +143,10 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
     leases: ({ offset, lockOffset = 0 }) =>
       leasePage(client, lockSearch, { leases: counterOf(offset), locks: counterOf(lockOffset) }),
     usage: () => (usage ??= usageOfCluster(client, { signal: caller.closing }).finally(() => (usage = undefined))),
+    top: () =>
+      (top ??= sampleCluster(client, options, { durationMs: sampleMs, signal: caller.closing }).finally(
+        () => (top = undefined),
+      )),
     preview: async ({ change }) => ({ basis: "", ...(await actionOf(change).preview()) }),
     change: async ({ change, basis }) => (await actionOf(change).run(String(basis))) ?? null,
   };

@@ -1,5 +1,5 @@
 /** What the server of the console and its page tell each other, as JSON. IDs are hexadecimal, and bytes are base64. */
-import type { Finding, Usage } from "@quorate/doctor/finding";
+import type { Finding, Top, Usage } from "@quorate/doctor/finding";
 
 export interface CanLose {
   readonly members: number;
@@ -220,6 +220,8 @@ export interface Api {
   leases(request: { readonly offset: number; readonly lockOffset?: number }): Promise<LeasePage>;
   /** Reads a whole snapshot. Requests at the same time share it. */
   usage(request: object): Promise<Usage>;
+  /** Samples all members for some seconds. Requests at the same time share the sample. */
+  top(request: object): Promise<Top>;
   preview(request: { readonly change: Change }): Promise<Preview>;
   change(request: { readonly change: Change; readonly basis: string }): Promise<Undoable | null>;
 }

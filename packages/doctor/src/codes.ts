@@ -30,6 +30,8 @@ export const findingCodes = {
   },
   warning: {
     "access-denied": "Members do not tell this user their status, so most checks are missing.",
+    "account-nearly-full":
+      "Clients use 80 % of a memory account, such as that for watches. The finding names the largest holder.",
     "certificate-expiring": "A certificate of a member or of this client expires within 30 days.",
     "client-url-unreachable": "A member works, but does not answer at the client URL that it advertises.",
     "clock-differs": "The clock of a member or of this machine differs from the others by more than 30 seconds.",

@@ -2,6 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import { lagText, policyLines } from "@quorate/api";
 import { hexId } from "@quorate/base";
+import { accountFindings } from "./account-rules.ts";
 import { agreementFindings } from "./agreement-rules.ts";
 import { Case, type CommandStart } from "./case.ts";
 import { withChoice } from "./choice-rules.ts";
@@ -17,8 +18,9 @@ import type { Prober } from "./prober.ts";
 import { certificateFinding, setupFindings } from "./setup-rules.ts";
 import { spaceFindings } from "./space-rules.ts";
 
-/** A restart, an election or a change of members also causes these for a moment. */
+/** A burst of requests, a restart, an election or a change of members also causes these for a moment. */
 const passing: ReadonlySet<string> = new Set([
+  "account-nearly-full",
   "client-url-unreachable",
   "data-differs",
   "endpoint-unreachable",
@@ -156,7 +158,9 @@ export class Diagnosis {
       ...(isOneCluster ? [...clockFindings(c), ...connectionFindings(c), ...blockedFindings(c)] : []),
       ...agreement,
       ...(isOneCluster ? [...memberFindings(c), ...spaceFindings(c), ...setupFindings(c), ...keyFindings(c)] : []),
-      ...(isOneCluster ? [...revocationFindings(c, this.#revocations), ...rightsFindings(c)] : []),
+      ...(isOneCluster
+        ? [...revocationFindings(c, this.#revocations), ...rightsFindings(c), ...accountFindings(c)]
+        : []),
       ...accessFindings(look, this.#prober, look.wallMs),
     ]);
     const before = new Set(this.#findings.map(keyOf));

@@ -1,5 +1,5 @@
 /** What doctor reports. Scripts get the same objects as JSON. */
-import type { AdviceStep as Step } from "@quorate/api";
+import type { AdviceStep as Step, TrafficAmounts } from "@quorate/api";
 import type { CodeOf, Severity } from "./codes.ts";
 
 export type { Step };
@@ -49,6 +49,28 @@ export interface Usage {
   /** The keys with the most revisions, if they have more than one. */
   readonly mostRevisions: readonly { readonly key: string; readonly revisions: number; readonly bytes: number }[];
 }
+
+/** What the clients of all members have done for some time. The heaviest rows come first. */
+export interface Top {
+  readonly durationMs: number;
+  /** The names of the members whose clients are counted. */
+  readonly members: readonly string[];
+  readonly missing: readonly { readonly member: string; readonly reason: string }[];
+  readonly total: TrafficAmounts;
+  readonly clients: readonly (TrafficAmounts & { readonly client: string })[];
+  /** In base64. A prefix includes its longer prefixes. */
+  readonly prefixes: readonly (TrafficAmounts & { readonly prefix: string })[];
+}
+
+export const topColumns: readonly string[] = ["Calls", "Received", "Sent", "Time", "Watches"];
+
+export const topCells = ({ calls, receivedBytes, sentBytes, timeMicros, watches }: TrafficAmounts): string[] => [
+  calls.toLocaleString("en-US"),
+  sizeText(receivedBytes),
+  sizeText(sentBytes),
+  `${(timeMicros / 1e6).toFixed(3)} s`,
+  watches.toLocaleString("en-US"),
+];
 
 type Details = Pick<Finding, "title" | "evidence" | "steps">;
 

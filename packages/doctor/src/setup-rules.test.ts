@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { flagOf } from "./case.ts";
+import { Metrics } from "./metrics.ts";
 import { selfSigned } from "./testing/certificate.ts";
 import { certificateUntil, dayMs, examined, nowMs, quorate } from "./testing/cluster-facts.ts";
 import { expectFindings } from "./testing/findings.ts";
@@ -160,3 +161,21 @@ test.each([
 ])("the command line %j gives the flag name the value %j", (args, value) => {
   expect(flagOf({ args }, "name")).toBe(value);
 });
+
+const holder = 'quorate_memory_account_largest_holder_ratio{account="watches",remote="10.0.0.7:5"} 0.97';
+const filled = { m2: { view: { metrics: new Metrics(holder) } } };
+
+test.each([
+  [
+    "one that stays nearly full names its largest holder",
+    filled,
+    [
+      {
+        name: "warning account-nearly-full m2",
+        evidence: ["watches: the connection from 10.0.0.7:5 holds 97 %"],
+        steps: ["$ ctl(m1,m2,m3) top", "Restart…"],
+      },
+    ],
+  ],
+  ["a burst is no finding", [{}, {}, filled], []],
+])("accounts: %s", check);

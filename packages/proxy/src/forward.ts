@@ -21,7 +21,7 @@ export interface ForwardOptions {
   /** Changes the answer of the cluster. */
   readonly convert?: ConvertAnswer;
   /** Called before the client gets the answer or an error. */
-  readonly onEnd?: () => void;
+  readonly onEnd?: (isAnswered: boolean) => void;
   readonly signal?: AbortSignal | undefined;
   /** See `CallerRequest`. */
   readonly mayWait?: boolean;
@@ -42,7 +42,7 @@ export function respond(context: ProxyContext, call: UnaryCall, response: Uint8A
     if (converted instanceof Uint8Array) call.respond(converted);
     else {
       // It still needs memory while it waits. The limit for unread responses includes it.
-      const memory = context.answers().open(() => undefined);
+      const memory = context.answers().open(() => undefined, call.peer);
       memory.grow(response.length);
       converted
         .finally(() => memory.close())
@@ -58,11 +58,11 @@ export function respond(context: ProxyContext, call: UnaryCall, response: Uint8A
 export function forward(context: ProxyContext, call: UnaryCall, options: ForwardOptions): void {
   const { repeat, message = call.message, convert = unchanged, onEnd, signal, mayWait } = options;
   const fail = (error: unknown): void => {
-    onEnd?.();
+    onEnd?.(false);
     failCall(context, call, error);
   };
   const answer = (response: Uint8Array): void => {
-    onEnd?.();
+    onEnd?.(true);
     respond(context, call, response, convert);
   };
   const request = requestOptions(context, call, signal);

@@ -9,6 +9,7 @@ import {
   utf8Decode,
   utf8Encode,
 } from "@quorate/base";
+import { logWhenFull } from "@quorate/calls";
 import { Caller, type CallerOptions, Client, type Connect, type TlsOptions, type User } from "@quorate/client";
 import { GrpcServer, type GrpcServerObserver, type KeepaliveOptions } from "@quorate/grpc";
 import { ConnectionBudget, HttpConnections, oneByOne, Port, TlsGate, type TlsPolicy } from "@quorate/platform";
@@ -168,6 +169,7 @@ class GrpcProxy {
       maxConcurrentStreams: Math.min(settings.concurrentStreamsMax, streamsMax),
       keepalive: settings.keepalive,
     });
+    logWhenFull(this.#grpc.sharedAccounts, ports);
     this.#register();
   }
 

@@ -89,7 +89,13 @@ function txnProxy(namespace: string, leasing?: Leasing) {
   const failures: string[] = [];
   const send = async (message: Uint8Array): Promise<void> => {
     const fail = (_code: number, text: string): void => void failures.push(text);
-    handle({ path: KVMethods.txn, message, metadata: new Metadata(), fail } as unknown as ServerCall);
+    handle({
+      path: KVMethods.txn,
+      peer: { address: "" },
+      message,
+      metadata: new Metadata(),
+      fail,
+    } as unknown as ServerCall);
     await clock.advance(100);
   };
   return { received, failures, send };

@@ -24,7 +24,7 @@ import {
   type TxnResponse,
 } from "@quorate/api";
 import { AbortError, concatBytes, emptyBytes, type UnaryCall } from "@quorate/base";
-import { failCall, signalOf } from "@quorate/calls";
+import { failCall, signalOf, WriteTurns } from "@quorate/calls";
 import { credentialsOf, metadataOf, type ProxyContext, type ProxyRoutes } from "./context.ts";
 import { type Convert, type ConvertAnswer, forward, type ForwardOptions, requestOptions, respond } from "./forward.ts";
 import { type Converted, convertMessage } from "./message-parts.ts";
@@ -60,6 +60,8 @@ export interface KvProxyOptions {
 /** `etcdserverpb.KV`: forwards requests, and answers serializable reads from a cache. */
 export class KvProxy {
   readonly #context: ProxyContext;
+  /** A member sees all clients of the proxy as one connection, so they must take their turns here. */
+  readonly #turns: WriteTurns;
   readonly #cache: RangeCache;
   readonly #permits: Permits;
   readonly #leasing: Leasing | undefined;
@@ -68,6 +70,7 @@ export class KvProxy {
 
   constructor(context: ProxyContext, { ordersSerializable, leasing }: KvProxyOptions) {
     this.#context = context;
+    this.#turns = new WriteTurns(context.scheduler);
     this.#permits = new Permits(context);
     this.#leasing = leasing;
     this.#newest = ordersSerializable ? 0 : undefined;
@@ -193,8 +196,23 @@ export class KvProxy {
     writes: readonly KeyRange[],
     options: Pick<ForwardOptions, "message" | "convert"> = {},
   ): void {
-    this.#cache.invalidate(writes);
-    forward(this.#context, call, { repeat: "write", ...options, onEnd: () => this.#cache.invalidate(writes) });
+    const { message = call.message } = options;
+    const onEnd = (isAnswered: boolean): void => {
+      this.#turns.end(write, isAnswered);
+      this.#cache.invalidate(writes);
+    };
+    const begin = (): void => {
+      try {
+        if (call.cancelled) throw new AbortError("the client has cancelled the call");
+        this.#cache.invalidate(writes);
+        forward(this.#context, call, { repeat: "write", ...options, message, onEnd });
+      } catch (error) {
+        onEnd(false);
+        failCall(this.#context, call, error);
+      }
+    };
+    const write = { peer: call.peer, bytes: message.length, begin };
+    this.#turns.add(write);
   }
 
   #put(request: PutRequest, call: UnaryCall): void {

@@ -1,5 +1,14 @@
 import { shellCommand } from "@quorate/api";
-import { type Disk, hexId, LogLimit, type MemberId, newScheduler, silentLogger } from "@quorate/base";
+import {
+  type Disk,
+  hexId,
+  LogLimit,
+  type MemberId,
+  newScheduler,
+  type SharedAccount,
+  silentLogger,
+} from "@quorate/base";
+import { logWhenFull } from "@quorate/calls";
 import {
   checkRunsOnce,
   type ClusterDirectory,
@@ -208,6 +217,15 @@ export class QuorateServer {
     };
     this.#streams = this.#register(ports, around, tls, onStop);
     logClusterVersion(this.member, logger);
+    logWhenFull({ ...this.#sharedAccounts, passwords: this.#passwords.places }, { logger, clock });
+  }
+
+  get #sharedAccounts(): Readonly<Record<string, SharedAccount>> {
+    return {
+      ...this.#listeners.grpc.sharedAccounts,
+      ...(this.#gateway && { json_responses: this.#gateway.responses }),
+      watches: this.member.watches.memory,
+    };
   }
 
   #register(
@@ -236,6 +254,7 @@ export class QuorateServer {
       users: this.#users,
       passwords: this.#passwords,
       answers: grpc.answers,
+      traffic: this.#metrics.calls.traffic,
       clock,
       scheduler,
       random,
@@ -435,6 +454,7 @@ export class QuorateServer {
     return this.#metrics.text({
       member: this.member,
       grpc: this.#listeners.grpc,
+      shared: this.#sharedAccounts,
       gatewayBytes: this.#gateway?.unreadBytes ?? 0,
       transport: this.#transport,
       config: this.config,

@@ -1,9 +1,11 @@
-import { hashedTextMax, IdMap, textOfBytes } from "@quorate/base";
+import { type CallPeer, hashedTextMax, IdMap, type SharedAccount, textOfBytes } from "@quorate/base";
 import type { EventBatch } from "./watch-event.ts";
 import { Watcher, type WatchSpec } from "./watcher.ts";
 
 /** Receives the events of all watchers of one client. Its methods must not throw. */
 export interface WatchSink {
+  /** The connection that the watchers count for. */
+  readonly peer?: CallPeer | undefined;
   /**
    * Sends the events of whole revisions, in order.
    *
@@ -42,10 +44,10 @@ export interface ChannelHub {
   placeAll(watchers: Watcher[]): void;
   /** The current revision. Undefined until the live group has delivered all events up to it. */
   readonly currentRevision: number | undefined;
-  /** Tells whether the limit for the memory of all watchers allows `bytes` more. */
-  hasMemory(bytes: number): boolean;
-  /** Called when the number of watchers and their memory change. */
-  onWatchers(change: number, bytes: number): void;
+  /** The memory of all watchers. */
+  readonly memory: SharedAccount;
+  /** Called when the number of watchers changes. */
+  onWatchers(change: number): void;
   onEvents(count: number): void;
   onChannelClosed(channel: WatchChannel): void;
 }
@@ -100,14 +102,14 @@ export class WatchChannel {
     if (rangeEnd === undefined && key.length > hashedTextMax) rangeEnd = `${key}\0`;
     const id = spec.id || this.#freeId();
     if (this.#watchers.has(id)) return "duplicateId";
-    if (!this.#hub.hasMemory(bytesOf(key, rangeEnd))) return "noMemory";
+    if (!this.#hub.memory.tryAdd(bytesOf(key, rangeEnd), this.#sink.peer)) return "noMemory";
     const start = spec.startRevision ?? 0;
     const watcher = new Watcher(this, id, key, rangeEnd, start === 0 ? revision + 1 : start, spec);
     this.#watchers.set(id, watcher);
     this.#highestId = Math.max(this.#highestId, id);
     if (start > revision) this.#future.set(id, watcher);
     this.#bytes += bytesOf(key, rangeEnd);
-    this.#hub.onWatchers(1, bytesOf(key, rangeEnd));
+    this.#hub.onWatchers(1);
     this.#hub.place(watcher);
     return watcher;
   }
@@ -139,7 +141,8 @@ export class WatchChannel {
     this.#future.delete(id);
     const bytes = bytesOf(watcher.key, watcher.rangeEnd);
     this.#bytes -= bytes;
-    this.#hub.onWatchers(-1, -bytes);
+    this.#hub.onWatchers(-1);
+    this.#hub.memory.add(-bytes, this.#sink.peer);
     watcher.isCanceled = true;
     watcher.group?.remove(watcher);
     this.#hub.forget(watcher);
@@ -195,7 +198,8 @@ export class WatchChannel {
     this.isClosed = true;
     this.#isBlocked = true;
     this.#held = [];
-    this.#hub.onWatchers(-this.#watchers.size, -this.#bytes);
+    this.#hub.onWatchers(-this.#watchers.size);
+    this.#hub.memory.add(-this.#bytes, this.#sink.peer);
     this.#hub.onChannelClosed(this);
   }
 }

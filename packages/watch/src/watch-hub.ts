@@ -3,8 +3,8 @@ import {
   type Clock,
   invariant,
   largestLimits,
-  MemoryAccount,
   type MemorySizes,
+  SharedAccount,
   TurnBudget,
 } from "@quorate/base";
 import type { Change, ChangeFeed, ChangeListener } from "@quorate/mvcc";
@@ -60,7 +60,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
   readonly #clock: Clock;
   readonly #onFailure: (error: unknown) => void;
   /** The estimated memory of all watchers. */
-  readonly memory: MemoryAccount;
+  readonly memory: SharedAccount;
   readonly #groupBytesMax: number;
   readonly #channels: Set<WatchChannel> = new Set();
   #live: WatchGroup;
@@ -89,7 +89,7 @@ export class WatchHub implements ChangeListener, ChannelHub {
     onFailure: (error: unknown) => void,
     limits: Pick<MemorySizes, "watches" | "watchEvents"> = largestLimits,
   ) {
-    this.memory = new MemoryAccount(limits.watches);
+    this.memory = new SharedAccount(limits.watches);
     this.#groupBytesMax = limits.watchEvents / groupsMax;
     this.#feed = feed;
     this.#clock = clock;
@@ -240,13 +240,8 @@ export class WatchHub implements ChangeListener, ChannelHub {
     return this.#feed.store.revision >= watcher.startRevision;
   }
 
-  hasMemory(bytes: number): boolean {
-    return this.memory.hasRoom(bytes);
-  }
-
-  onWatchers(change: number, bytes: number): void {
+  onWatchers(change: number): void {
     this.#watcherCount += change;
-    this.memory.add(bytes);
   }
 
   onEvents(count: number): void {

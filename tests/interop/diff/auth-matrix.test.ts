@@ -5,7 +5,7 @@
 import { createHmac } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { AuthMethods, ElectionMethods, KVMethods, LeaseMethods, MembershipMethods } from "@quorate/api";
+import { AuthMethods, ElectionMethods, KVMethods, LeaseMethods } from "@quorate/api";
 import { type MethodPath, methods } from "@quorate/calls";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { realBinary, Scope } from "../../support/index.ts";
@@ -98,19 +98,20 @@ const requests: Record<string, object> = {
 
 /** The calls of Quorate that etcd does not have, and whether they need the role root. */
 const ownCalls: Record<string, boolean> = {
-  Status: false,
-  Plan: false,
-  Watch: false,
-  History: false,
-  Apply: true,
-  Cancel: true,
-  CheckPeer: true,
-  GetSettings: false,
-  SetSettings: true,
+  "Membership/Status": false,
+  "Membership/Plan": false,
+  "Membership/Watch": false,
+  "Membership/History": false,
+  "Membership/Apply": true,
+  "Membership/Cancel": true,
+  "Membership/CheckPeer": true,
+  "Membership/GetSettings": false,
+  "Membership/SetSettings": true,
+  "Traffic/Sample": true,
 };
 
 const nameOf = (path: string): string => path.replace(/^.*\./, "");
-const isOwn = (path: string): boolean => Object.values<string>(MembershipMethods).includes(path);
+const isOwn = (path: string): boolean => path.startsWith("/quoratepb.");
 
 async function asRoot(side: Side, path: MethodPath, body: object): Promise<void> {
   const { code, message } = await overGrpc(side, path, body, sign("root", 1e6));
@@ -155,7 +156,7 @@ async function row(side: Side, send: Send, path: string): Promise<Record<string,
 }
 
 test("each method has a row in the matrix of permissions", () => {
-  const known = [...Object.keys(requests), ...Object.keys(ownCalls).map((name) => `Membership/${name}`)];
+  const known = [...Object.keys(requests), ...Object.keys(ownCalls)];
   expect([...methods.keys()].map(nameOf).sort()).toEqual(known.sort());
 });
 
@@ -195,9 +196,7 @@ describe.skipIf(["etcd-3.6", "etcd-3.7"].some((name) => realBinary(name) === und
       const refusals = Object.values(outcomes).map(
         (text) => /user name is empty|invalid auth token|user name not found|permission denied/.exec(text)?.[0],
       );
-      const [denied, missing] = ownCalls[name.replace("Membership/", "")]
-        ? ["permission denied", "user name not found"]
-        : [];
+      const [denied, missing] = ownCalls[name] ? ["permission denied", "user name not found"] : [];
       expect(refusals).toEqual([
         "user name is empty",
         "invalid auth token",

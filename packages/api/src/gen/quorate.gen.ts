@@ -1,5 +1,6 @@
 // Generated from proto/quorate.proto by `npm run gen`. Do not edit.
 import type { MemberId } from "@quorate/base";
+import { emptyBytes } from "@quorate/base";
 import { numbersMax, type Reader, startReader, startWriter, type Writer } from "../wire.ts";
 import { type ResponseHeader, readResponseHeader, writeResponseHeader } from "./rpc.gen.ts";
 
@@ -2012,4 +2013,243 @@ export const MembershipMethods = {
   checkPeer: "/quoratepb.Membership/CheckPeer",
   getSettings: "/quoratepb.Membership/GetSettings",
   setSettings: "/quoratepb.Membership/SetSettings",
+} as const;
+
+/** `quoratepb.TrafficRequest` */
+export interface TrafficRequest {
+  durationMs: number;
+}
+
+/** Returns a `TrafficRequest` with every field at its default. */
+export function newTrafficRequest(): TrafficRequest {
+  return {
+    durationMs: 0,
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeTrafficRequest(w: Writer, m: Partial<TrafficRequest>): void {
+  w.numberField(8, m.durationMs);
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeTrafficRequest(m: Partial<TrafficRequest>): Uint8Array {
+  const w = startWriter();
+  writeTrafficRequest(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readTrafficRequest(r: Reader, end: number): TrafficRequest {
+  const m = newTrafficRequest();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.durationMs = r.uint32();
+        break;
+      default:
+        r.skipUnknown(tag, [1]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeTrafficRequest(bytes: Uint8Array): TrafficRequest {
+  const r = startReader(bytes);
+  try {
+    return readTrafficRequest(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.TrafficRow` */
+export interface TrafficRow {
+  name: Uint8Array;
+  calls: number;
+  receivedBytes: number;
+  sentBytes: number;
+  timeMicros: number;
+  watches: number;
+}
+
+/** Returns a `TrafficRow` with every field at its default. */
+export function newTrafficRow(): TrafficRow {
+  return {
+    name: emptyBytes,
+    calls: 0,
+    receivedBytes: 0,
+    sentBytes: 0,
+    timeMicros: 0,
+    watches: 0,
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeTrafficRow(w: Writer, m: Partial<TrafficRow>): void {
+  w.numberField(48, m.watches);
+  w.numberField(40, m.timeMicros);
+  w.numberField(32, m.sentBytes);
+  w.numberField(24, m.receivedBytes);
+  w.numberField(16, m.calls);
+  w.bytesField(10, m.name);
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeTrafficRow(m: Partial<TrafficRow>): Uint8Array {
+  const w = startWriter();
+  writeTrafficRow(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readTrafficRow(r: Reader, end: number): TrafficRow {
+  const m = newTrafficRow();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.name = r.bytes();
+        break;
+      case 16:
+        m.calls = r.uint64();
+        break;
+      case 24:
+        m.receivedBytes = r.uint64();
+        break;
+      case 32:
+        m.sentBytes = r.uint64();
+        break;
+      case 40:
+        m.timeMicros = r.uint64();
+        break;
+      case 48:
+        m.watches = r.uint64();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6]);
+    }
+    fields += 1;
+    if (fields > 6) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeTrafficRow(bytes: Uint8Array): TrafficRow {
+  const r = startReader(bytes);
+  try {
+    return readTrafficRow(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.TrafficResponse` */
+export interface TrafficResponse {
+  header: ResponseHeader | undefined;
+  total: TrafficRow | undefined;
+  clients: TrafficRow[];
+  prefixes: TrafficRow[];
+}
+
+/** Returns a `TrafficResponse` with every field at its default. */
+export function newTrafficResponse(): TrafficResponse {
+  return {
+    header: undefined,
+    total: undefined,
+    clients: [],
+    prefixes: [],
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeTrafficResponse(w: Writer, m: Partial<TrafficResponse>): void {
+  if (m.prefixes !== undefined) {
+    for (let i = m.prefixes.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeTrafficRow(w, m.prefixes[i] as TrafficRow);
+      w.uvarint(end - w.mark());
+      w.uvarint(34);
+    }
+  }
+  if (m.clients !== undefined) {
+    for (let i = m.clients.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeTrafficRow(w, m.clients[i] as TrafficRow);
+      w.uvarint(end - w.mark());
+      w.uvarint(26);
+    }
+  }
+  if (m.total !== undefined) {
+    const end = w.mark();
+    writeTrafficRow(w, m.total);
+    w.uvarint(end - w.mark());
+    w.uvarint(18);
+  }
+  if (m.header !== undefined) {
+    const end = w.mark();
+    writeResponseHeader(w, m.header);
+    w.uvarint(end - w.mark());
+    w.uvarint(10);
+  }
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeTrafficResponse(m: Partial<TrafficResponse>): Uint8Array {
+  const w = startWriter();
+  writeTrafficResponse(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readTrafficResponse(r: Reader, end: number): TrafficResponse {
+  const m = newTrafficResponse();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.header = readResponseHeader(r, r.lengthEnd());
+        break;
+      case 18:
+        m.total = readTrafficRow(r, r.lengthEnd());
+        break;
+      case 26:
+        m.clients.push(readTrafficRow(r, r.lengthEnd()));
+        continue;
+      case 34:
+        m.prefixes.push(readTrafficRow(r, r.lengthEnd()));
+        continue;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4]);
+    }
+    fields += 1;
+    if (fields > 2) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeTrafficResponse(bytes: Uint8Array): TrafficResponse {
+  const r = startReader(bytes);
+  try {
+    return readTrafficResponse(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** Full method names of `quoratepb.Traffic`. */
+export const TrafficMethods = {
+  sample: "/quoratepb.Traffic/Sample",
 } as const;

@@ -74,6 +74,7 @@ export const methodSchemas: Readonly<Record<string, readonly [string, string]>> 
   "/quoratepb.Membership/CheckPeer": ["CheckPeerRequest", "CheckPeerResponse"],
   "/quoratepb.Membership/GetSettings": ["GetSettingsRequest", "SettingsResponse"],
   "/quoratepb.Membership/SetSettings": ["SetSettingsRequest", "SettingsResponse"],
+  "/quoratepb.Traffic/Sample": ["TrafficRequest", "TrafficResponse"],
 };
 
 export const messageSchemas: Readonly<Record<string, readonly FieldSchema[]>> = {
@@ -216,4 +217,7 @@ export const messageSchemas: Readonly<Record<string, readonly FieldSchema[]>> = 
   SettingsResponse: [{"no":1,"name":"settings","type":"message","message":"Setting","isRepeated":true}],
   Setting: [{"no":1,"name":"name","type":"string"},{"no":2,"name":"value","type":"string"}],
   SetSettingsRequest: [{"no":1,"name":"settings","type":"message","message":"Setting","isRepeated":true}],
+  TrafficRequest: [{"no":1,"name":"duration_ms","type":"uint32"}],
+  TrafficResponse: [{"no":1,"name":"header","type":"message","message":"ResponseHeader"},{"no":2,"name":"total","type":"message","message":"TrafficRow"},{"no":3,"name":"clients","type":"message","message":"TrafficRow","isRepeated":true},{"no":4,"name":"prefixes","type":"message","message":"TrafficRow","isRepeated":true}],
+  TrafficRow: [{"no":1,"name":"name","type":"bytes"},{"no":2,"name":"calls","type":"uint64"},{"no":3,"name":"received_bytes","type":"uint64"},{"no":4,"name":"sent_bytes","type":"uint64"},{"no":5,"name":"time_micros","type":"uint64"},{"no":6,"name":"watches","type":"uint64"}],
 };

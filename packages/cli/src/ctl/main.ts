@@ -19,6 +19,7 @@ import { makeMirror } from "./make-mirror.ts";
 import { memberCommands } from "./member.ts";
 import { bool, exact, string } from "./options.ts";
 import { roleCommands } from "./role.ts";
+import { top } from "./top.ts";
 import { txnCommands } from "./txn.ts";
 import { electCommands } from "./elect.ts";
 import { leaseCommands } from "./lease.ts";
@@ -59,6 +60,7 @@ export const ctlCommands: readonly CtlCommand[] = [
   ...roleCommands,
   doctor,
   usage,
+  top,
   makeMirror,
   checkPerf,
   completionCommand("quoratectl"),

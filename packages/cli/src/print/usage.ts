@@ -1,18 +1,9 @@
 /** Prints what fills a database. */
-import { goQuoteBytes } from "@quorate/base";
 import { type Amounts, bytesIn, type DatabaseUsage, sizeText } from "@quorate/doctor";
-import { CommandError, Exit } from "../io.ts";
+import { keyReportPrinter, keyText } from "./key-report.ts";
 import { columns } from "./table.ts";
 
-const shownBytesMax = 200;
 const numberText = (count: number): string => count.toLocaleString("en-US");
-
-function keyText(base64: string, isHex: boolean): string {
-  const key = Buffer.from(base64, "base64");
-  const start = key.subarray(0, shownBytesMax);
-  const text = isHex ? start.toString("hex").replaceAll(/../g, "\\x$&") : goQuoteBytes(start).slice(1, -1);
-  return key.length > shownBytesMax ? `${text}…` : text;
-}
 
 function usageText({ databaseBytes, total, prefixes, mostRevisions }: DatabaseUsage, isHex: boolean): string {
   const head = `The database takes ${sizeText(databaseBytes)}, including its free space.\n`;
@@ -42,8 +33,5 @@ function usageText({ databaseBytes, total, prefixes, mostRevisions }: DatabaseUs
 
 /** @throws CommandError for an unknown form. */
 export function usagePrinter(form: string, isHex: boolean): (usage: DatabaseUsage) => string {
-  if (form === "simple" || form === "table") return (usage) => usageText(usage, isHex);
-  if (form !== "json") throw new CommandError(Exit.badFeature, "unsupported output format", "Use -w simple or json.");
-  if (isHex) throw new CommandError(Exit.badArgs, "--hex has no effect with -w json, which has keys in base64");
-  return (usage) => `${JSON.stringify(usage)}\n`;
+  return keyReportPrinter(form, isHex, usageText);
 }

@@ -1,5 +1,6 @@
 /** Clients that request large responses and do not read them can use only a limited amount of the server's memory. */
 import type { AnswerReservation } from "@quorate/base";
+import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { ErrorCode, FrameType, Setting } from "../h2/frames.ts";
 import { type RawPeer, uint32, frame } from "../testing/raw-peer.ts";
@@ -149,4 +150,31 @@ describe("an answer that is made in pieces", () => {
     setup.clock.runTurns();
     expect(resumed).toEqual([1, 0]);
   });
+});
+
+test("a connection that holds little gets its response while another one has filled the memory for responses", () => {
+  const memory = new AnswerMemory(new VirtualClock(), 1000);
+  const [greedy, quiet] = [{ address: "greedy" }, { address: "quiet" }];
+  const grows = (peer: typeof quiet, bytes: number): boolean => memory.open(() => undefined, peer).grow(bytes);
+  memory.onUnread(5000, greedy);
+  expect([memory.mustDrop(100, greedy), memory.mustDrop(100, quiet)]).toEqual([true, false]);
+  expect([grows(greedy, 1), grows(quiet, 250), grows(quiet, 1)]).toEqual([false, true, false]);
+  // A crowd cannot borrow more than the reserve.
+  expect(Array.from({ length: 100 }, () => grows({ address: "" }, 100)).filter(Boolean)).toHaveLength(4);
+});
+
+test("of the responses that wait for memory, that of the connection that holds least continues first", () => {
+  const clock = new VirtualClock();
+  const memory = new AnswerMemory(clock, 1000);
+  const [greedy, quiet] = [{ address: "greedy" }, { address: "quiet" }];
+  const resumed: string[] = [];
+  memory.onUnread(1000, greedy);
+  for (const peer of [greedy, quiet, greedy]) {
+    const reservation = memory.open(() => resumed.push(peer.address), peer);
+    reservation.grow(500);
+    reservation.wait();
+  }
+  memory.onUnread(-400, greedy);
+  clock.runTurns();
+  expect(resumed).toEqual(["quiet"]);
 });

@@ -10,24 +10,39 @@
  * - at twice the limit, large responses are dropped, and the client gets an error. At three times the limit, small ones
  *   are dropped too.
  *
+ * A connection that holds little neither waits nor loses its responses. It borrows from a reserve of another `bytesMax`.
+ * Of the others, the one that holds least continues first.
+ *
  * Responses that can be sent at once are never dropped. They are lost only if the connection is closed.
  */
-import { type AnswerReservation, type Answers, type Clock, invariant } from "@quorate/base";
+import {
+  type AnswerReservation,
+  type Answers,
+  type CallPeer,
+  type Clock,
+  invariant,
+  SharedAccount,
+} from "@quorate/base";
 import type { Http2Stream } from "../h2/stream.ts";
 import type { Peer } from "./peer.ts";
 
 /** Larger responses are dropped first. */
 export const smallAnswerBytes: number = 64 * 1024;
 
+/** One connection can borrow this part of what the others have left of the reserve. */
+const borrowedPart = 1 / 4;
+
 class Reservation implements AnswerReservation {
   readonly #memory: AnswerMemory;
   readonly resume: () => void;
+  readonly peer: CallPeer | undefined;
   bytes = 0;
   waits = false;
   /** What the response needs when it continues. It reserves nothing while it waits. */
   wantedBytes = 0;
 
-  constructor(memory: AnswerMemory, resume: () => void) {
+  constructor(memory: AnswerMemory, resume: () => void, peer?: CallPeer) {
+    this.peer = peer;
     this.#memory = memory;
     this.resume = resume;
   }
@@ -56,6 +71,9 @@ export interface DroppedAnswers {
 export class AnswerMemory implements Answers {
   /** Called at most once per second, for the log. */
   onDropped: ((dropped: DroppedAnswers) => void) | undefined = undefined;
+  /** All responses, unread or being built, by connection. */
+  readonly shares: SharedAccount;
+  readonly #reserve: SharedAccount;
   readonly #clock: Clock;
   readonly #bytesMax: number;
   readonly #reservations: Set<Reservation> = new Set();
@@ -72,6 +90,8 @@ export class AnswerMemory implements Answers {
   constructor(clock: Clock, bytesMax: number) {
     this.#clock = clock;
     this.#bytesMax = bytesMax;
+    this.shares = new SharedAccount(bytesMax);
+    this.#reserve = new SharedAccount(bytesMax);
   }
 
   /** Number of bytes that clients have not read yet. */
@@ -85,19 +105,40 @@ export class AnswerMemory implements Answers {
   }
 
   /** Counts bytes that start to wait in a stream. `change` is negative when they were sent or dropped. */
-  onUnread(change: number): void {
+  onUnread(change: number, peer?: CallPeer): void {
+    this.#count(change, peer);
     this.#unreadBytes += change;
     if (change < 0) this.#wakeLater();
   }
 
-  /** Tells whether a response of `bytes` must be dropped if it cannot be sent immediately. */
-  mustDrop(bytes: number): boolean {
-    return this.#unreadBytes >= (bytes > smallAnswerBytes ? 2 : 3) * this.#bytesMax;
+  /** Tells whether a response of `bytes` that cannot be sent immediately must be dropped. If not, send it now. */
+  mustDrop(bytes: number, peer?: CallPeer): boolean {
+    return this.#unreadBytes >= (bytes > smallAnswerBytes ? 2 : 3) * this.#bytesMax && !this.#borrows(bytes, peer);
+  }
+
+  #count(change: number, peer: CallPeer | undefined): void {
+    this.shares.add(change, peer);
+    if (this.#reserve.bytes === 0) return;
+    this.#reserve.add(Math.min(0, this.shares.heldBy(peer) - this.#reserve.heldBy(peer)), peer);
+  }
+
+  #countMade(change: number, { peer }: Reservation): void {
+    this.#madeBytes += change;
+    this.#count(change, peer);
+  }
+
+  /** Lets the reserve cover all that a connection holds, and `bytes` that it adds now. @returns false if that is too much. */
+  #borrows(bytes: number, peer: CallPeer | undefined): boolean {
+    const needed = this.shares.heldBy(peer) + bytes;
+    const borrowed = this.#reserve.heldBy(peer);
+    if (peer === undefined || needed > (this.#bytesMax - this.#reserve.bytes + borrowed) * borrowedPart) return false;
+    this.#reserve.add(needed - borrowed, peer);
+    return true;
   }
 
   /** @param resume continues a response that had to wait. */
-  open(resume: () => void): AnswerReservation {
-    const reservation = new Reservation(this, resume);
+  open(resume: () => void, peer?: CallPeer): AnswerReservation {
+    const reservation = new Reservation(this, resume, peer);
     this.#reservations.add(reservation);
     return reservation;
   }
@@ -118,19 +159,20 @@ export class AnswerMemory implements Answers {
 
   #addWanted(reservation: Reservation): void {
     reservation.bytes += reservation.wantedBytes;
-    this.#madeBytes += reservation.wantedBytes;
+    this.#countMade(reservation.wantedBytes, reservation);
     reservation.wantedBytes = 0;
   }
 
   grow(reservation: Reservation, bytes: number): boolean {
     reservation.bytes += bytes;
-    this.#madeBytes += bytes;
+    this.#countMade(bytes, reservation);
     reservation.waits = !this.#mayGrow(reservation);
+    if (reservation.waits) this.shares.onFull?.();
     return !reservation.waits;
   }
 
   wait(reservation: Reservation): void {
-    this.#madeBytes -= reservation.bytes;
+    this.#countMade(-reservation.bytes, reservation);
     reservation.wantedBytes = reservation.bytes;
     reservation.bytes = 0;
   }
@@ -139,11 +181,15 @@ export class AnswerMemory implements Answers {
     if (!this.#reservations.delete(reservation)) return;
     reservation.waits = false;
     if (this.#exempt === reservation) this.#exempt = undefined;
-    this.#madeBytes -= reservation.bytes;
+    this.#countMade(-reservation.bytes, reservation);
     this.#wakeLater();
   }
 
   #mayGrow(reservation: Reservation): boolean {
+    return this.#hasRoom(reservation) || this.#borrows(reservation.wantedBytes, reservation.peer);
+  }
+
+  #hasRoom(reservation: Reservation): boolean {
     if (this.#unreadBytes >= this.#bytesMax) return false;
     if (this.#unreadBytes + this.#madeBytes < this.#bytesMax) return true;
     if (reservation.wantedBytes > 0) return false;
@@ -157,11 +203,13 @@ export class AnswerMemory implements Answers {
     this.#clock.nextTurn(() => this.#wake());
   }
 
-  /** Resumes the newest responses first. The oldest ones often belong to clients that do not read or have given up. */
+  /** Among equal holders, the newest response comes first. The clients of old ones often do not read, or have given up. */
   #wake(): void {
     this.#waking = false;
     if (this.#unreadBytes >= this.#bytesMax) return;
-    for (const reservation of [...this.#reservations].reverse()) {
+    const waiting = [...this.#reservations].filter(({ waits }) => waits).reverse();
+    waiting.sort((a, b) => this.shares.heldBy(a.peer) - this.shares.heldBy(b.peer));
+    for (const reservation of waiting) {
       if (!reservation.waits || !this.#mayGrow(reservation)) continue;
       reservation.waits = false;
       this.#addWanted(reservation);
@@ -199,5 +247,7 @@ export class AnswerMemory implements Answers {
     });
     invariant(unread === this.#unreadBytes, "wrong counter of unread responses", details);
     invariant(made === this.#madeBytes, "wrong counter of responses under construction", details);
+    invariant(unread + made === this.shares.bytes, "wrong counter of responses by connection", details);
+    invariant(this.#reserve.bytes <= this.shares.bytes, "connections have borrowed more than they hold", details);
   }
 }

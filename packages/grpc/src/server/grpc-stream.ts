@@ -6,7 +6,7 @@
  *     └──reset, deadline, connection lost──► cancelled (responses are dropped)
  * ```
  */
-import type { CancelReason, Clock, EvictingAccount, FailDetails, MemoryAccount, Scheduler } from "@quorate/base";
+import type { CancelReason, Clock, EvictingAccount, FailDetails, Scheduler, SharedAccount } from "@quorate/base";
 import type { DeadlineWheel, Expiring } from "../deadline.ts";
 import type { FieldPairs, RepeatedBlock } from "../h2/hpack-encoder.ts";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
@@ -34,7 +34,7 @@ export interface CallServer {
   readonly openCalls: OpenCalls;
   readonly answers: AnswerMemory;
   readonly incoming: EvictingAccount<IncompleteRequest>;
-  readonly requests: MemoryAccount;
+  readonly requests: SharedAccount;
   /** The number of unary calls whose handlers have not ended. */
   runningCalls: number;
   readonly stats: { messagesReceived: number; messagesSent: number };
@@ -168,7 +168,7 @@ export abstract class GrpcStream extends Http2Stream implements CallBase, Expiri
     const change = held - this.heldBytes;
     const fits = this.session.countHeldBytes(change);
     this.heldBytes = held;
-    this.session.server.incoming.set(this, held);
+    this.session.server.incoming.set(this, held, this.peer);
     if (!fits)
       this.refuse(GrpcCode.resourceExhausted, "grpc: too many bytes of incomplete messages on this connection");
   }

@@ -288,6 +288,13 @@ describe("floods", () => {
     for (let i = 0; i < 200; i++) greedy.send(greedy.request(1 + 2 * i, "/test.Echo/Stream", large));
     const refused = greedy.receive().filter((one) => one.type === FrameType.rstStream);
     expect(refused.map((one) => one.streamId)[0]).toBeLessThan(201);
+    // The largest holder is refused first. So it takes further connections to fill the account.
+    const resets = Array.from({ length: 15 }, () => {
+      const peer = setup.open();
+      peer.send(peer.request(1, "/test.Echo/Stream", large));
+      return peer.receive().length;
+    });
+    expect([resets[0], resets.at(-1)]).toEqual([0, 1]);
     other.send(other.request(1, "/test.Echo/Stream", large), other.unary(3, "/test.Echo/Say", hello));
     expect(other.receive().map(({ streamId, type }) => [streamId, type])).toEqual([
       [1, FrameType.rstStream],

@@ -96,7 +96,7 @@ export class HttpStream extends Http2Stream implements HttpExchange {
     const length = end - start;
     this.heldBytes += length;
     const fits = this.session.countHeldBytes(length);
-    this.session.server.incoming.add(this, length);
+    this.session.server.incoming.add(this, length, this.peer);
     if (this.#answered) return;
     if (!fits || this.heldBytes > this.session.messageBytesMax) {
       this.refuseIncomplete();

@@ -8,8 +8,8 @@ import {
   EvictingAccount,
   type FailDetails,
   invariant,
-  MemoryAccount,
   type MemorySizes,
+  SharedAccount,
   type Timer,
 } from "@quorate/base";
 import net, { type ListenOptions, type Server as NetServer, type Socket } from "node:net";
@@ -68,7 +68,7 @@ export class GrpcServer implements PrefaceOutcome {
   /** If clients start many large requests and do not continue them, the oldest ones are refused. */
   readonly incoming: EvictingAccount<IncompleteRequest>;
   /** Complete requests, until their handlers have ended. A compressed one can be a thousand times as large in memory. */
-  readonly requests: MemoryAccount;
+  readonly requests: SharedAccount;
   runningCalls = 0;
   readonly openCalls: OpenCalls;
   readonly httpHandler: HttpHandler;
@@ -109,7 +109,7 @@ export class GrpcServer implements PrefaceOutcome {
     this.incoming = new EvictingAccount(this.settings.incomingBytesMax, "oldest", (request) =>
       request.refuseIncomplete(),
     );
-    this.requests = new MemoryAccount(this.settings.requestBytesMax);
+    this.requests = new SharedAccount(this.settings.requestBytesMax);
     this.openCalls = new OpenCalls(this.settings.openCallBytesMax);
     this.httpHandler = options.http2 ?? refuseHttp;
     this.#http1 = toHttp1Handler(options.http1);
@@ -150,6 +150,12 @@ export class GrpcServer implements PrefaceOutcome {
     const { incoming, requests, openCalls, answers } = this;
     const responses = answers.unreadBytes + answers.madeBytes;
     return { incompleteRequests: incoming.bytes, requests: requests.bytes, openCalls: openCalls.bytes, responses };
+  }
+
+  /** The same accounts by connection, with their names in the metrics. */
+  get sharedAccounts(): Readonly<Record<string, SharedAccount>> {
+    const { incoming, requests, openCalls, answers } = this;
+    return { incomplete_requests: incoming.shares, requests, open_calls: openCalls, responses: answers.shares };
   }
 
   // Connections

@@ -113,7 +113,7 @@ export class ServerSession extends Session {
     if (
       this.streams.size >= settings.maxConcurrentStreams ||
       this.abandonedCalls >= settings.abandonedCallsMax ||
-      !this.server.openCalls.admits(this.streams.size, list) ||
+      !this.server.openCalls.admits(this.streams.size, list, this.peer) ||
       streamId > this.#lastServed
     ) {
       if (this.guard.countIdleFrame()) {
@@ -203,7 +203,7 @@ export class ServerSession extends Session {
 
   #add(stream: Http2Stream, list: HeaderList): void {
     this.streams.set(stream.id, stream);
-    this.server.openCalls.open(stream, list);
+    this.server.openCalls.open(stream, list, this.peer);
   }
 
   /** Refuses a request before it becomes a call, with an HTTP status and a gRPC status. */
@@ -241,7 +241,7 @@ export class ServerSession extends Session {
 
   override onUnread(change: number): void {
     this.#unreadBytes += change;
-    this.server.answers.onUnread(change);
+    this.server.answers.onUnread(change, this.peer);
   }
 
   get waitingBytes(): number {
@@ -253,7 +253,7 @@ export class ServerSession extends Session {
   }
 
   protected onStreamClosed(stream: Http2Stream): void {
-    this.server.openCalls.remove(stream);
+    this.server.openCalls.remove(stream, this.peer);
   }
 
   /**

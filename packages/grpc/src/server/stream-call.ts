@@ -95,7 +95,7 @@ export class StreamCall extends GrpcStream implements ServerStream {
     else if (!this.isBusy) {
       this.#isDelivering = true;
       // Thousands of streams can continue in one turn.
-      this.session.scheduler.clients.start(() => this.#deliverSome());
+      this.session.scheduler.clients.start(() => this.#deliverSome(), this.peer);
     }
   }
 
@@ -107,7 +107,7 @@ export class StreamCall extends GrpcStream implements ServerStream {
       this.#delivery = undefined;
       this.#isDelivering = this.#isWaiting && !this.isBusy && !this.answered;
     }
-    if (this.#isDelivering) this.session.scheduler.clients.continue(() => this.#deliverSome());
+    if (this.#isDelivering) this.session.scheduler.clients.continue(() => this.#deliverSome(), this.peer);
     else this.#deliver();
   }
 

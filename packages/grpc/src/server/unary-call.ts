@@ -77,9 +77,9 @@ export class UnaryCall extends GrpcStream implements ServerCall {
   forgetMessage(keptBytes: number): void {
     const { requests, openCalls } = this.session.server;
     this.message = noMessage;
-    requests.add(-this.#requestBytes);
+    requests.add(-this.#requestBytes, this.peer);
     this.#requestBytes = 0;
-    openCalls.grow(this, keptBytes);
+    openCalls.grow(this, keptBytes, this.peer);
   }
 
   takeEnd(): void {
@@ -105,7 +105,7 @@ export class UnaryCall extends GrpcStream implements ServerCall {
 
   /** @returns false if the request was refused. */
   #countRequest(bytes: number): boolean {
-    if (!this.session.server.requests.tryAdd(bytes)) {
+    if (!this.session.server.requests.tryAdd(bytes, this.peer)) {
       this.fail(GrpcCode.resourceExhausted, "grpc: the server processes too many large requests; try again");
       return false;
     }
@@ -117,7 +117,7 @@ export class UnaryCall extends GrpcStream implements ServerCall {
     if (this.#isCounted) this.session.server.runningCalls -= 1;
     this.#isCounted = false;
     if (this.#requestBytes === 0) return;
-    this.session.server.requests.add(-this.#requestBytes);
+    this.session.server.requests.add(-this.#requestBytes, this.peer);
     this.#requestBytes = 0;
   }
 
@@ -155,7 +155,8 @@ export class UnaryCall extends GrpcStream implements ServerCall {
   /** Tells whether the response must be dropped to save memory. Counts it if so. */
   #mustDrop(length: number): boolean {
     const { server, sender } = this.session;
-    if (!server.answers.mustDrop(length) || this.answered || sender.canSendNow(this, length)) return false;
+    if (this.answered || this.localClosed || sender.closed || sender.canSendNow(this, length)) return false;
+    if (!server.answers.mustDrop(length, this.peer)) return false;
     server.answers.onDrop(this.peer, length);
     return true;
   }

@@ -1,5 +1,6 @@
 import { WatchMethods } from "@quorate/api";
-import { MemoryAccount } from "@quorate/base";
+import { SharedAccount } from "@quorate/base";
+import { logWhenFull } from "@quorate/calls";
 import { credentialsOf, type ProxyContext, type ProxyRoutes } from "../context.ts";
 import type { LeaderMonitor } from "../leader-monitor.ts";
 import { CurrentRevision } from "./current-revision.ts";
@@ -10,7 +11,8 @@ import { WatchStream } from "./watch-stream.ts";
 export function registerWatch(routes: ProxyRoutes, context: ProxyContext, leader: LeaderMonitor): void {
   const revision = new CurrentRevision(context);
   const users = new Users(context);
-  const memory = new MemoryAccount(context.memory.watches);
+  const memory = new SharedAccount(context.memory.watches);
+  logWhenFull({ watches: memory }, context);
   routes.stream(WatchMethods.watch, (stream) => {
     const { broadcasts, release } = users.open(stream);
     const credentials = credentialsOf(stream);

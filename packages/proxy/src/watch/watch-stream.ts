@@ -14,8 +14,8 @@ import {
   copyBytes,
   errorText,
   IdMap,
-  type MemoryAccount,
   type Scheduler,
+  type SharedAccount,
   type StreamCall,
 } from "@quorate/base";
 import type { Caller, Fields } from "@quorate/client";
@@ -39,7 +39,7 @@ export interface WatchParts {
   readonly credentials: Fields;
   readonly broadcasts: Broadcasts;
   readonly revision: CurrentRevision;
-  readonly memory: MemoryAccount;
+  readonly memory: SharedAccount;
   readonly namespace: Namespace;
 }
 
@@ -191,7 +191,7 @@ export class WatchStream implements WatcherOwner {
     if (request.watchId !== 0 && this.#watchers.has(request.watchId)) {
       return refuse("mvcc: duplicate watch ID provided on the WatchStream");
     }
-    if (!this.#parts.memory.tryAdd(watchBytes + keyBytesOf(range))) {
+    if (!this.#parts.memory.tryAdd(watchBytes + keyBytesOf(range), this.#stream.peer)) {
       return refuse("the watches of this proxy have reached their memory limit; cancel some watches and try again");
     }
     while (request.watchId === 0 && this.#watchers.has(this.#nextId)) this.#nextId += 1;
@@ -254,7 +254,8 @@ export class WatchStream implements WatcherOwner {
   }
 
   remove(watcher: Watcher): void {
-    if (this.#watchers.delete(watcher.id)) this.#parts.memory.add(-watchBytes - keyBytesOf(watcher.range));
+    if (this.#watchers.delete(watcher.id))
+      this.#parts.memory.add(-watchBytes - keyBytesOf(watcher.range), this.#stream.peer);
     this.#paused.delete(watcher);
     this.#parts.broadcasts.remove(watcher);
     this.#progress?.behind.delete(watcher);

@@ -11,11 +11,13 @@ export async function checkPassword(
   name: string,
   password: string,
   signal: Signal,
+  peer?: Call["peer"],
 ): Promise<{ readonly who: Requester; readonly hash: string }> {
   if (!users.auth.isEnabled) throw new KvError("authNotEnabled");
   const user = users.auth.users.get(storedName(name));
   if (user?.hasNoPassword === true) throw new KvError("noPasswordUser");
-  if (user === undefined || !(await passwords.matches(password, user.hash, signal))) throw new KvError("authFailed");
+  if (user === undefined || !(await passwords.matches(password, user.hash, signal, peer)))
+    throw new KvError("authFailed");
   return { who: { username: user.name, authRevision: users.auth.revision }, hash: user.hash };
 }
 
@@ -42,5 +44,5 @@ export async function admitHttpAdmin(
     return;
   }
   const [name = "", ...password] = Buffer.from(basic, "base64").toString().split(":");
-  refuse(users.auth.checkAdmin((await checkPassword(users, passwords, name, password.join(":"), signal)).who));
+  refuse(users.auth.checkAdmin((await checkPassword(users, passwords, name, password.join(":"), signal, peer)).who));
 }

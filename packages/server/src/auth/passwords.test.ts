@@ -120,3 +120,15 @@ test.each([undefined, "the program"])(
     expect(calls).toEqual([[source ?? "password-thread.ts", source !== undefined], "unref", "terminate"]);
   },
 );
+
+test("a connection that floods the checks of passwords is refused first, and another one's check overtakes it", async () => {
+  const checked: string[] = [];
+  const thread = { run: async ({ password }) => checked.push(password) > 0, close: () => undefined };
+  const passwords = new Passwords(new VirtualClock(), 4, 1, async () => thread);
+  const greedy = { address: "greedy" };
+  const flood = Promise.allSettled(
+    Array.from({ length: 600 }, (_, at) => passwords.matches(String(at), "", signal, greedy)),
+  );
+  expect(await passwords.matches("quiet", "", signal, { address: "quiet" })).toBe(true);
+  expect([checked.indexOf("quiet"), (await flood).at(-1)?.status]).toEqual([2, "rejected"]);
+});

@@ -1,7 +1,15 @@
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { KvError } from "@quorate/api";
-import { AbortError, type Clock, Fifo, type Signal, type Timer } from "@quorate/base";
+import {
+  AbortError,
+  type CallPeer,
+  type Clock,
+  FairQueue,
+  SharedAccount,
+  type Signal,
+  type Timer,
+} from "@quorate/base";
 import type { PasswordJob } from "./bcrypt.ts";
 
 /** More jobs would wait longer than their clients. */
@@ -18,6 +26,7 @@ export interface PasswordThread {
 
 interface Task {
   readonly job: PasswordJob;
+  readonly peer: CallPeer | undefined;
   /** Those of all callers. If all have fired, the job is skipped. */
   readonly signals: Signal[];
   readonly result: Promise<string | boolean>;
@@ -49,11 +58,13 @@ export async function servePasswords(): Promise<void> {
 
 /** Hashes and compares passwords in other threads, so that logins delay no heartbeat. */
 export class Passwords {
+  /** Each waiting job counts as 1. */
+  readonly places: SharedAccount = new SharedAccount(waitingMax);
   readonly #clock: Clock;
   readonly #cost: number;
   readonly #threadsMax: number;
   readonly #startThread: () => Promise<PasswordThread>;
-  readonly #waiting: Fifo<Task> = new Fifo();
+  readonly #waiting: FairQueue<Task> = new FairQueue();
   /** Comparisons that wait or run. The replicas of a program often log in together, with the same password. */
   readonly #shared: Map<string, Task> = new Map();
   readonly #idle: { readonly thread: PasswordThread; readonly timer: Timer }[] = [];
@@ -72,13 +83,13 @@ export class Passwords {
     return (await this.#add({ password, cost: this.#cost }, signal).result) as string;
   }
 
-  async matches(password: string, hash: string, signal: Signal): Promise<boolean> {
+  async matches(password: string, hash: string, signal: Signal, peer?: CallPeer): Promise<boolean> {
     const key = createHash("sha256")
       .update(JSON.stringify([password, hash]))
       .digest("base64");
     const shared = this.#shared.get(key);
     shared?.signals.push(signal);
-    const task = shared ?? this.#add({ password, hash }, signal);
+    const task = shared ?? this.#add({ password, hash }, signal, peer);
     this.#shared.set(key, task);
     try {
       return (await task.result) === true;
@@ -87,18 +98,18 @@ export class Passwords {
     }
   }
 
-  #add(job: PasswordJob, signal: Signal): Task {
-    if (this.#waiting.length >= waitingMax) {
+  #add(job: PasswordJob, signal: Signal, peer?: CallPeer): Task {
+    if (!this.places.tryAdd(1, peer)) {
       throw new KvError("tooManyRequests", {
-        explanation: `${waitingMax} passwords wait for their check. Try again later, and keep the token.`,
+        explanation: `${this.places.bytes} passwords wait for their check. Try again later, and keep the token.`,
       });
     }
     let settle: Task["settle"] = () => undefined;
     const result = new Promise<string | boolean>((resolve) => {
       settle = resolve;
     });
-    const task = { job, signals: [signal], result, settle };
-    this.#waiting.push(task);
+    const task = { job, peer, signals: [signal], result, settle };
+    this.#waiting.push(task, peer);
     this.#next();
     return task;
   }
@@ -107,6 +118,7 @@ export class Passwords {
     while (this.#busy < this.#threadsMax) {
       const task = this.#waiting.shift();
       if (task === undefined) return;
+      this.places.add(-1, task.peer);
       const isWanted = task.signals.some(({ aborted }) => !aborted);
       task.settle(isWanted ? this.#run(task.job) : Promise.reject(new AbortError("the caller gave up")));
     }

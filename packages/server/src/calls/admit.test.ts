@@ -1,4 +1,4 @@
-import { encodeRangeRequest, KvError, MaintenanceMethods, MembershipMethods } from "@quorate/api";
+import { encodeRangeRequest, KvError, MaintenanceMethods, MembershipMethods, TrafficMethods } from "@quorate/api";
 import { type LogFields, noMember, toMemberId } from "@quorate/base";
 import { methodOf, type MethodPath, methods } from "@quorate/calls";
 import { Metadata } from "@quorate/grpc";
@@ -48,10 +48,15 @@ test("each route of a member passes admit before its handler runs", async () => 
   expect(missing).toEqual([]);
 });
 
-test("a learner serves only its status, snapshots, the membership service and serializable ranges", () => {
+test("a learner serves only its status, snapshots, samples, the membership service and serializable ranges", () => {
   const admitted = [...methods.values()].filter(({ path }) => refusal({ isLearner: true }, {}, path) === undefined);
   expect(admitted.map(({ path }) => path).sort()).toEqual(
-    [MaintenanceMethods.status, MaintenanceMethods.snapshot, ...Object.values(MembershipMethods)].sort(),
+    [
+      MaintenanceMethods.status,
+      MaintenanceMethods.snapshot,
+      TrafficMethods.sample,
+      ...Object.values(MembershipMethods),
+    ].sort(),
   );
   expect(refusal({ isLearner: true }, {}, range, encodeRangeRequest({ serializable: true }))).toBeUndefined();
 });

@@ -1,9 +1,10 @@
 import type { Clock, Scheduler } from "@quorate/base";
-import type { FailContext, Routes } from "@quorate/calls";
+import type { FailContext, Routes, WriteTurns } from "@quorate/calls";
 import type { Member, Requester } from "@quorate/member";
 import type { Users } from "../auth/users.ts";
 import type { RequestMetrics } from "../metrics/requests.ts";
 import type { Surroundings } from "../surroundings.ts";
+import type { Traffic } from "../traffic/traffic.ts";
 import type { Headers } from "./header.ts";
 import type { OpenStreams } from "./open-streams.ts";
 import type { Quota } from "./quota.ts";
@@ -19,6 +20,8 @@ export interface CallContext extends FailContext {
   readonly users: Users;
   whenElected(): Promise<void>;
   readonly headers: Headers;
+  readonly turns: WriteTurns;
+  readonly traffic: Traffic;
   readonly quota: Quota;
   readonly streams: OpenStreams;
   readonly onWrite?: Surroundings["onWrite"];

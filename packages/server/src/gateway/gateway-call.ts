@@ -6,7 +6,7 @@ import {
   emptyBytes,
   type EvictingAccount,
   type FailDetails,
-  type MemoryAccount,
+  type SharedAccount,
   type StreamCall,
   type Timer,
   type UnaryCall,
@@ -31,7 +31,7 @@ export interface GatewayParts extends ResponderParts {
   readonly clock: Clock;
   readonly messageBytesMax: number;
   readonly incoming: EvictingAccount<IncompleteRequest>;
-  readonly requests: MemoryAccount;
+  readonly requests: SharedAccount;
   readonly observer: GrpcServerObserver;
 }
 
@@ -80,7 +80,7 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
     this.#http = http;
     this.#route = route;
     this.#parts = parts;
-    this.#responder = new Responder(http, route.response, parts);
+    this.#responder = new Responder(http, route.response, parts, this.peer);
     this.#values = new JsonValues(jsonBytesOf(parts.messageBytesMax));
     this.#startedMs = parts.clock.nowMs();
     if (head.timeoutMs === undefined) return;
@@ -135,7 +135,7 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
       if (!(error instanceof JsonError)) throw error;
       this.#refuse(error.status, error.message);
     }
-    this.#parts.incoming.set(this, this.#values?.heldBytes ?? 0);
+    this.#parts.incoming.set(this, this.#values?.heldBytes ?? 0, this.peer);
     this.#isReading = left === 0;
     if (this.#values !== undefined && (left === 0 || this.#isPaused)) this.#http.pause();
     else this.#http.resume();
@@ -177,7 +177,7 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
       this.#parts.observer.streamReceived?.(this, message);
       return this.#onMessage?.(message);
     }
-    if (!requests.tryAdd(message.length)) {
+    if (!requests.tryAdd(message.length, this.peer)) {
       throw new JsonError("grpc: the server processes too many large requests; try again", Status.resourceExhausted);
     }
     this.#requestBytes = message.length;
@@ -226,7 +226,7 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
   }
 
   forgetMessage(): void {
-    this.#parts.requests.add(-this.#requestBytes);
+    this.#parts.requests.add(-this.#requestBytes, this.peer);
     this.#requestBytes = 0;
     this.message = emptyBytes;
   }

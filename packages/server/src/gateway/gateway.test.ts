@@ -172,7 +172,7 @@ describe("routes", () => {
     const { open, state, calls } = setUp();
     const from = (commonName?: string) => open(put, undefined, { peer: { address: "10.0.0.9", commonName } });
     (await from("root")).send("{}");
-    expect(calls.map(({ peer }) => peer)).toEqual([{ address: "10.0.0.9" }]);
+    expect(calls.map(({ peer }) => peer)).toEqual([{ address: "10.0.0.9", shownName: "root" }]);
     state.namesUsers = true;
     expect((await from("root")).http.sent).toEqual([expect.stringMatching(/^400 CommonName of client/)]);
     for (const name of ["", undefined]) expect((await from(name)).http.sent).toEqual([]);

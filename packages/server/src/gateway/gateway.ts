@@ -4,6 +4,7 @@ import {
   type CallPeer,
   type CallServer,
   EvictingAccount,
+  type SharedAccount,
   type StreamCall,
   type UnaryCall,
 } from "@quorate/base";
@@ -46,6 +47,10 @@ export class Gateway implements CallServer {
     const unread = new EvictingAccount<HttpStream>(settings.answerBytesMax, "older", (http) => http.destroy());
     this.#parts = { clock, observer, lane: scheduler.clients, messageBytesMax, incoming, requests, unread };
     this.#namesUsers = namesUsers;
+  }
+
+  get responses(): SharedAccount {
+    return this.#parts.unread.shares;
   }
 
   get unreadBytes(): number {

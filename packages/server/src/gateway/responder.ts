@@ -1,4 +1,4 @@
-import { concatBytes, type EvictingAccount, type Lane, PartMeter, type Steps } from "@quorate/base";
+import { type CallPeer, concatBytes, type EvictingAccount, type Lane, PartMeter, type Steps } from "@quorate/base";
 import type { Body, HttpStream } from "../http/http-stream.ts";
 import { type JsonFailure, jsonType } from "./errors.ts";
 import type { Schema } from "./schema.ts";
@@ -18,6 +18,7 @@ export class Responder {
   /** Called when the next message may follow. */
   onDrain: (() => void) | undefined;
   readonly #http: HttpStream;
+  readonly #peer: CallPeer;
   readonly #schema: Schema;
   readonly #parts: ResponderParts;
   /** The end of the work for earlier messages. Undefined if there is none. */
@@ -27,7 +28,8 @@ export class Responder {
   #takesMore = true;
   #isClosed = false;
 
-  constructor(http: HttpStream, schema: Schema, parts: ResponderParts) {
+  constructor(http: HttpStream, schema: Schema, parts: ResponderParts, peer: CallPeer) {
+    this.#peer = peer;
     this.#http = http;
     this.#schema = schema;
     this.#parts = parts;
@@ -78,7 +80,7 @@ export class Responder {
 
   #count(change: number): void {
     this.#waitingBytes += change;
-    if (!this.#isClosed) this.#parts.unread.set(this.#http, this.#waitingBytes + this.#http.unreadBytes);
+    if (!this.#isClosed) this.#parts.unread.set(this.#http, this.#waitingBytes + this.#http.unreadBytes, this.#peer);
   }
 
   #convert(message: Uint8Array | readonly Uint8Array[], send: (body: Body) => void): void {

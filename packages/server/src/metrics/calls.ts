@@ -1,6 +1,7 @@
-import type { UnaryCall } from "@quorate/base";
+import type { Call, UnaryCall } from "@quorate/base";
 import { methods } from "@quorate/calls";
 import type { GrpcServerObserver } from "@quorate/grpc";
+import { Traffic } from "../traffic/traffic.ts";
 import { Histogram, type MetricsWriter } from "./exposition.ts";
 import type { SlowCalls } from "./slow-requests.ts";
 
@@ -42,6 +43,7 @@ export class CallMetrics implements GrpcServerObserver {
   hasHistograms = false;
   /** Told about each unary call that has taken longer than `ms`. */
   onSlow: SlowCalls | undefined;
+  readonly traffic: Traffic = new Traffic();
   readonly #methods: Map<string, Method> = new Map();
 
   constructor() {
@@ -72,8 +74,17 @@ export class CallMetrics implements GrpcServerObserver {
   }
 
   unaryEnded(call: UnaryCall, code: number, tookMs: number, responseBytes: number): void {
+    this.traffic.onUnary(call, tookMs, responseBytes);
     if (this.onSlow !== undefined && tookMs > this.onSlow.ms)
       this.onSlow.report(call, codeNames[code] ?? "", tookMs, responseBytes);
+  }
+
+  streamReceived(call: Call, message: Uint8Array): void {
+    this.traffic.onStreamRequest(call, message);
+  }
+
+  streamSent(call: Call, bytes: number): void {
+    this.traffic.onStreamResponse(call, bytes);
   }
 
   /** @param bytes total of all connections since the start. */

@@ -1,4 +1,5 @@
-import type { MemorySizes } from "@quorate/base";
+import type { MemorySizes, SharedAccount } from "@quorate/base";
+import { remoteOf } from "@quorate/calls";
 import type { MetricsWriter, Sample } from "./exposition.ts";
 
 const samples = (sizes: Partial<MemorySizes>): Sample[] =>
@@ -13,4 +14,17 @@ export function memoryMetrics(
   w.own("quorate_memory_limit_bytes", totalBytes);
   w.own("quorate_memory_account_limit_bytes", samples(limits));
   w.own("quorate_memory_account_used_bytes", samples(used));
+}
+
+const nearlyFull = 0.8;
+
+/** Names only addresses, because the metrics need no login. */
+export function holderMetrics(w: MetricsWriter, accounts: Readonly<Record<string, SharedAccount>>): void {
+  const holders = Object.entries(accounts).flatMap(([name, account]): Sample[] => {
+    const largest = account.bytes >= nearlyFull * account.bytesMax ? account.largest() : undefined;
+    return largest === undefined
+      ? []
+      : [[{ account: name, remote: remoteOf(largest.peer) }, largest.bytes / account.bytes]];
+  });
+  w.own("quorate_memory_account_largest_holder_ratio", holders);
 }

@@ -66,6 +66,11 @@ const table = {
     labels: ["account"],
   },
   quorate_memory_account_used_bytes: { type: "gauge", help: "The memory that an account uses.", labels: ["account"] },
+  quorate_memory_account_largest_holder_ratio: {
+    type: "gauge",
+    help: "The part of the used memory that the largest connection holds, while an account is at least 80 % full.",
+    labels: ["account", "remote"],
+  },
   quorate_loop_turn_duration_seconds: {
     type: "histogram",
     help: "Duration of each turn of the event loop in seconds.",

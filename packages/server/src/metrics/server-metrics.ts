@@ -1,3 +1,4 @@
+import type { SharedAccount } from "@quorate/base";
 import type { GrpcServer } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
 import type { PeerTransport } from "@quorate/peer";
@@ -15,7 +16,7 @@ import { leaseMetrics } from "./leases.ts";
 import { LoopMonitor } from "./loop.ts";
 import { serverMetrics } from "./member.ts";
 import { membershipMetrics } from "./membership.ts";
-import { memoryMetrics } from "./memory.ts";
+import { holderMetrics, memoryMetrics } from "./memory.ts";
 import { PeerMetrics } from "./peers.ts";
 import { processMetrics } from "./process.ts";
 import { RequestMetrics } from "./requests.ts";
@@ -29,6 +30,7 @@ export interface MetricsSources {
   readonly grpc: GrpcServer;
   /** Responses of the JSON gateway that clients have not read. */
   readonly gatewayBytes: number;
+  readonly shared: Readonly<Record<string, SharedAccount>>;
   readonly transport: PeerTransport;
   readonly config: ServerConfig;
   readonly certificates: CertificateWatch;
@@ -57,7 +59,8 @@ export class ServerMetrics {
   }
 
   /** Returns the metrics in Prometheus' text format. */
-  text({ member, grpc, gatewayBytes, transport, config, certificates, access, status, disk }: MetricsSources): string {
+  text(sources: MetricsSources): string {
+    const { member, grpc, gatewayBytes, transport, config, certificates, access, status, disk } = sources;
     const w = new MetricsWriter();
     serverMetrics(w, member, config);
     membershipMetrics(w, member, status.latest);
@@ -78,6 +81,7 @@ export class ServerMetrics {
       ...used,
       responses: (used.responses ?? 0) + gatewayBytes,
     });
+    holderMetrics(w, sources.shared);
     w.gauge("etcd_debugging_auth_revision", "The current revision of auth store.", member.machine.auth.revision);
     processMetrics(w);
     this.loop.write(w);

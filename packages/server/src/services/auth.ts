@@ -140,12 +140,14 @@ export function registerAuth(routes: ServiceRoutes, context: CallContext, passwo
   routes.async(AuthMethods.authenticate, async ({ name, password }, { call, signal }) => {
     await member.whenLinearizable();
     for (;;) {
-      const { who, hash } = await checkPassword(users, passwords, name, password, signal).catch((error: unknown) => {
-        // The log has no name, because people also type their password there.
-        const isWrong = error instanceof KvError && error.code === "authFailed";
-        if (isWrong) log.log("warn", "invalid authentication was requested", { "remote-addr": call.peer.address });
-        throw error;
-      });
+      const { who, hash } = await checkPassword(users, passwords, name, password, signal, call.peer).catch(
+        (error: unknown) => {
+          // The log has no name, because people also type their password there.
+          const isWrong = error instanceof KvError && error.code === "authFailed";
+          if (isWrong) log.log("warn", "invalid authentication was requested", { "remote-addr": call.peer.address });
+          throw error;
+        },
+      );
       users.checkKey();
       const token = await (users.jwt?.sign(who, hash) ?? simpleToken(name));
       // The password may have changed meanwhile.

@@ -14,6 +14,7 @@ import { failCall, type StreamListener } from "@quorate/calls";
 import type { Waiter } from "@quorate/member";
 import { type Outcome, RequestKind } from "@quorate/state";
 import { refuse } from "../auth/users.ts";
+import { proposeInTurn } from "../calls/client-write.ts";
 import type { CallContext, ServiceRoutes } from "../calls/context.ts";
 
 const noLease = 0n as LeaseId;
@@ -48,12 +49,20 @@ export function registerLease(routes: ServiceRoutes, context: CallContext): void
   routes.unary(LeaseMethods.leaseGrant, ({ id: asked, ttl }, call, who) => {
     quota.checkLease();
     const id = asked === noLease ? member.newLeaseId() : asked;
-    const waiter = answerWhenApplied(context, call, (outcome) => {
+    const answer = (_call: UnaryCall, outcome: Outcome): void => {
+      if (outcome.kind === "refused") return failCall(context, call, new KvError(outcome.code));
       const granted = outcome.kind === "leaseGrant" ? (outcome.response.ttl ?? ttl) : ttl;
-      return encodeLeaseGrantResponse({ header: headers.now(), id, ttl: granted });
+      call.respond(encodeLeaseGrantResponse({ header: headers.now(), id, ttl: granted }));
+    };
+    proposeInTurn(context, {
+      call,
+      who,
+      kind: RequestKind.leaseGrant,
+      body: encodeLeaseGrantRequest({ id, ttl }),
+      answer,
     });
-    member.propose(RequestKind.leaseGrant, encodeLeaseGrantRequest({ id, ttl }), waiter, who);
   });
+  // A revocation frees locks and keys, so it does not wait for a turn.
   routes.unary(LeaseMethods.leaseRevoke, (_request, call, who) => {
     const waiter = answerWhenApplied(context, call, () => encodeLeaseRevokeResponse({ header: headers.now() }));
     member.propose(RequestKind.leaseRevoke, call.message, waiter, who);
@@ -111,7 +120,7 @@ class KeepAliveStream implements StreamListener<LeaseKeepAliveRequest> {
       this.#ids = [];
       this.#stream.resume();
       for (const id of ids) {
-        const later = this.#context.scheduler.renewals.enter();
+        const later = this.#context.scheduler.renewals.enter(this.#stream.peer);
         if (later !== undefined) await later;
         if (this.#controller.signal.aborted) return;
         const { headers, users } = this.#context;

@@ -1,5 +1,5 @@
 import type { Answers, CallServer, Random } from "@quorate/base";
-import { Routes } from "@quorate/calls";
+import { Routes, WriteTurns } from "@quorate/calls";
 import { Contest } from "@quorate/locks";
 import type { KeyRing } from "@quorate/platform/cluster-key";
 import type { Passwords } from "../auth/passwords.ts";
@@ -25,11 +25,12 @@ import { registerMaintenance } from "./maintenance/maintenance.ts";
 import { registerSnapshot } from "./maintenance/snapshot.ts";
 import { registerCluster } from "./members/cluster.ts";
 import { registerMembership } from "./members/membership.ts";
+import { registerTraffic } from "./traffic.ts";
 import { registerWatch } from "./watch/watch.ts";
 import { watchOptions } from "./watch/watch-options.ts";
 
 /** What the services need of their server. */
-export interface ServiceParts extends Omit<CallContext, "headers" | "quota" | "streams" | "whenElected"> {
+export interface ServiceParts extends Omit<CallContext, "headers" | "quota" | "streams" | "turns" | "whenElected"> {
   readonly config: ServerConfig;
   readonly random: Random;
   readonly answers: Answers;
@@ -51,6 +52,7 @@ export function registerServices(servers: readonly CallServer[], parts: ServiceP
     headers: new Headers(member),
     quota: new Quota(member),
     streams,
+    turns: new WriteTurns(parts.scheduler),
     whenElected: electionWait(member),
   };
   member.storage.events.onQuotaExceeded = () => context.quota.raiseNoSpace();
@@ -68,6 +70,7 @@ export function registerServices(servers: readonly CallServer[], parts: ServiceP
     quotaBytes: config.quotaBackendBytes,
     stoppedByDefrag: config.featureGates.StopGRPCServiceOnDefrag ? serving : undefined,
   });
+  registerTraffic(routes, context);
   registerAlarm(routes, context);
   registerDowngrade(routes, context);
   registerSnapshot(routes, context);

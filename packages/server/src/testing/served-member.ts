@@ -1,4 +1,12 @@
-import { type CallServer, concatBytes, type Logger, newScheduler, SeededRandom, silentLogger } from "@quorate/base";
+import {
+  type CallPeer,
+  type CallServer,
+  concatBytes,
+  type Logger,
+  newScheduler,
+  SeededRandom,
+  silentLogger,
+} from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import {
   type AnswerMemory,
@@ -36,14 +44,19 @@ export class TestCall {
   #onCancel: (() => void) | undefined;
   readonly serverCall: ServerCall;
 
-  constructor(path: string, message: Uint8Array, metadata: Metadata = new Metadata()) {
+  constructor(
+    path: string,
+    message: Uint8Array,
+    metadata: Metadata = new Metadata(),
+    peer: CallPeer = { address: "127.0.0.1" },
+  ) {
     const call: Partial<ServerCall> = {
       path,
       message,
       ownMessage: () => message,
       forgetMessage: () => undefined,
       metadata,
-      peer: { address: "127.0.0.1" } as ServerCall["peer"],
+      peer: peer as ServerCall["peer"],
       onCancel: (listener) => {
         this.#onCancel = () => listener("cancelled");
       },
@@ -220,6 +233,7 @@ export class ServedMember {
       status,
       random: new SeededRandom(2),
       answers: this.answers,
+      traffic: metrics.calls.traffic,
     });
   }
 
@@ -267,9 +281,9 @@ export class ServedMember {
     return { unary: this.#handlers.get(path), stream: this.#streamHandlers.get(path) };
   }
 
-  /** Starts a call. Time stands still until `answerTo`. */
-  begin(path: string, message: Uint8Array, metadata?: Metadata): TestCall {
-    const call = new TestCall(path, message, metadata);
+  /** Starts a call. Time stands still until `answerTo`. @param peer by default, a new connection. */
+  begin(path: string, message: Uint8Array, metadata?: Metadata, peer?: CallPeer): TestCall {
+    const call = new TestCall(path, message, metadata, peer);
     this.#handlers.get(path)?.(call.serverCall);
     return call;
   }

@@ -16,7 +16,7 @@ function timedRequests(): TimedRequests {
   const clock = new VirtualClock();
   const reports: [number, boolean, number, number][] = [];
   const timed: TimedRequests = {
-    times: new ApplyTimes(clock, (...all) => void reports.push(all)),
+    times: new ApplyTimes(clock, (kind, succeeded, ms, count) => void reports.push([kind, succeeded, ms, count])),
     reports,
     readings: 0,
     apply: (kind, ms, succeeded = true) => {

@@ -21,6 +21,8 @@ import { Reads, type ReadWaiter } from "./reads.ts";
 
 /** Requests are refused while more than this number of committed entries wait to be applied. */
 const applyGapMax = 5000;
+/** A tag and an ID of 64 bits. */
+const revocationBytesMax = 11;
 /** A larger entry does not fit into a record of the log. */
 const entryBytesMax = recordBytesMax - 1024;
 /** Maximum number of linearizable reads that wait for the next read index. */
@@ -75,13 +77,15 @@ export class Requests {
     if (!this.isServing) return waiter.fail(new KvError("stopped"));
     const { ids, node, options } = this.#context;
     const { proposals } = this;
-    if (node.commit > this.#applied() + applyGapMax) return this.#refuse(waiter, "tooManyRequests");
+    // Revocations are small, and free locks and keys. So they still pass when other writes are refused.
+    const room = kind === RequestKind.leaseRevoke && body.length <= revocationBytesMax ? 2 : 1;
+    if (node.commit > this.#applied() + room * applyGapMax) return this.#refuse(waiter, "tooManyRequests");
     const serial = ids.nextSerial();
     const origin = { origin: ids.origin, serial, username: who.username, authRevision: who.authRevision };
     const data = encodeRaftRequest(kind, body, origin);
     if (data.length > Math.min(options.requestBytesMax, entryBytesMax)) return this.#refuse(waiter, "requestTooLarge");
     // A single proposal is always accepted.
-    if (proposals.bytes > 0 && proposals.bytes + data.length > options.memory.proposals) {
+    if (proposals.bytes > 0 && proposals.bytes + data.length > room * options.memory.proposals) {
       return this.#refuse(waiter, "tooManyRequests");
     }
     proposals.queue(serial, who.own === undefined ? data : withOwnChange(data, who.own), waiter, onlyTerm);

@@ -1,17 +1,21 @@
 import {
-  encodeDeleteRangeRequest,
   AlarmAction,
   AlarmType,
   decodeAlarmResponse,
+  decodePutResponse,
   decodeRangeResponse,
   decodeTxnResponse,
   encodeAlarmRequest,
   encodeCompactionRequest,
+  encodeDeleteRangeRequest,
+  encodeLeaseGrantRequest,
+  encodeLeaseRevokeRequest,
   encodePutRequest,
   encodeRangeRequest,
   encodeTxnRequest,
   KvError,
   KVMethods,
+  LeaseMethods,
   MaintenanceMethods,
   newPutRequest,
   newRangeRequest,
@@ -93,12 +97,13 @@ test("a large range whose client gave up does not delay a compaction", async () 
   const served = await ServedMember.start();
   for (let i = 0; i < 1100; i++) served.begin(KVMethods.put, put(`key${i}`, 1));
   await served.call(KVMethods.put, put("last", 1));
-  // Simulates other clients that do not read, so that a large response waits for memory after its second slice.
-  served.answers.onUnread(2 ** 30);
+  // Simulates a client that does not read, so that its large response waits for memory after its second slice.
+  const peer = { address: "10.0.0.1" };
+  served.answers.onUnread(2 ** 30, peer);
   vi.spyOn(served.answers, "grow").mockReturnValueOnce(true);
   const { revision } = served.member.machine.store;
   const all = encodeRangeRequest({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), revision: revision - 1 });
-  const range = served.begin(KVMethods.range, all);
+  const range = served.begin(KVMethods.range, all, undefined, peer);
   await served.clock.until(() => served.member.machine.store.openReads > 0);
   range.cancel();
   await served.call(KVMethods.compact, encodeCompactionRequest({ revision, physical: true }));
@@ -210,4 +215,30 @@ test.each([
   await served.call(path, request);
   expect(Math.max(...add.mock.calls.flat())).toBeCloseTo(300_000, -3);
   expect(served.member.memoryUsed().txnResponses).toBe(0);
+});
+
+test("another client's put and a revocation overtake a flood of puts, and a cancelled put of the flood is not proposed", async () => {
+  const served = await ServedMember.start();
+  const peer = { address: "10.0.0.1" };
+  await served.call(LeaseMethods.leaseGrant, encodeLeaseGrantRequest({ id: 7n, ttl: 60 }));
+  const flood = Array.from({ length: 600 }, () => served.begin(KVMethods.put, put("flood", 4000), undefined, peer));
+  Object.assign(flood[500].serverCall, { cancelled: true });
+  const revocation = served.begin(LeaseMethods.leaseRevoke, encodeLeaseRevokeRequest({ id: 7n }), undefined, peer);
+  const quiet = served.begin(KVMethods.put, put("quiet", 1));
+  const revisionOf = async (call: TestCall) => decodePutResponse(await served.answerTo(call)).header?.revision;
+  expect(await revisionOf(revocation)).toBeLessThan(200);
+  expect(await revisionOf(quiet)).toBeLessThan(200);
+  expect(await revisionOf(flood[599])).toBe(601);
+});
+
+test("a revocation passes while the memory for proposals is full", async () => {
+  const served = await ServedMember.start(["--memory-limit=192MiB"]);
+  await served.call(LeaseMethods.leaseGrant, encodeLeaseGrantRequest({ id: 7n, ttl: 60 }));
+  for (const bytes of [1_000_000, 10_000, 100, 0])
+    while (served.begin(KVMethods.put, put("k", bytes)).answer === undefined);
+  const [first, second] = [0, 1].map(() =>
+    served.begin(LeaseMethods.leaseRevoke, encodeLeaseRevokeRequest({ id: 7n })),
+  );
+  await served.answerTo(first);
+  await expect(served.answerTo(second)).rejects.toThrow("lease not found");
 });

@@ -14,9 +14,9 @@ import {
   type RangeRequest,
   type TxnRequest,
 } from "@quorate/api";
-import { AbortError, type Answers, type CallPeer, type Steps, type UnaryCall } from "@quorate/base";
+import { AbortError, type Answers, type Steps, type UnaryCall } from "@quorate/base";
 import { failCall } from "@quorate/calls";
-import type { ReadWaiter, Requester, Waiter } from "@quorate/member";
+import type { ReadWaiter, Requester } from "@quorate/member";
 import {
   type Auth,
   checkDeleteRange,
@@ -36,6 +36,7 @@ import {
   txnCost,
 } from "@quorate/state";
 import { refuse } from "../../auth/users.ts";
+import { proposeInTurn } from "../../calls/client-write.ts";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { LargeCalls } from "./large-calls.ts";
 import { sliceRange, type SlicesWorld } from "./range-slices.ts";
@@ -45,29 +46,6 @@ interface CheckedTxn {
   readonly request: TxnRequest;
   /** The request for the log. Undefined if it only reads. */
   readonly body: Uint8Array | undefined;
-}
-
-/** A proposed write. It answers its call after it was applied. */
-class WriteCall implements Waiter<Outcome> {
-  readonly #service: KvService;
-  readonly #call: UnaryCall;
-
-  constructor(service: KvService, call: UnaryCall) {
-    this.#service = service;
-    this.#call = call;
-  }
-
-  get peer(): CallPeer {
-    return this.#call.peer;
-  }
-
-  settle(outcome: Outcome): void {
-    this.#service.settle(this.#call, outcome);
-  }
-
-  fail(error: Error): void {
-    this.#service.fail(this.#call, error);
-  }
 }
 
 /** A read that waits for its read index. */
@@ -102,7 +80,7 @@ class ReadCall implements ReadWaiter {
   }
 }
 
-/** `etcdserverpb.KV`. Each call creates one small object, but no promise and no timer. */
+/** `etcdserverpb.KV`. Each call creates only small objects, but no promise and no timer. */
 export class KvService {
   readonly #context: CallContext;
   readonly #slices: SlicesWorld;
@@ -136,10 +114,10 @@ export class KvService {
   }
 
   /** Answers a write. The applier calls this, so an error here must not stop it. */
-  settle(call: UnaryCall, outcome: Outcome): void {
+  readonly #settle = (call: UnaryCall, outcome: Outcome): void => {
     if (outcome.kind !== "refused") this.#context.onWrite?.(call);
     this.#guard(call, () => this.answer(call, outcome, true));
-  }
+  };
 
   fail(call: UnaryCall, error: Error): void {
     failCall(this.#context, call, error);
@@ -151,7 +129,7 @@ export class KvService {
    *   read an empty `range_end` as "all further keys", and etcd 3.7 merges repeated fields.
    */
   #propose(call: UnaryCall, who: Requester, kind: number, body: Uint8Array = call.message): void {
-    this.#context.member.propose(kind, body, new WriteCall(this, call), who);
+    proposeInTurn(this.#context, { call, who, kind, body, answer: this.#settle });
   }
 
   /** Checks a write before it is proposed, so that strangers cannot fill the log. All members check it again. */

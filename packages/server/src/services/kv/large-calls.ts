@@ -58,11 +58,15 @@ export class LargeCalls {
     const heldBytes = beginsAgain ? 0 : bytes;
     const outcomes = kind === "outcome" ? 1 : 0;
     this.#count(heldBytes, outcomes);
-    this.#lane.finish(() => {
-      if (!this.#step(call, steps, done)) return unfinished;
-      this.#count(-heldBytes, -outcomes);
-      return undefined;
-    }, ranks[kind]);
+    this.#lane.finish(
+      () => {
+        if (!this.#step(call, steps, done)) return unfinished;
+        this.#count(-heldBytes, -outcomes);
+        return undefined;
+      },
+      ranks[kind],
+      call.peer,
+    );
   }
 
   #count(bytes: number, outcomes: number): void {

@@ -96,7 +96,7 @@ class SlicedRange {
     this.#headers = headers;
     this.#scheduler = scheduler;
     // A thousand responses can get room together.
-    this.#reservation = answers.open(() => scheduler.clients.start(this.#slice));
+    this.#reservation = answers.open(() => scheduler.largeRanges.start(this.#slice, call.peer), call.peer);
     this.#end = end;
   }
 
@@ -105,13 +105,13 @@ class SlicedRange {
       this.#cancelled = true;
       this.#forget();
     });
-    this.#slice();
+    this.#scheduler.ranges.start(this.#slice, this.#call.peer);
   }
 
   readonly #slice = (): void => {
     if (this.#cancelled) return;
     try {
-      const turn = new TurnBudget(this.#scheduler.clock, budgets.slice);
+      const turn = new TurnBudget(this.#scheduler.clock, this.#hasStarted ? budgets.lanes.largeRanges : budgets.slice);
       const cursor = (this.#cursor ??= this.#open());
       for (;;) {
         const slice = cursor.step(keysPerLook, bytesPerLook);
@@ -122,7 +122,7 @@ class SlicedRange {
         this.#partBytes += rows.length;
         if (!this.#reserve(this.#partBytes + cursor.heldBytes)) return;
         if (!turn.isOver) continue;
-        this.#scheduler.clients.continue(this.#slice);
+        this.#scheduler.largeRanges.continue(this.#slice, this.#call.peer);
         return;
       }
       this.#finish(cursor);

@@ -48,7 +48,7 @@ async function sendRange(
         (slice.rows.length === 0 && !slice.done) || stream.write(encodeRangeStreamResponse({ rangeResponse }));
       if (slice.done) return;
       if (!takesMore) await whenDrained(stream, signal);
-      await new Promise<void>((resolve) => scheduler.clients.continue(resolve));
+      await new Promise<void>((resolve) => scheduler.largeRanges.continue(resolve, stream.peer));
     }
   } finally {
     cursor.close();

@@ -6,7 +6,7 @@ import {
   type WatchResponse,
   watchDenialText,
 } from "@quorate/api";
-import { budgets, IdMap, type Random, type StreamCall, type Timer, TurnBudget } from "@quorate/base";
+import { budgets, type CallPeer, IdMap, type Random, type StreamCall, type Timer, TurnBudget } from "@quorate/base";
 import type { EventBatch, WatchChannel, Watcher, WatchRefusal, WatchSink } from "@quorate/watch";
 import { refuse } from "../../auth/users.ts";
 import type { CallContext } from "../../calls/context.ts";
@@ -54,6 +54,7 @@ function rangeEndOf({ rangeEnd }: WatchCreateRequest): Uint8Array | undefined {
 
 /** One watch stream with its watchers. It takes requests and sends events and responses. */
 export class WatchStream implements WatchSink {
+  readonly peer: CallPeer;
   readonly #stream: StreamCall;
   readonly #parts: SharedParts;
   readonly #channel: WatchChannel;
@@ -71,9 +72,11 @@ export class WatchStream implements WatchSink {
   #hasWaiting = false;
 
   constructor(stream: StreamCall, parts: SharedParts) {
+    this.peer = stream.peer;
     this.#stream = stream;
     this.#parts = parts;
     this.#channel = parts.context.member.watches.open(this);
+    parts.context.traffic.watchStreams.set(stream, this.#channel);
     stream.onDrain(() => this.#resume());
   }
 
@@ -92,7 +95,7 @@ export class WatchStream implements WatchSink {
       this.#hasWaiting = false;
       this.#handle(request);
       this.#takeMore();
-    });
+    }, this.peer);
   }
 
   #takeMore(): void {
@@ -192,6 +195,7 @@ export class WatchStream implements WatchSink {
 
   deliver(watcher: Watcher, batch: EventBatch, revision: number): boolean {
     const { id } = watcher;
+    this.#parts.context.traffic.onEvents(watcher.key, batch.byteLength);
     const notified = this.#notified.size > 0 ? this.#notified.get(id) : undefined;
     if (notified !== undefined) notified.isQuiet = false;
     const head = this.#parts.encoded.at(revision);
@@ -270,6 +274,7 @@ export class WatchStream implements WatchSink {
   close(): void {
     this.#isClosed = true;
     this.#parts.context.streams.remove(this.#stream);
+    this.#parts.context.traffic.watchStreams.delete(this.#stream);
     this.#progressTimer?.cancel();
     this.#channel.close();
   }

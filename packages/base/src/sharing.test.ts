@@ -1,0 +1,53 @@
+/** The queues and accounts that connections share. */
+import { expect, test } from "vitest";
+import { EvictingAccount, isWithinShare, SharedAccount } from "./memory-accounts.ts";
+import { newScheduler } from "./scheduler.ts";
+import { VirtualClock } from "./testing/virtual-clock.ts";
+
+const [greedy, quiet] = [{ address: "greedy" }, { address: "quiet" }];
+
+test.each([
+  [875, 875, true],
+  [890, 890, false],
+  [400, 890, true],
+  [400, 950, false],
+  [5, 990, true],
+  [10, 990, false],
+  [1, 2000, false],
+])("a connection with %i of an account that has used %i of 1,000 may take more: %s", (held, used, may) => {
+  expect(isWithinShare(held, used, 1000)).toBe(may);
+});
+
+test("after thirty leaks in a row, a shared account has room for a new connection, and names the first leak", () => {
+  const account = new SharedAccount(78_000);
+  const leaks = Array.from({ length: 30 }, (_, at) => ({ address: String(at) }));
+  for (const peer of leaks) while (account.tryAdd(1, peer));
+  expect([account.hasRoom(1, quiet), account.largest()?.peer]).toEqual([true, leaks[0]]);
+  for (const peer of leaks) account.add(-account.heldBy(peer), peer);
+  expect([account.bytes, account.largest()]).toEqual([0, undefined]);
+});
+
+test.each([
+  ["the connection that has most of it", () => greedy, ["a"]],
+  ["the oldest holder if no connection has most of it", () => ({ address: "" }), ["old"]],
+])("an evicting account takes memory from %s", (_, peerOf, expected) => {
+  const evicted: string[] = [];
+  const account = new EvictingAccount<string>(100, "oldest", (holder) => evicted.push(holder));
+  account.set("old", 30, quiet);
+  for (const holder of ["a", "b", "c"]) account.set(holder, 30, peerOf());
+  expect([evicted, account.bytes]).toEqual([expected, 90]);
+});
+
+test("the owners of the work in a lane take turns, and each keeps its order", () => {
+  const clock = new VirtualClock();
+  const lane = newScheduler(clock).clients;
+  let order = "";
+  for (const [names, owner] of [
+    ["abcd", greedy],
+    ["X", quiet],
+    ["12", undefined],
+  ] as const)
+    for (const name of names) lane.continue(() => (order += name), owner);
+  clock.runTurns();
+  expect(order).toBe("aX1b2cd");
+});

@@ -1,0 +1,27 @@
+import type { Clock, Logger, SharedAccount } from "@quorate/base";
+import { clientFields } from "./client-names.ts";
+
+/** A client can be refused thousands of times a second. */
+const repeatMs = 10_000;
+
+/** Names the largest holder in the log whenever one of these accounts refuses a client, or lets it wait. */
+export function logWhenFull(
+  accounts: Readonly<Record<string, SharedAccount>>,
+  { logger, clock }: { readonly logger: Logger; readonly clock: Clock },
+): void {
+  for (const [name, account] of Object.entries(accounts)) {
+    let nextMs = Number.NEGATIVE_INFINITY;
+    account.onFull = () => {
+      const largest = clock.nowMs() < nextMs ? undefined : account.largest();
+      if (largest === undefined) return;
+      nextMs = clock.nowMs() + repeatMs;
+      logger.log("warn", "clients have filled an account; this connection holds most, and is held back first", {
+        account: name,
+        ...clientFields(largest.peer, largest.peer.lastUser),
+        held: largest.bytes,
+        used: account.bytes,
+        limit: account.bytesMax,
+      });
+    };
+  }
+}

@@ -1,0 +1,60 @@
+import { AbortError, type CallPeer, type UnaryCall } from "@quorate/base";
+import { failCall, type Write } from "@quorate/calls";
+import type { Requester, Waiter } from "@quorate/member";
+import type { Outcome } from "@quorate/state";
+import type { CallContext } from "./context.ts";
+
+export interface WriteRequest {
+  readonly call: UnaryCall;
+  readonly who: Requester;
+  /** A `RequestKind`. */
+  readonly kind: number;
+  readonly body: Uint8Array;
+  /** The applier calls this, so it must not throw. */
+  readonly answer: (call: UnaryCall, outcome: Outcome) => void;
+}
+
+class ClientWrite implements Write, Waiter<Outcome> {
+  readonly peer: CallPeer;
+  readonly bytes: number;
+  readonly #context: CallContext;
+  readonly #call: UnaryCall;
+  readonly #answer: WriteRequest["answer"];
+  /** Undefined when it is proposed, because the proposal has a copy of the body. */
+  #request: WriteRequest | undefined;
+
+  constructor(context: CallContext, request: WriteRequest) {
+    this.peer = request.call.peer;
+    this.bytes = request.body.length;
+    this.#context = context;
+    this.#call = request.call;
+    this.#answer = request.answer;
+    this.#request = request;
+  }
+
+  begin(): void {
+    const { kind, body, who } = this.#request as WriteRequest;
+    this.#request = undefined;
+    try {
+      if (this.#call.cancelled) throw new AbortError("the call was cancelled");
+      this.#context.member.propose(kind, body, this, who);
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  settle(outcome: Outcome): void {
+    this.#context.turns.end(this, true);
+    this.#answer(this.#call, outcome);
+  }
+
+  fail(error: unknown): void {
+    this.#context.turns.end(this, false);
+    failCall(this.#context, this.#call, error);
+  }
+}
+
+/** Proposes a write in the turn of its connection, unless the client has given up by then. */
+export function proposeInTurn(context: CallContext, request: WriteRequest): void {
+  context.turns.add(new ClientWrite(context, request));
+}
