@@ -38,6 +38,7 @@ export * from "./ports.ts";
 export * from "./random.ts";
 export * from "./rate-limit.ts";
 export * from "./repeat-filter.ts";
+export * from "./retry-pause.ts";
 export * from "./scheduler.ts";
 export * from "./shared-runs.ts";
 export * from "./steps.ts";

@@ -27,6 +27,17 @@ export class Peer {
     this.#readers = [new StreamReader(context, "message", inbox), new StreamReader(context, "msgapp", inbox)];
     this.#pipeline = new Pipeline(context);
     this.#snapshots = new SnapshotSender(context);
+    context.activity.onContact = () => this.#hurry();
+  }
+
+  updateUrls(urls: readonly string[]): void {
+    this.context.urls.update(urls);
+    this.#hurry();
+  }
+
+  #hurry(): void {
+    for (const reader of this.#readers) reader.hurry();
+    this.#pipeline.refusals.reset();
   }
 
   start(): void {

@@ -170,7 +170,7 @@ export class PeerTransport {
 
   /** Changes the URLs for new connections. Open connections stay. */
   updatePeer(id: MemberId, urls: readonly string[]): void {
-    this.#peers.get(id)?.peer.context.urls.update(urls);
+    this.#peers.get(id)?.peer.updateUrls(urls);
   }
 
   /**

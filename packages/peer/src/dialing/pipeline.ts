@@ -5,9 +5,12 @@ import { inBackground } from "../bugs.ts";
 import type { PeerContext } from "../context.ts";
 import type { HttpAnswer } from "./dialer.ts";
 import { clusterIdMismatch, identityHeaders, incompatibleVersion } from "../headers.ts";
+import { Redial } from "./redial.ts";
 
 /** Posts single messages to a peer without a stream, or to a sender that is not a known member. */
 export class Pipeline {
+  /** Of a closed port. A process that starts there opens its streams, which resets this. */
+  readonly refusals: Redial;
   readonly #peer: PeerContext;
   readonly #queue: Message[] = [];
   #queuedBytes = 0;
@@ -17,6 +20,7 @@ export class Pipeline {
 
   constructor(peer: PeerContext) {
     this.#peer = peer;
+    this.refusals = new Redial(peer.clock, peer.limits.redialMs);
   }
 
   /** The number of requests that are running. */
@@ -27,6 +31,10 @@ export class Pipeline {
   /** @returns false if the queue is full. Then the message is dropped. */
   enqueue(message: Message): boolean {
     if (this.#stopped) return true;
+    if (message.type === MessageType.heartbeat && this.refusals.isFailing && this.refusals.waitMs > 0) {
+      this.#peer.traffic.sendFailures += 1;
+      return true;
+    }
     const { pipelineQueueMax, queuedBytesMax } = this.#peer.limits;
     if (this.#queue.length >= pipelineQueueMax) return false;
     const bytes = entryMemory(message.entries);
@@ -80,6 +88,7 @@ export class Pipeline {
     } catch (cause) {
       if (this.#stopped) return;
       if (url !== undefined) urls.unreachable(url);
+      if ((cause as NodeJS.ErrnoException).code === "ECONNREFUSED") this.refusals.onAttempt();
       traffic.sendFailures += 1;
       activity.onPostFailed(`failed to post to ${hexId(peerId)}`, errorText(cause));
       host.reportUnreachable(peerId);

@@ -1,6 +1,7 @@
 import type { ClientRequest, IncomingMessage } from "node:http";
 import { budgets, errorText, hexId, type Timer, TurnBudget, withoutOpensslPrefix } from "@quorate/base";
 import type { Message } from "@quorate/raft";
+import { Redial } from "../dialing/redial.ts";
 import { ResponseSplitter } from "./response-splitter.ts";
 import { inBackground, rethrowBug } from "../bugs.ts";
 import { ChunkedBody } from "./chunked-body.ts";
@@ -45,7 +46,7 @@ export class StreamReader {
   readonly #inbox: Inbox;
   #request: ClientRequest | undefined;
   #timer: Timer | undefined;
-  #dialedMs = Number.NEGATIVE_INFINITY;
+  readonly #redial: Redial;
   /** The number of refused connections since the last success. */
   #refused = 0;
   #stopped = false;
@@ -54,9 +55,18 @@ export class StreamReader {
     this.#peer = peer;
     this.#kind = kind;
     this.#inbox = inbox;
+    this.#redial = new Redial(peer.clock, peer.limits.redialMs);
   }
 
   start(): void {
+    this.#dialLater();
+  }
+
+  /** Ends a long pause, because the peer may be back. */
+  hurry(): void {
+    this.#redial.reset();
+    if (this.#timer === undefined) return;
+    this.#timer.cancel();
     this.#dialLater();
   }
 
@@ -68,14 +78,13 @@ export class StreamReader {
 
   #dialLater(): void {
     if (this.#stopped) return;
-    const { clock, limits } = this.#peer;
-    const delayMs = Math.max(0, this.#dialedMs + limits.redialMs - clock.nowMs());
-    this.#timer = clock.startTimer(delayMs, () => this.#dial());
+    this.#timer = this.#peer.clock.startTimer(this.#redial.waitMs, () => this.#dial());
   }
 
   #dial(): void {
     const { clock, urls, host, peerId, dialer, activity, limits } = this.#peer;
-    this.#dialedMs = clock.nowMs();
+    this.#timer = undefined;
+    this.#redial.onAttempt();
     const url = urls.pick();
     if (url === undefined) {
       this.#dialLater();

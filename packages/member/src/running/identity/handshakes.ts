@@ -1,4 +1,4 @@
-import { hexId, type MemberId, noMember } from "@quorate/base";
+import { hexId, type MemberId, noMember, retryPauseMs } from "@quorate/base";
 import type { Card } from "../../asking/card.ts";
 import type { Heard, How } from "../../asking/machines.ts";
 import { supersedes } from "../../data-dir/identity-file.ts";
@@ -94,8 +94,11 @@ export class Handshakes {
 
   #isDue(peer: PeerState, nowMs: number): boolean {
     const { lead, localId, options } = this.#context;
-    if (nowMs - peer.askedMs < repeatHeartbeats * options.heartbeatMs) return false;
     const sinceMs = this.#link.activeSince(peer.id);
+    const closedMs = sinceMs === 0 ? nowMs - (peer.closedSinceMs ?? nowMs) : 0;
+    // A process with an old directory listens for two election timeouts, so several calls must fall into that time.
+    const pauseMs = retryPauseMs(closedMs, repeatHeartbeats * options.heartbeatMs, options.electionMs / 2);
+    if (nowMs - peer.askedMs < pauseMs) return false;
     if (!this.urls.has(peer.id)) return peer.isFenced;
     if (sinceMs === 0 || peer.answeredMs < sinceMs || peer.isFenced) return true;
     // It may hold the messages of this member, because it lacks its card and cannot call it.
@@ -135,6 +138,7 @@ export class Handshakes {
       if (greeting.kind === "foreign") this.#onForeign(peer);
     }
     peer.wasTried = true;
+    peer.closedSinceMs = greeting.kind === "closed" ? (peer.closedSinceMs ?? askedMs) : undefined;
     // The process there has ignored this card, because it was meant for another ID.
     if (greeting.kind === "card" && !isItself && !this.urls.has(greeting.card.id) && this.urls.has(id))
       this.want(greeting.card.id);

@@ -31,6 +31,8 @@ export class PeerState {
   /** Set for each message. The next tick converts it to `heardMs`, which is cheaper than the clock. */
   wasHeard = false;
   heardMs = 0;
+  /** Since when its port has refused each request for a card. */
+  closedSinceMs: number | undefined;
   answeredMs: number = Number.NEGATIVE_INFINITY;
   askedMs: number = Number.NEGATIVE_INFINITY;
   asking: "no" | "yes" | "again" = "no";
