@@ -76,7 +76,8 @@ export function refusedCertificate(policy: TlsPolicy, certificate: X509Certifica
   const revoked = revokedInChain(certificate, material.revoked);
   if (revoked !== undefined) return `transport: certificate serial ${revoked} revoked`;
   const { allowedCommonNames, allowedHostnames } = policy;
-  const name = commonName(certificate);
+  // Reading the subject is slow.
+  const name = allowedCommonNames.length > 0 ? commonName(certificate) : undefined;
   if (allowedCommonNames.length > 0 && (name === undefined || !allowedCommonNames.includes(name))) {
     const shown = `common name ${JSON.stringify(name ?? "")} is none of ${allowedCommonNames.join(", ")}`;
     return `client certificate authentication failed: ${shown}`;
