@@ -4,7 +4,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { bundleCommands, bundleForCache, bundleLibraries, bundleThread } from "./lib/bundle.mjs";
+import { bundleCommands, bundleForCache, bundleLibraries, bundleMember, bundleThread } from "./lib/bundle.mjs";
 import { root, since } from "./lib/run.mjs";
 
 export const commands = ["quorate", "quoratectl", "quorateutl"];
@@ -37,8 +37,11 @@ export async function buildAll({ quiet, forPacking = false }) {
     const dist = join(root, "packages/cli/dist");
     const hostedDist = join(root, "packages/hosted/dist");
     const [built, ctl] = await Promise.all([
-      bundleCommands({ ...entries, quoratectl: sourceOf("cached-ctl") }, dist, keepOldMs),
+      bundleMember(sourceOf("member"), join(dist, "member.cjs")).then((inputs) =>
+        bundleCommands({ ...entries, quoratectl: sourceOf("cached-ctl") }, dist, keepOldMs, inputs),
+      ),
       bundleForCache(sourceOf("quoratectl"), join(dist, "quoratectl.cjs")),
+      bundleLibraries({ "password-thread": "packages/server/src/auth/password-thread.ts" }, dist, "cjs"),
       // quoratectl loads it only for --cluster-key.
       bundleLibraries({ "cluster-key": "packages/platform/src/cluster-key/index.ts" }, dist, "cjs"),
       // And this one only for backups in S3 or with encryption.

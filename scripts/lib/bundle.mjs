@@ -100,10 +100,11 @@ export async function bundle(entry, outfile, plugins = []) {
  * @param {Readonly<Record<string, string>>} entries source by name
  * @param {string} outdir
  * @param {number} [keepOldMs] how long the chunks of earlier builds stay.
+ * @param {readonly string[]} [otherInputs] source files of other bundles in `outdir`, for the licences.
  * @returns {Promise<{ name: string, bytes: number, changed: boolean }[]>} for each command the bytes that it loads at
  * its start. Rejects with esbuild's error if the sources are invalid.
  */
-export async function bundleCommands(entries, outdir, keepOldMs = oldChunkMs) {
+export async function bundleCommands(entries, outdir, keepOldMs = oldChunkMs, otherInputs = []) {
   const pageInputs = [];
   const { outputFiles, metafile } = await esbuild({
     ...common,
@@ -121,7 +122,7 @@ export async function bundleCommands(entries, outdir, keepOldMs = oldChunkMs) {
   const ordered = [...outputFiles].sort((a, b) => Number(isEntry(a)) - Number(isEntry(b)));
   const changed = new Set(ordered.filter(replace).map((file) => file.path));
   dropOldChunks(join(outdir, "chunks"), new Set(outputFiles.map((file) => file.path)), keepOldMs);
-  const contents = Buffer.from(licensesOf([...Object.keys(metafile.inputs), ...pageInputs]));
+  const contents = Buffer.from(licensesOf([...Object.keys(metafile.inputs), ...pageInputs, ...otherInputs]));
   replace({ path: join(outdir, "THIRD-PARTY-LICENSES.txt"), contents });
   return Object.keys(entries).map((name) => {
     const loaded = loadedAtStart(metafile.outputs, join(outdir, `${name}.mjs`));
@@ -159,7 +160,8 @@ const clusterKey = nextToBundle(/^@quorate\/platform\/cluster-key$/, "./cluster-
 export async function bundleLibraries(entries, outdir, format) {
   const outExtension = { ".js": format === "esm" ? ".mjs" : ".cjs" };
   const options = { ...common, entryPoints: entries, outdir, format, outExtension, sourcemap: false };
-  (await esbuild({ ...options, plugins: [threadSource] })).outputFiles.forEach(replace);
+  const define = format === "cjs" ? { "import.meta.filename": "__filename" } : {};
+  (await esbuild({ ...options, define, plugins: [threadSource] })).outputFiles.forEach(replace);
 }
 
 /** What `runCached` needs. With lines, a stack trace does not print the whole text. */
@@ -185,6 +187,21 @@ export async function bundleForCache(entry, outfile) {
   const { outputFiles } = await esbuild({ ...options, plugins });
   if (outputFiles[0].text.includes("only-for-servers")) throw new Error(`${entry} creates certificates`);
   return { bytes: outputFiles[0].contents.length, changed: replace(outputFiles[0]) };
+}
+
+/**
+ * Bundles the start lines of a member into one CommonJS file for `loadCached`.
+ *
+ * @param {string} entry
+ * @param {string} outfile
+ * @returns {Promise<string[]>} its source files.
+ */
+export async function bundleMember(entry, outfile) {
+  const plugins = [nextToBundle(/\/password-thread\.ts$/, "./password-thread.cjs")];
+  const options = { ...common, ...cacheable, entryPoints: [entry], outfile, external: wsAddons, metafile: true };
+  const { outputFiles, metafile } = await esbuild({ ...options, plugins });
+  outputFiles.forEach(replace);
+  return Object.keys(metafile.inputs);
 }
 
 /**

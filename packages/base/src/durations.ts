@@ -12,14 +12,14 @@ const unitMs: Readonly<Record<string, number>> = {
 
 /** Parses a Go duration. Returns milliseconds. The error has Go's text. */
 export function durationMs(text: string): number {
-  const match = /^([+-]?)((?:\d+\.?\d*|\.\d+)(?:ns|us|µs|ms|s|m|h))+$/.exec(text);
+  const match = /^([+-]?)((?:\d+\.?\d*|\.\d+)(?:ns|us|\u00b5s|ms|s|m|h))+$/.exec(text);
   if (match === null) {
     if (/^[+-]?0$/.test(text)) return 0;
     const missing = /^[+-]?\d+(\.\d*)?$/.test(text);
     throw new Error(missing ? `time: missing unit in duration "${text}"` : `time: invalid duration "${text}"`);
   }
   let total = 0;
-  for (const [, count, unit] of text.matchAll(/(\d+\.?\d*|\.\d+)(ns|us|µs|ms|s|m|h)/g)) {
+  for (const [, count, unit] of text.matchAll(/(\d+\.?\d*|\.\d+)(ns|us|\u00b5s|ms|s|m|h)/g)) {
     total += Number(count) * (unitMs[unit as string] as number);
   }
   return match[1] === "-" ? -total : total;

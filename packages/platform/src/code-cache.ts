@@ -31,24 +31,40 @@ function writeCache(path: string, content: () => Buffer): void {
   }
 }
 
+export interface CachedBundle {
+  readonly exports: unknown;
+  /** Writes the code that is compiled by now. Undefined if the cache is current. */
+  readonly save: (() => void) | undefined;
+}
+
 /**
- * Runs a bundle that requires only modules of Node and files next to it. The first run writes the cache when it ends.
- * The cache is next to the bundle, because only users who can change the bundle should be able to change it.
+ * Runs a bundle that requires only modules of Node and files next to it. The cache is next to the bundle, because only
+ * users who can change the bundle should be able to change it.
  *
  * @param source the code, if the file contains it in another form.
  */
-export function runCached(filename: string, source: Buffer = fs.readFileSync(filename)): void {
+export function loadCached(filename: string, source: Buffer = fs.readFileSync(filename)): CachedBundle {
   const path = paths.join(
     paths.dirname(filename),
     ".cache",
     `${paths.basename(filename)}-${process.version}-${process.arch}`,
   );
   const cachedData = readCache(path, source);
-  const script = new Script(`(function (require) {${source.toString()}\n})`, { filename, cachedData });
-  if (script.cachedDataRejected !== false) {
-    process.once("exit", () => writeCache(path, () => Buffer.concat([source, script.createCachedData()])));
-  }
-  const load = (name: string): unknown =>
+  const script = new Script(`(function (require, module) {${source.toString()}\n})`, { filename, cachedData });
+  const module = { exports: {} };
+  (script.runInThisContext() as (...args: unknown[]) => void)(requireFor(filename), module);
+  const save = (): void => writeCache(path, () => Buffer.concat([source, script.createCachedData()]));
+  return { exports: module.exports, save: script.cachedDataRejected === false ? undefined : save };
+}
+
+/** A closure in `loadCached` would keep the source in memory. */
+function requireFor(filename: string): (name: string) => unknown {
+  return (name): unknown =>
     process.getBuiltinModule(name) ?? process.getBuiltinModule("node:module").createRequire(filename)(name);
-  (script.runInThisContext() as (require: typeof load) => void)(load);
+}
+
+/** Like `loadCached`. The first run writes the cache when it ends. */
+export function runCached(filename: string, source?: Buffer): void {
+  const { save } = loadCached(filename, source);
+  if (save !== undefined) process.once("exit", save);
 }

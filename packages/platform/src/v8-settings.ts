@@ -20,6 +20,21 @@ export function v8Settings(memoryLimitBytes: number, nodeVersion: string, given:
   return settings.filter((setting) => !given.some((option) => nameOf(option) === nameOf(setting)));
 }
 
+/** Defined during `delayV8Settings`. */
+let delayed: string[] | undefined;
+
 export function tuneV8(memoryLimitBytes: number): void {
-  for (const setting of v8Settings(memoryLimitBytes, process.version, process.execArgv)) setFlagsFromString(setting);
+  const settings = v8Settings(memoryLimitBytes, process.version, process.execArgv);
+  if (delayed !== undefined) delayed = settings;
+  else for (const setting of settings) setFlagsFromString(setting);
+}
+
+/** Lets `tuneV8` take effect only after `ms`, and calls `before` just before that. It does not keep the process alive. */
+export function delayV8Settings(ms: number, before: () => void): void {
+  delayed = [];
+  setTimeout(() => {
+    before();
+    for (const setting of delayed ?? []) setFlagsFromString(setting);
+    delayed = undefined;
+  }, ms).unref();
 }

@@ -21,12 +21,19 @@ async function deadPeers(trial: Trial): Promise<Figures> {
   return { "CPU ms/s": (threadMicrosOf(survivor) - before) / (performance.now() - fromMs) };
 }
 
-async function start({ scope, server, flags, nodeOptions }: Trial): Promise<Figures> {
+async function startOnce({ scope, server, flags, nodeOptions }: Trial): Promise<Figures> {
   const setup = { program: server, members: 1, dir: newDataDir(scope), flags, nodeOptions };
   const member = (await ServerCluster.create(scope, setup)).members[0] as ServerMember;
   const { pid } = member.start();
   await untilAnswered(member.clientUrl, performance.now(), (client) => client.put({ key: Buffer.from("first") }));
   return { "CPU ms": threadMicrosOf([pid]) / 1000 };
+}
+
+/** The first member of an installation writes the code cache. */
+async function start(trial: Trial): Promise<Figures> {
+  await startOnce(trial);
+  await pause(3000);
+  return await startOnce(trial);
 }
 
 /** The preface of HTTP/2, with empty settings. */

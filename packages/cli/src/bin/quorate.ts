@@ -1,6 +1,8 @@
+import { loadCached } from "@quorate/platform/code-cache";
 import { stopWithDev } from "../dev/parent.ts";
 import { obeySignalsAsFirstProcess } from "../first-process.ts";
 import { serverVersionText } from "../version.ts";
+import type * as member from "./member.ts";
 
 /** Loads only the modules that the command needs, so that `--version` answers at once. */
 async function main(args: readonly string[]): Promise<number> {
@@ -11,13 +13,12 @@ async function main(args: readonly string[]): Promise<number> {
   }
   if (first === "dev") return (await import("../dev/main.ts")).runDev(args.slice(1));
   if (first === "console") return (await import("../console.ts")).runConsole(args.slice(1));
-  if (first === "start") return (await import("../lifecycle/start.ts")).runStart(args.slice(1));
   if (first === "init" || first === "recover") return (await import("../lifecycle/main.ts")).runLifecycle(args);
   if (first === "kubernetes") return (await import("../kubernetes/main.ts")).runKubernetes(args.slice(1));
-  if (first === "join") return (await import("../join.ts")).runJoin(args.slice(1));
   if (first === "gateway") return (await import("../proxy/gateway.ts")).runGateway(args.slice(1));
   if (first === "grpc-proxy") return (await import("../proxy/grpc-proxy.ts")).runGrpcProxy(args.slice(1));
-  return (await import("@quorate/server")).runServer(args, process.env);
+  const { exports, save } = loadCached(`${import.meta.dirname}/member.cjs`);
+  return (exports as typeof member).runMember(args, save);
 }
 
 // A stop on request is no failure.

@@ -2,8 +2,8 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { type PasswordJob, runJob } from "./bcrypt.ts";
 
-/** The bundle has this module in a file of its own, because it is imported only with `await import(…)`. */
-export const threadUrl: string = import.meta.url;
+/** The bundle has this module in a file of its own. */
+export const threadFile: string = import.meta.filename;
 
 if (workerData === "quorate passwords")
   parentPort?.on("message", (job: PasswordJob) => parentPort?.postMessage(runJob(job)));

@@ -35,12 +35,12 @@ interface Task {
 
 /** @param source of a program that contains `password-thread.ts`, if that has no file of its own. */
 export async function startPasswordThread(source?: string): Promise<PasswordThread> {
-  const [{ Worker }, { threadUrl }] = await Promise.all([
+  const [{ Worker }, { threadFile }] = await Promise.all([
     import("node:worker_threads"),
     import("./password-thread.ts"),
   ]);
   const options = { workerData: "quorate passwords", execArgv: [], eval: source !== undefined };
-  const worker = new Worker(source ?? new URL(threadUrl), options);
+  const worker = new Worker(source ?? threadFile, options);
   worker.unref();
   return {
     run: async (job) => {
