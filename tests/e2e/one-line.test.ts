@@ -222,6 +222,6 @@ describe.skipIf(serverCommand(etcd) === undefined)("with etcd", () => {
     expect(await succeed("init", next, "--from", backup)).toMatch(/ends at 4, the cluster continues at \d{10}/);
     for (const member of next)
       expect([await valueAt(member), readdirSync(member.dataDir)]).toEqual(["of etcd", ["member"]]);
-    expect(await succeed("init", next, "--from", backup)).toContain("NOT restored");
+    await expectRefusal(/NOT restored/, "init", next, "--from", backup);
   });
 });

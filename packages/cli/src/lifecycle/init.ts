@@ -52,10 +52,7 @@ function notesOn({ isNew, hasLeader, members }: InitResult, backup: OpenedBackup
       ...warnings.map(({ problem, advice }) => escapeControls(`Warning: ${problem}. ${advice}`)),
     ];
   }
-  return [
-    ...(backup === undefined ? [] : ["This run has NOT restored the backup. That needs empty data directories."]),
-    ...(hasLeader ? [] : ["No leader has answered. If most members are lost for good, run `quorate recover`."]),
-  ];
+  return hasLeader ? [] : ["No leader has answered. If most members are lost for good, run `quorate recover`."];
 }
 
 function resultText(result: InitResult, backup: OpenedBackup | undefined): string {
@@ -81,7 +78,14 @@ async function found(c: LifecycleContext, path: string): Promise<InitResult> {
     opened?.close();
   });
   c.io.out(resultText(result, opened));
-  if (result.isNew && opened?.isByClock === false) c.io.err(wrongClock);
+  if (!result.isNew && opened !== undefined) {
+    throw new CommandError(
+      Exit.error,
+      "this run has NOT restored the backup, because the machines have a cluster",
+      "A restore needs empty data directories. If an earlier run was interrupted, it may have restored the backup, so look at the keys first.",
+    );
+  }
+  if (opened?.isByClock === false) c.io.err(wrongClock);
   return result;
 }
 
@@ -89,9 +93,8 @@ async function foundFromTarget(c: LifecycleContext): Promise<void> {
   if (c.options.given("skip-hash-check"))
     throw new CommandError(Exit.error, "--skip-hash-check needs a file in --from");
   const { withExport } = await import("../backup/for-init.ts");
-  const { isNew, clusterId } = await withExport(c, (path) => found(c, path));
-  if (isNew)
-    c.io.out(`To continue the backup in this target, add --accept-cluster ${clusterId} to quoratectl backup run.\n`);
+  const { clusterId } = await withExport(c, (path) => found(c, path));
+  c.io.out(`To continue the backup in this target, add --accept-cluster ${clusterId} to quoratectl backup run.\n`);
 }
 
 export const init: Command<LifecycleContext> = {
