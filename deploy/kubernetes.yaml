@@ -100,6 +100,9 @@ spec:
             - name: QUORATE_ZONE
               valueFrom:
                 fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" }
+            - name: QUORATE_NODE
+              valueFrom:
+                fieldRef: { fieldPath: spec.nodeName }
             - name: DOMAIN
               value: quorate.$(NAMESPACE).svc
           args:

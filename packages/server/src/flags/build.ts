@@ -7,6 +7,7 @@ import { FlagFailure } from "./outcome.ts";
 import { rotationOf } from "./rotation.ts";
 import { featureGates, stageGates } from "./table-service.ts";
 import type { FlagValues } from "./values.ts";
+import { zoneOfNode } from "./verify-own.ts";
 
 const defaultQuotaBytes = 2 * 1024 * 1024 * 1024;
 const connTimeoutMsMin = 5000;
@@ -217,7 +218,7 @@ export function buildConfig(v: FlagValues): ServerConfig {
     jumpRevision: v.bool("jump-revision"),
     ignoreOpenPorts: v.bool("ignore-open-ports"),
     memoryLimitBytes: parseMemoryLimit(v.string("memory-limit")) as number,
-    zone: v.string("zone"),
+    zone: v.string("zone") || zoneOfNode(v.string("node")),
     peers: v.string("peers"),
     clusterKey: v.string("cluster-key"),
     isStandby: v.bool("standby"),

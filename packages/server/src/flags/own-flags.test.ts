@@ -13,6 +13,7 @@ describe("flags for safe membership", () => {
       "384MiB",
       { memory: { log: 53_687_091 }, txnResponseBytesMax: 256 * 1024 * 1024, leasesMax: 191_739 },
     ],
+    ["node", "worker-1.example", { zone: "worker-1.example" }],
     ["rejoin", "true", { rejoin: true }],
     ["restored", "true", { restored: true }],
     ["trust-copy", "true", { trustCopy: true }],
@@ -36,7 +37,16 @@ describe("flags for safe membership", () => {
     }
   });
 
+  test("the node is the zone only of a member without one, and long names of nodes stay different", () => {
+    const zoneOf = (QUORATE_ZONE: string, QUORATE_NODE: string) => config([], { QUORATE_ZONE, QUORATE_NODE }).zone;
+    expect([zoneOf("west", "n1"), zoneOf("", "n1")]).toEqual(["west", "n1"]);
+    const [a, b] = ["a", "b"].map((end) => zoneOf("", end.padStart(253, "n")));
+    expect(a).toHaveLength(63);
+    expect(a).not.toBe(b);
+  });
+
   test.each([
+    [["--node=a,b"], "is no host name"],
     [["--zone= "], "--zone is blank"],
     [[`--zone=${"z".repeat(64)}`], "at most 63"],
     [["--zone=a\u001bb"], "control character"],

@@ -34,6 +34,12 @@ export const ownFlags: readonly FlagDefinition[] = [
       "Failure domain of this member, such as a rack or a data center. A member without a zone counts as a zone of its own.",
     ],
     [
+      "node",
+      "string",
+      "",
+      "The machine on which the container of this member runs. Without --zone, the members on one node count as one zone.",
+    ],
+    [
       "rejoin",
       "bool",
       "false",

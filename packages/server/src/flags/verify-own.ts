@@ -1,4 +1,5 @@
 /** Checks of the flags that etcd does not have. */
+import { crc32cUpdate, utf8Encode } from "@quorate/base";
 import { parseMemoryLimit } from "@quorate/platform";
 import { goQuote, ValueError } from "./go-values.ts";
 import { parseInitialCluster } from "./urls.ts";
@@ -6,6 +7,13 @@ import type { FlagValues } from "./values.ts";
 
 /** Kubernetes has the same limit for the label that names a zone. */
 const zoneLengthMax = 63;
+
+/** The name of a node can be too long for a zone, and can differ from others only at its end. */
+export function zoneOfNode(node: string): string {
+  if (node.length <= zoneLengthMax) return node;
+  const end = `-${crc32cUpdate(0, utf8Encode(node)).toString(16)}`;
+  return node.slice(0, zoneLengthMax - end.length) + end;
+}
 
 function zoneProblem(zone: string): string | undefined {
   if (zone === "") return "--zone is blank; name the failure domain of this member, or leave the flag out";
@@ -39,6 +47,8 @@ function addressesProblem(v: FlagValues): string | undefined {
 export function verifyOwn(v: FlagValues, report: (flag: string, message: string) => void): void {
   const zone = v.isGiven("zone") ? zoneProblem(v.string("zone")) : undefined;
   if (zone !== undefined) report("--zone", zone);
+  if (v.isGiven("node") && !/^\w[\w.-]*$/.test(v.string("node")))
+    report("--node", `--node ${goQuote(v.string("node"))} is no host name; name the machine, or leave the flag out`);
   const memory = parseMemoryLimit(v.string("memory-limit"));
   if (typeof memory === "string") report("--memory-limit", memory);
   for (const name of ["ignore-open-ports", "jump-revision"]) {
