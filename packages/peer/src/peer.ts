@@ -63,6 +63,11 @@ export class Peer {
     this.#writers[kind].attach(response);
   }
 
+  /** Whether the peer has a stream open that it has dialled. */
+  get hasDialled(): boolean {
+    return this.#writers.message.attached();
+  }
+
   heartbeat(): void {
     this.#writers.message.heartbeat();
     this.#writers.msgapp.heartbeat();

@@ -227,6 +227,11 @@ export class PeerTransport {
     return this.#peers.get(id)?.peer.context.activity.sinceMs() ?? 0;
   }
 
+  /** Tells whether a peer reaches this member at its URL. A peer is active also if only this member can dial. */
+  isReachedBy(id: MemberId): boolean {
+    return this.#peers.get(id)?.peer.hasDialled ?? false;
+  }
+
   /** Returns why a peer cannot be dialled. Undefined if it can, or if nothing listens at its port. */
   dialError(id: MemberId): string | undefined {
     return this.#peers.get(id)?.peer.context.activity.dialError;

@@ -48,6 +48,7 @@ import { MemberPeerHost } from "./peer-host.ts";
 import { registerServices } from "./services/register.ts";
 import { openWaitingPorts } from "./start/waiting-ports.ts";
 import { StatusMonitor } from "./status/monitor.ts";
+import { podArrival } from "./status/pod-arrival.ts";
 import { whyNotReady } from "./status/readiness.ts";
 import type { Surroundings } from "./surroundings.ts";
 import { CertificateWatch } from "./tls/certificate-watch.ts";
@@ -190,6 +191,7 @@ export class QuorateServer {
           signal: call.signal,
         }),
       notReady: () => this.#whyNotReady(),
+      notReached: podArrival(options.advertisePeerUrls, this.#status, this.#transport),
       stall: () => stalls.refusal,
     });
     const { clock, scheduler } = ports;

@@ -97,7 +97,7 @@ export async function handleProbe(
   call: HttpCall,
   query: URLSearchParams,
   notReady?: string,
-  notReadyNow?: () => string | undefined,
+  notReadyNow?: () => Promise<string | undefined>,
 ): Promise<void> {
   if (check !== undefined && !checksOf[type].includes(check)) {
     sendError(call, 404, "404 page not found");
@@ -112,7 +112,7 @@ export async function handleProbe(
     try {
       if (notReady !== undefined && name === readOf[type]) throw new Error(notReady);
       await checks[name]?.(member);
-      const reason = name === readOf[type] ? notReadyNow?.() : undefined;
+      const reason = name === readOf[type] ? await notReadyNow?.() : undefined;
       if (reason !== undefined) throw new Error(reason);
       counters.count(type, name, true);
       lines.push(`[+]${name} ok\n`);

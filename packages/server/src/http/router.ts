@@ -31,6 +31,8 @@ export interface RouterParts {
   admitAdmin(call: HttpCall): Promise<void>;
   /** Returns why the member is fenced, or has not begun to serve clients. Undefined if it serves them. */
   notReady?(): string | undefined;
+  /** Returns who cannot connect to this member yet. It serves clients, but `/readyz` fails. */
+  notReached?(): Promise<string | undefined>;
   /** Returns why the member has sent its clients away. Then the checks for liveness fail too. */
   stall?(): string | undefined;
 }
@@ -150,7 +152,7 @@ export class Router {
         call,
         at.searchParams,
         notReady,
-        () => this.#parts.notReady?.(),
+        async () => this.#parts.notReady?.() ?? (await this.#parts.notReached?.()),
       );
     } else if (path === "/metrics") {
       // All methods are allowed, as in Prometheus' own handler.
