@@ -3,6 +3,15 @@
 # The largest odd number of pods up to five vote. The others are spares.
 replicas: 3
 
+# The names of all objects begin with NAME, which cannot change after the installation. By default, it is
+# RELEASE-quorate, or only RELEASE if that contains "quorate". The first value replaces this word, the second all of NAME.
+# If NAME lacks the word, the label app.kubernetes.io/name is NAME-quorate.
+nameOverride: ""
+fullnameOverride: ""
+# Of all objects and pods.
+commonLabels: {}
+commonAnnotations: {}
+
 image:
   # Build it with deploy/Dockerfile.
   repository: quorate
@@ -19,18 +28,33 @@ tls:
   keySecret: ""
   # Each user gets the Secret NAME-user-USER, unless it exists.
   users: [app]
+  # Creates the Secret NAME-login for clients that log in with a password, as those of the JSON gateway do.
+  login: false
   # More names at which clients call the members, such as that of a load balancer.
   hosts: []
   clusterDomain: cluster.local
 
+# For a cluster that has authentication, but no TLS. The chart only logs in: it adds no user, and turns nothing on.
+auth:
+  # An existing Secret with the password of root.
+  rootPasswordSecret: ""
+  # Its entry. Default: password.
+  rootPasswordKey: ""
+
+# Of the Service for clients.
+service:
+  # ClusterIP, NodePort or LoadBalancer. Default: ClusterIP.
+  type: ""
+  annotations: {}
+
 init:
-  # false: the chart never founds a cluster.
+  # false: the chart founds a cluster only in place of the one in `replaces`.
   enabled: true
   # The ID of a lost cluster, in quotes. Only then does the chart found another one.
   replaces: ""
   # The backup from which a new cluster continues: s3://bucket/prefix, or a folder or snapshot below /backup.
   from: ""
-  # More flags of `quorate init`, such as --to-time.
+  # More flags of `quorate init`, such as --to-revision=1234 or --history=2.
   extraArgs: []
 
 backup:
@@ -44,7 +68,7 @@ backup:
   # More flags of `quoratectl backup run`.
   extraArgs: []
 
-# Kubernetes allows no change of these after the installation.
+# Kubernetes allows no change of these in an existing StatefulSet.
 storage:
   size: 8Gi
   className: ""
@@ -63,14 +87,22 @@ toolResources:
   requests: { cpu: 50m, memory: 256Mi }
   limits: { memory: 1Gi }
 
-# The pause between two members in a rolling upgrade.
+# The pause between two members in a rolling upgrade, from Kubernetes 1.34 on.
 minReadySeconds: 10
+# The code from a refused upgrade. It allows this one upgrade, although its restarts may take the quorum.
+forceRestart: ""
 # What the scheduler does if it cannot spread the members evenly: DoNotSchedule or ScheduleAnyway.
 spread:
   nodes: DoNotSchedule
   zones: ScheduleAnyway
 # Of the members.
+podLabels: {}
 podAnnotations: {}
+affinity: {}
+# As env, volumes and volumeMounts in a pod. $(NAME) in a variable stays text.
+extraEnvVars: []
+extraVolumes: []
+extraVolumeMounts: []
 
 # Of all pods.
 nodeSelector: {}

@@ -1,63 +1,73 @@
 /**
- * Builds the image, and runs the Compose file and the chart with it. The tests of the chart are one story, which executes
+ * Builds the image, and runs the Compose file and the chart with it. Most tests of the chart are one story, which executes
  * the commands of docs/kubernetes.md. KEEP=1 keeps the logs of all pods.
  */
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { ownBinary, type Program, realBinary, repositoryRoot, Scope, waitFor } from "../support/index.ts";
-import { startKubernetes } from "./control-plane.ts";
+import { hasRelease } from "../releases/program.ts";
+import { ownBinary, type Program, realBinary, Scope, waitFor } from "../support/index.ts";
+import { scaled } from "../support/scale.ts";
+import { firstChart, installAsSubchart, leaveBitnami, syncRestoredNamespace, upgradeFirstChart } from "./arrivals.ts";
+import { commandsOf, patient, read, refusalOf } from "./commands.ts";
+import { cacheNames, startKubernetes } from "./control-plane.ts";
 import { allowsContainers, Host } from "./host.ts";
 import { buildImage } from "./image.ts";
 import type { Stored } from "./programs/objects.ts";
 import type { Testimony } from "./programs/witness.ts";
 
-const tools = ["helm", "kubectl", "kube-apiserver", "kube-controller-manager", "docker-compose", "podman"];
+const tools = [
+  "helm",
+  "kubectl",
+  "kube-apiserver",
+  "kube-controller-manager",
+  "kube-scheduler",
+  "docker-compose",
+  "podman",
+  "etcd-3.6",
+];
 const obstacle = allowsContainers
   ? tools.filter((name) => realBinary(name) === undefined).map((name) => `${name} is missing`)[0]
   : "the kernel or the rights of this user allow no containers";
 if (obstacle !== undefined) process.stderr.write(`skipped: the tests in containers, because ${obstacle}\n`);
 
 const timeout = 900_000;
-const patient = { timeoutMs: 180_000, intervalMs: 1000 };
-const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
+const inTurn = { timeout, concurrent: false };
 const image = `quorate:${(JSON.parse(read("package.json")) as { version: string }).version}`;
 const scope = new Scope();
 let host: Host;
 let witness: Program;
+let credentials = "";
 /** The writes that `recover` has announced as lost. */
 let isExcused = (_revision: number): boolean => false;
 
 /** Calls the cluster as a client, with the files from `takeCredentials`. */
 const ctl = (words: string): Promise<string> =>
-  host.run(`quoratectl --endpoints=quorate-client.default.svc.cluster.local:2379 --command-timeout=30s ${words}`);
+  host.run(
+    `quoratectl --endpoints=quorate-client.default.svc.cluster.local:2379 --command-timeout=30s ${credentials} ${words}`,
+  );
 const upgrade = (flags: string): Promise<string> =>
   host.run(`helm upgrade quorate deploy/chart --reset-then-reuse-values ${flags}`);
 const podField = async (field: string): Promise<string[]> =>
   (await host.run(`kubectl get pods -l app.kubernetes.io/name=quorate -o jsonpath='{.items[*].${field}}'`)).split(" ");
+const recordedId = (): Promise<string> =>
+  host.run("kubectl get configmap quorate-founded -o jsonpath={.data.clusterId} --allow-missing-template-keys=false");
 const logged = (job: string, text: string): Promise<string> =>
   waitFor(`${job} to log "${text}"`, () => host.run(`grep -h '${text}' ~/logs/quorate-${job}*`), patient);
 
-async function takeCredentials(): Promise<void> {
-  const { data = {} } = JSON.parse(await host.run("kubectl get secret quorate-user-app -o json")) as Stored;
-  for (const [name, pem] of Object.entries(data)) writeFileSync(join(host.dir, name), atob(pem));
-  host.env["ETCDCTL_CREDENTIALS"] = host.dir;
+/** Returns a folder with the entries of a Secret. */
+async function filesOf(secret: string): Promise<string> {
+  const { data = {} } = JSON.parse(await host.run(`kubectl get secret ${secret} -o json`)) as Stored;
+  const dir = scope.dir();
+  for (const [name, pem] of Object.entries(data)) writeFileSync(join(dir, name), atob(pem));
+  return dir;
 }
 
-/** Runs a block of commands of the page. The stand-in for the kubelet serves no `kubectl exec`. */
-function follow(heading: string, block = 0): Promise<string> {
-  const section = read("docs/kubernetes.md").split(`\n## ${heading}\n`)[1]?.split("\n## ")[0] ?? "";
-  const script = [...section.matchAll(/```sh\n(.*?)```/gs)][block]?.[1] ?? expect.fail(`no commands in ${heading}`);
-  return host.run(
-    script
-      .replaceAll(/kubectl exec (?:-it )?(\S+) --/g, "podman exec $1")
-      .replace("quorate recover", "$& --yes")
-      .replace("helm install", "$& --set minReadySeconds=0")
-      .replaceAll("registry.example.com/", "")
-      .replaceAll("s3://bucket/", "/backup/")
-      .replace("--set backup.secret", "--set backup.claim=backup $&"),
-  );
+async function takeCredentials(): Promise<void> {
+  credentials = `--credentials=${await filesOf("quorate-user-app")}`;
 }
+
+const follow = (heading: string, block = 0): Promise<string> => host.run(commandsOf("kubernetes", heading, block));
 
 type Member = Record<"id" | "name" | "role" | "state" | "zone", string>;
 
@@ -101,16 +111,22 @@ async function loseVolumes(...ordinals: number[]): Promise<void> {
 
 let hasFailed = false;
 
-/** A test that needs those before it. A failure prints the ends of all logs. */
+/** A failure prints the ends of the newest logs. */
+const withLogs = (run: (host: Host) => Promise<void>) => (): Promise<void> =>
+  run(host).catch(async (error: unknown) => {
+    const { stdout } = await host.try(
+      "kubectl get pods,jobs,pvc; tail -n 12 $(ls -t ~/logs/* | head -n 16) | cut -c -400",
+    );
+    process.stderr.write([stdout, ...host.programs.map((one) => `==> ${one.name}\n${one.tail(8)}\n`)].join(""));
+    throw error;
+  });
+
+/** A test that needs those before it. */
 function step(title: string, run: () => Promise<void>): void {
-  test(title, { timeout }, async ({ skip }) => {
+  test(title, inTurn, async ({ skip }) => {
     skip(hasFailed, "an earlier step has failed");
     hasFailed = true;
-    await run().catch(async (error: unknown) => {
-      const { stdout } = await host.try("kubectl get pods,jobs,pvc; tail -n 12 ~/logs/* | cut -c -400");
-      process.stderr.write([stdout, ...host.programs.map((one) => `==> ${one.name}\n${one.tail(8)}\n`)].join(""));
-      throw error;
-    });
+    await withLogs(run)();
     hasFailed = false;
   });
 }
@@ -125,7 +141,7 @@ describe.skipIf(obstacle !== undefined)("in containers", () => {
     await Promise.all([buildImage(host, image), startKubernetes(host)]);
   }, timeout);
 
-  test("Compose founds three members on Node 24, and keeps their data and that of 0.1.0", { timeout }, async () => {
+  test("Compose founds three members on Node 24, and keeps their data and that of 0.1.0", inTurn, async () => {
     const socket = "unix:///run/podman.sock";
     host.spawn("podman", "podman", "system", "service", "--time=0", socket);
     const compose = (words: string) => host.run(`DOCKER_HOST=${socket} docker-compose -f deploy/compose.yaml ${words}`);
@@ -153,15 +169,85 @@ describe.skipIf(obstacle !== undefined)("in containers", () => {
     await compose("down --volumes");
   });
 
+  // Both wait for most of their time.
+  describe.concurrent("next to the story", separateTests);
+  describe.concurrent("in one story", story);
+});
+
+function separateTests(): void {
+  test(
+    "keys and users move from etcd to the chart, which scales down with the password",
+    inTurn,
+    withLogs(leaveBitnami),
+  );
+  test.skipIf(!hasRelease(firstChart))(
+    "a release of the first chart upgrades, and refuses a new name and a restore over kept volumes",
+    inTurn,
+    withLogs(upgradeFirstChart),
+  );
+  test("a parent chart supplies the key in the same installation", inTurn, withLogs(installAsSubchart));
+  test("a sync with helm template repeats a failed init", inTurn, withLogs(syncRestoredNamespace));
+}
+
+function story(): void {
   step("helm install --wait founds three members in three zones", async () => {
     witness = await host.spawnOwn("witness");
     await follow("Install", 1);
     await takeCredentials();
-    expect((await expectWhole(3)).map(({ zone }) => zone)).toEqual(["zone-a", "zone-b", "zone-c"]);
+    expect((await expectWhole(3)).map(({ zone }) => zone).sort()).toEqual(["zone-a", "zone-b", "zone-c"]);
     // All later steps run with users.
-    const setup = ["user add root --no-password", "user grant-role root root", "user add app --no-password"];
+    const setup = ["user add root --no-password", "user grant-role root root", "user add app:secret"];
     for (const words of [...setup, "user grant-role app root", "auth enable"]) await ctl(words);
     expect(await host.run("kubectl get pdb quorate -o jsonpath={.status.expectedPods}")).toBe("3");
+  });
+
+  step("a client of the JSON gateway logs in with the credentials of the chart", async () => {
+    // Each later upgrade then starts one pod fewer.
+    await host.run(`${commandsOf("kubernetes", "Passwords").trim()} --set init.enabled=${scaled(false, true)}`);
+    const curl = `cd ${await filesOf("quorate-login")}; curl -sS --cacert ca.pem --cert cert.pem --key key.pem https://quorate-client.default.svc:2379/v3`;
+    const { token } = JSON.parse(
+      await host.run(`${curl}/auth/authenticate -d '{"name":"app","password":"secret"}'`),
+    ) as { token: string };
+    const put = `${curl}/kv/put -d '{"key":"aw=="}'`;
+    expect(await host.run(put)).toContain("user name is empty");
+    expect(await host.run(`${put} -H 'Authorization: ${token}'`)).toContain("revision");
+  });
+
+  step("the chart takes larger volumes, and restarts no member", async () => {
+    const [pods, claims] = [await podField("metadata.uid"), "pvc data-quorate-0 data-quorate-1 data-quorate-2"];
+    await host.run(`kubectl patch ${claims} --subresource=status -p '{"status":{"phase":"Bound"}}'`);
+    await follow("Larger volumes");
+    expect(await host.run(`kubectl get ${claims} -o jsonpath={..requests.storage}`)).toBe("16Gi 16Gi 16Gi");
+    expect(await podField("metadata.uid")).toEqual(pods);
+  });
+
+  step("a drained member waits for its node, and meanwhile only a forced upgrade passes", async () => {
+    const [[, , node], pods] = [await podField("spec.nodeName"), await podField("metadata.uid")];
+    await host.run(
+      `kubectl drain ${node} --delete-emptydir-data --pod-selector=app.kubernetes.io/name=quorate --timeout=3m`,
+    );
+    await waitFor(
+      "a pod without a node",
+      async () => (await podField("status.conditions[0].reason")).includes("Unschedulable"),
+      patient,
+    );
+    const { revision } = JSON.parse(await host.run("helm get metadata quorate -o json")) as { revision: number };
+    const refusal = await refusalOf(host, "quorate-prepare", upgrade("--set podLabels.a=b"));
+    expect(refusal).toContain("quorate-2 is not ready");
+    await upgrade(`--set podLabels.a=b ${/--set forceRestart=[\w-]+/.exec(refusal)?.[0]}`);
+    cacheNames(host, ".quorate.");
+    await host.run(`helm rollback quorate ${revision}; kubectl uncordon ${node}`);
+    expect((await podField("metadata.uid")).slice(0, 2)).toEqual(pods.slice(0, 2));
+  });
+
+  step("a pod is not ready while cached DNS hides it from the other members", async () => {
+    const address = "$(kubectl get pod quorate-2 -o jsonpath={.status.podIP} | grep .)";
+    const probe = `at=${address}; curl -s $at:2381/readyz | grep -E '^ok|do not reach'; getent hosts quorate-2.quorate.default.svc | grep -cw $at || true`;
+    // On a slow machine, the cache may have expired before the member serves.
+    expect(await waitFor("a serving member", () => host.run(probe), patient)).toMatch(/do not reach|^ok\n1\n$/);
+    cacheNames(host, "");
+    await expectWhole(3);
+    expect((await podField("spec.nodeName")).sort()).toEqual(["a", "b", "c"]);
   });
 
   step("the chart scales from 3 to 5, 3 and 5 with kept volumes, and restarts no member", async () => {
@@ -239,34 +325,37 @@ describe.skipIf(obstacle !== undefined)("in containers", () => {
       await host.run("kubectl create -f -", JSON.stringify(claim));
       const saved = told("write");
       await follow("Back up");
-      await waitFor(
-        "a backup",
-        () => host.run("podman exec $(podman ps -qf name=backup) quoratectl backup export /backup/first /tmp/db"),
-        patient,
+      await host.run("podman exec $(podman ps -qf name=backup) quoratectl backup export /backup/first /tmp/db");
+      expect(await host.run("curl -sS quorate-backup.default.svc:2382/metrics")).toMatch(
+        /^quorate_backup_revision [1-9]/m,
       );
+      host.env["LOST_ID"] = await recordedId();
+      expect(await refusalOf(host, "quorate-prepare", follow("Restore"))).toContain("but the pods have one");
+      await upgrade("--set init.enabled=false");
+      expect(await host.run("helm get values quorate")).not.toMatch(/replaces|from/);
       const secrets = () => host.run("kubectl get secrets quorate-key quorate-user-app -o yaml");
       const before = await secrets();
       await loseVolumes(0, 1, 2);
       // Tools such as Argo CD render without the cluster, and run the hooks of an installation each time.
       const jobs =
-        "helm template quorate deploy/chart --set toolResources.requests.cpu=1m -s templates/prepare.yaml -s templates/init.yaml";
+        "helm template quorate deploy/chart --set image.tag=next -s templates/prepare.yaml -s templates/init.yaml";
       await host.run(
         `${jobs} | kubectl apply --server-side -f -; kubectl wait --for=condition=complete job/quorate-prepare --timeout=3m`,
       );
       host.env["LOST_ID"] = /init.replaces=(\w+)/.exec(await logged("init", "No cluster was founded. If"))?.[1] ?? "";
       expect(await secrets()).toBe(before);
       expect(await podField("status.conditions[0].status")).toEqual(["False", "False", "False"]);
-      await host.run("kubectl delete jobs --all");
+      await host.run("kubectl delete jobs,serviceaccounts,roles,rolebindings -l app.kubernetes.io/instance=quorate");
       await follow("Restore");
       await healthyVoters(3);
       await expectStored(saved);
-      expect(await host.run("kubectl get configmap quorate-founded -o yaml")).not.toContain(host.env["LOST_ID"]);
+      expect(await recordedId()).not.toContain(host.env["LOST_ID"]);
     },
   );
 
   step("a cluster from kubernetes.yaml moves to the chart, and then to TLS", async () => {
     await follow("Remove");
-    delete host.env["ETCDCTL_CREDENTIALS"];
+    credentials = "";
     await host.run("kubectl apply -f deploy/kubernetes.yaml");
     const ids = (await healthyVoters(3)).map(({ id }) => ({ id }));
     await ctl("put k kept");
@@ -279,4 +368,4 @@ describe.skipIf(obstacle !== undefined)("in containers", () => {
     }
     await waitFor("URLs with TLS", async () => !(await ctl("member list")).includes("http:"), patient);
   });
-});
+}

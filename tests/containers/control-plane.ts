@@ -1,12 +1,47 @@
-/** Starts the real API server and controllers of Kubernetes. Their store is a member of Quorate. */
+/** Starts the real API server, scheduler and controllers of Kubernetes. Their store is a member of Quorate. */
 import { generateKeyPairSync } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { renameSync, writeFileSync } from "node:fs";
 import { ownBinary, waitFor } from "../support/index.ts";
+import { scaled } from "../support/scale.ts";
 import type { Host } from "./host.ts";
-import { adminToken, apiUrl, hostAddress, nodes } from "./programs/objects.ts";
+import { adminToken, apiUrl, hostAddress } from "./programs/objects.ts";
 
 const controllers =
   "statefulset,job,deployment,replicaset,garbagecollector,serviceaccount,pvc-protection,disruption,root-ca-cert-publisher";
+
+/** It has no labels for a topology, so it takes only the members with `spread.nodes=ScheduleAnyway`. */
+export const plainNode = "plain";
+
+/** Lets DNS cache the names that contain a text, or none. At the full scale, it always caches all. */
+export function cacheNames({ dir }: Host, text: string): void {
+  writeFileSync(`${dir}/cached-names.new`, scaled(text, "."));
+  renameSync(`${dir}/cached-names.new`, `${dir}/cached-names`);
+}
+
+async function startScheduler(host: Host): Promise<void> {
+  // The stand-in for the kubelet binds no claims.
+  const disabled = ["VolumeBinding", "VolumeZone", "NodeVolumeLimits"].map((name) => ({ name }));
+  const config = {
+    apiVersion: "kubescheduler.config.k8s.io/v1",
+    kind: "KubeSchedulerConfiguration",
+    clientConnection: { kubeconfig: `${host.dir}/kubeconfig` },
+    leaderElection: { leaderElect: false },
+    profiles: [{ plugins: { multiPoint: { disabled } } }],
+  };
+  writeFileSync(`${host.dir}/scheduler.json`, JSON.stringify(config));
+  host.spawn("scheduler", "kube-scheduler", `--config=${host.dir}/scheduler.json`, "--secure-port=0");
+  const topology = (name: string) => ({
+    "kubernetes.io/hostname": name,
+    "topology.kubernetes.io/zone": `zone-${name}`,
+  });
+  const items = ["a", "b", "c", plainNode].map((name) => ({
+    apiVersion: "v1",
+    kind: "Node",
+    metadata: { name, labels: name === plainNode ? { name } : topology(name) },
+    status: { capacity: { cpu: "8", memory: "32Gi", pods: "110" } },
+  }));
+  await host.run("kubectl create -f -", JSON.stringify({ apiVersion: "v1", kind: "List", items }));
+}
 
 export async function startKubernetes(host: Host): Promise<void> {
   const { dir } = host;
@@ -38,6 +73,7 @@ export async function startKubernetes(host: Host): Promise<void> {
     `--service-account-key-file=${dir}/accounts.key`,
     `--service-account-signing-key-file=${dir}/accounts.key`,
     "--service-cluster-ip-range=198.51.100.0/24",
+    "--disable-admission-plugins=TaintNodesByCondition,PersistentVolumeClaimResize",
     "--feature-gates=PodTopologyLabelsAdmission=true",
   );
   await waitFor("the API server", () => host.run("kubectl get --raw /readyz && kubectl get ns default"), {
@@ -53,13 +89,9 @@ export async function startKubernetes(host: Host): Promise<void> {
     "--leader-elect=false",
     "--secure-port=0",
   );
-  const items = nodes.map((name) => ({
-    apiVersion: "v1",
-    kind: "Node",
-    metadata: { name, labels: { "topology.kubernetes.io/zone": `zone-${name}` } },
-  }));
-  await host.run("kubectl create -f -", JSON.stringify({ apiVersion: "v1", kind: "List", items }));
+  await startScheduler(host);
   await host.run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted");
   host.env["NODE_EXTRA_CA_CERTS"] = authority;
+  cacheNames(host, "");
   await host.spawnOwn("kubelet", dir);
 }

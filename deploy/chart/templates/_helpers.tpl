@@ -1,6 +1,15 @@
+{{/* `helm upgrade --reuse-values` lacks the defaults that an earlier chart did not have. So templates do without them. */}}
+
 {{/* The name of the StatefulSet. The names of all other objects begin with it. */}}
 {{- define "quorate.name" -}}
-{{ .Release.Name }}{{ if not (contains "quorate" .Release.Name) }}-quorate{{ end }}
+{{- $word := .Values.nameOverride | default "quorate" -}}
+{{ .Values.fullnameOverride | default (ternary .Release.Name (print .Release.Name "-" $word) (contains $word .Release.Name)) }}
+{{- end }}
+
+{{/* Selectors cannot change, and have only this label. A name such as etcd would also select the pods of other charts. */}}
+{{- define "quorate.label" -}}
+{{- $name := include "quorate.name" . -}}
+{{ $name }}{{ if not (contains "quorate" $name) }}-quorate{{ end }}
 {{- end }}
 
 {{- define "quorate.domain" -}}
@@ -15,14 +24,25 @@
 {{ .Values.tls.keySecret | default (printf "%s-key" (include "quorate.name" .)) | quote }}
 {{- end }}
 
-{{/* Takes the root and the suffix of the name. */}}
+{{/* Labels and annotations as JSON. Takes the root, the suffix of the name, and any more metadata. */}}
+{{- define "quorate.marks" -}}
+{{- $root := first . }}
+{{- $common := dict "labels" $root.Values.commonLabels "annotations" $root.Values.commonAnnotations }}
+{{- $labels := dict "app.kubernetes.io/name" (print (include "quorate.label" $root) (index . 1)) "app.kubernetes.io/instance" $root.Release.Name }}
+{{- $marks := dict }}
+{{- range concat (list $common) (slice . 2) (list (dict "labels" $labels)) }}
+  {{- range $field, $value := . }}
+    {{- if $value }}{{ $marks = mergeOverwrite $marks (dict $field (deepCopy $value)) }}{{ end }}
+  {{- end }}
+{{- end }}
+{{- toJson $marks }}
+{{- end }}
+
+{{/* The same with the name and the namespace. */}}
 {{- define "quorate.metadata" -}}
-{{- $root := first . -}}
-name: {{ include "quorate.name" $root }}{{ last . }}
-namespace: {{ quote $root.Release.Namespace }}
-labels:
-  app.kubernetes.io/name: {{ include "quorate.name" $root }}{{ last . }}
-  app.kubernetes.io/instance: {{ quote $root.Release.Name }}
+{{- $root := first . }}
+{{- $place := dict "name" (print (include "quorate.name" $root) (index . 1)) "namespace" $root.Release.Namespace }}
+{{- merge (include "quorate.marks" . | fromJson) $place | toJson }}
 {{- end }}
 
 {{/* Takes a list of arguments. Kubernetes would expand $(NAME) in them. */}}
@@ -68,6 +88,19 @@ securityContext:
 {{- end }}
 {{- end }}
 
+{{/* A member must start without this Secret, and a hook runs before a parent chart creates it. */}}
+{{- define "quorate.password" -}}
+{{- if (.Values.auth).rootPasswordSecret -}}
+- { name: ETCDCTL_USER, value: root }
+- name: ETCDCTL_PASSWORD
+  valueFrom:
+    secretKeyRef:
+      name: {{ quote .Values.auth.rootPasswordSecret }}
+      key: {{ .Values.auth.rootPasswordKey | default "password" | quote }}
+      optional: true
+{{- end }}
+{{- end }}
+
 {{- define "quorate.mounts" -}}
 - { name: key, mountPath: /etc/quorate, readOnly: true }
 - { name: tmp, mountPath: /tmp }
@@ -80,7 +113,7 @@ securityContext:
 - { name: tmp, emptyDir: {} }
 {{- end }}
 
-{{/* The rest of a pod that may use a backup. Takes the root, the location of the backup or "", and the command. */}}
+{{/* The rest of a pod that may use a backup. Takes the root, the location of the backup or "", the command, and more fields of the container. */}}
 {{- define "quorate.tool" -}}
 {{- $root := first . }}
 {{- $location := index . 1 }}
@@ -91,9 +124,11 @@ containers:
     {{- include "quorate.container" $root | nindent 4 }}
     resources: {{ toJson $root.Values.toolResources }}
     command:
-      {{- include "quorate.args" (last .) | indent 6 }}
+      {{- include "quorate.args" (index . 2) | indent 6 }}
+    {{- last . | nindent 4 }}
     env:
       {{- include "quorate.access" $root | nindent 6 }}
+      {{- include "quorate.password" $root | nindent 6 }}
     {{- if $secret }}
     envFrom:
       - secretRef: { name: {{ quote $secret }} }
@@ -116,28 +151,4 @@ volumes:
   - name: backup
     persistentVolumeClaim: { claimName: {{ quote $root.Values.backup.claim }} }
   {{- end }}
-{{- end }}
-
-{{/* A service account with its role. Takes their metadata and rules. */}}
-{{- define "quorate.account" -}}
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  {{- .metadata | nindent 2 }}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata:
-  {{- .metadata | nindent 2 }}
-rules:
-  {{- .rules | nindent 2 }}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  {{- .metadata | nindent 2 }}
-{{- $account := fromYaml .metadata }}
-roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $account.name }} }
-subjects:
-  - { kind: ServiceAccount, name: {{ $account.name }}, namespace: {{ quote $account.namespace }} }
 {{- end }}

@@ -5,34 +5,45 @@ only when the members are ready, and they wait for this Job.
 {{- define "quorate.init.rules" -}}
 - { apiGroups: [""], resources: [configmaps], verbs: [create] }
 - { apiGroups: [""], resources: [configmaps], verbs: [get, update], resourceNames: [{{ include "quorate.name" . }}-founded] }
+- { apiGroups: [batch], resources: [jobs], verbs: [get], resourceNames: [{{ include "quorate.init.name" . }}] }
+{{- if .Values.tls.keySecret }}
+{{ include "quorate.job.secretRules" . }}
+{{- end }}
 {{- end }}
 
-{{- if .Values.init.enabled }}
+{{- define "quorate.init.spec" -}}
 {{- $name := include "quorate.name" . }}
 {{- /* The name of the Service would stand only for the pods that run already. */}}
 {{- $peers := list }}
 {{- range until (int .Values.replicas) }}
   {{- $peers = append $peers (printf "%s-%d.%s" $name . (include "quorate.domain" $)) }}
 {{- end }}
-{{- $command := list "quorate" "kubernetes" "init" (print "--name=" $name) (print "--peers=" (join "," $peers)) "--timeout=30m" }}
-{{- range $flag, $value := pick .Values.init "from" "replaces" }}
-  {{- if $value }}{{ $command = append $command (printf "--%s=%s" $flag $value) }}{{ end }}
+{{- $command := list "quorate" "kubernetes" "init" (print "--peers=" (join "," $peers)) "--timeout=30m" }}
+{{- with .Values.init.from }}{{ $command = append $command (print "--from=" .) }}{{ end }}
+{{- if not (or .Values.init.enabled .Values.init.replaces) }}{{ $command = append $command "--only-secrets" }}{{ end }}
+{{- $command = concat $command (include "quorate.job.flags" . | fromJsonArray) .Values.init.extraArgs }}
+{{- include "quorate.job.failures" . }}
+template:
+  metadata: {{ include "quorate.marks" (list . "-init") }}
+  spec:
+    restartPolicy: Never
+    serviceAccountName: {{ $name }}-init
+    {{- include "quorate.tool" (list . .Values.init.from $command "") | nindent 4 }}
 {{- end }}
-{{- $pod := include "quorate.tool" (list . .Values.init.from (concat $command .Values.init.extraArgs)) }}
-{{ include "quorate.account" (dict "metadata" (include "quorate.metadata" (list . "-init")) "rules" (include "quorate.init.rules" .)) }}
+
+{{- /* A Job cannot be changed, so each version has its own name. Empty if the Job has nothing to do. */}}
+{{- define "quorate.init.name" -}}
+{{- if or .Values.init.enabled .Values.init.replaces .Values.tls.keySecret -}}
+{{ include "quorate.name" . }}-init-{{ print (include "quorate.init.spec" .) .Release.Revision .Chart.Version | sha256sum | trunc 8 }}
+{{- end }}
+{{- end }}
+
+{{- with include "quorate.init.name" . }}
+{{ include "quorate.account" (dict "metadata" (include "quorate.metadata" (list $ "-init")) "rules" (include "quorate.init.rules" $)) }}
 ---
 apiVersion: batch/v1
 kind: Job
-metadata:
-  {{- /* A Job cannot be changed, so each version has its own name. */}}
-  {{- $version := print $pod .Release.Revision .Chart.Version | sha256sum | trunc 8 }}
-  {{- include "quorate.metadata" (list . (print "-init-" $version)) | nindent 2 }}
+metadata: {{ include "quorate.metadata" (list $ "-init" (dict "name" .)) }}
 spec:
-  template:
-    metadata:
-      labels: { app.kubernetes.io/name: {{ $name }}-init }
-    spec:
-      restartPolicy: Never
-      serviceAccountName: {{ $name }}-init
-      {{- $pod | nindent 6 }}
+  {{- include "quorate.init.spec" $ | nindent 2 }}
 {{- end }}

@@ -1,6 +1,6 @@
 /** Prepares the volumes of a pod, and translates its container into arguments of `podman run`. */
 import { chmodSync, chownSync, mkdirSync, writeFileSync } from "node:fs";
-import { api, hostAddress, type Pod, type Volume } from "./objects.ts";
+import { api, hostAddress, type Pod, type ValueSource, type Volume } from "./objects.ts";
 
 async function secretOf(name: string): Promise<Record<string, string>> {
   const { data = {} } = await api("GET", `secrets/${name}`);
@@ -32,7 +32,10 @@ async function folderOf(dir: string, pod: Pod, volume: Volume): Promise<string> 
   return folder;
 }
 
-function fieldOf({ metadata }: Pod, path: string): string {
+async function valueOf({ metadata, spec }: Pod, source: ValueSource): Promise<string> {
+  if ("secretKeyRef" in source) return (await secretOf(source.secretKeyRef.name))[source.secretKeyRef.key] ?? "";
+  const path = source.fieldRef.fieldPath;
+  if (path === "spec.nodeName") return spec.nodeName ?? "";
   const label = /\['(.*)'\]/.exec(path)?.[1];
   if (label !== undefined) return metadata.labels?.[label] ?? "";
   return Reflect.get(metadata, path.replace("metadata.", "")) as string;
@@ -46,7 +49,7 @@ export async function containerFlags(dir: string, pod: Pod): Promise<string[]> {
     text.replaceAll(/\$\$|\$\((\w+)\)/g, (all, name?: string) => (name === undefined ? "$" : (env[name] ?? all)));
   for (const { secretRef } of container.envFrom ?? []) Object.assign(env, await secretOf(secretRef.name));
   for (const { name, value = "", valueFrom } of container.env ?? [])
-    env[name] = valueFrom === undefined ? expand(value) : fieldOf(pod, valueFrom.fieldRef.fieldPath);
+    env[name] = valueFrom === undefined ? expand(value) : await valueOf(pod, valueFrom);
   const mounts = container.volumeMounts.map(async ({ name, mountPath, readOnly }) => {
     const folder = await folderOf(dir, pod, pod.spec.volumes.find((volume) => volume.name === name) as Volume);
     return `--volume=${folder}:${mountPath}:${readOnly === true ? "ro" : "rw"}`;

@@ -7,7 +7,6 @@ export const subnet = "192.0.2";
 export const hostAddress = "192.0.2.1";
 export const apiUrl: string = `https://${hostAddress}:6443`;
 export const adminToken = "admin-of-the-test";
-export const nodes: readonly string[] = ["a", "b", "c"];
 
 export interface Stored {
   metadata: { name: string; uid: string; labels?: Record<string, string>; deletionTimestamp?: string };
@@ -18,16 +17,18 @@ export interface Service extends Stored {
   spec: { selector?: Record<string, string>; publishNotReadyAddresses?: boolean };
 }
 
-export interface Probe {
-  httpGet: { path: string; port: string };
-  timeoutSeconds: number;
-}
+export type Probe =
+  | { httpGet: { path: string; port: string }; timeoutSeconds: number }
+  | { exec: { command: string[] } };
+
+export type ValueSource = { fieldRef: { fieldPath: string } } | { secretKeyRef: { name: string; key: string } };
 
 export interface Container extends Partial<Record<"startupProbe" | "readinessProbe", Probe>> {
+  name: string;
   image: string;
   command?: string[];
   args?: string[];
-  env?: { name: string; value?: string; valueFrom?: { fieldRef: { fieldPath: string } } }[];
+  env?: { name: string; value?: string; valueFrom?: ValueSource }[];
   envFrom?: { secretRef: { name: string } }[];
   ports?: { name: string; containerPort: number }[];
   volumeMounts: { name: string; mountPath: string; readOnly?: boolean }[];
@@ -47,6 +48,7 @@ export interface Pod extends Stored {
   spec: {
     containers: [Container];
     volumes: Volume[];
+    nodeName?: string;
     subdomain?: string;
     restartPolicy: string;
     serviceAccountName: string;

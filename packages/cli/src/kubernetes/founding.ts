@@ -4,24 +4,53 @@ import { findCluster } from "@quorate/member";
 import { CommandError, Exit } from "../io.ts";
 import type { LifecycleContext } from "../lifecycle/context.ts";
 import { init } from "../lifecycle/init.ts";
-import { foundedIdOf, recordFounding, type Release } from "./release.ts";
-import { mayFound } from "./verdicts.ts";
+import { foundingOf, recordFounding, refused, type Release } from "./release.ts";
+import { asksForNew, type Founding, mayFound, recordFor, type Wish, wishText } from "./verdicts.ts";
 
-export async function foundOnce(release: Release, c: LifecycleContext, replacedId: string): Promise<void> {
-  const find = (): Promise<bigint | undefined> => findCluster(c.ports, c.options.number("timeout"));
-  let clusterId = await find();
+const clusterExists = (): CommandError =>
+  refused(
+    "init.from or init.replaces asks for a new cluster, but the pods have one",
+    "Nothing was founded or restored. That needs empty volumes in all pods. To keep this cluster, upgrade with --set init.from=,init.replaces= and remove both from your files of values.",
+  );
+
+function notAllowed({ clusterId }: Founding, { replaces, source }: Wish): CommandError {
   if (clusterId === undefined) {
-    const foundedId = await foundedIdOf(release);
-    if (!mayFound({ foundedId, replacedId })) {
-      throw new CommandError(
-        Exit.error,
-        `all pods are empty, but this release has had the cluster ${foundedId}`,
-        `No cluster was founded. If its volumes are lost for good, upgrade with --set-string init.replaces=${foundedId}. Also set init.from to a backup, or the new cluster is empty.`,
-      );
-    }
-    await init.run(c);
-    clusterId = await find();
-    if (clusterId === undefined) throw new CommandError(Exit.error, "all pods have lost their data after the founding");
-  } else c.io.out(`Cluster ${hexId(clusterId)} exists already. Nothing was founded or restored.\n`);
-  await recordFounding(release, hexId(clusterId));
+    return refused(
+      `init.replaces names the cluster ${replaces}, but this release has no record of a cluster`,
+      "No cluster was founded, because the values may be left from an earlier restore. Check init.from, and add --set init.replaces=,init.enabled=true.",
+    );
+  }
+  const backup = source
+    ? `Check that ${source} is its newest backup.`
+    : "Also set init.from to a backup, or the new cluster is empty.";
+  return refused(
+    `this release has had the cluster ${clusterId}, but no pod runs a member`,
+    `No cluster was founded. If its volumes are lost for good, upgrade with --set-string init.replaces=${clusterId}. ${backup}`,
+  );
+}
+
+/** Refuses a restore that `foundOnce` would refuse, before Helm changes anything or keeps the values. */
+export async function checkWish(release: Release, wish: Wish, hasMember: () => Promise<boolean>): Promise<void> {
+  const record = (await foundingOf(release)) ?? {};
+  if (!asksForNew(record, wish) || record.begun === wishText(wish)) return;
+  if (await hasMember()) throw clusterExists();
+  if (!mayFound(record, wish)) throw notAllowed(record, wish);
+}
+
+export async function foundOnce(release: Release, c: LifecycleContext, wish: Wish): Promise<void> {
+  const find = (): Promise<bigint | undefined> => findCluster(c.ports, c.options.number("timeout"));
+  const existing = await find();
+  const record = (await foundingOf(release)) ?? {};
+  if (existing !== undefined) {
+    const next = recordFor(hexId(existing), record, wish);
+    if (next === undefined) throw clusterExists();
+    c.io.out(`Cluster ${hexId(existing)} exists already. Nothing was founded or restored.\n`);
+    return await recordFounding(release, next);
+  }
+  if (!mayFound(record, wish)) throw notAllowed(record, wish);
+  await recordFounding(release, { ...record, begun: wishText(wish) });
+  await init.run(c);
+  const founded = await find();
+  if (founded === undefined) throw new CommandError(Exit.error, "all pods have lost their data after the founding");
+  await recordFounding(release, { clusterId: hexId(founded), ...wish });
 }

@@ -1,10 +1,6 @@
-/** `quorate kubernetes`: the two jobs of the Helm chart (ADR 17). */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { saveNewKey } from "@quorate/platform/cluster-key";
+/** `quorate kubernetes`: the jobs of the Helm chart (ADR 17). */
 import { systemConnect } from "../connect.ts";
-import { bool, string } from "../ctl/options.ts";
+import { bool, exact, string } from "../ctl/options.ts";
 import { CommandError, Exit } from "../io.ts";
 import { accessOptions, contextOf } from "../lifecycle/context.ts";
 import { init } from "../lifecycle/init.ts";
@@ -12,44 +8,62 @@ import { explained } from "../lifecycle/main.ts";
 import { nodeIo } from "../node-io.ts";
 import type { Option, Options } from "../pflag.ts";
 import { type Command, runTool, type Tool } from "../tool.ts";
-import { openKubernetes } from "./api.ts";
+import { type Marks, openKubernetes } from "./api.ts";
 import { foundOnce } from "./founding.ts";
+import { awaitJob } from "./init-job.ts";
+import { prepareChange } from "./prepare.ts";
 import type { Release } from "./release.ts";
-import { ensureCredentials, ensureKey } from "./secrets.ts";
-import { shrink } from "./shrink.ts";
+import { ensureSecrets, type WantedSecrets } from "./secrets.ts";
+import type { Wish } from "./verdicts.ts";
 
 type Context = Release & { readonly options: Options };
 
-const nameOption: Option = { ...string("name", "The name of the StatefulSet"), required: true };
+const releaseOptions: readonly Option[] = [
+  { ...string("name", "The name of the StatefulSet"), required: true },
+  exact("marks", "The labels and annotations of the release, as JSON", "{}"),
+];
+const valueOptions: readonly Option[] = [
+  { name: "users", kind: "list", fallback: "", help: "The users that get a Secret with credentials" },
+  bool("login", "false", "Clients with a password get a Secret too"),
+  string("key-secret", "An existing Secret with the cluster key"),
+  string("replaces", "The ID of a lost cluster that a new one may replace"),
+  exact("source", "Names the backup and its state, for the record of the founding"),
+];
+const jobOption = string("job", "The name of the Job that runs quorate kubernetes init");
+
+const secretsIn = (options: Options): WantedSecrets => ({
+  keySecret: options.string("key-secret"),
+  users: [...options.strings("users"), ...(options.bool("login") ? [""] : [])],
+});
+const wishIn = (options: Options): Wish => ({ replaces: options.string("replaces"), source: options.string("source") });
 
 const prepare: Command<Context> = {
   path: ["prepare"],
   usage: "",
-  help: "Creates the Secrets that are missing, and removes the members above --replicas",
+  help: "Refuses an unsafe change, creates the Secrets that are missing, and removes the members above --replicas",
   options: [
-    nameOption,
+    ...releaseOptions,
+    ...valueOptions,
+    jobOption,
     { ...string("domain", "The DNS name of the headless Service"), required: true },
     { name: "replicas", kind: "int", fallback: "0", help: "The number of pods that stay", required: true },
-    { name: "users", kind: "list", fallback: "", help: "The users that get a Secret with credentials" },
-    string("key-secret", "An existing Secret with the cluster key"),
     bool("insecure", "false", "The members use no TLS"),
+    string("chart", "The name of the chart, or its alias in a parent chart"),
+    string("template", "The checksum of the new template of the pods"),
+    string("force-restart", "The code from a refusal to restart the pods"),
   ],
-  async run(c) {
-    const { options } = c;
-    // A cluster without TLS gets its Secrets too, so that its clients can prepare for TLS.
-    const key = await ensureKey(c, options.string("key-secret"));
-    for (const user of options.strings("users")) await ensureCredentials(c, key, user);
-    const size = { domain: options.string("domain"), replicas: options.number("replicas") };
-    if (options.bool("insecure")) return await shrink(c, size, []);
-    const folder = mkdtempSync(join(tmpdir(), "quorate-"));
-    try {
-      const file = join(folder, "cluster.pem");
-      saveNewKey(file, key);
-      return await shrink(c, size, [`--cluster-key=${file}`]);
-    } finally {
-      rmSync(folder, { recursive: true });
-    }
-  },
+  run: ({ options, ...release }) =>
+    prepareChange(release, {
+      domain: options.string("domain"),
+      replicas: options.number("replicas"),
+      isInsecure: options.bool("insecure"),
+      chart: options.string("chart"),
+      template: options.string("template"),
+      forceRestart: options.string("force-restart"),
+      job: options.string("job"),
+      secrets: secretsIn(options),
+      wish: wishIn(options),
+    }),
 };
 
 const initOnce: Command<Context> = {
@@ -57,13 +71,31 @@ const initOnce: Command<Context> = {
   usage: "",
   help: "Runs quorate init, unless this release has had a cluster",
   options: [
-    nameOption,
-    string("replaces", "The ID of a lost cluster that a new one may replace"),
+    ...releaseOptions,
+    ...valueOptions,
+    bool("only-secrets", "false", "Only issue the credentials from --key-secret"),
     ...accessOptions,
     ...init.options,
   ],
   async run(c) {
-    await foundOnce(c, await contextOf(c.io, c.options), c.options.string("replaces"));
+    const { io, options } = c;
+    // A parent chart creates this Secret only after the hook.
+    if (options.string("key-secret") !== "") await ensureSecrets(c, secretsIn(options));
+    const wish = wishIn(options);
+    // The first chart has no --source.
+    const source = wish.source || options.string("from");
+    if (!options.bool("only-secrets")) await foundOnce(c, await contextOf(io, options), { ...wish, source });
+    return Exit.success;
+  },
+};
+
+const confirm: Command<Context> = {
+  path: ["confirm"],
+  usage: "",
+  help: "Waits for --job, and fails if it fails",
+  options: [...releaseOptions, { ...jobOption, required: true }],
+  async run(c) {
+    await awaitJob(c, c.options.string("job"));
     return Exit.success;
   },
 };
@@ -74,11 +106,12 @@ export function runKubernetes(args: readonly string[]): Promise<number> {
     name: "quorate kubernetes",
     summary: "The jobs of the Helm chart.",
     note: "",
-    commands: [prepare, explained(initOnce)],
+    commands: [prepare, explained(initOnce), confirm],
     options: [],
     prepare: (io, options, [word]) => {
       if (word !== undefined) throw new CommandError(Exit.error, `unexpected argument ${JSON.stringify(word)}`);
-      return { io, options, api: openKubernetes(io), name: options.string("name") };
+      const [api, name] = [openKubernetes(io), options.string("name")];
+      return { io, options, api, name, marks: JSON.parse(options.string("marks")) as Marks };
     },
     release: async () => undefined,
   };

@@ -1,27 +1,48 @@
 /** One installation of the Helm chart, as its jobs see it. */
-import type { Io } from "../io.ts";
-import type { KubernetesApi, KubernetesObject } from "./api.ts";
+import { CommandError, Exit, type Io } from "../io.ts";
+import type { KubernetesApi, KubernetesObject, Marks } from "./api.ts";
+import type { Founding } from "./verdicts.ts";
 
 export interface Release {
   readonly io: Io;
   readonly api: KubernetesApi;
   /** Of the StatefulSet. The names of all other objects begin with it. */
   readonly name: string;
+  readonly marks: Marks;
 }
 
+/** After this exit code, Kubernetes does not repeat a job of the chart. */
+export const refused = (message: string, advice: string): CommandError =>
+  new CommandError(Exit.invalidInput, message, advice);
+
+export const selectorOf = ({ marks }: Release, label: "name" | "instance"): string =>
+  `app.kubernetes.io/${label}=${marks.labels?.[`app.kubernetes.io/${label}`]}`;
+
+/** Argo CD can take each object with the label of the instance as its own, and delete it because no template has it. */
+const notPruned = {
+  "argocd.argoproj.io/compare-options": "IgnoreExtraneous",
+  "argocd.argoproj.io/sync-options": "Prune=false,Delete=false",
+};
+
 /** Helm does not own these objects, so they outlive an uninstallation, as the volumes do. */
-export const keptObject = ({ name }: Release, suffix: string, data: Record<string, string>): KubernetesObject => ({
-  metadata: { name: `${name}-${suffix}`, labels: { "app.kubernetes.io/name": name } },
+export const keptObject = (
+  { name, marks }: Release,
+  suffix: string,
+  data: Record<string, string>,
+): KubernetesObject => ({
+  metadata: {
+    name: `${name}-${suffix}`,
+    labels: { "app.kubernetes.io/name": name, ...marks.labels },
+    annotations: { ...marks.annotations, ...notPruned },
+  },
   data,
 });
 
-/** Returns the ID of the last cluster of this release. Undefined if it has never had one. */
-export const foundedIdOf = async ({ api, name }: Release): Promise<string | undefined> =>
-  (await api.get("configmaps", `${name}-founded`))?.data?.["clusterId"];
+/** Undefined if this release has never begun to found a cluster. */
+export const foundingOf = async ({ api, name }: Release): Promise<Founding | undefined> =>
+  (await api.get("configmaps", `${name}-founded`))?.data;
 
-export async function recordFounding(release: Release, clusterId: string): Promise<void> {
-  const known = await foundedIdOf(release);
-  if (known === clusterId) return;
-  const record = keptObject(release, "founded", { clusterId });
-  await release.api[known === undefined ? "create" : "replace"]("configmaps", record);
+export async function recordFounding(release: Release, record: Founding): Promise<void> {
+  const verb = (await foundingOf(release)) === undefined ? "create" : "replace";
+  await release.api[verb]("configmaps", keptObject(release, "founded", { ...record }));
 }

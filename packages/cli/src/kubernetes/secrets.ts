@@ -8,8 +8,8 @@ import {
   newest,
   parseClusterKey,
 } from "@quorate/platform/cluster-key";
-import { CommandError, Exit } from "../io.ts";
-import { foundedIdOf, keptObject, type Release } from "./release.ts";
+import type { CommandError } from "../io.ts";
+import { foundingOf, keptObject, refused, type Release } from "./release.ts";
 
 const keyEntry = "cluster.pem";
 
@@ -23,15 +23,14 @@ async function createSecret(release: Release, suffix: string, files: Record<stri
 export async function ensureKey(release: Release, supplied: string): Promise<ClusterKey> {
   const name = supplied || `${release.name}-key`;
   const refusal = (problem: string): CommandError =>
-    new CommandError(
-      Exit.error,
+    refused(
       `the Secret ${name} ${problem}`,
       `Create it from your cluster key with \`kubectl create secret generic ${name} --from-file=${keyEntry}\`.`,
     );
   const secret = await release.api.get("secrets", name);
   if (secret === undefined) {
     if (supplied !== "") throw refusal("does not exist");
-    if ((await foundedIdOf(release)) !== undefined)
+    if ((await foundingOf(release))?.clusterId !== undefined)
       throw refusal("is missing, and a new key would lock out the members and clients that have the old one");
     const key = [await createGeneration(1)] as const;
     await createSecret(release, "key", { [keyEntry]: clusterKeyText(key) });
@@ -46,8 +45,22 @@ export async function ensureKey(release: Release, supplied: string): Promise<Clu
   }
 }
 
+/** @param user empty for clients that log in with a password. */
 export async function ensureCredentials(release: Release, clusterKey: ClusterKey, user: string): Promise<void> {
-  if ((await release.api.get("secrets", `${release.name}-user-${user}`)) !== undefined) return;
+  const suffix = user === "" ? "login" : `user-${user}`;
+  if ((await release.api.get("secrets", `${release.name}-${suffix}`)) !== undefined) return;
   const { ca, cert, key } = await clientCredentials(clusterKey, user, { generation: newest(clusterKey) });
-  await createSecret(release, `user-${user}`, { "ca.pem": ca, "cert.pem": cert, "key.pem": key });
+  await createSecret(release, suffix, { "ca.pem": ca, "cert.pem": cert, "key.pem": key });
+}
+
+export interface WantedSecrets {
+  readonly keySecret: string;
+  readonly users: readonly string[];
+}
+
+/** A cluster without TLS gets its Secrets too, so that its clients can prepare for TLS. */
+export async function ensureSecrets(release: Release, { keySecret, users }: WantedSecrets): Promise<ClusterKey> {
+  const key = await ensureKey(release, keySecret);
+  for (const user of users) await ensureCredentials(release, key, user);
+  return key;
 }

@@ -1,18 +1,45 @@
 /** The decisions of the chart's jobs. */
-import type { MemberHealth } from "@quorate/api";
+import { cutLinksIn, halvesOf, type MemberHealth, nameOrId, toleranceOf } from "@quorate/api";
 
-export interface FoundingFacts {
-  /** The cluster that this release has had. */
-  readonly foundedId: string | undefined;
-  /** The cluster that the user gives up, or empty. So a permission that stays in the values counts only once. */
-  readonly replacedId: string;
+/** The values under `init`. They stay in a release, so they count only for the cluster that they name. */
+export interface Wish {
+  /** The cluster that the user gives up, or empty. */
+  readonly replaces: string;
+  /** The backup with the flags that choose a state in it, or empty. */
+  readonly source: string;
 }
 
-/** Decides whether pods that are all empty may found a cluster. */
-export const mayFound = ({ foundedId, replacedId }: FoundingFacts): boolean =>
-  foundedId === undefined || foundedId === replacedId;
+/** The record of a release. `replaces` and `source` have led to `clusterId`. The first chart did not record them. */
+export interface Founding extends Partial<Wish> {
+  readonly clusterId?: string;
+  /** The `wishText` of a founding that a job has begun since. The job may have ended before it could record the result. */
+  readonly begun?: string;
+}
 
-export type Member = Pick<MemberHealth, "id" | "peerUrls" | "role" | "state" | "isSpare" | "isStandby">;
+export const wishText = ({ replaces, source }: Wish): string => JSON.stringify([replaces, source]);
+
+/** Decides whether pods that are all empty may found a cluster. */
+export const mayFound = ({ clusterId = "" }: Founding, { replaces }: Wish): boolean => replaces === clusterId;
+
+/** Tells whether the values ask for another cluster than the recorded one. */
+export function asksForNew(record: Founding, wish: Wish): boolean {
+  if (wish.replaces === record.clusterId) return true;
+  if (record.clusterId !== undefined && record.source === undefined) return false;
+  return (["replaces", "source"] as const).some((field) => wish[field] !== "" && wish[field] !== record[field]);
+}
+
+/** Returns the record for a cluster that the pods have. Undefined if the values ask for another one. */
+export function recordFor(clusterId: string, record: Founding, wish: Wish): Founding | undefined {
+  const isRecorded = clusterId === record.clusterId;
+  if (!isRecorded && record.begun === wishText(wish)) return { clusterId, ...wish };
+  if (wish.replaces === clusterId || asksForNew(record, wish)) return undefined;
+  return { clusterId, replaces: record.replaces ?? wish.replaces, source: record.source ?? wish.source };
+}
+
+export type Member = Pick<
+  MemberHealth,
+  "id" | "name" | "peerUrls" | "role" | "half" | "zone" | "state" | "cutFrom" | "isSpare" | "isStandby"
+>;
 
 export interface ShrinkFacts {
   /** Of the StatefulSet. */
@@ -47,4 +74,45 @@ export function decideShrink({ name, domain, replicas, replicasNow = 0, members 
   const possible = Math.min(votersIn(members), votersIn(staying) + spares.length);
   const wanted = possible % 2 === 1 ? possible : possible - 1;
   return { kind: "apply", remove, promote: spares.slice(0, Math.max(0, wanted - votersIn(staying))) };
+}
+
+export interface PodHealth {
+  readonly name: string;
+  /** `unknown`: Kubernetes calls it ready, but it has not answered. */
+  readonly state: "ready" | "not-ready" | "unknown";
+  /** It leads, and says that the cluster can lose no member. */
+  readonly seesNoReserve: boolean;
+}
+
+export interface RestartFacts {
+  /** The pods that stay, also missing ones. `restarts`: it differs from the new template. */
+  readonly pods: readonly (PodHealth & { readonly restarts: boolean })[];
+  /** Undefined if the cluster has not told them, for example for lack of a password. */
+  readonly members: readonly Member[] | undefined;
+  readonly shrink: ShrinkVerdict;
+}
+
+/**
+ * Returns the faults because of which a rolling restart may take the quorum. Kubernetes begins with the last pod, and does
+ * not look at the others. One or two voters never survive a restart, so they only need to be healthy.
+ */
+export function restartRisks({ pods, members, shrink }: RestartFacts): string[] {
+  // So a repair of a cluster that is down passes, and so does the rollback of a pod that does not start.
+  if (pods.every(({ restarts, state }) => !restarts || state === "not-ready")) return [];
+  const faultOf = ({ name, state }: PodHealth): string[] =>
+    state === "ready" ? [] : [`${name} ${state === "unknown" ? "did not answer" : "is not ready"}`];
+  if (members === undefined) {
+    const isTight = pods.length > 2 && pods.some(({ seesNoReserve }) => seesNoReserve);
+    return [...pods.flatMap(faultOf), ...(isTight ? ["the cluster can lose no member"] : [])];
+  }
+  const edits = shrink.kind === "apply" ? shrink : undefined;
+  const voters = members
+    .filter((one) => (one.role === "voter" ? !edits?.remove.includes(one) : edits?.promote.includes(one)))
+    .map((one) => {
+      const pod = pods.find(({ name }) => name === one.name);
+      const faults = pod ? faultOf(pod) : one.state === "healthy" ? [] : [`${nameOrId(one)} is ${one.state}`];
+      return { ...one, role: "voter", faults, isHealthy: faults.length === 0 };
+    });
+  if (toleranceOf(halvesOf(voters)).members > 0) return [];
+  return [...voters.flatMap(({ faults }) => faults), ...cutLinksIn(voters)];
 }

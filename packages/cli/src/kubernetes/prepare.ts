@@ -1,0 +1,124 @@
+/** The hook before each change of a release. All its refusals come before the removal of members. */
+import { CommandError, Exit } from "../io.ts";
+import { hasCondition, type KubernetesObject, type Marks } from "./api.ts";
+import { checkWish } from "./founding.ts";
+import { deleteFailedJob } from "./init-job.ts";
+import { applyShrink, readMembers, withKeyFlags } from "./members.ts";
+import { healthOf, isRunning, showsMember } from "./pods.ts";
+import { refused, type Release, selectorOf } from "./release.ts";
+import { ensureSecrets, type WantedSecrets } from "./secrets.ts";
+import { decideShrink, type RestartFacts, restartRisks, type Wish } from "./verdicts.ts";
+
+/** The new values. The flags of `quorate kubernetes prepare` explain them. */
+export interface Change {
+  readonly domain: string;
+  readonly replicas: number;
+  readonly isInsecure: boolean;
+  readonly chart: string;
+  /** Empty for the first chart, whose role may list nothing. */
+  readonly template: string;
+  readonly forceRestart: string;
+  readonly job: string;
+  readonly secrets: WantedSecrets;
+  readonly wish: Wish;
+}
+
+interface Present {
+  readonly set: KubernetesObject | undefined;
+  readonly pods: readonly KubernetesObject[];
+  /** Undefined before the installation. */
+  readonly replicasNow: number | undefined;
+}
+
+const podNames = ({ name }: Release, length: number): string[] => Array.from({ length }, (_, at) => `${name}-${at}`);
+
+/** Under another name, Helm would delete the members, and found an empty cluster on new volumes. */
+async function checkName(release: Release, chart: string): Promise<void> {
+  const earlier = (await release.api.list("statefulsets", selectorOf(release, "instance"))).find(
+    ({ metadata, spec }) =>
+      metadata.name !== release.name &&
+      spec?.template.spec.containers[0]?.name === "quorate" &&
+      (spec.template.metadata.annotations?.["quorate/chart"] ?? chart) === chart,
+  )?.metadata.name;
+  if (earlier === undefined) return;
+  throw refused(
+    `the members of this release have the name ${earlier}, and would lose their volumes as ${release.name}`,
+    `Nothing was changed. Set nameOverride and fullnameOverride as before.`,
+  );
+}
+
+async function look(release: Release, { template, chart }: Change): Promise<Present> {
+  const set = await release.api.get("statefulsets", release.name);
+  if (template === "") return { set, pods: [], replicasNow: set?.spec?.replicas };
+  if (set === undefined) await checkName(release, chart);
+  const pods = await release.api.list("pods", selectorOf(release, "name"));
+  // The pods outlive their StatefulSet while it is replaced for larger volumes.
+  const counts = pods.flatMap(({ metadata: { name, deletionTimestamp } }) =>
+    deletionTimestamp === undefined ? Number(name.slice(release.name.length + 1)) + 1 || [] : [],
+  );
+  return { set, pods, replicasNow: set?.spec?.replicas ?? (counts.length === 0 ? undefined : Math.max(...counts)) };
+}
+
+async function checkRestart(
+  release: Release,
+  { template, replicas, forceRestart }: Change,
+  { set, pods, replicasNow = 0 }: Present,
+  cluster: Omit<RestartFacts, "pods">,
+): Promise<void> {
+  const differs = (marks: Marks | undefined): boolean => marks?.annotations?.["quorate/template"] !== template;
+  // The change raises the generation, so a code that stays in the values counts only once.
+  const code = `${template}-${set?.metadata.generation ?? 0}`;
+  if (!differs(set?.spec?.template.metadata) || forceRestart === code) return;
+  const staying = podNames(release, Math.min(replicas, replicasNow)).map(async (name) => {
+    const pod = pods.find(({ metadata }) => metadata.name === name);
+    return { ...(await healthOf(release.io, name, pod)), restarts: differs(pod?.metadata) };
+  });
+  const risks = restartRisks({ ...cluster, pods: await Promise.all(staying) });
+  if (risks.length === 0) return;
+  throw refused(
+    `this change restarts the pods, which may stop the cluster: ${risks.join("; ")}`,
+    `No pod or member was changed. Repair the cluster first. If this change is the repair, upgrade with --set forceRestart=${code}.`,
+  );
+}
+
+async function prepareMembers(
+  release: Release,
+  change: Change,
+  present: Present,
+  access: readonly string[],
+): Promise<number> {
+  const [{ io, name }, { domain, replicas }, { replicasNow, pods }] = [release, change, present];
+  if (replicasNow === undefined) return Exit.success;
+  // Such a cluster has no quorum to lose, and can remove no member.
+  const isDown = pods.length > 0 && !pods.some((pod) => hasCondition(pod, "Ready"));
+  if (isDown && replicas >= replicasNow) return Exit.success;
+  const endpoints = podNames(release, replicas).map((pod) => `${pod}.${domain}:2379`);
+  const flags = [...access, `--endpoints=${endpoints.join()}`];
+  const answer = await readMembers(io, flags);
+  const members = answer instanceof CommandError ? undefined : answer;
+  const shrink = decideShrink({ name, domain, replicas, replicasNow, members });
+  if (answer instanceof CommandError) {
+    if (shrink.kind === "no-quorum") {
+      const message = `the cluster cannot shrink from ${replicasNow} to ${replicas}, because ${answer.message}`;
+      throw new CommandError(answer.exitCode, message, `No pod or member was changed. ${answer.explanation}`);
+    }
+    io.err(`Warning: the cluster was not searched for surplus members, because ${answer.message}\n`);
+  }
+  await checkRestart(release, change, present, { members, shrink });
+  return shrink.kind === "apply" ? await applyShrink(io, flags, shrink) : Exit.success;
+}
+
+/** Returns the exit status. */
+export async function prepareChange(release: Release, change: Change): Promise<number> {
+  const [{ api, io }, { secrets, job }] = [release, change];
+  const present = await look(release, change);
+  await checkWish(release, change.wish, () => showsMember(io, present.pods));
+  // The Job waits for the key of a parent chart. Pods that run must not be restarted for a key that may never come.
+  const mayComeLater = secrets.keySecret !== "" && job !== "" && !present.pods.some(isRunning);
+  const comesLater = mayComeLater && (await api.get("secrets", secrets.keySecret)) === undefined;
+  const key = comesLater ? undefined : await ensureSecrets(release, secrets);
+  if (job !== "") await deleteFailedJob(release, job);
+  return await withKeyFlags(change.isInsecure ? undefined : key, (access) =>
+    prepareMembers(release, change, present, access),
+  );
+}
