@@ -4,7 +4,7 @@
  */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, mkdirSync, openSync } from "node:fs";
+import { chmodSync, closeSync, mkdirSync, openSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { containerFlags } from "./container-flags.ts";
@@ -72,6 +72,9 @@ class Worker {
       "--rm",
       "--replace",
       "--pull=never",
+      // Most pods live for a few seconds, so they share their compiled code.
+      `--volume=${dir}/compiled:/compiled`,
+      "--env=NODE_COMPILE_CACHE=/compiled",
       "--dns-search=cluster.local,default.svc.cluster.local",
       "--image-volume=ignore",
       `--network=ns:/run/netns/pod${this.#number}`,
@@ -151,6 +154,8 @@ async function follow(...what: Parameters<typeof watch>): Promise<never> {
 }
 
 mkdirSync(`${dir}/logs`);
+mkdirSync(`${dir}/compiled`);
+chmodSync(`${dir}/compiled`, 0o777);
 await serveDns(`${dir}/cached-names`, () => {
   const names = new Map<string, string[]>();
   for (const service of services.values()) publish(service, names);

@@ -5,7 +5,7 @@
 import { resolve4 } from "node:dns/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client } from "@quorate/client";
-import { answersOk, api } from "./objects.ts";
+import { answersOk, api, watch } from "./objects.ts";
 
 export type Testimony =
   | { readonly kind: "write"; readonly key: string; readonly revision: number }
@@ -44,6 +44,12 @@ async function read(address: string): Promise<void> {
 }
 
 await Promise.all([
+  // Without its release, it would only use CPU for connections that fail.
+  repeat(1000, () =>
+    watch("configmaps", ({ metadata }, isGone) => {
+      if (isGone && metadata.name === "quorate-founded") process.exit(0);
+    }),
+  ),
   repeat(200, write),
   repeat(500, async () => await Promise.allSettled((await resolve4("quorate.default.svc.cluster.local")).map(read))),
 ]);
