@@ -50,6 +50,7 @@ const upgrade = (flags: string): Promise<string> =>
   host.run(`helm upgrade quorate deploy/chart --reset-then-reuse-values ${flags}`);
 const podField = async (field: string): Promise<string[]> =>
   (await host.run(`kubectl get pods -l app.kubernetes.io/name=quorate -o jsonpath='{.items[*].${field}}'`)).split(" ");
+const readiness = (): Promise<string[]> => podField('status.conditions[?(@.type=="Ready")].status');
 const recordedId = (): Promise<string> =>
   host.run("kubectl get configmap quorate-founded -o jsonpath={.data.clusterId} --allow-missing-template-keys=false");
 const logged = (job: string, text: string): Promise<string> =>
@@ -74,7 +75,7 @@ type Member = Record<"id" | "name" | "role" | "state" | "zone", string>;
 async function healthyVoters(count: number): Promise<Member[]> {
   const wanted = Array.from({ length: count }, (_, at) => ({ name: `quorate-${at}`, role: "voter", state: "healthy" }));
   const check = async (): Promise<Member[]> => {
-    expect(await podField("status.conditions[0].status")).toEqual(wanted.map(() => "True"));
+    expect(await readiness()).toEqual(wanted.map(() => "True"));
     const { members } = JSON.parse(await ctl("member status -w json")) as { members: Member[] };
     expect(members.sort((a, b) => a.name.localeCompare(b.name))).toMatchObject(wanted);
     return members;
@@ -284,7 +285,7 @@ function story(): void {
 
   step("scaling back heals a quorum that kubectl scale has broken", async () => {
     await host.run("kubectl scale statefulset quorate --replicas=1");
-    await waitFor("no quorum", async () => (await podField("status.conditions[0].status")).join() === "False", patient);
+    await waitFor("no quorum", async () => (await readiness()).join() === "False", patient);
     await upgrade("--force-conflicts");
     await expectWhole(3);
   });
@@ -344,7 +345,7 @@ function story(): void {
       );
       host.env["LOST_ID"] = /init.replaces=(\w+)/.exec(await logged("init", "No cluster was founded. If"))?.[1] ?? "";
       expect(await secrets()).toBe(before);
-      expect(await podField("status.conditions[0].status")).toEqual(["False", "False", "False"]);
+      expect(await readiness()).toEqual(["False", "False", "False"]);
       await host.run("kubectl delete jobs,serviceaccounts,roles,rolebindings -l app.kubernetes.io/instance=quorate");
       await follow("Restore");
       await healthyVoters(3);
