@@ -23,6 +23,8 @@ const boot = `
   for folder in /run /dev/shm; do mount -t tmpfs tmpfs $folder; done
   ip link set lo up; ip link add hub address 02:00:00:00:00:01 type bridge
   ip address add ${hostAddress}/24 dev hub; ip link set hub up
+  # A bridge of podman can take the MAC address of a new container. The others must learn that, or they lose their DNS.
+  echo 1 > /proc/sys/net/ipv4/conf/all/arp_notify
   mount --bind resolv.conf /etc/resolv.conf
   echo booted; sleep 3600 & wait`;
 
