@@ -159,7 +159,7 @@ module.exports = {
       to: {
         path: "node_modules/",
         pathNot:
-          "node_modules/(@aws-sdk/credential-provider-node|@peculiar/x509|@rgrove/parse-xml|age-encryption|agent-base|aws4fetch|bcryptjs|https?-proxy-agent|jose|reflect-metadata|ws|yaml)/",
+          "node_modules/(@aws-sdk/credential-provider-node|@peculiar/x509|@rgrove/parse-xml|age-encryption|agent-base|aws4fetch|bcryptjs|fastest-levenshtein|https?-proxy-agent|jose|reflect-metadata|ws|yaml)/",
       },
     },
     {

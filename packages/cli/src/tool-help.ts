@@ -7,7 +7,7 @@ export type Found<T> =
   | { readonly kind: "command"; readonly command: T; readonly args: readonly string[] }
   /** `options`: the only valid ones, if the command line names no complete command. */
   | { readonly kind: "help"; readonly text: string; readonly options?: readonly Option[] }
-  | { readonly kind: "unknown"; readonly word: string };
+  | { readonly kind: "unknown"; readonly words: readonly string[]; readonly at: number };
 
 /** Tells whether the next argument is the value of this flag. */
 export function takesNext(arg: string, options: readonly Option[]): boolean {
@@ -61,10 +61,7 @@ export function findCommand<T extends CommandShape>(args: readonly string[], too
   while (depth < words.length) {
     const word = args[words[depth] as number] as string;
     const next = candidates(left, depth, word);
-    if (next.length === 0) {
-      if (depth === 0 && !asked) return { kind: "unknown", word };
-      break;
-    }
+    if (next.length === 0) return { kind: "unknown", words: words.map((at) => args[at] as string), at: depth };
     left = next;
     depth += 1;
     const command = left[0] as T;

@@ -5,6 +5,7 @@ import { DiskError, splitListAdvice, splitListIn } from "@quorate/base";
 import { completionRequest, completions } from "./completion.ts";
 import { CommandError, Exit, type Io } from "./io.ts";
 import { type Option, Options, parseOptions, UsageError, warnOfStrayCharacters } from "./pflag.ts";
+import { unknownCommandText } from "./suggestion.ts";
 import { diskText } from "./system-words.ts";
 import { findCommand, helpFor } from "./tool-help.ts";
 import type { CommandShape, ToolShape } from "./tool-shape.ts";
@@ -96,15 +97,20 @@ export async function runTool<C>(tool: Tool<C>, args: readonly string[], io: Io)
     const found = findCommand(args, { ...tool, options: [...tool.options, help] });
     if (found.kind === "help") {
       io.out(found.text);
-      // A script must notice that its command does not exist, for example `snapshot restore FILE --data-dir DIR`.
       const problem = found.options === undefined ? undefined : usageProblem(args, found.options);
       if (problem === undefined) return Exit.success;
       io.err(`Error: ${problem}\n\n`);
       return Exit.error;
     }
     if (found.kind === "unknown") {
-      const command = JSON.stringify(found.word);
-      io.err(`Error: unknown command ${command} for "${tool.name}"\nRun '${tool.name} --help' for usage.\n`);
+      io.err(
+        unknownCommandText(
+          tool.name,
+          found.words,
+          found.at,
+          tool.commands.map(({ path }) => path),
+        ),
+      );
       return Exit.error;
     }
     return await runCommand(tool, found.command, found.args, io);

@@ -38,7 +38,6 @@ export async function runServer(args: readonly string[], env: Environment, joini
       return 0;
     case "help":
       process.stdout.write(command.stdout);
-      process.stderr.write(command.stderr);
       return 0;
     case "refused": {
       process.stderr.write(command.stderr);

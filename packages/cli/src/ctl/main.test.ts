@@ -96,7 +96,7 @@ test("quoratectl accepts a unique prefix of a command, also after global flags",
 });
 
 test("help goes to stdout, and its exit status is 0", async () => {
-  for (const args of [[], ["-h"], ["help"], ["member"], ["help", "get"], ["get", "--help"], ["member", "bogus"]]) {
+  for (const args of [[], ["-h"], ["help"], ["member"], ["help", "get"], ["get", "--help"]]) {
     const { code, out, err } = await run(args);
     expect([code, err]).toEqual([0, ""]);
     expect(out).toContain("USAGE:");
@@ -105,7 +105,7 @@ test("help goes to stdout, and its exit status is 0", async () => {
 
 test("a missing command with a flag that does not exist fails like in etcdctl, so that scripts notice it", async () => {
   for (const [args, flag] of [
-    [["snapshot", "restore", "backup.db", "--data-dir=new"], "--data-dir"],
+    [["snapshot", "--data-dir=new"], "--data-dir"],
     [["--bogus"], "--bogus"],
     [["--prefix"], "--prefix"],
   ] as const) {

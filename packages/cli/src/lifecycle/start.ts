@@ -11,8 +11,13 @@ it joins the cluster of its contacts, or waits for 'quorate init'. It never foun
                        include this machine, and may be out of date. Several lists add up. Also QUORATE_PEERS.
   --cluster-key FILE   The file from 'quorateutl cluster-key new'. Also QUORATE_CLUSTER_KEY.
   --insecure           Use no TLS between the members. Also QUORATE_INSECURE=true.
+  --data-dir DIR       The directory for the data of this member. Also ETCD_DATA_DIR.
+  --zone NAME          Its rack or site, so that the voters are spread. Also QUORATE_ZONE.
+  --config-file FILE   A YAML file with these flags as keys. 'quorate init' and 'quorate recover' take it too.
 
-The flags of 'quorate --help' apply, such as --data-dir and --zone, but not --initial-cluster. These have other defaults:
+Behind NAT, set --initial-advertise-peer-urls to the URL at which the others reach this machine.
+
+The other flags of 'quorate --help' apply too, but not --initial-cluster. These have other defaults:
 
   --name                          the name in the data directory, or else the host name
   --data-dir                      the directory of an earlier start, or else NAME.etcd

@@ -2,37 +2,30 @@ import type { FlagDefinition, FlagGroup } from "./definition.ts";
 import { serverFlags } from "./table.ts";
 import { hasNoEffect } from "./unsupported.ts";
 
-/** Printed to stderr after the error when the command line is invalid. */
+/** Opens `--help`, and follows the error of an invalid command line. */
 export const usageText = `Usage:
 
-  quorate [flags]
-    Start a member with etcd's flags.
+  quorate start --peers a,b,c --cluster-key FILE     Run a member. The line is the same on each machine.
+  quorate init --peers a,b,c --cluster-key FILE      Found one cluster of the waiting machines, or restore a backup.
+  quorate recover --peers a,b,c --cluster-key FILE   Continue a cluster that has lost its quorum for good.
+  quorate console --peers a,b,c --cluster-key FILE   Show a cluster in the browser.
+  quorate dev                                        Start a test cluster of three members on this machine.
+  quorate help COMMAND                               Explain one command.
+  quorate version                                    Print the version.
 
-  quorate start --peers HOST[,HOST...] --cluster-key FILE [flags]
-    Run a member. The line is the same on each machine. It joins its cluster, and never founds one.
+With etcd's flags:
 
-  quorate init --peers HOST[,HOST...] --cluster-key FILE [--from SNAPSHOT]
-    Found one cluster of the machines that wait in quorate start.
+  quorate [flags]                                    Start a member.
+  quorate --config-file FILE                         Start a member with the settings of a YAML file.
+  quorate join CLIENT_URL --name NAME [flags]        Start a new member of a running cluster.
+  quorate grpc-proxy start, quorate gateway start    Run a proxy.
 
-  quorate recover --peers HOST[,HOST...] --cluster-key FILE [--yes]
-    Continue a cluster that has lost its quorum for good.
+quoratectl sends requests to a cluster. quorateutl makes the cluster key, and works on the files of stopped members.
+`;
 
-  quorate join CLIENT_URL[,CLIENT_URL...] --name NAME [--replace OLD] [--learner] [flags]
-    Start a new member of a running cluster. With data in its directory, this is an ordinary start.
-
-  quorate --version
-    Print the version.
-
-  quorate -h | --help
-    Explain all flags.
-
-  quorate --config-file FILE
-    Read the configuration from a YAML file. All other flags and environment variables are then ignored,
-    except those for safe membership, such as --restored.
-    Durations in the file are whole nanoseconds.
-
-  quorate dev
-    Start a test cluster of three members on this machine.
+const closingText = `Each flag can also be set with an environment variable, for example --data-dir with ETCD_DATA_DIR.
+The variables for safe membership begin with QUORATE_, for example QUORATE_ZONE.
+With --config-file, only the flags and variables for safe membership count too. Durations in the file are whole nanoseconds.
 `;
 
 const groups: readonly FlagGroup[] = [
@@ -62,5 +55,5 @@ export function helpText(): string {
     const flags = serverFlags.filter((flag) => flag.group === group);
     return `${group}:\n${flags.map(entry).join("\n")}\n`;
   });
-  return `${parts.join("\n")}\nEach flag can also be set with an environment variable, for example --data-dir with ETCD_DATA_DIR.\nThe variables for safe membership begin with QUORATE_, for example QUORATE_ZONE.\n`;
+  return [usageText, ...parts, closingText].join("\n");
 }

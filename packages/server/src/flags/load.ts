@@ -196,7 +196,7 @@ export function loadServerConfig(args: readonly string[], env: FlagEnvironment):
   try {
     return load(args, env, notices);
   } catch (error) {
-    if (error instanceof HelpAsked) return { kind: "help", stdout: helpText(), stderr: `${usageText}\n` };
+    if (error instanceof HelpAsked) return { kind: "help", stdout: helpText() };
     if (error instanceof FlagFailure) return refused([error.problem], notices);
     throw error;
   }

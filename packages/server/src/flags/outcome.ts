@@ -27,7 +27,7 @@ export interface FlagProblem {
 export type ServerCommand =
   | { readonly kind: "serve"; readonly config: ServerConfig; readonly notices: readonly Notice[] }
   /** Print both, exit 0. */
-  | { readonly kind: "help"; readonly stdout: string; readonly stderr: string }
+  | { readonly kind: "help"; readonly stdout: string }
   /** Print `versionText`, exit 0. */
   | { readonly kind: "version" }
   | {

@@ -87,7 +87,7 @@ describe("Go's flag syntax", () => {
   test.each(unreadable)("the invalid command line %j exits with 2 and prints the usage", (args, message) => {
     const command = load(args);
     expect(refusal(args).slice(0, 2)).toEqual([message, 2]);
-    expect(command.kind === "refused" && command.stderr.startsWith(`${message}\nUsage:\n\n  quorate [flags]\n`)).toBe(
+    expect(command.kind === "refused" && command.stderr.startsWith(`${message}\nUsage:\n\n  quorate start `)).toBe(
       true,
     );
   });
