@@ -67,7 +67,7 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
       await see(page, "Can lose 0 members");
       await see(card(page, "Findings"), `${victim.name} does not answer`);
       const details = card(page, "Members").getByRole("row", { name: victim.clientUrl });
-      await see(details, program === "quorate" ? /^Quorate as etcd 3\.\d+\.\d+$/ : /^etcd 3\.\d+\.\d+$/);
+      await see(details, program === "quorate" ? /^Quorate \d+\.\d+\.\d+ as etcd 3\.\d+\.\d+$/ : /^etcd 3\.\d+\.\d+$/);
       await see(details, /^down since .*\d\d:\d\d:\d\d$/);
       await inspect(page, `${program}-killed`);
       await card(page, "Findings").locator("summary", { hasText: victim.name }).last().click();

@@ -73,6 +73,7 @@ test(
       voters: 3,
       "replace-after": "2m",
       "leader-zone": "",
+      "compact-near-quota": "on",
     });
     expect(JSON.parse(await ctl("member status -w json")).members).toContainEqual(
       expect.objectContaining({ name: "m4", role: "learner", spare: true }),

@@ -24,6 +24,9 @@ import { Operations } from "./operations.ts";
 import { bytesOf, counterOf, memberRow, operationRow, Refusal } from "./rows.ts";
 import { readFromSurvivor } from "./survivor.ts";
 
+/** The state must not wait long for the settings, which need a quorum. */
+const settingsMs = 500;
+
 /** The cluster that a console shows. */
 export interface Target {
   /** The endpoints, and how to connect to them. */
@@ -88,8 +91,12 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
   };
   const rowOf = (member: MemberHealth, leader: bigint): MemberRow => {
     const before = last.rows.find(({ id }) => id === hexId(member.id));
-    const { status, health } = monitor.look?.members.find(({ id }) => id === member.id)?.view ?? {};
-    const told = status && `${member.isForeign && health === undefined ? "" : "Quorate as "}etcd ${status.version}`;
+    const { status, health, metrics } = monitor.look?.members.find(({ id }) => id === member.id)?.view ?? {};
+    const own = [
+      "Quorate",
+      ...(metrics?.samples("quorate_version_info") ?? []).map(({ labels }) => labels["version"]),
+    ].join(" ");
+    const told = status && `${member.isForeign && health === undefined ? "" : `${own} as `}etcd ${status.version}`;
     return memberRow(member, leader, {
       version: told ?? before?.version ?? "",
       down: downtimeOf(member, Date.now(), before && { atMs: last.atMs, down: before.down }),
@@ -114,6 +121,11 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
         operation: id,
       } = await statusNow();
       const operation = await operations.running(hasQuorum ? id : "").catch(() => undefined);
+      const settings =
+        hasQuorum && policy !== undefined
+          ? await client.membership.getSettings({ timeoutMs: settingsMs }).catch(() => [])
+          : [];
+      const settingsText = settings.map(({ name, value }) => `\`${name}=${value || "none"}\``).join(" ");
       const rows = members
         .map((member) => rowOf(member, leader))
         .sort((a, b) => a.label.localeCompare(b.label, "en", { numeric: true }));
@@ -124,7 +136,7 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
       return {
         clientUrls,
         newMachineWords: newMachineWords(members, clientUrls),
-        policy: policyLines(policy),
+        policy: [...policyLines(policy), ...(settingsText === "" ? [] : [`Settings: ${settingsText}`])],
         clusterId: hexId(header?.clusterId ?? 0n),
         allowsChanges,
         hasQuorum,

@@ -150,12 +150,17 @@ function historyFindings(c: Case, isShrunk: boolean): Finding[] {
   const isLarge =
     revision >= historyRevisionsMin ||
     status.dbSizeInUse >= historyPart * (quotaOf(member) ?? Number.POSITIVE_INFINITY);
-  if (compacted > 0 || isPlanned === true || !isLarge || revision < 3 * keys) return [];
+  const nearQuota = metrics?.value("quorate_compact_near_quota");
+  if (compacted > 0 || nearQuota === 1 || isPlanned === true || !isLarge || revision < 3 * keys) return [];
   const evidence = [`${counted(revision, "revision")} of ${counted(keys, "key")} take ${sizeText(status.dbSizeInUse)}`];
   const remedy = [...(isShrunk ? [] : [...compaction(c), ...defragmentations(c, c.look.members)]), autoCompaction];
   const lookUp = {
     text: "Look for ETCD_AUTO_COMPACTION_RETENTION and into its configuration file, which doctor cannot see. With a retention there, the first compaction is still to come.",
     on: member.label,
+  };
+  const setting = {
+    text: "Let the cluster compact its oldest revisions when it comes near its quota.",
+    command: c.ctl(["cluster", "set", "compact-near-quota=on"]),
   };
   const steps =
     isPlanned === false ? remedy : [lookUp, ...remedy.map((step) => ({ ...step, onlyIf: "no retention is set" }))];
@@ -163,7 +168,7 @@ function historyFindings(c: Case, isShrunk: boolean): Finding[] {
     warning("no-compaction", "", {
       title: "the history was never compacted, so the database grows until it is full",
       evidence,
-      steps,
+      steps: nearQuota === 0 ? [setting] : steps,
     }),
   ];
 }

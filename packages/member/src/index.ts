@@ -73,3 +73,4 @@ export type { ReadWaiter } from "./running/requests/reads.ts";
 export type { Waiter } from "./running/requests/pending-proposals.ts";
 export { anonymous, type Requester } from "@quorate/state";
 export type { PeerCaller } from "./options.ts";
+export { compactsNearQuota } from "./records/settings.ts";

@@ -51,6 +51,10 @@ export interface MemberOptions {
   /** Length of this pause. Default: 10 ms. */
   readonly compactionSleepMs?: number;
   readonly quotaBytes: number;
+  /** `quorate init` has created the files at this start. */
+  readonly isJustFounded?: boolean;
+  /** A flag compacts by a retention, so `compact-near-quota` rests. */
+  readonly hasRetention?: boolean;
   /** With so many leases, this member refuses to grant more. Default: no limit. */
   readonly leasesMax?: number;
   readonly requestBytesMax: number;

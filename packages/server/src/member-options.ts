@@ -74,6 +74,7 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     memory: memoryLimits(config.memoryLimitBytes, config.maxRequestBytes),
     txnResponseBytesMax: txnResponseBytesMax(config.memoryLimitBytes, config.maxRequestBytes),
     quotaBytes: config.quotaBackendBytes,
+    hasRetention: config.autoCompaction.mode !== "off",
     leasesMax: Math.floor(Math.min(heapBytesMax(), config.memoryLimitBytes) / heapBytesPerLease),
     requestBytesMax: config.maxRequestBytes,
     txnOpsMax: config.maxTxnOps,

@@ -58,7 +58,7 @@ function toSetting(word: string): Setting {
 const get: CtlCommand = {
   path: ["cluster", "get"],
   usage: "[NAME...]",
-  help: "Shows the settings by which the cluster chooses its voters and its leader",
+  help: "Shows the settings by which the cluster chooses its voters and its leader, and compacts",
   options: [],
   async run(c) {
     const form = formOf(c);
@@ -79,7 +79,7 @@ const get: CtlCommand = {
 const set: CtlCommand = {
   path: ["cluster", "set"],
   usage: "<NAME=VALUE>...",
-  help: "Changes settings: voters=1|3|5|7|9, replace-after=DURATION|never, leader-zone=ZONE|none",
+  help: "Changes settings: voters=1|3|5|7|9, replace-after=DURATION|never, leader-zone=ZONE|none, compact-near-quota=on|off",
   options: [],
   async run(c) {
     const form = formOf(c);

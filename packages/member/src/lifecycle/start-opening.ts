@@ -175,7 +175,7 @@ async function openOrWait(options: MemberOptions, ports: StartPorts): Promise<St
     const plan = await awaitPlace(options, ports, found);
     await forgetPledge(options, ports.disk);
     if (hasPeers || found.condition !== "empty") await prepareDirectory(options, ports);
-    return await open(options, ports, plan);
+    return await open(plan === undefined ? { ...options, isJustFounded: true } : options, ports, plan);
   } finally {
     lock?.release();
   }

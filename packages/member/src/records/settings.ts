@@ -15,7 +15,12 @@ export interface Settings {
 }
 
 export const votersDefault = 5;
-const defaults = { voters: `${votersDefault}`, "replace-after": "5m", "leader-zone": "" } as const;
+const defaults = {
+  voters: `${votersDefault}`,
+  "replace-after": "5m",
+  "leader-zone": "",
+  "compact-near-quota": "off",
+} as const;
 type Name = keyof typeof defaults;
 const names = Object.keys(defaults) as Name[];
 
@@ -27,6 +32,11 @@ const keyOf = (name: string): string => `setting:${name}`;
 const textOf = (own: Pick<OwnState, "get">, name: Name): string => own.get(keyOf(name)) ?? defaults[name];
 
 export const settingRow = ({ name, value }: Setting): OwnRow => ({ key: keyOf(name), value });
+
+export const compactsNearQuota = (own: Pick<OwnState, "get">): boolean => textOf(own, "compact-near-quota") === "on";
+
+/** What `quorate init` sets. With the lowest rank, it never replaces the word of an operator. */
+export const foundingRow: OwnRow = { key: keyOf("compact-near-quota"), value: "on", rank: 0 };
 
 export const listSettings = (own: Pick<OwnState, "get">): Setting[] =>
   names.map((name) => ({ name, value: textOf(own, name) }));
@@ -66,6 +76,9 @@ function checkedValue(name: Name, value: string, zones: readonly string[]): stri
       if (lower === "never" || (ms >= replaceAfterMsMin && ms <= replaceAfterMsMax)) return lower;
       return refuse(`${wrong} Allowed: a duration from 1s to 720h with its unit, such as 30s, 5m or 1h30m, or never.`);
     }
+    case "compact-near-quota":
+      if (/^(on|true|yes)$/.test(lower)) return "on";
+      return /^(off|false|no)$/.test(lower) ? "off" : refuse(`${wrong} Allowed: on, off.`);
     case "leader-zone": {
       if (zones.includes(value)) return value;
       if (lower === "" || lower === "none") return "";

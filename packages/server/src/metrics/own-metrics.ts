@@ -59,6 +59,11 @@ const table = {
     type: "gauge",
     help: "Whether a flag, a variable or the configuration file sets a retention. 1 if so, 0 otherwise.",
   },
+  quorate_compact_near_quota: {
+    type: "gauge",
+    help: "Whether the cluster's setting compact-near-quota is on. Only a member of quorate start has this metric.",
+  },
+  quorate_version_info: { type: "gauge", labels: ["version"], help: "Always 1. The label has the version of Quorate." },
   quorate_memory_limit_bytes: { type: "gauge", help: "The value of --memory-limit, or its default." },
   quorate_memory_account_limit_bytes: {
     type: "gauge",

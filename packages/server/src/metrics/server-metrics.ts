@@ -1,9 +1,10 @@
 import type { SharedAccount } from "@quorate/base";
 import type { GrpcServer } from "@quorate/grpc";
-import type { Member } from "@quorate/member";
+import { compactsNearQuota, type Member } from "@quorate/member";
 import type { PeerTransport } from "@quorate/peer";
 import { unenforcedNotices } from "../flags/enforceable.ts";
 import type { ServerConfig } from "../flags/index.ts";
+import { quorateVersion } from "../flags/version.ts";
 import type { StatusMonitor } from "../status/monitor.ts";
 import type { CertificateWatch } from "../tls/certificate-watch.ts";
 import type { PortAccess } from "../tls/port-access.ts";
@@ -66,6 +67,11 @@ export class ServerMetrics {
     membershipMetrics(w, member, status.latest);
     this.store.write(w, member);
     w.own("quorate_auto_compaction_enabled", [[{}, Number(config.autoCompaction.mode !== "off")]]);
+    w.own(
+      "quorate_compact_near_quota",
+      config.peers === "" ? [] : [[{}, Number(compactsNearQuota(member.machine.own))]],
+    );
+    w.own("quorate_version_info", [[{ version: quorateVersion }, 1]]);
     disk.write(w);
     watchMetrics(w, member.watches);
     leaseMetrics(w, member);

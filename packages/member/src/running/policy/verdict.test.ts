@@ -214,7 +214,8 @@ test.each([
   ...["4", "0", "-3", "11", "three", ""].map((value) => [`voters=${value}`, "Allowed: 1, 3, 5, 7, 9."]),
   ...["5", "0", "-1m", "10ms", "5min", "1000h", ""].map((value) => [`replace-after=${value}`, "from 1s to 720h"]),
   ["leader-zone=EU-1", 'Allowed: "eu-1", or none.'],
-  ["voter=3", "The settings are voters, replace-after, leader-zone."],
+  ["voter=3", "The settings are voters, replace-after, leader-zone, compact-near-quota."],
+  ["compact-near-quota=80%", "Allowed: on, off."],
   ["voters=3 voters=5", "voters is given twice."],
 ])("the setting %s is refused with %j", (text, explanation) => {
   const given = text

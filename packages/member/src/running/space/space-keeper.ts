@@ -6,6 +6,7 @@ import type { MemberPorts } from "../../options.ts";
 import { runningOperation } from "../../records/operation-store.ts";
 import type { MemberContext } from "../context.ts";
 import type { Requests } from "../requests/requests.ts";
+import { QuotaCompactor } from "./quota-compactor.ts";
 import {
   allHaveRoom,
   freeBytesNeeded,
@@ -32,6 +33,7 @@ export class SpaceKeeper {
   readonly #ports: Pick<MemberPorts, "disk" | "random">;
   readonly #requests: Pick<Requests, "propose" | "whenLinearizable">;
   readonly #repeats: RepeatFilter;
+  readonly #compactor: QuotaCompactor;
   #nextLookMs = 0;
   #restsUntilMs = 0;
   #isBusy = false;
@@ -44,6 +46,7 @@ export class SpaceKeeper {
     this.#context = context;
     this.#ports = ports;
     this.#requests = requests;
+    this.#compactor = new QuotaCompactor(context, requests);
     this.#repeats = new RepeatFilter(() => context.clock.nowMs());
   }
 
@@ -64,6 +67,7 @@ export class SpaceKeeper {
 
   onTick(): void {
     const { clock, options } = this.#context;
+    this.#compactor.onTick();
     if (options.autoDefrag !== true || clock.nowMs() < this.#nextLookMs) return;
     this.#nextLookMs = Number.POSITIVE_INFINITY;
     this.#look()

@@ -1,4 +1,10 @@
-import { AlarmAction, AlarmType, encodeAlarmRequest, encodeCompactionRequest } from "@quorate/api";
+import {
+  AlarmAction,
+  AlarmType,
+  encodeAlarmRequest,
+  encodeCompactionRequest,
+  encodeDeleteRangeRequest,
+} from "@quorate/api";
 import { anonymous, RequestKind } from "@quorate/state";
 import { expect, test, vi } from "vitest";
 import { TestCluster } from "../../testing/cluster.ts";
@@ -111,4 +117,50 @@ test("without --auto-defrag, files and alarm stay", async () => {
   await after(300);
   await compact();
   expect(await after(5000)).toEqual({ full: 3, alarm: true });
+});
+
+async function compactingCluster(overrides = {}) {
+  const cluster = await TestCluster.start(1, {
+    overrides: { quotaBytes: mebibyte, isJustFounded: true, ...overrides },
+  });
+  const leader = cluster.leader();
+  const write = async (count: number, keyOf: (at: number) => string): Promise<void> => {
+    for (let at = 0; at < count; at++) {
+      await cluster.settle(cluster.put(leader, keyOf(at), "v".repeat(20_000)));
+      await cluster.clock.advance(150);
+    }
+  };
+  return { cluster, leader, write, store: leader.machine.store };
+}
+
+test("near its quota, a founded cluster compacts its oldest revisions again and again, and spares the newest", async () => {
+  const { write, store } = await compactingCluster();
+  await write(15, () => "k");
+  expect(store.compactRevision).toBeLessThan(1);
+  for (let round = 0; round < 100; round++) {
+    await write(1, () => "k");
+    expect(store.revision - store.compactRevision).toBeGreaterThan(6);
+  }
+  expect(store.compactRevision).toBeGreaterThan(80);
+});
+
+test.each([
+  ["the setting is off", { isJustFounded: false }, () => "k"],
+  ["a retention is set", { hasRetention: true }, () => "k"],
+  ["live keys fill it", {}, String],
+])("a cluster near its quota compacts nothing if %s", async (_why, overrides, keyOf) => {
+  const { write, store, leader } = await compactingCluster(overrides);
+  await write(32, keyOf);
+  expect([leader.storage.backend.sizeInUse() > mebibyte / 2, store.compactRevision < 1]).toEqual([true, true]);
+});
+
+test("a cluster near its quota spares a deletion for five minutes, and then frees its keys", async () => {
+  const { cluster, write, store, leader } = await compactingCluster();
+  await write(32, String);
+  const all = encodeDeleteRangeRequest({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
+  await cluster.settle(leader.whenProposed(RequestKind.deleteRange, all, anonymous));
+  await cluster.clock.advance(310_000);
+  expect(store.compactRevision).toBeLessThan(1);
+  await cluster.clock.advance(300_000);
+  expect(store.compactRevision).toBe(store.revision);
 });

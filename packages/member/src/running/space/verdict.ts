@@ -1,4 +1,4 @@
-/** The decisions of `--auto-defrag`. */
+/** The decisions of `--auto-defrag` and `compact-near-quota`. */
 import type { SpaceReport } from "../../asking/questions.ts";
 
 export interface SpaceFacts {
@@ -51,3 +51,7 @@ export function whyNotItsTurn(others: readonly OtherMember[]): string | undefine
 /** A learner that returns without room raises the alarm again. */
 export const allHaveRoom = (others: readonly OtherMember[]): boolean =>
   others.every(({ isVoter, report }) => (report === "silent" ? !isVoter : report !== "foreign" && report.hasRoom));
+
+/** A small quota is filled by a few requests, so it needs a larger share as its margin. */
+export const marginBytes = (quotaBytes: number): number =>
+  Math.max((1 - nearQuota) * quotaBytes, Math.min(quotaBytes / 2, 32 * 2 ** 20));
