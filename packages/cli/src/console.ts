@@ -18,13 +18,13 @@ const options: readonly Option[] = [
 
 const help = `Shows a cluster of Quorate or etcd in the browser: its quorum, members, keys, locks and space.
 
-  quorate console [--endpoints URL,...] [--allow-changes] [--port N]
+  quorate console [--peers HOST,... | --endpoints URL,...] [--allow-changes] [--port N]
 
   --allow-changes   Let the page change the cluster. Otherwise it only shows the commands.
   --port N          The port at 127.0.0.1. Default: a free one. From another machine, use ssh -L.
 
 It connects like quoratectl, with --credentials, --cluster-key, --cacert, --cert, --key, --user, and the variables
-such as ETCDCTL_ENDPOINTS.
+such as QUORATE_PEERS, QUORATE_CLUSTER_KEY and ETCDCTL_ENDPOINTS.
 `;
 
 /** Options of quoratectl that would have no effect. */

@@ -6,6 +6,9 @@ import { tlsFileFlags, userName } from "./credentials.ts";
 
 const variableOf = (flag: string): string => `ETCDCTL_${flag.toUpperCase().replaceAll("-", "_")}`;
 
+const keyAdvice =
+  "If the members have a cluster key, add --cluster-key FILE or --credentials FOLDER, or set QUORATE_CLUSTER_KEY.";
+
 /** The start of a command, with the global flags that servers advise. */
 const commandStart = /`quoratectl((?: --(?:endpoints|command-timeout) (?:'[^' ]*'|[^' `]+))*)(?= )/g;
 
@@ -23,7 +26,10 @@ export function adaptAdvice(explanation: string, options: Options, variables: Io
       .filter(isTyped)
       .map((flag) => `--${flag}=${options.bool(flag)}`),
   ];
-  return explanation.replace(commandStart, (_all, advised: string) => {
+  const mayNeedKey =
+    !tlsFileFlags.some((flag) => options.given(flag)) &&
+    /^last error, .*(TLS|closed|certificate|ECONNRESET)/.test(explanation);
+  return (mayNeedKey ? `${explanation}\n${keyAdvice}` : explanation).replace(commandStart, (_all, advised: string) => {
     const before: string[] = [];
     const after: string[] = [];
     for (const [, flag = "", value] of advised.matchAll(/ --(\S+) (\S+)/g)) {

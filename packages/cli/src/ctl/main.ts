@@ -69,7 +69,7 @@ export const ctlCommands: readonly CtlCommand[] = [
 
 const duration = (name: string, fallback: string, help: string): Option => ({ name, kind: "duration", fallback, help });
 
-export const globalOptions: readonly Option[] = [
+const optionsWithVariables: readonly Option[] = [
   { name: "endpoints", kind: "list", fallback: "127.0.0.1:2379", help: "Client URLs of members, separated by commas" },
   {
     name: "write-out",
@@ -87,7 +87,7 @@ export const globalOptions: readonly Option[] = [
   string("key", "File with the key of the client certificate"),
   string("cacert", "File with the certificate authorities that sign the servers' certificates"),
   string("credentials", "Folder from quorateutl cluster-key issue, in place of --cacert, --cert and --key"),
-  string("cluster-key", "The cluster key of the members, to act as the user root"),
+  string("cluster-key", "The cluster key of the members, to act as the user root; also QUORATE_CLUSTER_KEY"),
   bool("insecure-transport", "true", "Connect without TLS, unless a certificate or an https endpoint is given"),
   bool("insecure-skip-tls-verify", "false", "Do not verify the server's certificate; only for tests"),
   exact("user", "User name, or name:password; a missing password is asked for"),
@@ -107,6 +107,14 @@ export const globalOptions: readonly Option[] = [
   { name: "max-recv-bytes", kind: "int", fallback: "0", help: "Maximum size of a response in bytes; 0 means no limit" },
 ];
 
+/** `ETCDCTL_PEERS` stays unknown, because old versions of etcdctl had client URLs in it. */
+export const globalOptions: readonly Option[] = optionsWithVariables.toSpliced(1, 0, {
+  name: "peers",
+  kind: "list",
+  fallback: "",
+  help: "The --peers of quorate start, in place of --endpoints; also QUORATE_PEERS",
+});
+
 function valueText(options: Options, option: Option): string {
   if (option.kind === "list") return `[${options.strings(option.name).join(" ")}]`;
   if (option.kind === "duration") return `${options.number(option.name)}ms`;
@@ -120,7 +128,7 @@ function valueText(options: Options, option: Option): string {
 }
 
 function printOptions(io: Io, options: Options): void {
-  const names = globalOptions.map((option) => option.name).sort();
+  const names = optionsWithVariables.map((option) => option.name).sort();
   for (const name of names) {
     const option = options.find(name) as Option;
     const shown = hideSecret(name, valueText(options, option));
@@ -133,7 +141,7 @@ class GlobalOptions extends Options {
   readonly #all: Options;
 
   constructor(all: Options) {
-    super(globalOptions);
+    super(optionsWithVariables);
     this.#all = all;
   }
 
@@ -150,8 +158,14 @@ class GlobalOptions extends Options {
 export async function prepare(io: Io, options: Options, words: readonly string[]): Promise<Context> {
   takeVariables("ETCDCTL_", new GlobalOptions(options), io.variables, (text) => io.err(text));
   if (options.bool("debug")) printOptions(io, options);
-  if (options.string("discovery-srv") === "") return new Context(io, options, words);
-  return new Context(io, options, words, await (await import("./discovery.ts")).discoverEndpoints(io, options));
+  const winner = ["discovery-srv", "endpoints"].find((name) => options.given(name));
+  if (winner !== undefined && options.given("peers"))
+    io.err(`Warning: --peers has no effect, because --${winner} or its variable is set.\n`);
+  if (options.string("discovery-srv") !== "")
+    return new Context(io, options, words, await (await import("./discovery.ts")).discoverEndpoints(io, options));
+  if (!options.given("peers") && !Object.keys(io.variables).some((name) => /QUORATE_(PEERS|CLUSTER_KEY)/i.test(name)))
+    return new Context(io, options, words);
+  return new Context(io, options, words, await (await import("./member-settings.ts")).takeMemberSettings(io, options));
 }
 
 const quoratectl: Tool<Context> = {

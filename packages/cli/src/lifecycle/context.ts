@@ -2,7 +2,7 @@
 import { cleanSetting } from "@quorate/base";
 import type { ToolPorts } from "@quorate/member";
 import { ValueError, variableOf } from "@quorate/server";
-import { openToolPorts } from "@quorate/server/start";
+import { openToolPorts, settingsInFile } from "@quorate/server/start";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Option, Options } from "../pflag.ts";
 
@@ -20,15 +20,26 @@ export const accessOptions: readonly Option[] = [
   { name: "peer-key-file", kind: "string", fallback: "", help: "Key of --peer-cert-file" },
   { name: "peer-trusted-ca-file", kind: "string", fallback: "", help: "Authority of the peer certificates" },
   { name: "peer-auto-tls", kind: "bool", fallback: "false", help: "The members have --peer-auto-tls" },
+  {
+    name: "config-file",
+    kind: "string",
+    fallback: "",
+    help: "The configuration file of a member, with these settings",
+  },
 ];
 
-/** A flag that is not given comes from the variable that a member reads, so the settings of a member work here too. */
+/** A flag that is not given comes from the variable or the file that a member reads, so its settings work here too. */
 export async function contextOf(io: Io, options: Options): Promise<LifecycleContext> {
-  const variable = (name: string): string => cleanSetting(io.variables[variableOf(name)] ?? "");
+  let inFile: ReadonlyMap<string, string> = new Map();
+  const variable = (name: string): string =>
+    cleanSetting(io.variables[variableOf(name)] ?? "") || (inFile.get(name) ?? "");
   const text = (name: string): string => (options.given(name) ? options.string(name) : variable(name));
   const flag = (name: string): boolean =>
     options.given(name) ? options.bool(name) : /^(1|t|true)$/i.test(variable(name));
   try {
+    // Next to other peers, the variable may name the file of another cluster.
+    if (options.given("config-file") || (text("config-file") !== "" && text("peers") === ""))
+      inFile = await settingsInFile(text("config-file"), accessOptions);
     const ports = await openToolPorts({
       peers: text("peers"),
       clusterKey: text("cluster-key"),

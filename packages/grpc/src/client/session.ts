@@ -1,5 +1,5 @@
 /** The client's side of one HTTP/2 connection. */
-import type { Timer, ResponseMemory } from "@quorate/base";
+import { escapeControls, type ResponseMemory, type Timer } from "@quorate/base";
 import type { Socket } from "node:net";
 import { clientPreface, ErrorCode, Setting, streamIdMax } from "../h2/frames.ts";
 import type { FieldPairs } from "../h2/hpack-encoder.ts";
@@ -59,6 +59,7 @@ export class ClientSession extends Session {
     this.responseMemory = responseMemory;
     this.#owner = owner;
     this.#keepalive = keepalive;
+    this.takesEarlyGoAway = true;
     this.sender.output.put(clientPreface);
     this.announce([
       [Setting.enablePush, 0],
@@ -162,7 +163,9 @@ export class ClientSession extends Session {
   }
 
   protected onGoAway(lastStreamId: number, code: number, debug: string): void {
-    const reason = `the server is going away (code ${code}${debug === "" ? "" : `, ${debug}`})`;
+    const reason = !this.settingsSeen
+      ? `the server is not ready: ${escapeControls(debug)}`
+      : `the server is going away (code ${code}${debug === "" ? "" : `, ${debug}`})`;
     this.#drain(reason);
     for (const stream of [...this.streams.values()]) {
       if (stream.id <= lastStreamId || !(stream instanceof ClientStream)) continue;

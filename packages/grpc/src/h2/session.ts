@@ -28,6 +28,8 @@ export abstract class Session extends Connection {
   protected readonly decoder: HpackDecoder;
   protected readonly assembly: HeaderAssembly;
   protected settingsSeen = false;
+  /** A server that cannot serve yet may answer with GOAWAY alone, which has its reason. */
+  protected takesEarlyGoAway = false;
   #receiveWindow: number;
   #uncredited = 0;
   /** The stream of the current DATA frame. Undefined if its data is dropped. */
@@ -59,7 +61,7 @@ export abstract class Session extends Connection {
   // Frames
 
   onFrame(type: number, flags: number, streamId: number, bytes: Buffer, start: number, end: number): void {
-    if (!this.settingsSeen && type !== FrameType.settings) {
+    if (!this.settingsSeen && type !== FrameType.settings && !(this.takesEarlyGoAway && type === FrameType.goAway)) {
       throw new ConnectionError(ErrorCode.protocolError, "the first frame is not SETTINGS");
     }
     if (this.assembly.streamId !== 0 && type !== FrameType.continuation) {

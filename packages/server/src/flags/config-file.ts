@@ -86,7 +86,7 @@ function textOf(flag: FlagDefinition, value: YamlValue): string {
   }
   // This text can be a number, such as 1e6 revisions.
   if (flag.name === "auto-compaction-retention" && isNumber && !/^\d+$/.test(wordOf(value))) return String(parsed);
-  const isList = flag.kind !== "string" || flag.name === "initial-cluster";
+  const isList = flag.kind !== "string" || ["initial-cluster", "peers", "certificate-hosts"].includes(flag.name);
   return isList && Array.isArray(value) ? value.map(wordOf).join(",") : wordOf(value);
 }
 

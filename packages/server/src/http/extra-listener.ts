@@ -33,6 +33,18 @@ export interface ExtraListenerOptions extends Pick<TlsGateOptions, "endpoint"> {
   readonly tls: TlsGateOptions["policy"] | undefined;
   readonly handle: RequestListener;
   readonly budget: ConnectionBudget;
+  /** Returns what a client of gRPC is told. */
+  readonly whyNoGrpc?: () => string;
+}
+
+/**
+ * HTTP/2's GOAWAY, as the only frame. Without SETTINGS, no client counts the connection as usable, so none sends a call
+ * here while other endpoints serve.
+ */
+function goAwayFrame(reason: string): Buffer {
+  const frame = Buffer.concat([Buffer.alloc(17), Buffer.from(reason.slice(0, 1000))]);
+  frame.writeUInt8(7, frame.writeUIntBE(frame.length - 9, 0, 3));
+  return frame;
 }
 
 /** An HTTP/1.1 listener on a port without gRPC. */
@@ -46,6 +58,12 @@ export class ExtraListener {
     this.#options = options;
     this.#http = createServer(oneByOne(options.scheduler, options.handle));
     this.#connections = new HttpConnections(this.#http, options.scheduler.clock);
+    const { whyNoGrpc } = options;
+    if (whyNoGrpc === undefined) return;
+    this.#http.on("clientError", ({ code }: NodeJS.ErrnoException, socket: Socket) => {
+      if (code !== "HPE_PAUSED_H2_UPGRADE") socket.destroy();
+      else if (socket.writable) socket.end(goAwayFrame(whyNoGrpc())).setTimeout(1000, () => socket.destroy());
+    });
   }
 
   /** @returns the port number. @throws the listener's error. */
@@ -67,7 +85,7 @@ export class ExtraListener {
       endpoint,
       logger,
       clock: scheduler.clock,
-      protocols: ["http/1.1"],
+      protocols: this.#options.whyNoGrpc === undefined ? ["http/1.1"] : ["http/1.1", "h2"],
       onSecure: this.#serve,
     });
   }

@@ -12,6 +12,7 @@ import {
   type ServerConfig,
   withoutStart,
 } from "../flags/index.ts";
+import { urlText } from "./url-text.ts";
 
 /** Returns the address from which this machine reaches an endpoint. Nothing is sent. Undefined if there is no route. */
 export async function localAddressTo({
@@ -32,8 +33,6 @@ export async function localAddressTo({
 
 const isSocketFile = ({ scheme }: MemberUrl): boolean => scheme.startsWith("unix");
 const isWildcard = ({ host }: MemberUrl): boolean => host === "0.0.0.0" || host === "::" || host === "";
-export const urlText = (scheme: string, host: string, port: number): string =>
-  `${scheme}://${isIP(host) === 6 ? `[${host}]` : host}:${port}`;
 
 /** Returns the stored URLs that have a host and a port. */
 export function placesOf(urls: readonly string[] = []): MemberUrl[] {

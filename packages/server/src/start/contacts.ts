@@ -3,8 +3,8 @@ import { isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { settingItems } from "@quorate/base";
 import { hostLookups } from "@quorate/platform";
-import { ValueError } from "../flags/index.ts";
-import { urlText } from "../join/addresses.ts";
+import { ValueError } from "../flags/go-values.ts";
+import { urlText } from "../join/url-text.ts";
 
 export interface Contact {
   readonly scheme: "http" | "https";

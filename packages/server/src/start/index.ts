@@ -4,3 +4,4 @@ export { type OpenedBackup, openInitBackup } from "./init-backup.ts";
 export { startLine } from "./start-line.ts";
 export { openToolPorts, type PeerAccess } from "./tool-ports.ts";
 export { givenUpHosts } from "./given-up-hosts.ts";
+export { settingsInFile } from "./file-settings.ts";

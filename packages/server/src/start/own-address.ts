@@ -48,6 +48,13 @@ function contains(network: string, address: string): boolean {
   return subnet.check(address, family);
 }
 
+/** A foreign address in an own network is more likely a typo, or that of the machine which this one is a copy of. */
+export const isBehindNat = (host: string, networks: readonly string[]): boolean =>
+  isIP(host) !== 0 &&
+  !isLoopback(host) &&
+  networks.some((network) => isIP(addressIn(network)) === isIP(host) && !isLoopback(addressIn(network))) &&
+  !networks.some((network) => addressIn(network) === host || contains(network, host));
+
 const isLocal = ({ networks }: AddressFacts, address: string): boolean =>
   isLoopback(address) || networks.map(addressIn).includes(address);
 

@@ -1,11 +1,12 @@
 /** What `quorate start` requires of the flags, and its defaults. */
 import { isIP } from "node:net";
 import { settingItems } from "@quorate/base";
-import { hostName, isHost } from "@quorate/platform";
+import { hostName, isHost, localNetworks } from "@quorate/platform";
 import { type CompleteFlags, type GivenFlags, ValueError } from "../flags/index.ts";
-import { completeUrls, urlText } from "../join/addresses.ts";
+import { completeUrls } from "../join/addresses.ts";
+import { urlText } from "../join/url-text.ts";
 import { parseContacts } from "./contacts.ts";
-import { isLoopback, type Place } from "./own-address.ts";
+import { isBehindNat, isLoopback, type Place } from "./own-address.ts";
 
 type Problem = ReturnType<CompleteFlags>;
 
@@ -139,6 +140,8 @@ export function completeStartFlags(flags: GivenFlags, place: Place, isAbsent = f
   if (!flags.isGiven("name") || flags.string("name") === "") flags.set("name", hostName());
   const hasClientUrls = flags.isGiven("listen-client-urls") || flags.isGiven("advertise-client-urls");
   const defaults = ["listen-peer-urls", "listen-client-urls"].filter((name) => !flags.isGiven(name));
+  const typedUrls = flags.isGiven("initial-advertise-peer-urls") ? flags.urls("initial-advertise-peer-urls") : [];
+  const outer = typedUrls.map(({ host }) => host).filter((host) => isBehindNat(host, localNetworks()));
   const isClientTls = hasKey || flags.string("cert-file") !== "" || flags.bool("auto-tls");
   const problem =
     (hasKey ? keyProblem(flags) : undefined) ??
@@ -151,6 +154,14 @@ export function completeStartFlags(flags: GivenFlags, place: Place, isAbsent = f
   // The tools ask 127.0.0.1 by default. With a host name, the member listens at all addresses.
   if (!hasClientUrls && client !== undefined && isIP(client.host) !== 0 && !isLoopback(client.host))
     flags.set("listen-client-urls", `${client.text},${urlText(client.scheme, "127.0.0.1", client.port)}`);
+  for (const name of defaults) {
+    const url = flags.urls(name).find(({ host }) => outer.includes(host));
+    if (url === undefined) continue;
+    flags.set(name, urlText(url.scheme, isIP(url.host) === 6 ? "::" : "0.0.0.0", url.port));
+    flags.warn(
+      `${url.host} is in no network of this machine, as behind NAT, so port ${url.port} is open at all its addresses`,
+    );
+  }
   for (const name of isAbsent ? defaults : []) {
     const urls = flags.urls(name).map(({ scheme, port }) => urlText(scheme, "127.0.0.1", port));
     flags.set(name, [...new Set(urls)].join());

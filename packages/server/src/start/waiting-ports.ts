@@ -35,7 +35,7 @@ export async function openWaitingPorts(
     response.writeHead(status, { ...headers, Connection: "close" }).end(text);
   };
   const shared = { scheduler, logger, handle, budget: new ConnectionBudget(() => undefined) };
-  const clients = new ExtraListener({ ...shared, tls: tls.client, endpoint: "client" });
+  const clients = new ExtraListener({ ...shared, tls: tls.client, endpoint: "client", whyNoGrpc: () => host.reason });
   const metrics = new ExtraListener({ ...shared, tls: tls.metrics, endpoint: "metrics" });
   const peerUrls = config.listenPeerUrls.map((url) => url.text);
   const peers = await listenAsApplicant(peerUrls, routes, { clock: scheduler.clock, logger, tls: tls.peer });
