@@ -61,6 +61,7 @@ const entryPoints = `^packages/(${[
   "[^/]+/src/index\\.ts",
   "[^/]+/(src/)?(testing|conformance)/.*",
   "(api|client)/src/protocol\\.ts",
+  "server/src/start/contacts\\.ts",
   "client/src/concurrency/queue-rules\\.ts",
   "client/src/typed/(input|tls-settings)\\.ts",
   "doctor/src/finding\\.ts",
