@@ -143,4 +143,4 @@ groups:
         expr: increase(quorate_backup_holes_total[1h]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "A compaction has overtaken the backup of {{ $labels.job }}. Let the cluster keep a longer history"
+          summary: "A compaction has overtaken the backup of {{ $labels.job }}. Let the cluster keep more old revisions"

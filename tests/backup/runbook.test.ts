@@ -36,7 +36,7 @@ test.skipIf(!canPlayMachines)(
     await agent.waitForOutput(/following the cluster/, patient.timeoutMs);
     await machines.run("quoratectl put app/b 2; quoratectl del --prefix app/");
 
-    const [find, fromHistory] = blocksOf("undo.md", "From the cluster's history");
+    const [find, fromHistory] = blocksOf("undo.md", "From the cluster's old revisions");
     const hint = /--to-revision (\d+) is just before the deletion of 2 keys/.exec(
       (await machines.attempt(find)).stderr,
     );

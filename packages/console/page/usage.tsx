@@ -27,7 +27,7 @@ function Cells({ row, total }: { row: Amounts; total: Amounts }): JSX.Element {
 function Drawing({ total, prefixes, mostRevisions }: Usage): JSX.Element {
   return (
     <div class="usage">
-      <Table columns={["Prefix", "Keys", "Live", "History", "Share"]}>
+      <Table columns={["Prefix", "Keys", "Live", "Old revisions", "Share"]}>
         <tr>
           <th scope="row">All keys</th>
           <Cells row={total} total={total} />

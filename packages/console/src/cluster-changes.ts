@@ -123,7 +123,7 @@ export const clusterActions: Omit<Actions, "save" | "delete" | "undo" | "revoke"
     ];
     return {
       preview: async () => ({
-        title: `Drop the history before revision ${revision}`,
+        title: `Drop the revisions before revision ${revision}`,
         effects,
         command: ctl("compaction", "--physical", String(revision)),
       }),

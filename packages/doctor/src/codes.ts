@@ -62,7 +62,7 @@ export const findingCodes = {
       "A voter was added, but has never started or cannot be reached. It already counts for the quorum.",
     "name-unresolved": "The host name in a peer URL does not resolve.",
     "no-access": "This user may not read the directory.",
-    "no-compaction": "The history is large and was never compacted, so the database grows until it is full.",
+    "no-compaction": "Many old revisions were never compacted, so the database grows until it is full.",
     "peer-certificate-refused": "New connections between members fail because of a certificate.",
     "peer-port-weaker":
       "Users or certificates protect the client port, but strangers or clients can use the peer port.",

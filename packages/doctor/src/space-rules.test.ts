@@ -125,6 +125,7 @@ const history = (revision, keys, more = {}, compacted = 0) => ({
 const retention = (value) => ({ args: [`--auto-compaction-retention=${value}`] });
 const noCompaction = "warning no-compaction";
 const autoCompaction = "Give all members auto-compaction-mode=periodic and auto-compaction-retention=24h…";
+const nearQuota = (value) => ({ metrics: { ...history(0, 1).all.metrics, quorate_compact_near_quota: value } });
 const enabled = (value) => ({ metrics: { ...history(0, 1).all.metrics, quorate_auto_compaction_enabled: value } });
 const unknown = {
   name: noCompaction,
@@ -142,6 +143,12 @@ test.each([
         steps: [...compact(100_000), ...defrag("m2", "m3", "m1"), autoCompaction],
       },
     ],
+  ],
+  ["compaction near the quota is enough", history(100_000, 1, nearQuota(1)), []],
+  [
+    "a cluster of quorate start is offered the setting",
+    history(100_000, 1, nearQuota(0)),
+    [{ name: noCompaction, steps: ["$ ctl(m1,m2,m3) cluster set compact-near-quota=on"] }],
   ],
   ["99,999 revisions are in order", history(99_999, 1), []],
   ["a quarter of the quota needs a compaction", history(30, 10, { ...quota, ...sized(25 * mib) }), [noCompaction]],

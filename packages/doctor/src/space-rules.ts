@@ -8,9 +8,9 @@ import type { View } from "./prober.ts";
 const fullPart = 0.8;
 const freeBytesMin = 8 * 1024 * 1024;
 const freePart = 0.5;
-/** A store with this many revisions, or whose history takes this part of the quota, needs a compaction. */
-const historyRevisionsMin = 100_000;
-const historyPart = 0.25;
+/** A store with this many revisions, or whose old revisions take this part of the quota, needs a compaction. */
+const oldRevisionsMin = 100_000;
+const oldRevisionsPart = 0.25;
 
 export const isWasteful = (bytes: number, usedBytes: number): boolean =>
   usedBytes > 0 && bytes - usedBytes >= Math.max(freeBytesMin, bytes * freePart);
@@ -59,7 +59,7 @@ function compaction(c: Case): Step[] {
       command: c.ctlAt(view.endpoint.text, "snapshot", "save", `backup-${revision}.db`),
     },
     {
-      text: "Drop the history.",
+      text: "Drop the old revisions.",
       command: c.ctl(["compaction", "--physical", "--command-timeout=10m", String(revision)]),
     },
   ];
@@ -135,8 +135,8 @@ function plansCompaction(view: View): boolean | undefined {
   return retention === undefined ? undefined : /[1-9]/.test(retention);
 }
 
-/** @param isShrunk the steps of another finding already compact the history. */
-function historyFindings(c: Case, isShrunk: boolean): Finding[] {
+/** @param isShrunk the steps of another finding already compact. */
+function compactionFindings(c: Case, isShrunk: boolean): Finding[] {
   const telling = c.look.members.filter(({ view }) => view?.metrics !== undefined && view.status !== undefined);
   // Only the leader compacts.
   const member = telling.find(({ id }) => id === c.look.status.leader) ?? telling[0];
@@ -148,8 +148,8 @@ function historyFindings(c: Case, isShrunk: boolean): Finding[] {
   const revision = status.header?.revision ?? 0;
   const isPlanned = plansCompaction(member.view);
   const isLarge =
-    revision >= historyRevisionsMin ||
-    status.dbSizeInUse >= historyPart * (quotaOf(member) ?? Number.POSITIVE_INFINITY);
+    revision >= oldRevisionsMin ||
+    status.dbSizeInUse >= oldRevisionsPart * (quotaOf(member) ?? Number.POSITIVE_INFINITY);
   const nearQuota = metrics?.value("quorate_compact_near_quota");
   if (compacted > 0 || nearQuota === 1 || isPlanned === true || !isLarge || revision < 3 * keys) return [];
   const evidence = [`${counted(revision, "revision")} of ${counted(keys, "key")} take ${sizeText(status.dbSizeInUse)}`];
@@ -166,7 +166,7 @@ function historyFindings(c: Case, isShrunk: boolean): Finding[] {
     isPlanned === false ? remedy : [lookUp, ...remedy.map((step) => ({ ...step, onlyIf: "no retention is set" }))];
   return [
     warning("no-compaction", "", {
-      title: "the history was never compacted, so the database grows until it is full",
+      title: "the old revisions were never compacted, so the database grows until it is full",
       evidence,
       steps: nearQuota === 0 ? [setting] : steps,
     }),
@@ -187,11 +187,11 @@ export function spaceFindings(c: Case): Finding[] {
     steps: defragmentations(c, wasteful),
   });
   // The steps for the quota include those of the other two.
-  const history = historyFindings(c, quota.length > 0);
+  const uncompacted = compactionFindings(c, quota.length > 0);
   return [
     ...corruptFindings(c),
     ...quota,
-    ...history,
+    ...uncompacted,
     ...(wasteful.length > 0 && quota.length === 0 ? [free] : []),
     ...members.flatMap((member) => diskFindings(c, member)),
   ];

@@ -7,7 +7,7 @@ import { exact } from "./options.ts";
 export const usage: CtlCommand = {
   path: ["usage"],
   usage: "[snapshot-file]",
-  help: "Shows what fills the database: keys, live bytes and history by prefix, and the keys with the most revisions",
+  help: "Shows what fills the database: keys, live bytes and old revisions by prefix, and the keys with the most revisions",
   options: [
     exact("prefix", "Count only the keys with this prefix"),
     exact("separator", "The character that ends a prefix", "/"),

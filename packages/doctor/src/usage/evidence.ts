@@ -9,7 +9,7 @@ const childShareMin = 0.25;
 const isAboutQuota = ({ code }: Finding): boolean => code === "quota-nearly-full" || code === "alarm-nospace";
 
 const amountsText = ({ keys, liveBytes, historyBytes }: Amounts): string =>
-  `${sizeText(liveBytes)} in ${counted(keys, "key")}, and ${sizeText(historyBytes)} of history`;
+  `${sizeText(liveBytes)} in ${counted(keys, "key")}, and ${sizeText(historyBytes)} of old revisions`;
 
 function evidenceOf({ total, prefixes }: Usage): string[] {
   const lines = [`the database has ${amountsText(total)}; \`quoratectl usage\` shows more`];

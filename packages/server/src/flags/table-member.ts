@@ -140,7 +140,7 @@ export const memberFlags: readonly FlagDefinition[] = [
       "auto-compaction-retention",
       "string",
       "0",
-      "History that automatic compaction keeps. 0 disables automatic compaction.",
+      "Old revisions that automatic compaction keeps. 0 disables automatic compaction.",
     ],
     [
       "auto-compaction-mode",

@@ -22,7 +22,7 @@ interface Mark {
 }
 
 /**
- * The setting `compact-near-quota`. The leader reads the history from its oldest end, and adds up the values that each
+ * The setting `compact-near-quota`. The leader reads the revisions from the oldest one, and adds up the values that each
  * write has replaced. It compacts only as far as it must, and only if that frees enough.
  */
 export class QuotaCompactor {
@@ -74,7 +74,7 @@ export class QuotaCompactor {
     return false;
   }
 
-  /** Yields a mark for each slice of the history. A large revision gets several, of which the last one is complete. */
+  /** Yields a mark for each slice of the revisions. A large revision gets several, of which the last one is complete. */
   *#marks(last: number, bytesMax: number): Generator<Mark, void> {
     const { backend, machine } = this.#context.storage;
     let from = revisionBound(Math.max(0, machine.store.compactRevision) + 1);

@@ -23,7 +23,7 @@ function nextStep(member: Member, { path, message }: RefusedRequest, isCompacted
   if (path === KVMethods.compact) {
     const { revision } = decodeCompactionRequest(message);
     if (isCompacted || compactRevision >= newest) return [revision, "Nothing is left to compact up to there."];
-    return [revision, `To remove all history, run ${adviceHere(member, "compaction", String(newest))}.`];
+    return [revision, `To remove all old revisions, run ${adviceHere(member, "compaction", String(newest))}.`];
   }
   if (path === MaintenanceMethods.hashKV) {
     const command = adviceHere(member, "endpoint", "hashkv", `--rev=${compactRevision < newest ? newest : 0}`);
