@@ -13,6 +13,7 @@ import { commandsOf, patient, read, refusalOf } from "./commands.ts";
 import { cacheNames, startKubernetes } from "./control-plane.ts";
 import { allowsContainers, Host } from "./host.ts";
 import { buildImage } from "./image.ts";
+import { expectNamespaceUndone } from "./namespace-undo.ts";
 import type { Stored } from "./programs/objects.ts";
 import type { Testimony } from "./programs/witness.ts";
 
@@ -169,6 +170,9 @@ describe.skipIf(obstacle !== undefined)("in containers", () => {
     expect(await host.run("podman exec quorate-m3-1 quoratectl --command-timeout=1m get k")).toBe("k\nearlier\n");
     await compose("down --volumes");
   });
+
+  // It would also bring back the objects that other tests delete meanwhile.
+  test("undo brings a deleted namespace back, and the controllers keep it", inTurn, () => expectNamespaceUndone(host));
 
   // Both wait for most of their time.
   describe.concurrent("next to the story", separateTests);

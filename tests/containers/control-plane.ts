@@ -7,7 +7,7 @@ import type { Host } from "./host.ts";
 import { adminToken, apiUrl, hostAddress } from "./programs/objects.ts";
 
 const controllers =
-  "statefulset,job,deployment,replicaset,garbagecollector,serviceaccount,pvc-protection,disruption,root-ca-cert-publisher";
+  "namespace,statefulset,job,deployment,replicaset,garbagecollector,serviceaccount,pvc-protection,disruption,root-ca-cert-publisher";
 
 /** It has no labels for a topology, so it takes only the members with `spread.nodes=ScheduleAnyway`. */
 export const plainNode = "plain";
