@@ -13,14 +13,14 @@ export const usageText = `Usage:
   quorate help COMMAND                               Explain one command.
   quorate version                                    Print the version.
 
-With etcd's flags:
+  With etcd's flags:
 
   quorate [flags]                                    Start a member.
   quorate --config-file FILE                         Start a member with the settings of a YAML file.
   quorate join CLIENT_URL --name NAME [flags]        Start a new member of a running cluster.
   quorate grpc-proxy start, quorate gateway start    Run a proxy.
 
-quoratectl sends requests to a cluster. quorateutl makes the cluster key, and works on the files of stopped members.
+  quoratectl sends requests to a cluster. quorateutl makes the cluster key, and works on the files of stopped members.
 `;
 
 const closingText = `Each flag can also be set with an environment variable, for example --data-dir with ETCD_DATA_DIR.
