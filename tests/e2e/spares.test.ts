@@ -129,6 +129,7 @@ test(
     const { members, etcd, ctl, follow, founded } = await found(3, flagsOf);
     const [m1, , m3] = members;
     expect(founded).toMatch(/^m1 .* yes\nm2 .* no\nm3 .* no$/m);
+    await ctl("cluster set compact-near-quota=off");
     const put = (value: string) =>
       clientAt(m1)
         .keyspace("")

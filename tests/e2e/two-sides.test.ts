@@ -109,7 +109,7 @@ describe.runIf(canHaveOwnNetwork)("a cluster with a standby", { timeout: 240_000
       /calls only the members to which --peers leads/,
       "--peers x,y,z --listen-peer-urls https://192.0.2.1:2380",
     );
-    expect((await run("x", "quoratectl put k/clone 1")).code).toBe(1);
+    expect((await run("x", "quoratectl --endpoints 192.0.2.1:2379 put k/clone 1")).code).toBe(1);
     await wipe("x");
     await start(
       "x",

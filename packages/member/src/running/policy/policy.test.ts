@@ -52,6 +52,7 @@ test("reboots that are shorter than replace-after move no vote, and the settings
     "3",
     "5s",
     "",
+    "off",
   ]);
 });
 
