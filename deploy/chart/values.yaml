@@ -73,7 +73,7 @@ storage:
   size: 8Gi
   className: ""
 
-# How much history the members keep. "0" keeps all.
+# How long the members keep old revisions. "0" keeps all.
 autoCompactionRetention: 24h
 # More flags of `quorate start`, such as --quota-backend-bytes=4000000000.
 extraArgs: []

@@ -178,7 +178,7 @@ describe.skipIf(helm === undefined)("Helm", () => {
   });
 
   test.skipIf(promtool === undefined)(
-    "alerts fire for silent and for missing pods, whatever their names are",
+    "Prometheus alerts when pods do not answer or are missing, also with fullnameOverride",
     async () => {
       const { all } = await render(
         withBackup,

@@ -2,7 +2,7 @@
 export class BackupError extends Error {
   override readonly name = "BackupError";
   readonly advice: string | undefined;
-  /** Lines to show between the two. */
+  /** Lines to show between the message and the advice. */
   details: readonly string[] = [];
 
   constructor(message: string, advice?: string) {

@@ -1,7 +1,7 @@
 /** Times and periods as people type them. */
 import { BackupError } from "./errors.ts";
 
-/** Times that differ by less do not contradict each other. A revision that was not late is at most so much older. */
+/** The tolerance for times: between two clocks, and between a write and its arrival at an agent that follows. */
 export const skewMsMax = 5000;
 
 const minuteMs = 60_000;

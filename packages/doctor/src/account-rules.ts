@@ -14,7 +14,7 @@ export function accountFindings(c: Case): Finding[] {
       ),
       steps: [
         { text: "Find the client's name and its keys.", command: c.ctl(["top"]) },
-        { text: "Restart or mend that client. If it needs that much, raise --memory-limit of the member." },
+        { text: "Restart or fix that client. If it needs that much, raise --memory-limit of the member." },
       ],
     });
   });

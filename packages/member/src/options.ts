@@ -53,7 +53,7 @@ export interface MemberOptions {
   readonly quotaBytes: number;
   /** `quorate init` has created the files at this start. */
   readonly isJustFounded?: boolean;
-  /** A flag compacts by a retention, so `compact-near-quota` rests. */
+  /** `--auto-compaction-retention` is set, so `compact-near-quota` does nothing. */
   readonly hasRetention?: boolean;
   /** With so many leases, this member refuses to grant more. Default: no limit. */
   readonly leasesMax?: number;

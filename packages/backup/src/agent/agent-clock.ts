@@ -2,7 +2,7 @@ import type { Clock, Logger } from "@quorate/base";
 
 /** A smaller change of the wall clock counts as a correction. */
 const jumpMsMin = 2000;
-/** A jump that lasts so long was meant. */
+/** If the wall clock does not jump back within this time, the agent accepts the new time. */
 const settleMs = 60_000;
 
 /** The time is one of the two. They are equal unless the wall clock has just jumped. */
@@ -17,7 +17,7 @@ export const isInDoubt = ({ earliestMs, latestMs }: Reading): boolean => earlies
 export class AgentClock {
   readonly #clock: Pick<Clock, "nowMs" | "wallMs">;
   readonly #logger: Logger;
-  /** Of the wall clock from the monotonic one. */
+  /** The wall time minus the monotonic time. */
   #offsetMs: number;
   #jump: { readonly offsetMs: number; readonly atMs: number } | undefined;
 

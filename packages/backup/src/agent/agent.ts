@@ -21,7 +21,7 @@ import { startWithSnapshot } from "./fresh-start.ts";
 import { Upkeep } from "./upkeep.ts";
 
 const retryMs = { min: 250, max: 5000 } as const;
-/** A cluster cannot be emptied, pass the old revision and compact it within this time. */
+/** An assumption: within this time, no cluster is emptied, passes its old revision, and compacts it. */
 const followingMs = 5000;
 const outline = { isOutline: true } as const;
 
@@ -158,7 +158,7 @@ class Agent {
         if (!signal.aborted) failures.add(error);
       }
     }
-    // Without them, the next agent only prunes later.
+    // A failure is harmless: without the stored ages, the next agent prunes later.
     await this.#upkeep.storeAges().catch(() => undefined);
   }
 }

@@ -17,7 +17,7 @@ export interface AgentContext extends Work {
   readonly keepMs: number | undefined;
   /** Between two uploads of events. */
   readonly intervalMs: number;
-  /** A watch that is behind, and delivers nothing for so long, is replaced by a snapshot. */
+  /** A watch that is behind, and delivers nothing for this time, is replaced by a snapshot. */
   readonly stallMs: number;
   readonly snapshotIntervalMs: number;
   readonly acceptedClusterId: string | undefined;

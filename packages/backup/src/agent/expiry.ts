@@ -14,7 +14,7 @@ export class Ages {
   /** By the monotonic clock. */
   #bornMs: ReadonlyMap<string, number> = new Map();
 
-  /** @param nowMs after the reading of both others. */
+  /** @param nowMs a time after `histories` and `stored` were read. */
   see(histories: readonly History[], stored: Numbers, nowMs: number): void {
     const aged = histories.flatMap(({ pieces, unfinished }) => [
       ...snapshotsOf(pieces),

@@ -82,7 +82,7 @@ interface Verifying {
   readonly target: Target;
   readonly client: Client;
   readonly work: Waiting;
-  /** The check tells why there is none. */
+  /** What the backup must contain, or a check that says why this is unknown. */
   readonly goal: Goal | Check;
 }
 
@@ -118,7 +118,7 @@ const checkNewest = (verifying: Verifying, histories: readonly History[]): Promi
     return [failed(`${error.message}. ${error.advice}`)];
   });
 
-/** A large snapshot and the pause after it take less. */
+/** This leaves time for a large snapshot and the pause after it. */
 const snapshotDelayMsMax = 3_600_000;
 
 /** A snapshot that hangs leaves no note, but the events go on. */

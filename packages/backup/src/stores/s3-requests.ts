@@ -80,7 +80,7 @@ export class S3Requests {
   readonly #location: S3Location;
   readonly #access: S3Access;
   readonly #patience: Patience;
-  /** Until then, a failure may come from a typo, which should show soon. */
+  /** Before the first answer, a failure may come from a typo, so requests give up sooner. */
   #hasAnswered = false;
 
   constructor(location: S3Location, patience: Patience) {

@@ -20,7 +20,7 @@ export interface Search {
   readonly isComplete: boolean;
 }
 
-/** A deletion whose last value was marked has its key. */
+/** `key` is set only if the last value of the key was marked for deletion. */
 type Found = Deletion & { readonly key?: Uint8Array };
 
 function toFound({ kv: { key, modRevision: deleted }, prevKv }: WatchEvent): Found {

@@ -10,7 +10,7 @@ import { CommandError, Exit } from "../io.ts";
 import { consoleLogger } from "../utl/console-logger.ts";
 import { badArgs, expectArguments, formOf, givenText, withWork } from "./invocation.ts";
 
-/** The alert for an old backup, and the wait of `verify`, count on it. */
+/** The alert for an old backup, and the wait of `verify`, assume this limit. */
 const intervalMsMax = 60_000;
 const stallMs = 30_000;
 /** The agent repeats each job by itself, and logs a failure only after this time. */

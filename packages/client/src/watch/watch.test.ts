@@ -227,7 +227,7 @@ test("when a watch continues at a member that lags, events are not repeated and 
   expect(revisions(await watch.next())).toEqual([9]);
 });
 
-test("a watch asks for fragments only after a response was too large, and fails if a fragment is too", async () => {
+test("a watch asks for fragments only after a response was too large, and fails if a fragment is also too large", async () => {
   const one = fakeCluster(["a:1"]);
   const { watch, served } = await watching(one, { key, startRevision: 1 });
   const tooLarge = "grpc: received message larger than max (20 vs. 10)";

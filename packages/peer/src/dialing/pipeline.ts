@@ -9,7 +9,7 @@ import { Redial } from "./redial.ts";
 
 /** Posts single messages to a peer without a stream, or to a sender that is not a known member. */
 export class Pipeline {
-  /** Of a closed port. A process that starts there opens its streams, which resets this. */
+  /** Spaces the heartbeats to a closed port. The pause ends when a process there opens its streams. */
   readonly refusals: Redial;
   readonly #peer: PeerContext;
   readonly #queue: Message[] = [];

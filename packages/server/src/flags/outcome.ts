@@ -26,7 +26,7 @@ export interface FlagProblem {
 
 export type ServerCommand =
   | { readonly kind: "serve"; readonly config: ServerConfig; readonly notices: readonly Notice[] }
-  /** Print both, exit 0. */
+  /** Print `stdout`, exit 0. */
   | { readonly kind: "help"; readonly stdout: string }
   /** Print `versionText`, exit 0. */
   | { readonly kind: "version" }

@@ -10,7 +10,7 @@ import { failCall, signalOf } from "@quorate/calls";
 import type { CallContext, ServiceRoutes } from "../calls/context.ts";
 import { TrafficSample } from "../traffic/sample.ts";
 
-/** Each of them adds work to every call. */
+/** Each running sample adds work to every call. */
 const samplesMax = 8;
 
 async function takeSample(context: CallContext, durationMs: number, signal: AbortSignal): Promise<TrafficResponse> {

@@ -48,7 +48,7 @@ function contains(network: string, address: string): boolean {
   return subnet.check(address, family);
 }
 
-/** A foreign address in an own network is more likely a typo, or that of the machine which this one is a copy of. */
+/** True for an address outside all networks of this machine. Inside one, a foreign address suggests a typo or a clone. */
 export const isBehindNat = (host: string, networks: readonly string[]): boolean =>
   isIP(host) !== 0 &&
   !isLoopback(host) &&

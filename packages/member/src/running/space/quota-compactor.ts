@@ -8,7 +8,7 @@ import type { MemberContext } from "../context.ts";
 import type { Requests } from "../requests/requests.ts";
 import { marginBytes } from "./verdict.ts";
 
-/** A revision that is older is no longer spared for watchers. */
+/** The newest revisions stay for watchers for at least this time. */
 const recentMs = 300_000;
 const slice = { rows: 500, bytes: 1024 * 1024 } as const;
 /** Shares of the margin. */
