@@ -10,7 +10,7 @@ readinessProbe:
       - >-
         http.get(process.argv[1], async (response) => {
         const [, seconds] = /^quorate_backup_complete_timestamp_seconds (.+)/m.exec((await response.toArray()).join(""));
-        process.exit(Date.now() / 1000 - seconds < 120 ? 0 : 1); })
+        process.exit(Math.abs(Date.now() / 1000 - seconds) < 120 ? 0 : 1); })
       - {{ printf "http://%s:%s/metrics" (first . | default "127.0.0.1") (last .) | quote }}
   timeoutSeconds: 10
 {{- end }}

@@ -278,6 +278,8 @@ test.each([
   [{ lostAfter: 5 }, [2, 6], [2, 5], "undo"],
   [{ lostAfter: 5 }, [], [2, 5], "undo"],
   [{ lostAfter: 5 }, [2, 6], [2, 9], "changed"],
+  [{ lostAfter: 5 }, [2, 6], [], "changed"],
+  [{ lostAfter: 5 }, [], [2, 9], "changed"],
   [{ lostAfter: 5 }, [2, 5], [2, 9], "leave"],
   [{ lostAfter: 5 }, [2, 5], [], "leave"],
   [{ lostAfter: 5 }, [], [6, 6], "leave"],

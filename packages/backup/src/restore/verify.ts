@@ -1,7 +1,7 @@
 /** Finds today what would fail on the day of a restore. */
 import { encodeKeyValue, KvError } from "@quorate/api";
 import { check } from "@quorate/backend";
-import { bytesOfText, goQuoteBytes, textOfBytes } from "@quorate/base";
+import { bytesOfText, errorText, goQuoteBytes, textOfBytes } from "@quorate/base";
 import { type Client, ClientError, isTemporary, Status } from "@quorate/client";
 import { NodeDisk } from "@quorate/platform";
 import { allKeys, type ClusterHead, isCompactedError, readHead, readKeys } from "../cluster.ts";
@@ -24,13 +24,13 @@ const seeLog = "See whether `quoratectl backup run` is running, and read its log
 /** What the cluster had when the check began. */
 interface Goal extends ClusterHead {
   readonly atMs: number;
-  /** 0 for etcd 3.4, and for a user who may not read it. */
-  readonly authRevision: number;
+  /** Or why it is unknown, as with etcd 3.4, and for a user who may not read it. */
+  readonly authRevision: number | string;
 }
 
 async function readGoal(client: Client, { signal }: Work): Promise<Goal> {
   const [atMs, head] = [Date.now(), await readHead(client, signal)];
-  const { authRevision } = await client.auth.status({ signal }).catch(() => ({ authRevision: 0 }));
+  const authRevision = await client.auth.status({ signal }).then((status) => status.authRevision, errorText);
   return { ...head, atMs, authRevision };
 }
 
@@ -105,6 +105,13 @@ async function checkState({ target, client, work, goal }: Verifying, history: Hi
   if (age.level !== "ok") return [...checks, age];
   const comparison = await compare(client, revision, rows, work).catch((error: unknown) => notCompared(client, error));
   if (comparison.level === "error") return [...checks, comparison];
+  if (typeof goal.authRevision === "string")
+    return [
+      ...checks,
+      comparison,
+      age,
+      { level: "warning", text: `users and roles were not compared: ${goal.authRevision}` },
+    ];
   return [
     ...checks,
     comparison,

@@ -34,8 +34,11 @@ export function select(
     return past === undefined || past.createRevision === now.createRevision ? "leave" : "createdAgain";
   // The cluster has not touched this key since, so the difference comes from a lost write.
   if (lostAfter === undefined || (now !== undefined && now.modRevision <= lostAfter)) return "undo";
-  if (past === undefined || past.modRevision <= lostAfter) return "leave";
-  return now === undefined ? "undo" : "changed";
+  // If a key from the shared time is missing on one side, that side has deleted it.
+  const wasShared = [past, now].some((one) => one !== undefined && one.createRevision <= lostAfter);
+  if (past === undefined) return wasShared ? "changed" : "leave";
+  if (past.modRevision <= lostAfter) return "leave";
+  return now === undefined && !wasShared ? "undo" : "changed";
 }
 
 export interface UndoPlan {
