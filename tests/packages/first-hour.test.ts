@@ -77,6 +77,20 @@ describe.runIf(canHaveOwnNetwork)("the first hour", { timeout: 300_000 }, () => 
     await local.waitForOutput(/ready to serve/, patient.timeoutMs);
     expect(await said("desk", `${variables} quoratectl get greeting`)).toBe("");
     await local.stop();
+    const drop = (verb: string) =>
+      machines["desk"].run("sh", "-c", `iptables ${verb} INPUT -p tcp --dport 2379 -j DROP`);
+    await drop("-A");
+    await said("desk", `${variables} ETCDCTL_DIAL_TIMEOUT=1s ETCDCTL_COMMAND_TIMEOUT=3s quoratectl del greeting`, 1);
+    await drop("-D");
+  });
+
+  test("a health check with the variables fails while the member of its machine is down, also if they do not list it", async () => {
+    const refuse = (verb: string) =>
+      machines["a"].run("sh", "-c", `iptables ${verb} INPUT -p tcp --dport 2379 -j REJECT`);
+    await refuse("-A");
+    const line = `${variables} QUORATE_PEERS=b ETCDCTL_DIAL_TIMEOUT=5s ETCDCTL_COMMAND_TIMEOUT=5s quoratectl endpoint health`;
+    expect(await said("a", line, 1)).toContain("https://a:2379 is unhealthy");
+    await refuse("-D");
   });
 
   test("overwrites of one key never fill the quota of a new cluster", async () => {
@@ -97,8 +111,19 @@ describe.runIf(canHaveOwnNetwork)("the first hour", { timeout: 300_000 }, () => 
       patient.timeoutMs,
     );
     expect(await said("desk", "quoratectl --endpoints 198.51.100.7:4001 put k v", 1)).toContain("not ready: ");
-    expect(await said("desk", "quorate init --config-file nat.yaml --timeout 1m")).toContain("Founded cluster");
+    expect(await said("desk", "QUORATE_PEERS=a,b,c quorate init --config-file nat.yaml --timeout 1m")).toContain(
+      "Founded cluster",
+    );
     await waitFor("a put", () => said("desk", "quoratectl --peers 198.51.100.7 put k v"), patient);
+  });
+
+  test("a member without a key does not listen at all addresses while its private address is missing", async () => {
+    const line =
+      "quorate start --insecure --peers 10.9.0.1 --data-dir /late --initial-advertise-peer-urls http://10.9.0.1:5380";
+    const member = spawn("desk", line);
+    await member.waitForOutput(/behind NAT, add --listen-peer-urls http:\/\/0.0.0.0:5380/, patient.timeoutMs);
+    await member.waitForOutput(/cannot assign|EADDRNOTAVAIL|waits for/, patient.timeoutMs);
+    expect((await machines["desk"].run("ss", "-ltn")).stdout).not.toContain("0.0.0.0:5380");
   });
 
   test("quorate answers help and version, and names the command for a typo", async () => {

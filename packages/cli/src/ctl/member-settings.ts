@@ -10,17 +10,18 @@ import { text as readText } from "node:stream/consumers";
 import type { SecureContext } from "node:tls";
 import { cleanSetting, errorText, typedVariableName } from "@quorate/base";
 import { parseEndpoint } from "@quorate/client";
-import { parseContacts, resolveContacts } from "@quorate/server/contacts";
+import { isOnThisMachine, parseContacts, resolveContacts } from "@quorate/server/contacts";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Option, Options } from "../pflag.ts";
 import { tlsFileFlags } from "./credentials.ts";
 
-type Answer = "connected" | "absent" | "other";
+/** `other`: a connection without the awaited event. */
+type Answer = "connected" | "refused" | "unknown" | "other";
 
 async function answerOf(socket: Socket, event: string, signal: AbortSignal): Promise<Answer> {
   let isThere = false;
   socket.on("error", () => undefined).once("connect", () => (isThere = true));
-  const failed = (): Answer => (isThere && !signal.aborted ? "other" : "absent");
+  const failed = (): Answer => (signal.aborted ? "unknown" : isThere ? "other" : "refused");
   const answer = await once(socket, event, { signal }).then((): Answer => "connected", failed);
   // An orderly end leaves no warning in the log of the member.
   if (answer === "connected") socket.resume().end().unref();
@@ -42,7 +43,7 @@ async function fitsKey(path: string, endpoints: readonly string[], timeoutMs: nu
       "secureConnect",
       signal,
     );
-    if (answer === "absent") throw new Error(`${text} does not answer`);
+    if (answer === "refused" || answer === "unknown") throw new Error(`${text} does not answer`);
     return answer === "connected";
   });
   return await Promise.any(answers).catch(() => true);
@@ -79,17 +80,21 @@ async function peerContextOf(file: string): Promise<SecureContext> {
 }
 
 /** A machine that no answer lists gets the default of `quorate start`: the port below its peer port. */
-async function clientUrlsOf(peers: string, isTls: boolean, keyPath: string, timeoutMs: number): Promise<string[]> {
+async function clientUrlsOf(peers: string, isTls: boolean, options: Options, timeoutMs: number): Promise<string[]> {
+  const keyPath = options.string("cluster-key");
   const urls = await resolveContacts(parseContacts(peers, isTls), timeoutMs);
   const context = keyPath === "" ? undefined : await peerContextOf(keyPath);
   // The credentials of a client do not open the peer port.
   const [asked, signal] = [isTls && context === undefined ? [] : urls, AbortSignal.timeout(timeoutMs)];
   const members = await Promise.any(asked.map((url) => membersAt(url, context, signal))).catch(() => []);
-  return urls.map(
+  // The health check of a member that is down must not pass on the word of the others.
+  const local = options.given("peers") ? [] : members.filter(({ peerURLs }) => peerURLs.some(isOnThisMachine));
+  const listed = urls.map(
     (url) =>
       members.find(({ peerURLs }) => peerURLs.includes(url))?.clientURLs?.[0] ??
       url.replace(/\d+$/, (port) => String(Number(port) - 1)),
   );
+  return [...new Set([...listed, ...local.flatMap(({ clientURLs }) => clientURLs?.[0] ?? [])])];
 }
 
 /** Sets `--cluster-key` if its variable applies. @returns the endpoints. @throws CommandError */
@@ -100,7 +105,7 @@ export async function takeMemberSettings(io: Io, options: Options): Promise<read
   const key = hasOwnTls ? "" : variable("QUORATE_CLUSTER_KEY");
   const takeKey = (): void => options.set(options.find("cluster-key") as Option, key);
   const lacksLocal = async (): Promise<boolean> =>
-    (await answerOf(connect(2379, "127.0.0.1"), "connect", AbortSignal.timeout(timeoutMs))) === "absent";
+    (await answerOf(connect(2379, "127.0.0.1"), "connect", AbortSignal.timeout(timeoutMs))) === "refused";
   if (
     options.given("endpoints") ||
     !(options.given("peers") || (variable("QUORATE_PEERS") !== "" && (await lacksLocal())))
@@ -113,7 +118,7 @@ export async function takeMemberSettings(io: Io, options: Options): Promise<read
   if (key !== "") takeKey();
   const peers = options.given("peers") ? options.strings("peers").join() : variable("QUORATE_PEERS");
   const isTls = hasOwnTls || key !== "" || /https:/i.test(peers);
-  return await clientUrlsOf(peers, isTls, options.string("cluster-key"), timeoutMs).catch((error: unknown) => {
+  return await clientUrlsOf(peers, isTls, options, timeoutMs).catch((error: unknown) => {
     throw new CommandError(Exit.badArgs, errorText(error));
   });
 }

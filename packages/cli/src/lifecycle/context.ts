@@ -31,8 +31,12 @@ export const accessOptions: readonly Option[] = [
 /** A flag that is not given comes from the variable or the file that a member reads, so its settings work here too. */
 export async function contextOf(io: Io, options: Options): Promise<LifecycleContext> {
   let inFile: ReadonlyMap<string, string> = new Map();
+  const inVariable = (name: string): string => cleanSetting(io.variables[variableOf(name)] ?? "");
+  // The shell may have the variables of another cluster than the file that was just typed.
   const variable = (name: string): string =>
-    cleanSetting(io.variables[variableOf(name)] ?? "") || (inFile.get(name) ?? "");
+    options.given("config-file")
+      ? (inFile.get(name) ?? inVariable(name))
+      : inVariable(name) || (inFile.get(name) ?? "");
   const text = (name: string): string => (options.given(name) ? options.string(name) : variable(name));
   const flag = (name: string): boolean =>
     options.given(name) ? options.bool(name) : /^(1|t|true)$/i.test(variable(name));

@@ -2,9 +2,10 @@
 import { isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { settingItems } from "@quorate/base";
-import { hostLookups } from "@quorate/platform";
+import { hostLookups, hostName, localAddresses } from "@quorate/platform";
 import { ValueError } from "../flags/go-values.ts";
 import { urlText } from "../join/url-text.ts";
+import { isSameHost } from "./own-address.ts";
 
 export interface Contact {
   readonly scheme: "http" | "https";
@@ -14,6 +15,12 @@ export interface Contact {
 
 const [clientPort, peerPort] = [2379, 2380];
 const pattern = /^(?:(?<scheme>https?):\/\/)?(?:\[(?<v6>[\da-f:.]+)\]|(?<name>\w[\w.-]*))(?::(?<port>\d{1,5}))?\/?$/;
+
+/** Asks no resolver, so it does not know other names of this machine. */
+export function isOnThisMachine(peerUrl: string): boolean {
+  const { v6, name: host = v6 } = pattern.exec(peerUrl)?.groups ?? {};
+  return host !== undefined && (localAddresses().includes(host) || isSameHost(hostName(), host));
+}
 
 function parseContact(text: string, isTls: boolean): Contact {
   const wanted = isTls ? "https" : "http";

@@ -55,6 +55,10 @@ export const isBehindNat = (host: string, networks: readonly string[]): boolean 
   networks.some((network) => isIP(addressIn(network)) === isIP(host) && !isLoopback(addressIn(network))) &&
   !networks.some((network) => addressIn(network) === host || contains(network, host));
 
+const privateNetworks = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"];
+
+export const isPrivate = (host: string): boolean => privateNetworks.some((network) => contains(network, host));
+
 const isLocal = ({ networks }: AddressFacts, address: string): boolean =>
   isLoopback(address) || networks.map(addressIn).includes(address);
 

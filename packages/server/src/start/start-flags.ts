@@ -6,7 +6,7 @@ import { type CompleteFlags, type GivenFlags, ValueError } from "../flags/index.
 import { completeUrls } from "../join/addresses.ts";
 import { urlText } from "../join/url-text.ts";
 import { parseContacts } from "./contacts.ts";
-import { isBehindNat, isLoopback, type Place } from "./own-address.ts";
+import { isBehindNat, isLoopback, isPrivate, type Place } from "./own-address.ts";
 
 type Problem = ReturnType<CompleteFlags>;
 
@@ -157,10 +157,14 @@ export function completeStartFlags(flags: GivenFlags, place: Place, isAbsent = f
   for (const name of defaults) {
     const url = flags.urls(name).find(({ host }) => outer.includes(host));
     if (url === undefined) continue;
-    flags.set(name, urlText(url.scheme, isIP(url.host) === 6 ? "::" : "0.0.0.0", url.port));
-    flags.warn(
-      `${url.host} is in no network of this machine, as behind NAT, so port ${url.port} is open at all its addresses`,
-    );
+    const everywhere = urlText(url.scheme, isIP(url.host) === 6 ? "::" : "0.0.0.0", url.port);
+    const absence = `${url.host} is in no network of this machine`;
+    // The private network may be the only protection of the port, and may just be late in a boot.
+    if (!hasKey && isPrivate(url.host)) flags.warn(`${absence}; behind NAT, add --${name} ${everywhere}`);
+    else {
+      flags.set(name, everywhere);
+      flags.warn(`${absence}, as behind NAT, so port ${url.port} is open at all its addresses`);
+    }
   }
   for (const name of isAbsent ? defaults : []) {
     const urls = flags.urls(name).map(({ scheme, port }) => urlText(scheme, "127.0.0.1", port));
