@@ -71,14 +71,17 @@ export class Machines {
     return machines;
   }
 
-  /** Does the same with `quorate start`, as docs/operations.md says. */
-  static async found(scope: Scope, electionMs = 500): Promise<Machines> {
+  /** Does the same with `quorate start`, as docs/operations.md says. @param program `quorate` of another release. */
+  static async found(scope: Scope, electionMs = 500, program?: string): Promise<Machines> {
     const machines = new Machines(scope, await freePorts(2));
     machines.#electionMs = electionMs;
-    await machines.run(blocksOf("../cluster-key.md")[0] ?? "");
+    if (program !== undefined) for (const name of names) machines.programs.set(name, program);
+    const run = (block = ""): Promise<string> =>
+      machines.run(program === undefined ? block : block.replaceAll(/^quorate\w*/gm, `${dirname(program)}/$&.mjs`));
+    await run(blocksOf("../cluster-key.md")[0]);
     for (const name of names) await machines.add(name);
     for (const name of names) await machines.process(name).waitForOutput(/waits for its cluster/, 60_000);
-    await machines.run(blocksOf("../operations.md", "Found the cluster")[0] ?? "");
+    await run(blocksOf("../operations.md", "Found the cluster")[0]);
     return machines;
   }
 
