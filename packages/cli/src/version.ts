@@ -4,7 +4,7 @@
  */
 export const etcdVersion = "3.6.14";
 export const etcdVersionLine = "3.6";
-export const quorateVersion = "0.2.0";
+export const quorateVersion = "0.3.0";
 
 /** Returns the text of `quorate --version`: etcd's lines first, because tools parse them, then Quorate's. */
 export function serverVersionText(nodeVersion: string, platform: string, arch: string): string {
