@@ -2,7 +2,7 @@
 import { check } from "@quorate/backend";
 import { emptyBytes, equalBytes, errorText, noMember, toHex, utf8Encode } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
-import { type Member, openMember, Storage } from "@quorate/member";
+import { type Member, openMember, Storage, storedMember } from "@quorate/member";
 import { EntryType, type HardState } from "@quorate/raft";
 import type { DiskImage } from "./disk-image.ts";
 import { type Guarantees, isBehind, type LogEnd } from "./guarantees.ts";
@@ -45,6 +45,8 @@ export async function inspect(
   let storage: Storage;
   try {
     checkDatabase(disk, "before the start");
+    // `quorate start` first reads its name and its address from the files.
+    await clock.finish(storedMember(memberOptions(setting), portsOf(setting, clock, disk)));
     storage = await clock.finish(openMember(memberOptions(setting), portsOf(setting, clock, disk)));
   } catch (error) {
     if (error instanceof Fault) return { refused: undefined, fault: error.message, ...nothing };

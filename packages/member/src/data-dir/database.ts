@@ -176,6 +176,8 @@ function leaseTtlSecondsMin({ electionMs, heartbeatMs }: MemberOptions): number 
 
 /** Returns the newest revision in the database, or 0 if it has no rows. */
 export function newestRevision({ batch }: Backend): number {
+  // A first start that was interrupted leaves a database without buckets.
+  if (batch.bucket(utf8Encode("key")) === undefined) return 0;
   const cursor = batch.cursor(utf8Encode("key"));
   return cursor.last() ? mainOf(cursor.key) : 0;
 }

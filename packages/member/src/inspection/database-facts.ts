@@ -90,7 +90,8 @@ export async function readDatabaseFacts(ports: OfflinePorts, path: string): Prom
     const applied = new AppliedState(tables.meta);
     if (applied.confState !== undefined) membership.adoptConfState(applied.confState);
     const revision = newestRevision(backend);
-    const hasRows = (bucket: string): boolean => backend.batch.cursor(utf8Encode(bucket)).last();
+    const hasRows = (bucket: string): boolean =>
+      backend.batch.bucket(utf8Encode(bucket)) !== undefined && backend.batch.cursor(utf8Encode(bucket)).last();
     // A restore writes one entry for each member.
     const isRestored = applied.term === 1 && applied.index === membership.list().length;
     return {
