@@ -11,7 +11,7 @@ import type {
   Scheduler,
 } from "@quorate/base";
 import type { Message } from "@quorate/raft";
-import type { RaftRequest, Span } from "@quorate/state";
+import type { RaftRequest, Span, OwnRow } from "@quorate/state";
 
 /** Settings of a member. Durations are in milliseconds, sizes in bytes. */
 export interface MemberOptions {
@@ -51,8 +51,8 @@ export interface MemberOptions {
   /** Length of this pause. Default: 10 ms. */
   readonly compactionSleepMs?: number;
   readonly quotaBytes: number;
-  /** `quorate init` has created the files at this start. */
-  readonly isJustFounded?: boolean;
+  /** The member publishes these if `quorate init` has created its files at this start. */
+  readonly foundingRows?: readonly OwnRow[];
   /** `--auto-compaction-retention` is set, so `compact-near-quota` does nothing. */
   readonly hasRetention?: boolean;
   /** With so many leases, this member refuses to grant more. Default: no limit. */

@@ -16,6 +16,9 @@ export interface Span {
   readonly revision: number;
 }
 
+/** A leader begins its term with an empty entry. A first start, a restore and a recovery do not. */
+export const isByOperator = ({ from, markIndex }: Span): boolean => markIndex === from;
+
 /** The oldest spans tell two first starts apart for ever. The newest ones find forks. */
 const kept = { oldest: 8, all: 128 } as const;
 /** Requests have their ID at one of their ends. */

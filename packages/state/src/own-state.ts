@@ -13,7 +13,7 @@
  * decide the outcome of an entry that etcd applies too.
  */
 import { type ClusterId, hexId, type LogIndex, type MemberId, type Term, utf8Decode, utf8Encode } from "@quorate/base";
-import { Lineage, spansFromJson, spansToJson } from "./lineage.ts";
+import { isByOperator, Lineage, spansFromJson, spansToJson } from "./lineage.ts";
 import type { Table } from "./ports.ts";
 
 export const ownBucketName = "quorate";
@@ -80,8 +80,22 @@ export const pendingKind = "pending";
 /** A learner with a row of this kind has joined as a spare, or has been a voter. */
 export const spareKind = "spare";
 
-/** A cluster that was restored from a backup of Quorate has this row: "<cluster ID> <revision>" of the backup. */
+/**
+ * A cluster that was restored from a backup of Quorate has this row: "<cluster ID> <revision>" of the backup, and
+ * " <mark>:<revision>" of the span of each recovery in its past.
+ */
 export const restoredFromKey = "restored-from";
+
+function recoveriesIn(lineageText: string): string[] {
+  try {
+    const spans = spansFromJson(JSON.parse(lineageText));
+    return spans
+      .filter((span) => span.term > 1 && isByOperator(span))
+      .map(({ mark, revision }) => `${mark}:${revision}`);
+  } catch {
+    return [];
+  }
+}
 
 /** Returns the key of a row that ends with its member. */
 export const memberKey = (kind: string, id: MemberId): string => `${kind}/${hexId(id)}`;
@@ -119,7 +133,8 @@ export class OwnState {
       return true;
     }
     const [cluster, , , revision] = this.#stamp.split(" ");
-    if (stamp.term === 1 && revision !== undefined) this.put(restoredFromKey, `${cluster} ${revision}`, 0);
+    if (stamp.term === 1 && revision !== undefined)
+      this.put(restoredFromKey, [cluster, revision, ...recoveriesIn(text(keys.lineage))].join(" "), 0);
     // Only leaders, from term 2 on, replicate rows.
     this.#wantsCopy = stamp.index > 0 && stamp.term !== 1;
     this.#areRowsChanged = true;

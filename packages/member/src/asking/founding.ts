@@ -28,6 +28,8 @@ export interface Founding {
   /** Sorted by name. */
   readonly founders: readonly Founder[];
   readonly spares: readonly Founder[];
+  /** The silent contacts that the operator has named in `--without`. */
+  readonly givenUp?: readonly string[];
   /** The size of the backup, and the number by which its revision rises. */
   readonly backup: { readonly bytes: number; readonly bump: number } | undefined;
 }
@@ -50,6 +52,7 @@ export const readPledge = (f: Fields): Pledge => ({
   id: f.id("id"),
   founders: f.objects("founders", readFounder),
   spares: f.objects("spares", readFounder),
+  ...(f.has("givenUp") && { givenUp: f.texts("givenUp") }),
   backup: f.optional("backup", (one) => ({ bytes: one.count("bytes"), bump: one.count("bump") })),
   isDecided: f.flag("isDecided"),
 });

@@ -1,6 +1,6 @@
 /** Compares two logs by their lineages. */
 import type { LogIndex } from "@quorate/base";
-import type { Span } from "@quorate/state";
+import { isByOperator, type Span } from "@quorate/state";
 import type { Card } from "./card.ts";
 
 /** The part of a card that describes the log. */
@@ -76,9 +76,6 @@ export function lastCommonRevision(a: LogCard, b: LogCard, index: LogIndex): num
   const revision = Math.min(...revisions);
   return revision === Number.POSITIVE_INFINITY ? 0 : revision;
 }
-
-/** A leader begins its term with an empty entry. A first start, a restore and a recovery do not. */
-export const isByOperator = ({ from, markIndex }: Span): boolean => markIndex === from;
 
 /** A recovery takes the next term, as the next leader of the old members does. */
 const maybeSame = (a: Span, b: Span): boolean =>

@@ -2,7 +2,14 @@
 import type { LogIndex, MemberId } from "@quorate/base";
 import type { RemoteMember } from "../options.ts";
 import type { Fields } from "../records/fields.ts";
-import { type Ancestor, type Drop, readDrop, readRecoveryRecord, type RecoveryRecord } from "../records/recoveries.ts";
+import {
+  type Ancestor,
+  type Drop,
+  readAncestor,
+  readDrop,
+  readRecoveryRecord,
+  type RecoveryRecord,
+} from "../records/recoveries.ts";
 
 /** The part of a card that decides between two sides. */
 export interface Side {
@@ -11,6 +18,8 @@ export interface Side {
   readonly members: readonly Pick<RemoteMember, "id" | "name" | "peerUrls">[];
   readonly recovery: RecoveryRecord | undefined;
   readonly ancestor: Ancestor | undefined;
+  /** The contacts that an operator has named in `quorate init --without`. */
+  readonly givenUp: readonly string[];
   readonly drops: readonly Drop[];
   /** Of the members of other sides that the sender has met, those that an operator has removed on its side. */
   readonly disowned: readonly MemberId[];
@@ -27,6 +36,8 @@ export interface Stake {
   /** The first ones, shortened. */
   readonly keys: readonly string[];
   readonly hasMoreKeys: boolean;
+  /** The sides share no log, so only their revisions were compared. */
+  readonly isOnlyOfKeys?: boolean;
 }
 
 /** The fence of a member that has stopped for another side. */
@@ -38,6 +49,7 @@ export const unknownSide = (lastIndex: LogIndex): Side => ({
   members: [],
   recovery: undefined,
   ancestor: undefined,
+  givenUp: [],
   drops: [],
   disowned: [],
   contacts: undefined,
@@ -53,7 +65,8 @@ export const readSide = (f: Fields): Side => ({
     peerUrls: one.texts("peerUrls"),
   })),
   recovery: f.optional("recovery", readRecoveryRecord),
-  ancestor: f.optional("ancestor", (one) => ({ clusterId: one.id("clusterId"), revision: one.count("revision") })),
+  ancestor: f.optional("ancestor", readAncestor),
+  givenUp: f.has("givenUp") ? f.texts("givenUp") : [],
   drops: f.objects("drops", readDrop),
   disowned: f.ids("disowned"),
   contacts: f.has("contacts") ? f.texts("contacts") : undefined,
@@ -65,4 +78,5 @@ export const readStake = (f: Fields): Stake => ({
   count: f.count("count"),
   keys: f.texts("keys"),
   hasMoreKeys: f.flag("hasMoreKeys"),
+  isOnlyOfKeys: f.flag("isOnlyOfKeys"),
 });

@@ -230,6 +230,9 @@ export async function initCluster(ports: ToolPorts, { timeoutMs, backup }: InitO
         id: random.u64(),
         founders: voters.map(toFounder),
         spares: machines.filter((one) => !voters.includes(one)).map(toFounder),
+        givenUp: ofKind(reports, "silent").flatMap(({ url }) =>
+          tool.without?.some((host) => host.has(url)) ? url : [],
+        ),
         backup: backup && { bytes: backup.file.size(), bump: backup.bump },
       };
       last = { machines, founding };

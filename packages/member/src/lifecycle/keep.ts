@@ -11,7 +11,7 @@
  * Nothing is dropped before step 3, and step 4 needs no command. So an interrupted command can be repeated.
  */
 import { sleep, type Timer } from "@quorate/base";
-import { byNewestLog } from "../asking/card.ts";
+import { byNewestLog, type Card } from "../asking/card.ts";
 import type { Reply } from "../asking/orders.ts";
 import { type At, ofKind } from "../asking/reports.ts";
 import type { Stake } from "../asking/side.ts";
@@ -186,6 +186,17 @@ async function store(tool: Tool, agreed: KeepPlan, others: readonly At[]): Promi
 export const joinsByItself = ({ card }: Leaver, { kept }: KeepPlan): boolean =>
   runsStart(card) && !kept.some((one) => one.card.side.disowned.includes(card.id));
 
+/** Another operator may have kept the other side meanwhile. This member has then stopped, or has joined with a new ID. */
+async function confirmKept(tool: Tool, { kept: [{ url, card }] }: KeepPlan): Promise<Card> {
+  const hasLeft = (one: At): boolean => one.kind === "member" && (one.card.id !== card.id || one.card.side.isStopped);
+  const [report] = await whenAll(tool, [url], (one) => serves(one) || hasLeft(one), servingMs);
+  if (report?.kind === "member" && serves(report) && !hasLeft(report)) return report.card;
+  throw new LifecycleError(
+    `the choice was stored, but the side of ${card.name} does not serve now`,
+    "Another operator may have kept the other side at the same time. `quoratectl member status` shows the side that serves. No file was deleted, and `quorateutl salvage` reads those that were set aside.",
+  );
+}
+
 /** Resolves when the kept side serves, and the members of the other one that answer have joined it. @throws LifecycleError */
 export async function keepSide(ports: ToolPorts, options: KeepOptions): Promise<KeepResult> {
   const [{ member, timeoutMs }, tool] = [options, toolOf(ports, options.timeoutMs)];
@@ -199,7 +210,9 @@ export async function keepSide(ports: ToolPorts, options: KeepOptions): Promise<
     store(tool, agreed, others),
   );
   const joining = answering(agreed.leaving.filter((one) => joinsByItself(one, agreed)));
-  const late = (await whenAll(tool, joining, serves, servingMs)).filter((one) => !serves(one));
+  const joined = await whenAll(tool, joining, serves, servingMs);
+  const kept = await confirmKept(tool, agreed);
+  const late = joined.filter((one) => !serves(one) || (one.kind === "member" && areOpposed(one.card, kept)));
   if (late.length === 0) return result;
   throw new LifecycleError(
     `the kept side serves, but these machines have not joined it yet: ${late.map(({ url }) => url).join(", ")}`,

@@ -2,6 +2,7 @@
 import { type Disk, DiskError, type FileLock, hexId, invariant } from "@quorate/base";
 import { hasWal } from "@quorate/wal";
 import { readCard } from "../asking/card.ts";
+import type { Pledge } from "../asking/founding.ts";
 import { BootError } from "../data-dir/boot-error.ts";
 import { holdsClientWrite } from "../data-dir/client-entries.ts";
 import { readEndedMark } from "../data-dir/ended-mark.ts";
@@ -15,6 +16,8 @@ import { Storage } from "../data-dir/storage.ts";
 import { storedMember } from "../inspection/stored-member.ts";
 import type { MemberOptions, MemberPorts } from "../options.ts";
 import { Fields } from "../records/fields.ts";
+import { givenUpRows } from "../records/recoveries.ts";
+import { foundingRow } from "../records/settings.ts";
 import { checkAttributes } from "./bootstrap.ts";
 import { findPlace } from "./first-start.ts";
 import { forceNewCluster, forgetForcedCluster } from "./forced-cluster.ts";
@@ -133,12 +136,12 @@ async function judgeWithPeers(options: MemberOptions, ports: StartPorts): Promis
   }
 }
 
-/** @returns the plan for a new log. Undefined if `quorate init` has founded the directory. */
+/** @returns the plan for a new log. The pledge if `quorate init` has founded the directory. */
 async function awaitPlace(
   options: MemberOptions,
   ports: StartPorts,
   idle: IdleDirectory,
-): Promise<BootstrapPlan | undefined> {
+): Promise<BootstrapPlan | Pledge> {
   const { peers } = ports;
   const machine = new WaitingMachine(options, ports, watch(options, ports, idle));
   try {
@@ -151,7 +154,7 @@ async function awaitPlace(
     invariant(pledge?.isDecided === true, "quorate start founds a cluster by itself");
     invariant(idle.condition === "empty", "a new cluster replaces the files of a member");
     await foundDirectory(options, { ...ports, sha256: () => peers.sha256() }, pledge, plan.memberId);
-    return undefined;
+    return pledge;
   } finally {
     await machine.close();
   }
@@ -172,10 +175,11 @@ async function openOrWait(options: MemberOptions, ports: StartPorts): Promise<St
   try {
     const found = await (hasPeers ? judgeWithPeers : judgeWithFlags)(options, ports);
     if (found instanceof Storage) return found;
-    const plan = await awaitPlace(options, ports, found);
+    const place = await awaitPlace(options, ports, found);
     await forgetPledge(options, ports.disk);
     if (hasPeers || found.condition !== "empty") await prepareDirectory(options, ports);
-    return await open(plan === undefined ? { ...options, isJustFounded: true } : options, ports, plan);
+    if ("kind" in place) return await open(options, ports, place);
+    return await open({ ...options, foundingRows: [foundingRow, ...givenUpRows(place.givenUp ?? [])] }, ports);
   } finally {
     lock?.release();
   }

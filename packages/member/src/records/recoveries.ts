@@ -1,6 +1,6 @@
 /** The rows that tell how an operator has continued this history, and which other histories the operator has dropped. */
 import { type LogIndex, type MemberId, parseHexId } from "@quorate/base";
-import { type OwnRow, type OwnState, restoredFromKey, spansFromJson } from "@quorate/state";
+import { type OwnRow, type OwnState, restoredFromKey, type Span, spansFromJson } from "@quorate/state";
 import type { DroppedLog } from "../options.ts";
 import { Fields, toJson } from "./fields.ts";
 
@@ -23,9 +23,11 @@ export type Drop = DroppedLog & { readonly at: LogIndex };
 export interface Ancestor {
   readonly clusterId: bigint;
   readonly revision: number;
+  /** A member of that cluster that lacks one of these shares only the revisions before it with the backup. */
+  readonly recoveries: readonly Pick<Span, "mark" | "revision">[];
 }
 
-const [recoveryKey, dropsKey] = ["recovery", "drops"];
+const [recoveryKey, dropsKey, givenUpKey] = ["recovery", "drops", "given-up"];
 /** Each card has them. A member that only an older one covers waits for a new choice. */
 const dropsMax = 6;
 
@@ -63,8 +65,25 @@ export function dropsRow(rows: Rows, logs: readonly DroppedLog[], at: LogIndex):
   return { key: dropsKey, value: toJson({ drops: drops.slice(-Math.max(dropsMax, logs.length)) }) };
 }
 
+export const readAncestor = (f: Fields): Ancestor => ({
+  clusterId: f.id("clusterId"),
+  revision: f.count("revision"),
+  recoveries: f.has("recoveries")
+    ? f.objects("recoveries", (one) => ({ mark: one.count("mark"), revision: one.count("revision") }))
+    : [],
+});
+
 export function ancestorOf(rows: Rows): Ancestor | undefined {
-  const [cluster = "", text] = rows.get(restoredFromKey)?.split(" ") ?? [];
+  const [cluster = "", text, ...more] = rows.get(restoredFromKey)?.split(" ") ?? [];
   const [clusterId, revision] = [parseHexId(cluster), Number(text)];
-  return clusterId === undefined || !Number.isSafeInteger(revision) ? undefined : { clusterId, revision };
+  const recoveries = more.flatMap((one) => {
+    const match = /^(\d{1,10}):(\d{1,15})$/.exec(one);
+    return match === null ? [] : { mark: Number(match[1]), revision: Number(match[2]) };
+  });
+  return clusterId === undefined || !Number.isSafeInteger(revision) ? undefined : { clusterId, revision, recoveries };
 }
+
+export const givenUpRows = (urls: readonly string[]): OwnRow[] =>
+  urls.length === 0 ? [] : [{ key: givenUpKey, value: urls.join(" "), rank: 0 }];
+
+export const givenUpOf = (rows: Rows): string[] => rows.get(givenUpKey)?.split(" ") ?? [];

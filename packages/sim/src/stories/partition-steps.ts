@@ -1,17 +1,16 @@
 /** Steps with faults of the network, and the recoveries that an operator runs behind them. */
 import { check } from "../invariants/violation.ts";
 import { keep, recover } from "./commands.ts";
+import { holds, type Machine } from "./machine.ts";
 import { removeMember } from "./operator.ts";
-import { asTold } from "./start-steps.ts";
-import { type Action, startMembers } from "./step-context.ts";
+import { asTold, laterMsOf } from "./start-steps.ts";
+import { type Action, meetingMs, startMembers } from "./step-context.ts";
 import type { PartitionKind } from "./story.ts";
 
 /** In each direction. So an answer misses the first deadline. */
 const slowUs = 600_000;
 /** Time for an election on one side, and for the end of the leadership on the other. */
 const noticeMs = 1500;
-/** Members with a leader ask their contacts every 10 s. A question that was cut off takes up to 4 s more. */
-const meetingMs = 15_000;
 
 interface Drill {
   /** The sides that get a write of a client while they are apart. */
@@ -64,6 +63,7 @@ export const partitionActions: Readonly<Record<PartitionKind, Action>> = {
   drill: drill({ written: "old" }),
   split: drill({ written: "both" }),
   "split-removed": drill({ written: "both", isRemoved: true }),
+  // With two machines, a second operator keeps the other side at the same time.
   keep: async (context) => {
     const { site, judge, machine } = context;
     startMembers(context);
@@ -71,6 +71,23 @@ export const partitionActions: Readonly<Record<PartitionKind, Action>> = {
     // An operator who keeps a removed machine counts it again.
     machine.isAbandoned = false;
     const meanwhile = context.step.isSlow && (() => judge.write());
-    return await asTold(context, (cut) => keep(site, judge, { contacts: site.members, cut, meanwhile }, machine.url));
+    const choose = (kept: Machine): Promise<true> =>
+      asTold(context, async (cut) => {
+        const { writes } = kept.past;
+        const hasSucceeded = await keep(site, judge, { contacts: site.members, cut, meanwhile }, kept.url);
+        if (context.machines.length > 1) await site.settle();
+        const lacking = hasSucceeded
+          ? writes.find((key) => kept.isReady && kept.member && !holds(kept.member, key))
+          : undefined;
+        check(
+          lacking === undefined,
+          "green",
+          () => `--keep ${kept.name} has succeeded, but it serves without ${lacking}`,
+        );
+        return hasSucceeded;
+      });
+    const later = context.machines.slice(1).map((one) => site.sleep(laterMsOf(site)).then(() => choose(one)));
+    await Promise.all([choose(machine), ...later]);
+    return true;
   },
 };

@@ -1,16 +1,19 @@
 /** The steps with `quorate init` and `quorate recover`. Machines that a step does not name are off while it runs. */
+import { backupOf } from "../faults/backups.ts";
+import { check } from "../invariants/violation.ts";
 import { init, recover } from "./commands.ts";
 import { type Machine, newPast } from "./machine.ts";
 import type { Site } from "./site.ts";
-import type { Action, StepContext } from "./step-context.ts";
+import { type Action, meetingMs, startMembers, type StepContext } from "./step-context.ts";
 
 /** A second operator is this much later at most, so that the two commands meet in each of their phases. */
 const laterMsMax = 12;
 
+export const laterMsOf = ({ plan }: Site): number => ((plan.seed >>> 0) % (10 * laterMsMax)) / 10;
+
 /** Runs a command as the step says: once, interrupted, or twice at the same time. */
 export async function asTold({ site, step }: StepContext, command: (cut?: number) => Promise<boolean>): Promise<true> {
-  const laterMs = ((site.plan.seed >>> 0) % (10 * laterMsMax)) / 10;
-  const second = step.isDoubled === true ? [site.sleep(laterMs).then(() => command())] : [];
+  const second = step.isDoubled === true ? [site.sleep(laterMsOf(site)).then(() => command())] : [];
   await Promise.all([command(step.cut), ...second]);
   return true;
 }
@@ -46,9 +49,30 @@ const initialize =
     );
   };
 
-export const startActions: Readonly<Record<"init" | "init-from" | "reimage" | "recover", Action>> = {
+export const startActions: Readonly<
+  Record<"init" | "init-from" | "init-from-latest" | "init-elsewhere" | "reimage" | "recover", Action>
+> = {
   init: initialize(false),
   "init-from": initialize(true),
+  // The backup may be of a side that other machines have never belonged to.
+  "init-from-latest": async (context) => {
+    const { site, machine } = context;
+    await site.sleep(2 * site.plan.backendBatchMs);
+    const bytes = machine.isReady ? backupOf(machine) : undefined;
+    return (
+      bytes !== undefined && (await initialize(true)({ ...context, backup: { bytes, writes: machine.past.writes } }))
+    );
+  },
+  // The named machines and two new ones get the backup. The other old ones return, with their contacts, before its first write.
+  "init-elsewhere": async (context) => {
+    const { site } = context;
+    const machines = [...context.machines, site.addMachine(), site.addMachine()];
+    await initialize(true)({ ...context, machines });
+    startMembers(context);
+    await site.sleep(meetingMs);
+    check(site.leaders.length < 2, "split", () => "the restored cluster and the old one both have a leader");
+    return true;
+  },
   // A playbook empties some machines, and runs `init` for them. It knows nothing of the others.
   reimage: async ({ site, machines, judge }) => {
     empty(machines);

@@ -27,3 +27,6 @@ export function startMembers({ site, step }: StepContext): true {
   for (const machine of site.members) if (machine.name !== step.away) machine.turnOn();
   return true;
 }
+
+/** Members with a leader ask their contacts every 10 s. A question that was cut off takes up to 4 s more. */
+export const meetingMs = 15_000;

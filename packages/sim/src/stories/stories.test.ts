@@ -109,6 +109,20 @@ test.each([
   expect(await timelineOf(text, "advised")).toMatch(line);
 });
 
+test.each([
+  ["three start; wait without m3; recover m3; init-from-latest m3; keep m3", /the other side has w3/],
+  ["three start; split m3; keep m1 m3", /the command has failed/],
+  ["three start; split m3; keep m3 m1", /the command has failed/],
+  ["three start; init-elsewhere m3", /m5: this member stops serving/],
+  ["three start; init-elsewhere; keep m4", /m1, m2, m3, m4, m5 acknowledge/],
+  ["three start; init-elsewhere; keep m1", /m1, m2, m3, m4, m5 acknowledge/],
+])("the story '%s' ends with one side, and tells its operators the truth", async (text, line) => {
+  const lines = [];
+  const ending = await runStory(parseStory(text), (one) => lines.push(one));
+  expect(ending, lines.join("\n")).toEqual({ kind: expect.stringMatching(/served|advised/) });
+  expect(lines.join("\n")).toMatch(line);
+});
+
 const cuts = (step, count) => Array.from({ length: count }, (_, at) => `${step} cut-${at + 1}`);
 
 test.each([

@@ -44,6 +44,8 @@ const ordinaryKinds = [
   "restart",
   "init",
   "init-from",
+  "init-from-latest",
+  "init-elsewhere",
   "reimage",
   "recover",
 ] as const;

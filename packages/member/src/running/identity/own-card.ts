@@ -7,7 +7,7 @@ import { holdsClientWrite, isWriteEntry } from "../../data-dir/client-entries.ts
 import { type Incarnation, publishedDisk, supersedes } from "../../data-dir/identity-file.ts";
 import { ownFeatures } from "../../records/features.ts";
 import { parseConfChange } from "../../records/membership-entries.ts";
-import { ancestorOf, dropsOf, recoveryOf } from "../../records/recoveries.ts";
+import { ancestorOf, dropsOf, givenUpOf, recoveryOf } from "../../records/recoveries.ts";
 import { forcedKey, forcedPrefix, replacedKey } from "../../records/row-keys.ts";
 import type { CoreContext } from "../core-context.ts";
 import { isBehind } from "./vote-floor.ts";
@@ -150,6 +150,7 @@ export class OwnCard {
       members: membership.list().map(({ id, name, peerUrls }) => ({ id, name, peerUrls })),
       recovery: recoveryOf(own),
       ancestor: ancestorOf(own),
+      givenUp: givenUpOf(own),
       drops: dropsOf(own),
       disowned: [...this.#disowned],
       contacts: this.contacts,

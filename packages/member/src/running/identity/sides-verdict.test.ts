@@ -90,6 +90,18 @@ test.each([
     "m1 stops: written",
   ],
   ["a restore for a test, with a typo in its contacts", oldCard(1), restoredCard(5, { side: elsewhere }), undefined],
+  [
+    "a restore on new machines that has given up a member",
+    oldCard(1),
+    restoredCard(5, { side: { ...elsewhere, contacts: [], givenUp: ["http://m2:2380"] } }),
+    "m1 stops: written",
+  ],
+  [
+    "another cluster at a given-up address",
+    oldCard(1),
+    restoredCard(5, { side: { members: membersOf(5), givenUp: ["http://m1:2380"] } }),
+    undefined,
+  ],
   ["a restored cluster with etcd's flags", oldCard(1), restoredCard(2, { side: flags }), undefined],
 ])("the ruling for %s", (_, a, b, expected) => {
   for (const ruling of [ruleOnSides(a, b), ruleOnSides(b, a)])

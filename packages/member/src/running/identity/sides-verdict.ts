@@ -15,8 +15,9 @@
  * | `no-quorum` | it is the old side, and has no quorum now | waits, and may still get one |
  */
 import { type LogIndex, noMember } from "@quorate/base";
+import { isByOperator } from "@quorate/state";
 import { type Card, isBlank, showsQuorum } from "../../asking/card.ts";
-import { areFoundedApart, differAt, isByOperator, partingIndex, relationOf } from "../../asking/lineage.ts";
+import { areFoundedApart, differAt, partingIndex, relationOf } from "../../asking/lineage.ts";
 import type { DroppedLog } from "../../options.ts";
 import type { Drop } from "../../records/recoveries.ts";
 
@@ -96,14 +97,21 @@ function restoredRevision({ spans: [first, second], revision }: Card): number {
   return first?.term === 1 && first.mark !== 0 ? second?.revision || revision : 0;
 }
 
-/** Returns the cluster that `quorate init --from` has put in the place of the other one. Both must call each other. */
+/** This is the same for all members of the two sides, whatever their own `--peers` are. */
+const hasGivenUp = ({ side }: Card, other: Card): boolean =>
+  other.side.members.some(({ peerUrls }) => peerUrls.some((url) => side.givenUp.includes(url)));
+
+/**
+ * Returns the cluster that `quorate init --from` has put in the place of the other one. A restore for a test must not count.
+ * So both call each other, or the operator has declared a member of the other one as gone.
+ */
 function restoredOf(pair: Pair): Card | undefined {
-  const [a, b] = pair;
-  if (!calls(a, b) || !calls(b, a)) return undefined;
-  return (
+  const restored =
     onlyOne(pair, (one, other) => one.side.ancestor?.clusterId === other.clusterId) ??
-    onlyOne(pair, (one, other) => shareMachine(one, other) && restoredRevision(one) > restoredRevision(other))
-  );
+    onlyOne(pair, (one, other) => shareMachine(one, other) && restoredRevision(one) > restoredRevision(other));
+  const old = pair.find((one) => one !== restored);
+  if (restored === undefined || old === undefined) return undefined;
+  return (calls(restored, old) && calls(old, restored)) || hasGivenUp(restored, old) ? restored : undefined;
 }
 
 /** Returns the choices about the cluster of `other` that an operator has made since the two have parted. */

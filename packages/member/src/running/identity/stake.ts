@@ -3,9 +3,9 @@ import { decodeCommitted, readDeleteRangeRequest, readPutRequest, readTxnRequest
 import { type LogIndex, utf8Decode } from "@quorate/base";
 import { decodeKeyValue, revisionBound } from "@quorate/mvcc";
 import type { Entry } from "@quorate/raft";
-import { parseRaftRequest, RequestKind } from "@quorate/state";
+import { isByOperator, parseRaftRequest, RequestKind } from "@quorate/state";
 import type { Card } from "../../asking/card.ts";
-import { isByOperator, lastCommonRevision } from "../../asking/lineage.ts";
+import { lastCommonRevision } from "../../asking/lineage.ts";
 import type { Stake } from "../../asking/side.ts";
 import { isWriteEntry } from "../../data-dir/client-entries.ts";
 import { rowsOf } from "../../data-dir/database.ts";
@@ -48,7 +48,10 @@ export const keysText = ({ keys, hasMoreKeys }: Omit<Stake, "count">): string =>
     ? ""
     : ` (keys ${keys.map((key) => JSON.stringify(key)).join(", ")}${hasMoreKeys ? " and more" : ""})`;
 
-export const writesText = ({ count }: Stake): string => (count === 1 ? "1 write" : `${count || "no"} writes`);
+export function writesText({ count, isOnlyOfKeys }: Stake): string {
+  const writes = count === 1 ? "1 write" : `${count || "no"} writes`;
+  return isOnlyOfKeys === true ? `maybe changes of users, roles or leases, and ${writes} of keys` : writes;
+}
 
 /** Counts the applied revisions after `common`, without those that a jump has left out. */
 function revisionsAfter({ spans, applied, revision }: Card, common: number): number {
@@ -62,10 +65,16 @@ function revisionsAfter({ spans, applied, revision }: Card, common: number): num
   return count;
 }
 
+/** Returns the last revision that `old` shares with the backup from which `restored` comes, if that is of its cluster. */
+function sharedWithBackup({ side: { ancestor } }: Card, old: Card): number | undefined {
+  if (ancestor?.clusterId !== old.clusterId) return undefined;
+  const missed = ancestor.recoveries.filter(({ mark }) => !old.spans.some((span) => span.mark === mark));
+  return Math.min(ancestor.revision, ...missed.map(({ revision }) => revision));
+}
+
 function commonRevision(own: Card, other: Card, at: LogIndex): number {
   if (own.clusterId === other.clusterId) return at <= 1 ? 0 : lastCommonRevision(own, other, at);
-  if (own.side.ancestor?.clusterId === other.clusterId) return own.side.ancestor.revision;
-  return other.side.ancestor?.clusterId === own.clusterId ? other.side.ancestor.revision : 0;
+  return sharedWithBackup(own, other) ?? sharedWithBackup(other, own) ?? 0;
 }
 
 /** The count is that of the revisions, and of the writes that are only in the log. Leases and users make it at least 1. */
@@ -75,6 +84,7 @@ export function stakeOf(context: CoreContext, own: Card, other: Card): Stake {
   const common = commonRevision(own, other, at);
   const unapplied = node.entriesAfter(Math.max(own.applied, node.firstIndex - 1, at - 1)).filter(isWriteEntry);
   const listed = keysAfter(context, common, unapplied);
-  const least = Number(own.clusterId === other.clusterId || listed.keys.length > 0);
-  return { ...listed, count: Math.max(least, revisionsAfter(own, common) + unapplied.length) };
+  const isOnlyOfKeys = own.clusterId !== other.clusterId;
+  const least = Number(!isOnlyOfKeys || listed.keys.length > 0);
+  return { ...listed, isOnlyOfKeys, count: Math.max(least, revisionsAfter(own, common) + unapplied.length) };
 }

@@ -4,7 +4,6 @@ import type { MemberContext } from "../context.ts";
 import { diskRows, publishedDisk, supersedes } from "../../data-dir/identity-file.ts";
 import type { Requests } from "../requests/requests.ts";
 import { profileRow } from "../../records/profiles.ts";
-import { foundingRow } from "../../records/settings.ts";
 
 /**
  * Restores the rows of the bucket `quorate`. A member loses them when it runs as etcd, or gets a snapshot from etcd.
@@ -26,7 +25,7 @@ export class OwnStateKeeper {
   ownChange(): OwnChange {
     const { localId, storage } = this.#context;
     const rows = [this.#profile, ...diskRows(localId, storage.identity.record.disk)];
-    if (storage.options.isJustFounded === true) rows.push(foundingRow);
+    rows.push(...(storage.options.foundingRows ?? []));
     return storage.machine.own.wantsCopy ? { rows, copyFor: hexId(localId) } : { rows };
   }
 

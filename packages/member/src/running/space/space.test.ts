@@ -7,6 +7,7 @@ import {
 } from "@quorate/api";
 import { anonymous, RequestKind } from "@quorate/state";
 import { expect, test, vi } from "vitest";
+import { foundingRow } from "../../records/settings.ts";
 import { TestCluster } from "../../testing/cluster.ts";
 import { allHaveRoom, hasRoom, isWorthDefragmenting, type OtherMember, whyNotItsTurn } from "./verdict.ts";
 
@@ -121,7 +122,7 @@ test("without --auto-defrag, files and alarm stay", async () => {
 
 async function compactingCluster(overrides = {}) {
   const cluster = await TestCluster.start(1, {
-    overrides: { quotaBytes: mebibyte, isJustFounded: true, ...overrides },
+    overrides: { quotaBytes: mebibyte, foundingRows: [foundingRow], ...overrides },
   });
   const leader = cluster.leader();
   const write = async (count: number, keyOf: (at: number) => string): Promise<void> => {
@@ -145,7 +146,7 @@ test("near its quota, a founded cluster compacts its oldest revisions again and 
 });
 
 test.each([
-  ["the setting is off", { isJustFounded: false }, () => "k"],
+  ["the setting is off", { foundingRows: [] }, () => "k"],
   ["a retention is set", { hasRetention: true }, () => "k"],
   ["live keys fill it", {}, String],
 ])("a cluster near its quota compacts nothing if %s", async (_why, overrides, keyOf) => {
