@@ -195,3 +195,49 @@ test.skipIf(realBinary("etcd-3.7") === undefined)(
     );
   },
 );
+
+test("a drill that takes the target does not release the history of a cluster that still runs", slow, async () => {
+  const [{ client, operator }, drill] = await Promise.all([setUp(), setUp()]);
+  await put(client, "production");
+  const agent = operator.startAgent("--keep=10s");
+  await operator.shipped(client);
+  const other = new Operator(scope, drill.client.endpoints, operator.target);
+  const [flag] = /--accept-cluster \w+/.exec(await other.ctl("backup run TARGET", 1));
+  other.startAgent(...flag.split(" "));
+  expect((await agent.waitForExit(patient.timeoutMs)).code).toBe(1);
+  expect(await other.ctl(`backup export TARGET ${join(scope.dir(), "db")}`, 1)).toMatch(/0001-\w+ has 1 key/);
+});
+
+test("after a second loss, the undo that was printed for the first one is refused", slow, async () => {
+  const { member, client, operator } = await setUp();
+  const copy = scope.dir();
+  for (const key of ["a", "b"]) await put(client, key);
+  await restart(member, client, () => cpSync(member.dataDir, copy, { recursive: true }));
+  const { lines } = await runAgentHere(scope, client, operator.target);
+  await operator.shipped(await put(client, "c"));
+  await restart(member, client, () => {
+    rmSync(member.dataDir, { recursive: true });
+    renameSync(copy, member.dataDir);
+  });
+  const first = await waitFor("the advice", () => commandsIn(lines.join())[0], patient);
+  await restart(member, client, () => rmSync(member.dataDir, { recursive: true }));
+  await operator.shipped(await put(client, "new"), 3);
+  await operator.ctl(`${commandsIn(await operator.ctl(`${first} --yes`, 1))[0]} --yes`);
+  expect((await operator.ctl("get a z --keys-only")).split(/\s+/)).toEqual(["a", "b", "c", "new", ""]);
+});
+
+test("an agent fills the gap in a volume that is mounted after its start", slow, async () => {
+  const { client, operator } = await setUp();
+  const [volume, hidden] = [scope.dir(), scope.dir()];
+  const before = await runAgentHere(scope, client, volume);
+  await waitFor("a backup", () => before.metrics.complete_timestamp_seconds > 0, patient);
+  await before.stop();
+  await put(client, "a");
+  const { metrics } = await runAgentHere(scope, client, operator.target);
+  await waitFor("a backup below the mount", () => metrics.complete_timestamp_seconds > 0, patient);
+  await operator.shipped(await put(client, "b"));
+  renameSync(operator.target, hidden);
+  renameSync(volume, operator.target);
+  await operator.shipped(await put(client, "c"));
+  expect(await operator.ctl("backup verify TARGET")).toContain("keys: 3");
+});

@@ -57,12 +57,23 @@ test.skipIf(!canPlayMachines)(
     await operator.shipped(await write("put other 3"));
     const [check] = blocksOf(page, "Check the backup");
     expect(await machines.run(check)).toMatch(/can be restored.*the cluster had the same keys/s);
+    await machines.run(
+      "quorateutl cluster-key new other.pem; quorateutl cluster-key issue other.pem --user root --out other",
+    );
+    for (const credentials of ["ETCDCTL_CREDENTIALS=other", "-u ETCDCTL_CREDENTIALS"]) {
+      const line = `env -u QUORATE_CLUSTER_KEY ${credentials} quoratectl backup verify /var/backups/quorate`;
+      expect(await machines.attempt(line)).toMatchObject({
+        code: 1,
+        stdout: expect.stringMatching(/^error +not compared/m),
+      });
+    }
 
     await Promise.all(names.map((name) => machines.process(name).kill()));
     const [init, exportFile] = blocksOf(page, "Restore");
     await machines.run(`${exportFile}quorateutl snapshot status state.db`);
     await machines.onEach(blocksOf("backup-and-restore.md", "Restore a cluster")[0]);
     for (const name of names) await machines.process(name).waitForOutput(/waits for its cluster/, patient.timeoutMs);
+    expect(await machines.run(check)).toMatch(/^warning +not compared/m);
     const [accept] = /--accept-cluster \w+/.exec(await machines.run(`${init.trim()} --to-time ${time}`)) ?? [];
     await expectKeys();
     await machines.expectValue("other", "1", ["m3"]);

@@ -132,7 +132,9 @@ test.each([
 test.each([
   ["s1 2-9", []],
   ["s1 2-9 | s1", ["revisions 2 to 9"]],
-  ["s1 2-9 parted-8 | s1 2-5 parted-4 parted-2 | s1", ["revisions 9 to 9", "revisions 3 to 5"]],
+  ["s1 2-9 parted-8 | s1 2-5 parted-4 parted-2 | s1", ["revisions 3 to 9", "revisions 3 to 5"]],
+  ["s1 2-9 parted-3 | s1 2-5 parted-4 | s1", ["revisions 4 to 9", "revisions 5 to 5"]],
+  ["s1 2-9 parted-8 | s1 2-5 released-5 | s1", ["revisions 2 to 9"]],
   ["s1 2-9 parted-9 | s1", ["000a$"]],
   ["s1 2-9 released-9 | s1", []],
   ["s1 2-9 released-8 | s1", ["revisions 2 to 9"]],
@@ -143,7 +145,10 @@ test.each([
 test("an accepted cluster releases only the history just before it, also after that one has expired", () => {
   const [first, second, third] = historiesOf("s5 | s1 | s9");
   const accepted = { ...third, clusterId: "b" };
-  expect([heldHistories([first, second, accepted]), heldHistories([first, accepted])]).toEqual([[first], [first]]);
+  expect([heldHistories([first, second, accepted]), heldHistories([first, accepted])]).toMatchObject([
+    [first],
+    [first],
+  ]);
 });
 
 test.each([

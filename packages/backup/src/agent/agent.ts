@@ -86,13 +86,17 @@ class Agent {
     const { client, target, signal, acceptedClusterId } = this.#context;
     // This can wait long for the cluster, and another agent may write meanwhile. So the listing comes after it.
     await readHead(client, signal);
-    const newest = (await target.histories(outline)).at(-1);
+    const histories = await target.histories(outline);
+    const newest = histories.at(-1);
     if (newest === undefined && this.#recording !== undefined)
       throw new BackupError(
         `${target.store.name} is empty now`,
         "Mount it again, or restart the agent for a new backup.",
       );
     const head = await readHead(client, signal);
+    // The operator has said that another cluster replaces this one. But it still runs, so the other one may be a drill.
+    const own = histories.findLast(({ clusterId }) => clusterId === head.clusterId);
+    if (own !== undefined && own !== newest) await target.writeNote(own.name, { kind: "parted", value: 1 });
     const encrypts = target.recipients.length > 0;
     const overlap = this.#lastError instanceof StalledError ? "unknown" : undefined;
     return await this.#act({ newest, head, acceptedClusterId, encrypts, overlap });

@@ -41,7 +41,7 @@ export function expiryOf(
   ageOf: (piece: Piece) => number,
   keepMs: number,
 ): (piece: Piece) => boolean {
-  if (heldHistories(histories).includes(history)) return () => false;
+  if (heldHistories(histories).some(({ name }) => name === history.name)) return () => false;
   const isOld = (piece: Piece): boolean => ageOf(piece) >= keepMs;
   const end = history.pieces.at(-1);
   const isReplaced = histories.some(({ number, pieces }) => number > history.number && snapshotsOf(pieces).some(isOld));

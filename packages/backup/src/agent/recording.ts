@@ -90,7 +90,9 @@ export class Recording {
 
   /** The time of the last write would also age in an idle cluster. So the agent asks whether it has everything. */
   async #confirm(): Promise<void> {
-    const { client, signal, metrics, clock } = this.#context;
+    const { client, signal, metrics, clock, target } = this.#context;
+    const lookAtFolder = (): Promise<string> | undefined => target.store.identityOf?.(this.position.history);
+    const folder = await lookAtFolder();
     let unshipped: { readonly revision: number; readonly atMs: number } | undefined;
     while (!signal.aborted) {
       const [askedMs, atMs, shipped] = [performance.now(), clock.read().earliestMs, this.#shipper.tail.last];
@@ -99,8 +101,12 @@ export class Recording {
       if (clusterId !== this.position.clusterId || revision < shipped) throw new Error("the cluster was replaced");
       await this.#untilReceived(revision);
       this.#followedMs = askedMs;
+      const folderNow = await lookAtFolder();
+      // The new pieces would not fit those that are there.
+      if (folderNow !== folder && folderNow !== "")
+        throw new Error(`another volume or folder is at ${target.store.name} now`);
       unshipped ??= { revision, atMs };
-      if (this.#shipper.tail.last >= unshipped.revision) {
+      if (folderNow !== "" && this.#shipper.tail.last >= unshipped.revision) {
         const isCurrent = this.#shipper.tail.last >= revision;
         metrics.complete_timestamp_seconds = (isCurrent ? atMs : unshipped.atMs) / 1000;
         unshipped = isCurrent ? undefined : { revision, atMs };

@@ -1,5 +1,5 @@
 /** Finds today what would fail on the day of a restore. */
-import { encodeKeyValue, KvError } from "@quorate/api";
+import { connectionFaultOf, encodeKeyValue, KvError } from "@quorate/api";
 import { check } from "@quorate/backend";
 import { bytesOfText, errorText, goQuoteBytes, textOfBytes } from "@quorate/base";
 import { type Client, ClientError, isTemporary, Status } from "@quorate/client";
@@ -34,11 +34,16 @@ async function readGoal(client: Client, { signal }: Work): Promise<Goal> {
   return { ...head, atMs, authRevision };
 }
 
-/** A backup must be verifiable after the loss of its cluster. But a cluster that refuses the question is running. */
+/** A backup must be verifiable after the loss of its cluster. But a cluster that refuses the question or the credentials is running. */
 function notCompared(client: Client, error: unknown): Check {
   if (!(error instanceof KvError || error instanceof ClientError)) throw error;
-  const isExcused = error.status === Status.deadlineExceeded || isCompactedError(error) || isTemporary(error);
-  const why = `${client.endpoints.join()}: ${error.message}`;
+  const why = `${client.endpoints.join()}: ${error.message}${error.explanation ? ` (${error.explanation})` : ""}`;
+  // A port with TLS closes a plain connection. A machine that waits, or has no quorum, says so instead.
+  const isShutOut =
+    !why.includes("not ready: ") &&
+    (connectionFaultOf(why) === "certificate" || /dialing: the connection was closed|\bTLS\b/.test(why));
+  const isExcused =
+    !isShutOut && (error.status === Status.deadlineExceeded || isCompactedError(error) || isTemporary(error));
   return {
     level: isExcused ? "warning" : "error",
     text: `not compared with the cluster, so later writes may be missing: ${why}`,

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { mkdir, opendir, rename, rm, rmdir, writeFile } from "node:fs/promises";
+import { mkdir, opendir, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { DiskError } from "@quorate/base";
 import { NodeDisk } from "@quorate/platform";
@@ -64,6 +64,13 @@ export class FolderStore implements Store {
     } catch (error) {
       this.#fail(error);
     }
+  }
+
+  identityOf(folder: string): Promise<string> {
+    return stat(join(this.name, folder), { bigint: true }).then(
+      ({ dev, ino }) => `${dev} ${ino}`,
+      () => "",
+    );
   }
 
   async makeFolder(folder: string): Promise<void> {

@@ -7,6 +7,8 @@ export interface Store {
   /** Yields the names of the files and folders in a folder, in any order. A missing folder is empty. */
   pages(folder: string): AsyncIterable<readonly string[]>;
   read(path: string): AsyncIterable<Uint8Array>;
+  /** Changes when a mount or a rename puts another folder in its place. Empty while it is missing. A bucket has none. */
+  identityOf?(folder: string): Promise<string>;
   /** Call it before the first `write` to a folder. */
   makeFolder(folder: string): Promise<void>;
   /** The file appears complete and durable, or not at all. */

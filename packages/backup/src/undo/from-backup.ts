@@ -6,6 +6,7 @@ import { BackupError } from "../errors.ts";
 import { liveKeys, withDatabase } from "../format/database.ts";
 import { isBehind, waitForAgent, type Waiting } from "../restore/catching-up.ts";
 import { chooseSafely } from "../restore/choice.ts";
+import { heldAdvice, heldHistories, heldText } from "../restore/held.ts";
 import type { Wish } from "../restore/point.ts";
 import type { History } from "../format/names.ts";
 import { rebuild, type Rebuilt } from "../restore/rebuild.ts";
@@ -16,7 +17,7 @@ import type { Target } from "../target.ts";
 export async function keysInBackup(
   client: Client,
   target: Target,
-  wish: Wish & { readonly ranges: readonly KeyRange[] },
+  wish: Wish & { readonly ranges: readonly KeyRange[]; readonly lostAfter?: number | undefined },
   work: Waiting,
 ): Promise<Rebuilt & { readonly keys: readonly KeyValue[] }> {
   const head = await readHead(client, work.signal, wish.ranges[0]?.key);
@@ -32,6 +33,10 @@ export async function keysInBackup(
       `To take the keys of that cluster, add --history ${history.name}.`,
     );
   }
+  const held = heldHistories(histories).find(({ name }) => name === history.name);
+  // The command may come from a log line that is older than the last loss. It would take new writes for old ones.
+  if (held !== undefined && history !== histories.at(-2) && (wish.lostAfter ?? 0) > held.shared)
+    throw new BackupError(`--lost-after is too high: ${heldText(held)}`, heldAdvice(target, held));
   return await withScratchFile(async (path) => {
     const rebuilt = await rebuild(target, history, wish, path, work);
     // An earlier state than the wanted one would delete good keys.

@@ -89,7 +89,9 @@ async function planOf(c: Context, client: Client): Promise<UndoPlan> {
   if (wish.revision === undefined && wish.atMs === undefined && lostAfter === undefined)
     throw await withoutRevision(c, client, "undo needs --to-revision or --to-time");
   if (from !== undefined) {
-    const found = await withTarget(c, from, (target, work) => keysInBackup(client, target, { ...wish, ranges }, work));
+    const found = await withTarget(c, from, (target, work) =>
+      keysInBackup(client, target, { ...wish, ranges, lostAfter }, work),
+    );
     printRebuilt(c.io, wish, found);
     if ((lostAfter ?? 0) > found.revision) throw badArgs(`--lost-after is above revision ${found.revision}`);
     return await planUndo(client, { ...request, past: found.keys.values() });

@@ -95,7 +95,9 @@ async function foundFromTarget(c: LifecycleContext): Promise<void> {
     throw new CommandError(Exit.error, "--skip-hash-check needs a file in --from");
   const { withExport } = await import("../backup/for-init.ts");
   const { clusterId } = await withExport(c, (path) => found(c, path));
-  c.io.out(`To continue the backup in this target, add --accept-cluster ${clusterId} to quoratectl backup run.\n`);
+  c.io.out(
+    `If this cluster replaces the old one, add --accept-cluster ${clusterId} to quoratectl backup run. A drill or a copy needs a target of its own.\n`,
+  );
 }
 
 export const init: Command<LifecycleContext> = {
