@@ -1,7 +1,7 @@
 /** Limits and takes back the access that a cluster key has given, by following what the commands print. */
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { ownBinary, Scope, type ServerMember, waitFor } from "../support/index.ts";
+import { freePort, ownBinary, Scope, type ServerMember, waitFor } from "../support/index.ts";
 import { KeyCluster, secured } from "./support/key-cluster.ts";
 import { blocksOf } from "./support/machines.ts";
 
@@ -133,4 +133,17 @@ describe.skipIf(process.platform === "win32")("the cluster key", { timeout: 240_
       expect(await waitFor(words, remove, patient)).toContain("still has the cluster key");
     }
   });
+});
+
+test("doctor follows a rotation of a member whose client URL serves no metrics", { timeout: 120_000 }, async () => {
+  const single = await KeyCluster.found(
+    scope,
+    ["quorate"],
+    [`--listen-client-http-urls=https://127.0.0.1:${await freePort()}`],
+  );
+  await single.run("quorateutl cluster-key rotate cluster.pem --step trust");
+  await single.distribute();
+  const { stdout } = await single.attempt("quoratectl doctor --cluster-key=cluster.pem");
+  expect(stdout).toContain("serves no /metrics");
+  expect(stdout).toContain("it is safe to sign");
 });

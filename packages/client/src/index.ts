@@ -32,6 +32,7 @@ export {
   FilterType,
   type HashKVResponse,
   type HealthCheckResponse,
+  type KeyGeneration,
   type KeyStatus,
   type KeyUse,
   type KeyValue,

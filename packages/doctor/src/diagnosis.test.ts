@@ -136,7 +136,7 @@ test.each([
   [
     "the members without metrics",
     { m1: noMetrics, m3: noMetrics },
-    ["the disks and the compaction of m1, m3: the client URL serves no /metrics"],
+    ["the disks, the certificates and the compaction of m1, m3: the client URL serves no /metrics"],
   ],
   [
     "the members without a hash",

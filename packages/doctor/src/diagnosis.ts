@@ -106,7 +106,7 @@ function uncheckedIn(look: Look, isHashed: boolean, revocations: readonly string
     isHashed && status.hasQuorum && running.length > 1 ? running.filter(({ hash }) => hash === undefined) : [];
   return [
     ...line(
-      "the disks and the compaction",
+      "the disks, the certificates and the compaction",
       running.filter(({ view }) => view?.metrics === undefined),
       "the client URL serves no /metrics",
     ),

@@ -1,5 +1,5 @@
 /** Tells when the next step of a rotation of the cluster key is safe. */
-import type { KeyUse } from "@quorate/api";
+import type { KeyGeneration, KeyUse } from "@quorate/api";
 import { durationText } from "@quorate/base";
 import type { Case } from "./case.ts";
 import { counted, type Finding, groupsOf, type Step, warning } from "./finding.ts";
@@ -23,17 +23,29 @@ export interface KeyState {
 const quietMs = 10 * 60_000;
 const usesShownMax = 20;
 
-function stateOf({ label, view }: Patient): KeyState {
-  const { uses = [], watchedMs = 0 } = view?.health?.clusterKey ?? {};
-  const generations = (view?.metrics?.samples("quorate_cluster_key_signs") ?? [])
-    .toSorted((a, b) => Number(a.labels["generation"]) - Number(b.labels["generation"]))
-    .map(({ labels, value }) => ({
-      name: `generation ${labels["generation"]} (${labels["fingerprint"]})`,
-      signs: value === 1,
-      clients: view?.metrics?.value("quorate_cluster_key_clients", labels) ?? 0,
-      uses: uses.filter(({ fingerprint }) => fingerprint === labels["fingerprint"]),
+/** A client URL may serve no metrics. A member of 0.2.0, or one that refuses its status, tells its key only there. */
+function generationsOf({ view }: Patient): readonly KeyGeneration[] {
+  const told = view?.health?.clusterKey?.generations ?? [];
+  if (told.length > 0) return told;
+  return (view?.metrics?.samples("quorate_cluster_key_signs") ?? []).map(({ labels, value }) => ({
+    number: Number(labels["generation"]),
+    fingerprint: labels["fingerprint"] ?? "",
+    signs: value === 1,
+    clients: view?.metrics?.value("quorate_cluster_key_clients", labels) ?? 0,
+  }));
+}
+
+function stateOf(member: Patient): KeyState {
+  const { uses = [], watchedMs = 0 } = member.view?.health?.clusterKey ?? {};
+  const generations = generationsOf(member)
+    .toSorted((a, b) => a.number - b.number)
+    .map(({ number, fingerprint, signs, clients }) => ({
+      name: `generation ${number} (${fingerprint})`,
+      signs,
+      clients,
+      uses: uses.filter((use) => use.fingerprint === fingerprint),
     }));
-  return { label, generations, watchedMs };
+  return { label: member.label, generations, watchedMs };
 }
 
 const textOf = ({ generations }: KeyState): string =>
@@ -143,7 +155,11 @@ export function rotationAdvice(states: readonly KeyState[]): Advice | undefined 
 }
 
 export function keyFindings({ look: { members } }: Case): Finding[] {
-  const refusing = members.filter(({ view }) => view?.metrics?.value("quorate_cluster_key_file_refused") === 1);
+  const refusing = members.filter(
+    ({ view }) =>
+      view?.health?.clusterKey?.isFileRefused === true ||
+      view?.metrics?.value("quorate_cluster_key_file_refused") === 1,
+  );
   const states = members.map(stateOf);
   const advice = rotationAdvice(states);
   return [

@@ -23,14 +23,14 @@ export class KeyCluster {
     this.servers = servers;
   }
 
-  static async found(scope: Scope, programs: readonly string[]): Promise<KeyCluster> {
+  static async found(scope: Scope, programs: readonly string[], flags: readonly string[] = []): Promise<KeyCluster> {
     const servers = await ServerCluster.create(scope, { program: "quorate", members: programs });
     const cluster = new KeyCluster(scope.dir("key"), servers);
     const peers = secured(`--peers=${servers.members.map(({ peerUrl }) => peerUrl).join()}`);
     await cluster.run("quorateutl cluster-key new cluster.pem");
     for (const member of servers.members) {
       const own = member.flags.filter((flag) => !flag.startsWith("--initial-cluster")).map(secured);
-      member.flags = ["start", peers, `--cluster-key=${cluster.#copy(member)}`, ...own];
+      member.flags = ["start", peers, `--cluster-key=${cluster.#copy(member)}`, ...own, ...flags];
       member.start();
     }
     await cluster.run(`quorate init ${peers} --cluster-key=cluster.pem --timeout=90s`);

@@ -208,6 +208,8 @@ export interface KeyStatus {
   uses: KeyUse[];
   watchedMs: number;
   isAuthEnabled: boolean;
+  generations: KeyGeneration[];
+  isFileRefused: boolean;
 }
 
 /** Returns a `KeyStatus` with every field at its default. */
@@ -217,11 +219,22 @@ export function newKeyStatus(): KeyStatus {
     uses: [],
     watchedMs: 0,
     isAuthEnabled: false,
+    generations: [],
+    isFileRefused: false,
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeKeyStatus(w: Writer, m: Partial<KeyStatus>): void {
+  w.boolField(48, m.isFileRefused);
+  if (m.generations !== undefined) {
+    for (let i = m.generations.length - 1; i >= 0; i--) {
+      const end = w.mark();
+      writeKeyGeneration(w, m.generations[i] as KeyGeneration);
+      w.uvarint(end - w.mark());
+      w.uvarint(42);
+    }
+  }
   w.boolField(32, m.isAuthEnabled);
   w.numberField(24, m.watchedMs);
   if (m.uses !== undefined) {
@@ -266,11 +279,17 @@ export function readKeyStatus(r: Reader, end: number): KeyStatus {
       case 32:
         m.isAuthEnabled = r.bool();
         break;
+      case 42:
+        m.generations.push(readKeyGeneration(r, r.lengthEnd()));
+        continue;
+      case 48:
+        m.isFileRefused = r.bool();
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6]);
     }
     fields += 1;
-    if (fields > 2) r.countExtraField();
+    if (fields > 3) r.countExtraField();
   }
   r.expectEnd(end);
   return m;
@@ -281,6 +300,78 @@ export function decodeKeyStatus(bytes: Uint8Array): KeyStatus {
   const r = startReader(bytes);
   try {
     return readKeyStatus(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.KeyGeneration` */
+export interface KeyGeneration {
+  number: number;
+  fingerprint: string;
+  signs: boolean;
+  clients: number;
+}
+
+/** Returns a `KeyGeneration` with every field at its default. */
+export function newKeyGeneration(): KeyGeneration {
+  return {
+    number: 0,
+    fingerprint: "",
+    signs: false,
+    clients: 0,
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeKeyGeneration(w: Writer, m: Partial<KeyGeneration>): void {
+  w.numberField(32, m.clients);
+  w.boolField(24, m.signs);
+  w.stringField(18, m.fingerprint);
+  w.numberField(8, m.number);
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeKeyGeneration(m: Partial<KeyGeneration>): Uint8Array {
+  const w = startWriter();
+  writeKeyGeneration(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readKeyGeneration(r: Reader, end: number): KeyGeneration {
+  const m = newKeyGeneration();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 8:
+        m.number = r.uint32();
+        break;
+      case 18:
+        m.fingerprint = r.string();
+        break;
+      case 24:
+        m.signs = r.bool();
+        break;
+      case 32:
+        m.clients = r.uint32();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2, 3, 4]);
+    }
+    fields += 1;
+    if (fields > 4) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeKeyGeneration(bytes: Uint8Array): KeyGeneration {
+  const r = startReader(bytes);
+  try {
+    return readKeyGeneration(r, bytes.length);
   } finally {
     r.release();
   }

@@ -49,10 +49,16 @@ export const clusterKeyCommands: readonly UtlCommand[] = [
   {
     path: ["cluster-key", "revoke"],
     usage: "<file>",
-    help: "Revokes one certificate, or all that a user has so far",
+    help: "Revokes one certificate, or all that a user has so far. You can repeat the flag",
     options: [
-      { name: "cert", kind: "string", fallback: "", help: "The cert.pem to revoke, or its folder" },
-      { name: "user", kind: "string", fallback: "", help: "The user whose certificates end. Later ones are valid" },
+      { name: "cert", kind: "list", isExact: true, fallback: "", help: "The cert.pem to revoke, or its folder" },
+      {
+        name: "user",
+        kind: "list",
+        isExact: true,
+        fallback: "",
+        help: "The user whose certificates end. Later ones are valid",
+      },
     ],
     run: running("revoke"),
   },

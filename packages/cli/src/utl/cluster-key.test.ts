@@ -88,6 +88,17 @@ test("revoke takes both certificates of a member, and none of another cluster", 
 });
 
 test.each([
+  [
+    ["--user=al", "--user=bo"],
+    ["al", "bo"],
+  ],
+  [["--user=cy, di"], ["cy", "di", "cy, di"]],
+])("revoke %j revokes each of %j", async (args, users) => {
+  const { text } = await run("revoke", path, ...args);
+  expect([...text.matchAll(/the user "(.*?)"/g)].map(([, user]) => user)).toEqual(users);
+});
+
+test.each([
   ["644", "600"],
   ["640", "640"],
 ])("issue replaces a key.pem with the mode %s by one with %s", async (before, after) => {

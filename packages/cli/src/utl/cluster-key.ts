@@ -1,5 +1,6 @@
 /** What the commands under `quorateutl cluster-key` do. Each one returns its output. */
 import { shellCommand } from "@quorate/api";
+import { cleanSetting, settingItems } from "@quorate/base";
 import {
   certificateRevocation,
   type ClusterKey,
@@ -50,21 +51,29 @@ export async function issue(c: UtlContext, path: string): Promise<string> {
 }
 
 export async function revoke(c: UtlContext, path: string): Promise<string> {
-  const [user, cert] = [c.options.string("user"), c.options.string("cert")];
-  if (c.options.given("user") === c.options.given("cert") || user + cert === "")
+  const isByUser = c.options.given("user");
+  const texts = c.options.strings(isByUser ? "user" : "cert").map((text) => cleanSetting(text));
+  if (isByUser === c.options.given("cert") || texts.includes(""))
     throw new CommandError(
       Exit.badArgs,
       "name either one certificate with --cert FILE, or all of a user with --user NAME",
     );
   const key = read(c, path);
-  const revocations = user === "" ? readIssued(key, cert).map(certificateRevocation) : [userRevocation(user)];
+  // A comma may separate two users, or be a part of one name. Nobody who was meant may keep access.
+  const usersIn = (text: string): string[] => (text.includes(",") ? [...settingItems(text), text] : [text]);
+  const revocations = isByUser
+    ? [...new Set(texts.flatMap(usersIn))].map((user) => userRevocation(user))
+    : texts.flatMap((cert) => readIssued(key, cert).map(certificateRevocation));
   saveKey(
     path,
     revocations.reduce((sum, one) => withRevocation(sum, one), key),
   );
   return [
     `${path} now revokes ${revocations.map(revocationText).join(" and ")}.`,
-    ...(user === "" ? [] : ["Credentials that you issue from this file from now on are valid."]),
+    isByUser
+      ? "The file has no list of users, so check the spelling and the case. Credentials that you issue from it from now on are valid."
+      : "Other certificates of the same user stay valid, also earlier ones from that folder. --user revokes them all.",
+    "A proxy that trusts ca.pem reads no revocations. A rotation of the key ends the access through it.",
     "The revocation takes effect when you copy the file to every member; they need no restart. This names those that lack it:",
     `  ${rootCommand(c, path, ["doctor"])}\n`,
   ].join("\n");

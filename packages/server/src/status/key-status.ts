@@ -5,7 +5,15 @@ import type { Requester } from "@quorate/state";
 
 /** Returns what doctor needs to know about the cluster key. Only root learns who has connected. */
 export function keyStatus(ring: KeyRing, { machine: { auth } }: Member, who: Requester): KeyStatus {
-  const forAll = { revocations: ring.revocations(), isAuthEnabled: auth.isEnabled };
+  const generations = ring
+    .generations()
+    .map(({ number, fingerprint, signs, clients }) => ({ number, fingerprint, signs, clients }));
+  const forAll = {
+    revocations: ring.revocations(),
+    isAuthEnabled: auth.isEnabled,
+    generations,
+    isFileRefused: ring.isFileRefused,
+  };
   if (auth.checkAdmin(who) !== undefined) return { ...forAll, uses: [], watchedMs: 0 };
   const isRoot = (user: string): boolean => user === "root" || auth.users.get(user)?.roles.includes("root") === true;
   const uses = ring
