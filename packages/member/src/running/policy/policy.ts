@@ -100,8 +100,9 @@ export class Policy {
     const areVotersHeard = others.every((one) => identity.peer(one.id).heardMs > sinceMs);
     const mayGoOn =
       self === undefined || (phase === "stopping" ? mayStop(facts, self) : mayBeReady(facts, self, areVotersHeard));
-    // An operator's change can wait for minutes, and perhaps for this member.
-    const areSettled = running === undefined ? mayGoOn : !isByPolicy(running);
+    // An operator's change can wait for minutes, and perhaps for this member. Another new one could take no vote meanwhile.
+    const isBystander = phase === "new" && running?.plan?.edits.every((edit) => edit.id !== id) === true;
+    const areSettled = running === undefined ? mayGoOn : !isByPolicy(running) && !isBystander;
     if (areSettled) this.#arrivals.delete(id);
     return areSettled;
   }

@@ -1,3 +1,4 @@
+import { newApplyRequest, newMemberEdit } from "@quorate/api";
 import { expect, test } from "vitest";
 import { Site } from "../../testing/site.ts";
 
@@ -128,4 +129,24 @@ test("with replace-after=never, a cluster grows beyond three voters after the ad
   await site.set(advised);
   await site.clock.advance(1000);
   expect(site.voters).toBe("m1 m2 m3 m4 m5");
+});
+
+test("a new machine is not ready before its vote, which a dead pending voter holds back", async () => {
+  const site = await Site.of("m1 m2", "");
+  await site.clock.advance(6000);
+  await site.settle(site.lead.changes.add([site.add("m9").url], false));
+  const ready = (await site.join("m4")).whenReady().then(() => site.voters);
+  await site.clock.advance(62_000);
+  expect(await site.settle(ready)).toBe("m1 m2 m4");
+});
+
+test("a new machine is not ready while an operator's change keeps it from taking a vote", async () => {
+  const site = await Site.of("m1 m2 m3", "");
+  await site.settle(site.lead.changes.addSpare([site.add("m4").url]));
+  const edits = [{ ...newMemberEdit(), action: "add", member: "m9", peerUrls: [site.add("m9").url] }];
+  await site.settle(site.lead.operations.apply({ ...newApplyRequest(), id: "op", edits, waitTimeoutMs: 10_000 }));
+  await site.clock.advance(100);
+  await site.settle((await site.boot("m4", "existing")).whenReady());
+  await site.stop("m3");
+  expect(site.voters).toBe("m1 m2 m4");
 });

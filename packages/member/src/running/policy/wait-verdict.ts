@@ -18,9 +18,10 @@ const rests = ({ members }: PolicyFacts): boolean => members.some(({ isForeign }
 export function mayBeReady(facts: PolicyFacts, self: PolicyMember, areVotersHeard: boolean): boolean {
   if (rests(facts) || !self.isSpare || self.isPinned) return true;
   if (!self.isHealthy || !self.isReady) return false;
-  const change = comingChange(facts);
-  if (self.isNew) return areVotersHeard && change === undefined;
-  return change?.gaining.some(({ id }) => id === self.id) !== true;
+  // A pending voter holds a growth back for a while, and may never come.
+  const present = facts.members.filter(({ role }) => role !== "pending-voter");
+  if (self.isNew) return areVotersHeard && comingChange({ ...facts, members: present }) === undefined;
+  return comingChange(facts)?.gaining.some(({ id }) => id === self.id) !== true;
 }
 
 /** A voter also waits for the hand-over of another one, because that change may need its vote. */
