@@ -175,6 +175,8 @@ export interface PeersPort {
   readonly rejoinsRemoved?: boolean;
   /** Tells whether the caller must choose the options again. With it, each change ends `openMember` with `DirectoryChanged`. */
   isOutdated?(): boolean;
+  /** The hosts in `--peers`, as they were written. */
+  readonly hosts?: readonly string[];
   /** Returns the peer URLs that `--peers` stands for now. Never rejects. */
   contacts(): Promise<readonly string[]>;
   sha256(): Sha256;

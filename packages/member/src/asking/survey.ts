@@ -1,6 +1,7 @@
 /** Collects the reports of machines. */
 import { type Wait, whyUnanswered } from "@quorate/base";
 import type { Machines } from "./machines.ts";
+import { isOtherPod } from "./other-pods.ts";
 import { type At, confirmMs, type Question, type Report } from "./reports.ts";
 
 const noPeerPort = "this is no peer port; a member has it above its client port, by default at 2380";
@@ -8,12 +9,14 @@ const noPeerPort = "this is no peer port; a member has it above its client port,
 /** Asks the machine at a peer URL. Never rejects. */
 export async function askReport(machines: Machines, url: string, question: Question = {}, wait?: Wait): Promise<At> {
   const silent = (why: string, isUnknown: boolean): At => ({ url, kind: "silent", why, isUnknown });
+  const answer = (report: Report): At =>
+    isOtherPod(url, report) ? silent("another pod answers at this name", true) : { url, ...report };
   const workMs = question.confirm === true ? confirmMs(machines.deadlines) : 0;
   const result = await machines.ask([url], "report", question, { ...wait, workMs });
-  if (result.kind === "answer") return { url, ...result.value };
+  if (result.kind === "answer") return answer(result.value);
   if (result.kind !== "foreign") return silent(whyUnanswered(result), result.kind === "unknown");
   const list = await machines.members([url], wait);
-  if (list.kind === "answer") return { url, kind: "foreign", ...list.value };
+  if (list.kind === "answer") return answer({ kind: "foreign", ...list.value });
   return list.kind === "unknown" && list.isLate ? silent(list.why, true) : silent(noPeerPort, false);
 }
 

@@ -3,6 +3,7 @@ import { hexId, sleep } from "@quorate/base";
 import { type Card, readCard } from "../asking/card.ts";
 import { readPledge } from "../asking/founding.ts";
 import type { Reply } from "../asking/orders.ts";
+import { isOfOtherService } from "../asking/other-pods.ts";
 import { reach, unreachable } from "../asking/reach.ts";
 import type { Applicant } from "../asking/rejoin-messages.ts";
 import { type At, callersMax, type Condition, type WaitingReport } from "../asking/reports.ts";
@@ -11,6 +12,7 @@ import type { EndedMark } from "../data-dir/ended-mark.ts";
 import { whyNotAside } from "../data-dir/removing.ts";
 import type { LeaseAnswer, MemberOptions, PeersPort, WaitingHost } from "../options.ts";
 import { Fields, toJson } from "../records/fields.ts";
+import { isAtOneOf } from "./belonging.ts";
 import type { PeersFacts } from "./peers-verdict.ts";
 import { Pledges } from "./pledges.ts";
 import type { StartPorts } from "./start-ports.ts";
@@ -51,6 +53,8 @@ export class WaitingMachine implements WaitingHost {
   #rounds = 0;
   #listening: { close(): Promise<void> } | undefined;
   #contacts: readonly string[] = [];
+  /** The URLs from `--peers` that have led to a pod of another Service in the last round. */
+  #misleading: readonly string[] = [];
   /** The URLs of members that have called here, or that a former member knew. `--peers` may not have them. */
   #callers: readonly string[];
 
@@ -109,10 +113,17 @@ export class WaitingMachine implements WaitingHost {
   }
 
   async #askContacts(peers: PeersPort): Promise<At[]> {
-    this.#contacts = await peers.contacts();
+    const listed = await peers.contacts();
+    this.#contacts = listed.filter((url) => !this.#misleading.includes(url));
     const founders = this.pledges?.pledge?.founders.flatMap(({ peerUrls }) => peerUrls) ?? [];
-    const urls = [...this.#contacts, ...this.#callers, ...founders];
-    return await survey(this.#ports.machines, urls, { applicant: this.applicant });
+    const urls = [...listed, ...this.#callers, ...founders];
+    const reports = await survey(this.#ports.machines, urls, { applicant: this.applicant });
+    const strangers = reports.filter((one) =>
+      isOfOtherService(this.#options.advertisePeerUrls, peers.hosts ?? [], one),
+    );
+    this.#misleading = listed.filter((url) => strangers.some((one) => isAtOneOf(one, [url])));
+    this.#contacts = listed.filter((url) => !this.#misleading.includes(url));
+    return reports;
   }
 
   async facts(peers: PeersPort): Promise<PeersFacts> {

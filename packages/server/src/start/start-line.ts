@@ -34,6 +34,7 @@ export function startLine(onWaiting?: () => void): Joining {
       // A member that is removed while it runs is about to be stopped, and must not undo its removal.
       rejoinsRemoved: rejoinsRemoved && !hasServed,
       isOutdated: () => restarts?.isOutdated === true,
+      hosts: parseContacts(peers, !isInsecure).map(({ host }) => host),
       contacts: () => resolveContacts(parseContacts(peers, !isInsecure)),
       sha256: () => createHash("sha256"),
     }),
