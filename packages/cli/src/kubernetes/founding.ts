@@ -41,16 +41,17 @@ export async function foundOnce(release: Release, c: LifecycleContext, wish: Wis
   const find = (): Promise<bigint | undefined> => findCluster(c.ports, c.options.number("timeout"));
   const existing = await find();
   const record = (await foundingOf(release)) ?? {};
+  const replicas = String(c.options.string("peers").split(",").length);
   if (existing !== undefined) {
     const next = recordFor(hexId(existing), record, wish);
     if (next === undefined) throw clusterExists();
     c.io.out(`Cluster ${hexId(existing)} exists already. Nothing was founded or restored.\n`);
-    return await recordFounding(release, next);
+    return await recordFounding(release, { ...next, replicas: record.replicas ?? replicas });
   }
   if (!mayFound(record, wish)) throw notAllowed(record, wish);
   await recordFounding(release, { ...record, begun: wishText(wish) });
   await init.run(c);
   const founded = await find();
   if (founded === undefined) throw new CommandError(Exit.error, "all pods have lost their data after the founding");
-  await recordFounding(release, { clusterId: hexId(founded), ...wish });
+  await recordFounding(release, { clusterId: hexId(founded), ...wish, replicas });
 }

@@ -73,12 +73,19 @@ function prepare(change: Partial<Change>, ...stored: KubernetesObject[]): Promis
 }
 
 const running = [setOf("q"), ...pods];
+const keyed = newRelease();
+await ensureKey(keyed, "");
+const keySecret = keyed.objects.get("q-key");
+const ofFive = { metadata: { name: "q-founded" }, data: { clusterId: "a1", source: "", replaces: "", replicas: "5" } };
+const asleep = { ...setOf("q"), spec: { ...setOf("q").spec, replicas: 0 } };
 const forced = { template: "t2", forceRestart: "t2-1" };
 const ownKey = { secrets: { keySecret: "own", users: ["app"] } };
 
 test.each([
   ["a change without restarts while a pod is down", {}, running],
   ["a restart with the code of its refusal", forced, running],
+  ["the start of all pods that kubectl has stopped", { replicas: 5 }, [asleep, ofFive, keySecret]],
+  ["a smaller cluster in the place of a lost one", { wish: { replaces: "a1", source: "" } }, [ofFive, keySecret]],
   ["an installation whose key comes later", ownKey, []],
   ["an installation next to another program of the release", {}, [setOf("db", 1, "postgres")]],
   ["an installation next to another alias of the chart", { chart: "second" }, [setOf("first")]],
@@ -91,6 +98,8 @@ test.each([
   ["the code of another change", { ...forced, template: "t3" }, running, "may stop the cluster"],
   ["a code that was used before", forced, [setOf("q", 3), ...pods], "may stop the cluster"],
   ["a missing key for running pods", ownKey, running, "the Secret own does not exist"],
+  ["a scale-down after kubectl has stopped all pods", {}, [asleep, ofFive, keySecret], "cannot shrink from 5 to 3"],
+  ["a smaller installation on the volumes of five members", {}, [ofFive, keySecret], "cannot shrink from 5 to 3"],
   ["a new name", {}, [setOf("first")], "would lose their volumes"],
   ["a blind scale-down of pods without their StatefulSet", { replicas: 1 }, pods, "cannot shrink from 3 to 1"],
   ["a restore while one member runs", { wish: { replaces: "", source: "s3://b" } }, pods.slice(1), "the pods have one"],

@@ -5,7 +5,7 @@ import { checkWish } from "./founding.ts";
 import { deleteFailedJob } from "./init-job.ts";
 import { applyShrink, readMembers, withKeyFlags } from "./members.ts";
 import { healthOf, isRunning, showsMember } from "./pods.ts";
-import { refused, type Release, selectorOf } from "./release.ts";
+import { foundingOf, recordFounding, refused, type Release, selectorOf } from "./release.ts";
 import { ensureSecrets, type WantedSecrets } from "./secrets.ts";
 import { decideShrink, type RestartFacts, restartRisks, type Wish } from "./verdicts.ts";
 
@@ -47,7 +47,7 @@ async function checkName(release: Release, chart: string): Promise<void> {
   );
 }
 
-async function look(release: Release, { template, chart }: Change): Promise<Present> {
+async function look(release: Release, { template, chart, replicas, wish }: Change): Promise<Present> {
   const set = await release.api.get("statefulsets", release.name);
   if (template === "") return { set, pods: [], replicasNow: set?.spec?.replicas };
   if (set === undefined) await checkName(release, chart);
@@ -56,7 +56,16 @@ async function look(release: Release, { template, chart }: Change): Promise<Pres
   const counts = pods.flatMap(({ metadata: { name, deletionTimestamp } }) =>
     deletionTimestamp === undefined ? Number(name.slice(release.name.length + 1)) + 1 || [] : [],
   );
-  return { set, pods, replicasNow: set?.spec?.replicas ?? (counts.length === 0 ? undefined : Math.max(...counts)) };
+  const running = set?.spec?.replicas ?? (counts.length === 0 ? undefined : Math.max(...counts));
+  const record = await foundingOf(release);
+  const recorded = record?.clusterId === wish.replaces ? 0 : Number(record?.replicas ?? 0);
+  return { set, pods, replicasNow: recorded > Math.max(replicas, running ?? 0) ? recorded : running };
+}
+
+async function recordReplicas(release: Release, { replicas }: Change): Promise<void> {
+  const record = await foundingOf(release);
+  if (record?.clusterId !== undefined && record.replicas !== String(replicas))
+    await recordFounding(release, { ...record, replicas: String(replicas) });
 }
 
 async function checkRestart(
@@ -100,7 +109,9 @@ async function prepareMembers(
   if (answer instanceof CommandError) {
     if (shrink.kind === "no-quorum") {
       const message = `the cluster cannot shrink from ${replicasNow} to ${replicas}, because ${answer.message}`;
-      throw new CommandError(answer.exitCode, message, `No pod or member was changed. ${answer.explanation}`);
+      const start =
+        pods.length < replicasNow ? ` If pods are missing, first start them with replicas=${replicasNow}.` : "";
+      throw new CommandError(answer.exitCode, message, `No pod or member was changed.${start} ${answer.explanation}`);
     }
     io.err(`Warning: the cluster was not searched for surplus members, because ${answer.message}\n`);
   }
@@ -118,7 +129,9 @@ export async function prepareChange(release: Release, change: Change): Promise<n
   const comesLater = mayComeLater && (await api.get("secrets", secrets.keySecret)) === undefined;
   const key = comesLater ? undefined : await ensureSecrets(release, secrets);
   if (job !== "") await deleteFailedJob(release, job);
-  return await withKeyFlags(change.isInsecure ? undefined : key, (access) =>
+  const status = await withKeyFlags(change.isInsecure ? undefined : key, (access) =>
     prepareMembers(release, change, present, access),
   );
+  if (status === Exit.success && change.template !== "") await recordReplicas(release, change);
+  return status;
 }

@@ -14,6 +14,8 @@ export interface Founding extends Partial<Wish> {
   readonly clusterId?: string;
   /** The `wishText` of a founding that a job has begun since. The job may have ended before it could record the result. */
   readonly begun?: string;
+  /** After the last change by Helm. The members outlive `kubectl scale` and an uninstallation. */
+  readonly replicas?: string;
 }
 
 export const wishText = ({ replaces, source }: Wish): string => JSON.stringify([replaces, source]);
