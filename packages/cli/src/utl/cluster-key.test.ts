@@ -12,6 +12,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NodeDisk } from "@quorate/platform";
+import { readClusterKey } from "@quorate/platform/cluster-key";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { runUtl } from "./main.ts";
 
@@ -121,4 +122,12 @@ test("each step of two rotations names the next one, and cannot be taken twice",
   }
   expect((await issue("root", "--user=root")).code).toBe(0);
   expect(statSync(path).mode & 0o777).toBe(0o600);
+});
+
+test("a revocation during a step of a rotation stays in the file", async () => {
+  const file = at("busy.pem");
+  await run("new", file);
+  await Promise.all([run("rotate", file, "--step=trust"), run("revoke", file, "--user=gone")]);
+  const key = readClusterKey(file);
+  expect([key.length, key.flatMap((one) => one.revocations).length]).toEqual([2, 1]);
 });

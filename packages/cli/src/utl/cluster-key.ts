@@ -1,4 +1,7 @@
 /** What the commands under `quorateutl cluster-key` do. Each one returns its output. */
+import { realpathSync } from "node:fs";
+import { dirname } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { shellCommand } from "@quorate/api";
 import { cleanSetting, settingItems } from "@quorate/base";
 import {
@@ -33,6 +36,32 @@ function read({ io }: UtlContext, path: string): ClusterKey {
   return key;
 }
 
+const lockAttemptsMax = 100;
+
+/** Two commands at once would both read the old file, and one change would be lost. A save replaces the file, so its folder has the lock. */
+async function whileLocked(
+  { disk }: UtlContext,
+  path: string,
+  change: () => Promise<string> | string,
+): Promise<string> {
+  if (disk.info(path) === undefined) return await change();
+  const folder = dirname(realpathSync(path));
+  for (let attempt = 0; attempt < lockAttemptsMax; attempt++, await sleep(100)) {
+    const lock = await disk.lockDirectory(folder);
+    try {
+      if (lock !== undefined) return await change();
+    } finally {
+      lock?.release();
+    }
+  }
+  throw new CommandError(Exit.error, `another process has locked ${folder}`, "Nothing was changed. Try again.");
+}
+
+export const revoke = (c: UtlContext, path: string): Promise<string> =>
+  whileLocked(c, path, () => addRevocations(c, path));
+
+export const rotate = (c: UtlContext, path: string): Promise<string> => whileLocked(c, path, () => takeStep(c, path));
+
 export async function create({ disk }: UtlContext, path: string): Promise<string> {
   if (disk.info(path) !== undefined) {
     const advice = `Nothing was changed. To replace the key of a cluster, begin with ${rotateCommand(path, "trust")}.`;
@@ -50,7 +79,7 @@ export async function issue(c: UtlContext, path: string): Promise<string> {
   return await (options.given("member") || options.given("hosts") ? issueMember : issueClient)(c, path, read(c, path));
 }
 
-export async function revoke(c: UtlContext, path: string): Promise<string> {
+function addRevocations(c: UtlContext, path: string): string {
   const isByUser = c.options.given("user");
   const texts = c.options.strings(isByUser ? "user" : "cert").map((text) => cleanSetting(text));
   if (isByUser === c.options.given("cert") || texts.includes(""))
@@ -91,7 +120,7 @@ const afterwards: Readonly<Record<RotationStep, string>> = {
 };
 
 /** The step must be named, so that a repeated command does not take two. */
-export async function rotate(c: UtlContext, path: string): Promise<string> {
+async function takeStep(c: UtlContext, path: string): Promise<string> {
   const key = read(c, path);
   const [step, next] = [c.options.string("step").toLowerCase(), nextStep(key)];
   if (step !== next) {
