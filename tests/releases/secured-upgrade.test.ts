@@ -101,7 +101,7 @@ test.skipIf(!canPlayMachines || !hasRelease(release))(
     for (const [source, keys] of [
       ["old-backup", inOldBackup],
       [target, written],
-    ]) {
+    ] as const) {
       await machines.onEach("systemctl stop quorate\nrm -r /var/lib/quorate/*", source === target ? names : all);
       await machines.onEach("systemctl start quorate");
       await machines.run(`quorate init --from ${source} --timeout 1m`);

@@ -8,6 +8,7 @@ type StoryRule =
   | "stuck"
   | "advice"
   | "founding"
+  | "green"
   | "healing"
   | "neighbour"
   | "left-behind"
