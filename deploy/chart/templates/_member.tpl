@@ -4,7 +4,7 @@
 {{- $label := include "quorate.label" . }}
 {{- $domain := include "quorate.domain" . }}
 {{- $scheme := include "quorate.scheme" . -}}
-terminationGracePeriodSeconds: 15
+terminationGracePeriodSeconds: 45
 automountServiceAccountToken: false
 {{ include "quorate.pod" . }}
 {{- with .Values.affinity }}

@@ -150,3 +150,11 @@ test("a new machine is not ready while an operator's change keeps it from taking
   await site.stop("m3");
   expect(site.voters).toBe("m1 m2 m4");
 });
+
+test.each([1300, 2100])("all voters hand over their votes although each question takes %i ms", async (ms) => {
+  const site = await Site.of("m1 m2 m3", "", "m4 m5 m6");
+  site.connectMs = ms;
+  await site.stop("m1", "m2", "m3");
+  await expectWrite(site);
+  expect(site.voters).toBe("m4 m5 m6");
+});

@@ -1,9 +1,13 @@
-import { quorumOf } from "@quorate/api";
-import { type MemberId, sleep } from "@quorate/base";
+import { isByPolicy, type Operation, quorumOf } from "@quorate/api";
+import { type MemberId, sleep, type Timer } from "@quorate/base";
 import type { Phase } from "../../asking/questions.ts";
+import { storedOperations } from "../../records/operation-store.ts";
 import { isSpare } from "../../records/spares.ts";
 import type { MemberContext } from "../context.ts";
 import type { Policy } from "./policy.ts";
+
+/** A stop waits for this number of request timeouts at most. The files in `deploy/` leave time for that. */
+const stopPeriodsMax = 5;
 
 /** Lets a member that starts or stops wait until the leader has moved the votes. `wait-verdict.ts` has the leader's rules. */
 export class VoteWait {
@@ -32,7 +36,7 @@ export class VoteWait {
     if (this.#isStopped) await new Promise<never>(() => undefined);
   }
 
-  /** Waits at most as long as for the open requests of clients. */
+  /** Waits as long as for the open requests of clients, and longer while votes move. A stop in between can take the quorum. */
   async beforeStop(): Promise<void> {
     const { clock, link, localId, membership, options, requestTimeoutMs, storage } = this.#context;
     const runs = (id: MemberId): boolean => id === localId || link.activeSince(id) > 0;
@@ -45,8 +49,16 @@ export class VoteWait {
     };
     if (options.reserve !== "spare" || !mayChange()) return;
     this.#phase = "stopping";
+    const lastAction = (): Operation | undefined => storedOperations(storage.machine.own).findLast(isByPolicy);
     await new Promise<void>((resolve, reject) => {
-      const timer = clock.startTimer(requestTimeoutMs, resolve);
+      const wait = (periods: number, before: Operation | undefined): Timer =>
+        clock.startTimer(requestTimeoutMs, () => {
+          const action = lastAction();
+          const isMoving = action?.state === "running" || action?.id !== before?.id || action?.state !== before?.state;
+          if (isMoving && periods < stopPeriodsMax) timer = wait(periods + 1, action);
+          else resolve();
+        });
+      let timer = wait(1, lastAction());
       this.#askWhile(mayChange)
         .finally(() => timer.cancel())
         .then(resolve, reject);
