@@ -28,6 +28,8 @@ export interface Side {
   /** See `left-urls.ts`. */
   readonly leftUrls: readonly string[];
   readonly isStopped: boolean;
+  /** The connections for its quorum have closed. Raft notices that only after an election timeout or two. */
+  readonly isDeserted: boolean;
 }
 
 /** The writes that a member has, and another side lacks. */
@@ -55,6 +57,7 @@ export const unknownSide = (lastIndex: LogIndex): Side => ({
   contacts: undefined,
   leftUrls: [],
   isStopped: false,
+  isDeserted: false,
 });
 
 export const readSide = (f: Fields): Side => ({
@@ -72,6 +75,7 @@ export const readSide = (f: Fields): Side => ({
   contacts: f.has("contacts") ? f.texts("contacts") : undefined,
   leftUrls: f.texts("leftUrls"),
   isStopped: f.flag("isStopped"),
+  isDeserted: f.flag("isDeserted"),
 });
 
 export const readStake = (f: Fields): Stake => ({

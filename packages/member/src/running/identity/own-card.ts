@@ -1,3 +1,4 @@
+import { quorumOf } from "@quorate/api";
 import { hexId, type LogIndex, type MemberId, parseHexId } from "@quorate/base";
 import { ConfChangeType, decodeConfChangeV2, type Entry, EntryType } from "@quorate/raft";
 import { Lineage, type StateMachine } from "@quorate/state";
@@ -156,7 +157,16 @@ export class OwnCard {
       contacts: this.contacts,
       leftUrls: left.urls,
       isStopped: storage.identity.record.isStopped === true,
+      isDeserted: this.#isDeserted(),
     };
+  }
+
+  #isDeserted(): boolean {
+    const { link, localId, membership, node } = this.#context;
+    const runs = (id: MemberId): boolean => id === localId || link.activeSince(id) > 0;
+    if (node.lead !== localId) return !runs(node.lead);
+    const { voters } = membership.confState();
+    return voters.filter(runs).length < quorumOf(voters.length);
   }
 
   #claimOn({ id, card }: Receiver): Knowledge["claim"] {

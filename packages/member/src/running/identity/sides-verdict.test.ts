@@ -37,6 +37,12 @@ test.each([
     "m1 joins: contained",
   ],
   ["a drill", aheadCard(1, quorum), drill, "m4 stops: unwritten"],
+  [
+    "a drill that the other voters have just joined",
+    aheadCard(2, { ...quorum, side: { isDeserted: true } }),
+    drill,
+    "m2 waits: no-quorum",
+  ],
   ["a drill during an election", aheadCard(1), drill, "m1 waits: no-quorum"],
   ["a drill on the former leader", aheadCard(1, { lead: 4n }), drill, "m1 waits: no-quorum"],
   ["a drill and a learner", aheadCard(5, quorum), drill, "m5 waits: no-quorum"],

@@ -166,7 +166,7 @@ function byTable(pair: Pair, at: LogIndex, continued: Card | undefined): Ruling 
     return { rule: "rank", loser: lowerInRank(pair, at), fate: "stops" };
   if (hasNewWrites(continued, at)) return { rule: "written", loser: old, fate: "stops" };
   // A follower may not have noticed yet that its leader has left.
-  if (showsQuorum(old) && old.lead !== continued.side.recovery?.by)
+  if (showsQuorum(old) && !old.side.isDeserted && old.lead !== continued.side.recovery?.by)
     return { rule: "unwritten", loser: continued, fate: "stops" };
   return { rule: "no-quorum", loser: old, fate: "waits" };
 }
