@@ -28,8 +28,21 @@ interface Goal extends ClusterHead {
   readonly authRevision: number | string;
 }
 
+/** One member may hang, or be cut off from a quorum. After a deadline, the client asks the next one. */
+async function headOfAny(client: Client, signal: AbortSignal): Promise<ClusterHead> {
+  for (let left = client.endpoints.length - 1; ; left--) {
+    try {
+      return await readHead(client, signal);
+    } catch (error) {
+      const hasAskedAll =
+        error instanceof ClientError && error.reason === undefined && error.explanation?.includes("dialing: ");
+      if (left <= 0 || signal.aborted || hasAskedAll === true) throw error;
+    }
+  }
+}
+
 async function readGoal(client: Client, { signal }: Work): Promise<Goal> {
-  const [atMs, head] = [Date.now(), await readHead(client, signal)];
+  const [atMs, head] = [Date.now(), await headOfAny(client, signal)];
   const authRevision = await client.auth.status({ signal }).then((status) => status.authRevision, errorText);
   return { ...head, atMs, authRevision };
 }

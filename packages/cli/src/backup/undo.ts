@@ -114,7 +114,8 @@ export async function undo(c: Context): Promise<number> {
   const client = await c.client();
   const plan = await planOf(c, client);
   for (const line of planLines(plan)) c.io.out(`${line}\n`);
-  let left = plan.skipped.filter(({ why }) => why === "changed").length;
+  // A lease may have been lost together with its keys.
+  let left = plan.skipped.filter(({ why }) => why === "changed" || c.options.given("lost-after")).length;
   if (plan.transactions.length === 0) {
     const state = c.options.bool("deleted-only") ? "of that state is missing" : "there differs from that state";
     c.io.out(
@@ -133,7 +134,7 @@ export async function undo(c: Context): Promise<number> {
   if (left === 0) return Exit.success;
   throw new CommandError(
     Exit.incomplete,
-    `skipped ${keysText(left)} with a newer change`,
+    `skipped ${keysText(left)} with a newer change, or without a lease`,
     "The lines with `skip` name them.",
   );
 }
