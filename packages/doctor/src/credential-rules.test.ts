@@ -18,6 +18,11 @@ const unable = [lacks("m3", "a", "on m3: It reads no revocations…", "if you ca
 test.each([
   ["all members have the revocation", { all: revoking("a") }, []],
   ["a member lacks one revocation", { all: revoking("a", "b"), m2: revoking("a") }, [lacks("m2", "b", "on m2: Copy…")]],
+  [
+    "the members have different revocations",
+    { all: revoking("a"), m2: revoking("b") },
+    ["m1", "m2", "m3"].map((name) => lacks(name, name === "m2" ? "a" : "b", "No file has all…")),
+  ],
   ["an earlier release lacks all revocations", { all: revoking("a"), m3: { clusterKey: undefined } }, unable],
   ["etcd lacks all revocations", { all: revoking("a"), m3: { isQuorate: false } }, unable],
   ["a user has all rights", { all: usedBy("app", false) }, [{ name: "warning users-unlimited" }]],

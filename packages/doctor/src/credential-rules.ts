@@ -19,11 +19,15 @@ const allRevocations = ({ members }: Look, own: readonly string[]): string[] => 
 /** @param own those in the cluster key that doctor was given. */
 export function revocationFindings({ look }: Case, own: readonly string[]): Finding[] {
   const all = allRevocations(look, own);
+  const hasWholeFile = [own, ...look.members.map(revocationsAt)].some((some) => some?.length === all.length);
   return look.members.flatMap((member) => {
     const { label, view } = member;
     const missing = all.filter((one) => revocationsAt(member)?.includes(one) === false);
     if (missing.length === 0) return [];
     const copy = { text: "Copy the newest file of the cluster key to it. Then run doctor again.", on: label };
+    const merge = {
+      text: "No file has all revocations. Repeat them in one file, copy it to every member, and restart the members in turn.",
+    };
     const upgrade = [
       {
         text: "It reads no revocations. Run it with this release of Quorate, and the newest --cluster-key.",
@@ -34,7 +38,7 @@ export function revocationFindings({ look }: Case, own: readonly string[]): Find
     return warning("revocation-missing", label, {
       title: `${label} lacks ${counted(missing.length, "revocation")}, so it still accepts revoked credentials`,
       evidence: missing.map((one) => `it lacks the revocation of ${one}`),
-      steps: view?.health?.clusterKey === undefined ? upgrade : [copy],
+      steps: view?.health?.clusterKey === undefined ? upgrade : [hasWholeFile ? copy : merge],
     });
   });
 }
