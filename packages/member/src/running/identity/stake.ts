@@ -50,7 +50,9 @@ export const keysText = ({ keys, hasMoreKeys }: Omit<Stake, "count">): string =>
 
 export function writesText({ count, isOnlyOfKeys }: Stake): string {
   const writes = count === 1 ? "1 write" : `${count || "no"} writes`;
-  return isOnlyOfKeys === true ? `maybe changes of users, roles or leases, and ${writes} of keys` : writes;
+  return isOnlyOfKeys === true
+    ? `an unknown number of changes to users, roles or leases, and ${writes} of keys`
+    : writes;
 }
 
 /** Counts the applied revisions after `common`, without those that a jump has left out. */
