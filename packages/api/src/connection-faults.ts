@@ -8,7 +8,7 @@ export type ConnectionFault = "name" | "certificate" | "closed" | "reset" | "oth
 export function connectionFaultOf(error: string): ConnectionFault {
   if (/getaddrinfo |DNS does not answer/.test(error)) return "name";
   if (/ECONNREFUSED|ENOENT/.test(error)) return "closed";
-  if (/(^| )(certificate( |$)|unknown ca)/.test(error)) return "certificate";
+  if (/(^| )(certificate([ :,;]|$)|unknown ca)/.test(error)) return "certificate";
   return /ECONNRESET|EPIPE|socket hang up|socket disconnected/.test(error) ? "reset" : "other";
 }
 

@@ -1,5 +1,5 @@
 /** Decides from the reports of all machines what `quorate recover` does. `remedyFor` chooses the way. */
-import { ranked, remedyFor, withoutMissing } from "@quorate/api";
+import { connectionFaultOf, quorumOf, ranked, remedyFor, withoutMissing } from "@quorate/api";
 import { compareIds, type MemberId, noMember } from "@quorate/base";
 import { cardHolder, type CardHolder } from "../asking/card-holders.ts";
 import { byNewestLog } from "../asking/card.ts";
@@ -34,7 +34,8 @@ export type RecoverVerdict =
   | { readonly kind: "has-quorum"; readonly witness: Survivor }
   /** Enough voters run. */
   | { readonly kind: "electing" | "no-data" }
-  | { readonly kind: "foreign"; readonly urls: readonly string[] }
+  /** `other-key`: something runs at the URLs of a quorum, and does not share the certificates of this command. */
+  | { readonly kind: "foreign" | "other-key"; readonly urls: readonly string[] }
   /** `hidden`: a survivor has a connection to this silent member. `running`: an earlier recovery continues from it. */
   | { readonly kind: "hidden" | "running"; readonly member: Pick<RemoteMember, "id" | "name"> }
   | { readonly kind: "choose"; readonly histories: readonly (readonly Survivor[])[] };
@@ -76,6 +77,15 @@ export function hiddenMember(members: readonly Survivor[], answering: readonly S
   return heard.find(({ id }) => !answering.some(({ card }) => card.id === id));
 }
 
+/** The survivor may only have missed a rotation of the key. Its side could then never meet the other one. */
+function quorumWithOtherKey({ card, members }: Survivor, reports: readonly At[]): string[] | undefined {
+  const refusing = ofKind(reports, "silent").filter(({ why }) => connectionFaultOf(why) === "certificate");
+  const urls = members
+    .filter(({ id }) => card.voters.includes(id) && !ofKind(reports, "member").some((one) => one.card.id === id))
+    .flatMap(({ peerUrls }) => refusing.find(({ url }) => peerUrls.includes(url))?.url ?? []);
+  return urls.length >= quorumOf(card.voters.length) ? urls : undefined;
+}
+
 /** Returns the members by their histories, if a choice between them waits. */
 function waitingChoice(members: readonly Survivor[]): Survivor[][] | undefined {
   const waits = ({ card }: Survivor): boolean =>
@@ -103,6 +113,8 @@ export function decideRecovery(reports: readonly At[]): RecoverVerdict {
   if (source !== undefined) return { kind: "running", member: named(source) };
   const hidden = hiddenMember(members, all);
   if (hidden !== undefined) return { kind: "hidden", member: hidden };
+  const refusing = members.map((one) => quorumWithOtherKey(one, reports)).find(Boolean);
+  if (refusing !== undefined) return { kind: "other-key", urls: refusing };
 
   const holders = holdersIn(members);
   const remedy = withoutMissing(remedyFor(holders));

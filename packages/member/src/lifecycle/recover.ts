@@ -48,6 +48,11 @@ export function refusalOf(verdict: Exclude<RecoverVerdict, RecoveryPlan>, report
         `the members at ${verdict.urls.join(", ")} run etcd or an earlier release of Quorate`,
         "Start this release on their directories, or take the steps that `quoratectl doctor` prints.",
       );
+    case "other-key":
+      return refusal(
+        `a quorum may run at ${verdict.urls.join(", ")}, where the certificates do not fit those of this command`,
+        "Give this command and all members the newest cluster key, or current certificates, and check the clocks. If these addresses belong to another cluster now, block them in the firewall of this machine, and run this command again.",
+      );
     case "hidden":
       return refusal(
         `${memberText(verdict.member)} does not answer here, but other members hear it`,

@@ -187,6 +187,11 @@ test.each([
   ["enough voters", [member(1), member(2)], "electing"],
   ["only empty machines", [waiting(1), silent(2)], "no-data"],
   ["etcd", [member(1), etcd(2)], "foreign"],
+  [
+    "a quorum with another key",
+    [member(1), ...[2, 3].map((n) => ({ ...silent(n), why: "x509: certificate signed by unknown authority" }))],
+    "other-key",
+  ],
   ["a member that only a survivor reaches", [member(1, {}, { connected: [2n] })], "hidden"],
   ["another recovery", [member(1, {}, { recoversFrom: 2n })], "running"],
   ["two clusters", [member(1), member(2, { clusterId: 8n })], "choose"],
