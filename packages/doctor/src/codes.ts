@@ -70,6 +70,7 @@ export const findingCodes = {
     "quota-nearly-full": "A database has reached 80 % of its quota.",
     "revocation-missing": "A member lacks a revocation of the cluster key, so it accepts revoked credentials.",
     "slow-disk": "A member syncs its log slowly, which delays writes and can cost the leadership.",
+    "tls-files-refused": "A member cannot use its changed certificates, authorities or revocation lists.",
     "tls-not-enforced": "A member has TLS flags that enforce nothing, so everyone can connect.",
     "users-unlimited":
       "A user without the role root has connected with credentials of the cluster key, and has all rights because authentication is off.",

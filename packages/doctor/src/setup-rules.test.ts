@@ -142,6 +142,11 @@ test.each([
   await check("", { m1: { args } }, evidence.length === 0 ? [] : [finding]);
 });
 
+test("doctor names the member that cannot use its changed TLS files", async () => {
+  const [m1, m2] = [1, 0].map((value) => ({ metrics: { quorate_tls_files_refused: value } }));
+  await check("", { m1, m2 }, [{ name: "warning tls-files-refused m1" }]);
+});
+
 test("Quorate's own message on TLS flags replaces the guess from its command line", async () => {
   const m1 = { args: clientFlags, metrics: { 'quorate_tls_flag_not_enforced{message="it is open"}': 1 } };
   await check("", { m1 }, [{ name: "warning tls-not-enforced m1", evidence: ["it is open"] }]);

@@ -137,11 +137,23 @@ function enforcementFindings({ label, view, clientUrls, peerUrls }: Patient): Fi
   ];
 }
 
+function refusedFilesFindings({ label, view }: Patient): Finding[] {
+  if (view?.metrics?.value("quorate_tls_files_refused") !== 1) return [];
+  return [
+    warning("tls-files-refused", label, {
+      title: `${label} cannot use its changed TLS files, so new revocations have no effect, and its next start will fail`,
+      evidence: ["it still uses the previous files"],
+      steps: [{ text: "Correct the file that its log names. It needs no restart.", on: label }],
+    }),
+  ];
+}
+
 export function setupFindings(c: Case): Finding[] {
   return [
     ...versionFindings(c),
     ...certificateFindings(c),
     ...portFindings(c),
     ...c.look.members.flatMap(enforcementFindings),
+    ...c.look.members.flatMap(refusedFilesFindings),
   ];
 }

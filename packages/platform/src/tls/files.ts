@@ -108,6 +108,7 @@ export class TlsFiles {
   /** The state of the files at the last read, successful or not. */
   #stamp: string;
   #material: TlsMaterial;
+  #isRefused = false;
 
   /**
    * Reads all files.
@@ -137,12 +138,19 @@ export class TlsFiles {
     this.#stamp = stamp;
     try {
       this.#material = this.#read();
+      this.#isRefused = false;
     } catch (error) {
+      this.#isRefused = true;
       this.#events.onProblem(error instanceof Error ? error : new Error(String(error)));
       return this.#material;
     }
     this.#events.onRenewed();
     return this.#material;
+  }
+
+  /** Whether `current` has last returned earlier files, because the present ones cannot be used. */
+  get isRefused(): boolean {
+    return this.#isRefused;
   }
 
   #stampNow(): string {

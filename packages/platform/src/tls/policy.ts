@@ -29,6 +29,8 @@ export interface TlsMaterial {
 export interface TlsPolicy {
   /** Called for each connection, so that new files take effect. Returns the same object until a file changes. */
   material(): TlsMaterial;
+  /** See `TlsFiles.isRefused`. */
+  areFilesRefused?(): boolean;
   /** Accept only clients with a certificate from a trusted authority. */
   readonly requireClientCertificate: boolean;
   /** The other side's certificate must have one of these common names. Empty allows all. */

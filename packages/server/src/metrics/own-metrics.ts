@@ -108,6 +108,10 @@ const table = {
     type: "gauge",
     help: "Whether the file of the cluster key has changed and cannot be used. The log says why.",
   },
+  quorate_tls_files_refused: {
+    type: "gauge",
+    help: "Whether certificates, authorities or revocation lists have changed and cannot be used. The log says why.",
+  },
   quorate_ports_info: {
     type: "gauge",
     help: "To whom each port is open: everyone, clients with a certificate, users, or members.",

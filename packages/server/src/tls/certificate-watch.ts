@@ -74,6 +74,7 @@ export class CertificateWatch {
       return [{ side, file, subject: subjectOf(watched), serial: certificate.serialNumber }, endMs / 1000];
     });
     w.own("quorate_tls_certificate_expiry_timestamp_seconds", samples);
+    w.own("quorate_tls_files_refused", Number(Object.values(this.#policies).some((one) => one?.areFilesRefused?.())));
     const generations = this.#ring?.generations() ?? [];
     const each = (field: "signs" | "clients"): Sample[] =>
       generations.map((one) => [{ fingerprint: one.fingerprint, generation: `${one.number}` }, Number(one[field])]);

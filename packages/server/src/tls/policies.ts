@@ -90,6 +90,7 @@ class PolicyMaker {
     logStart(this.#logger, side, this.#config, tls);
     return {
       material: () => files.current(),
+      areFilesRefused: () => files.isRefused,
       requireClientCertificate,
       allowedCommonNames: tls.allowedCommonNames,
       allowedHostnames: tls.allowedHostnames,
@@ -111,6 +112,7 @@ class PolicyMaker {
     logStart(this.#logger, side, this.#config, named);
     return {
       material: () => files.current(),
+      areFilesRefused: () => files.isRefused,
       requireClientCertificate: false,
       allowedCommonNames: [],
       allowedHostnames: [],
