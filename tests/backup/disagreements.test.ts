@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { generateIdentity, identityToRecipient } from "@quorate/backup/testing";
 import { afterEach, expect, test } from "vitest";
 import { clientOf, quickElections } from "../e2e/support/operations.ts";
-import { freePort, pause, realBinary, Scope, ServerCluster, waitFor } from "../support/index.ts";
+import { freePort, ownBinary, pause, realBinary, runProgram, Scope, ServerCluster, waitFor } from "../support/index.ts";
 import { Operator, patient, put, restart, runAgentHere } from "./support.ts";
 
 const scope = new Scope();
@@ -240,4 +240,26 @@ test("an agent fills the gap in a volume that is mounted after its start", slow,
   renameSync(volume, operator.target);
   await operator.shipped(await put(client, "c"));
   expect(await operator.ctl("backup verify TARGET")).toContain("keys: 3");
+});
+
+test("salvage refuses an export that is ahead of its snapshot, and verify notices auth enable", slow, async () => {
+  const { member, client, operator } = await setUp();
+  await operator.ctl("user add root:secret");
+  await operator.ctl("user grant-role root root");
+  const agent = await runAgentHere(scope, client, operator.target);
+  await operator.shipped(await put(client, "a"));
+  await operator.shipped(await put(client, "b"));
+  await agent.stop();
+  await client.auth.enable();
+  expect(await operator.ctl("backup verify TARGET --user root:secret", 1)).toContain("roles or authentication");
+  await member.stop();
+
+  const folder = scope.dir();
+  const salvage = async (flags: string) => {
+    await operator.ctl(`backup export TARGET ${folder}/export.db${flags}`);
+    const args = ["salvage", "new.db", "--database=export.db", `--wal-dir=${member.dataDir}/member/wal`];
+    return await runProgram(ownBinary("quorateutl"), args, { cwd: folder, ...patient });
+  };
+  const [advice] = / --to-revision \d+/.exec((await salvage("")).stderr);
+  expect(await salvage(advice)).toMatchObject({ code: 0, stdout: expect.stringMatching(/revision 3\b/) });
 });

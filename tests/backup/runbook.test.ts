@@ -60,7 +60,10 @@ test.skipIf(!canPlayMachines)(
     await machines.run(
       "quorateutl cluster-key new other.pem; quorateutl cluster-key issue other.pem --user root --out other",
     );
-    for (const credentials of ["ETCDCTL_CREDENTIALS=other", "-u ETCDCTL_CREDENTIALS"]) {
+    await machines.run(
+      "quorateutl cluster-key issue cluster.pem --user gone --out gone; quorateutl cluster-key revoke cluster.pem --user gone",
+    );
+    for (const credentials of ["ETCDCTL_CREDENTIALS=other", "ETCDCTL_CREDENTIALS=gone", "-u ETCDCTL_CREDENTIALS"]) {
       const line = `env -u QUORATE_CLUSTER_KEY ${credentials} quoratectl backup verify /var/backups/quorate`;
       expect(await machines.attempt(line)).toMatchObject({
         code: 1,

@@ -6,6 +6,7 @@
  * rows      {"wantsCopy":false,"rows":[[key, value, rank], …]}
  * lineage   [[term, from, to, …], …]
  * written   "<last write of a client> <applied index>"         counts only with the index of the stamp
+ * exported  "<applied index> <its revision> <last revision>"   see `export-mark.ts`
  * ```
  *
  * etcd and earlier releases keep the bucket, but do not update it. They send it in snapshots, and restore it into other
@@ -13,6 +14,7 @@
  * decide the outcome of an entry that etcd applies too.
  */
 import { type ClusterId, hexId, type LogIndex, type MemberId, type Term, utf8Decode, utf8Encode } from "@quorate/base";
+import { exportMarkOf } from "./export-mark.ts";
 import { isByOperator, Lineage, spansFromJson, spansToJson } from "./lineage.ts";
 import type { Table } from "./ports.ts";
 
@@ -132,7 +134,8 @@ export class OwnState {
       if (writtenAt !== undefined && index === stamp.index) this.writtenAt = writtenAt;
       return true;
     }
-    const [cluster, , , revision] = this.#stamp.split(" ");
+    const [cluster, index, , stamped] = this.#stamp.split(" ");
+    const revision = stamped && (exportMarkOf(table, Number(index))?.revision ?? stamped);
     if (stamp.term === 1 && revision !== undefined)
       this.put(restoredFromKey, [cluster, revision, ...recoveriesIn(text(keys.lineage))].join(" "), 0);
     // Only leaders, from term 2 on, replicate rows.

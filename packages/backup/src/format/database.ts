@@ -13,6 +13,7 @@ import {
   storedCompactRevision,
 } from "@quorate/mvcc";
 import { NodeClock, NodeDisk } from "@quorate/platform";
+import { ownBucketName, putExportMark } from "@quorate/state";
 import { contains, type KeyRange } from "../cluster.ts";
 import type { Chunks } from "../stores/store.ts";
 import type { Work } from "../work.ts";
@@ -92,10 +93,25 @@ export async function withDatabase<Result>(
 export const compactedAt = ({ batch }: Backend): number =>
   Math.max(1, storedCompactRevision({ get: (name) => batch.get(metaBucket, name) }));
 
-/** It rises with each change of users or roles. */
-export function authRevisionOf({ batch }: Backend): number {
-  const stored = batch.get(utf8Encode("auth"), utf8Encode("authRevision"));
-  return Math.max(1, stored === undefined ? 0 : Number(Buffer.from(stored).readBigUInt64BE()));
+const counterIn = (stored: Uint8Array | undefined): number =>
+  stored === undefined ? 0 : Number(Buffer.from(stored).readBigUInt64BE());
+
+export interface AuthState {
+  /** It rises with each change of users or roles, but not with `auth enable`. */
+  readonly authRevision: number;
+  readonly enabled: boolean;
+}
+
+export function authStateOf({ batch }: Backend): AuthState {
+  const stored = (name: string): Uint8Array | undefined => batch.get(utf8Encode("auth"), utf8Encode(name));
+  return { authRevision: Math.max(1, counterIn(stored("authRevision"))), enabled: stored("authEnabled")?.[0] === 1 };
+}
+
+/** Records that `addRevision` has taken the database beyond its applied index. */
+export function markExport({ batch }: Backend, snapshotRevision: number, revision: number): void {
+  const index = counterIn(batch.get(metaBucket, utf8Encode("consistent_index")));
+  const bucket = batch.createBucket(utf8Encode(ownBucketName));
+  putExportMark({ put: (key, value) => batch.put(bucket, key, value) }, { index, snapshotRevision, revision });
 }
 
 /** Returns the digest of the rows that a compaction has left of a revision, or `noMark` if there are none. */

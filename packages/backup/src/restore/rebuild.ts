@@ -1,7 +1,7 @@
 /** Writes the events as rows into a copy of a snapshot. No member runs meanwhile, so no lease can end. */
 import type { Backend } from "@quorate/backend";
 import { BackupError, LockedPieceError, PieceError, UnrestorableError } from "../errors.ts";
-import { addRevision, withDatabase, writeDatabase } from "../format/database.ts";
+import { addRevision, markExport, withDatabase, writeDatabase } from "../format/database.ts";
 import {
   digestOf,
   eventsOf,
@@ -68,6 +68,7 @@ async function replay(
     [mark, newestMs] = [piece.mark, snapshotMs];
     work.onProgress("Adding revisions:", last - base, goal - base, "items");
   }
+  if (last > base) markExport(database, base, last);
   return { atMs: lastMs, snapshotMs: newestMs };
 }
 

@@ -6,7 +6,7 @@ import { type Client, ClientError, isTemporary, Status } from "@quorate/client";
 import { NodeDisk } from "@quorate/platform";
 import { allKeys, type ClusterHead, isCompactedError, readHead, readKeys } from "../cluster.ts";
 import { UnrestorableError } from "../errors.ts";
-import { authRevisionOf, liveKeys, withDatabase } from "../format/database.ts";
+import { type AuthState, authStateOf, liveKeys, withDatabase } from "../format/database.ts";
 import { digestOf, hasNote, type History, snapshotsOf } from "../format/names.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { Target } from "../target.ts";
@@ -25,7 +25,7 @@ const seeLog = "See whether `quoratectl backup run` is running, and read its log
 interface Goal extends ClusterHead {
   readonly atMs: number;
   /** Or why it is unknown, as with etcd 3.4, and for a user who may not read it. */
-  readonly authRevision: number | string;
+  readonly auth: AuthState | string;
 }
 
 /** One member may hang, or be cut off from a quorum. After a deadline, the client asks the next one. */
@@ -43,8 +43,8 @@ async function headOfAny(client: Client, signal: AbortSignal): Promise<ClusterHe
 
 async function readGoal(client: Client, { signal }: Work): Promise<Goal> {
   const [atMs, head] = [Date.now(), await headOfAny(client, signal)];
-  const authRevision = await client.auth.status({ signal }).then((status) => status.authRevision, errorText);
-  return { ...head, atMs, authRevision };
+  const auth = await client.auth.status({ signal }).catch(errorText);
+  return { ...head, atMs, auth };
 }
 
 /** A backup must be verifiable after the loss of its cluster. But a cluster that refuses the question or the credentials is running. */
@@ -54,7 +54,7 @@ function notCompared(client: Client, error: unknown): Check {
   // A port with TLS closes a plain connection. A machine that waits, or has no quorum, says so instead.
   const isShutOut =
     !why.includes("not ready: ") &&
-    (connectionFaultOf(why) === "certificate" || /dialing: the connection was closed|\bTLS\b/.test(why));
+    (connectionFaultOf(why) === "certificate" || /dialing: the connection was closed|\bTLS\b|tls: /.test(why));
   const isExcused =
     !isShutOut && (error.status === Status.deadlineExceeded || isCompactedError(error) || isTemporary(error));
   return {
@@ -94,7 +94,10 @@ async function compare(client: Client, revision: number, rows: Map<string, strin
   return { level: "ok", text: `the cluster had the same keys then, and is now at revision ${head.revision}` };
 }
 
-const lacksUsers = failed(`the backup lacks the latest change of users or roles. ${seeLog}`);
+const isOlder = (a: AuthState, b: AuthState): boolean =>
+  (a.authRevision - b.authRevision || Number(a.enabled) - Number(b.enabled)) < 0;
+
+const lacksUsers = failed(`the backup lacks the latest change of users, roles or authentication. ${seeLog}`);
 
 interface Verifying {
   readonly target: Target;
@@ -123,18 +126,9 @@ async function checkState({ target, client, work, goal }: Verifying, history: Hi
   if (age.level !== "ok") return [...checks, age];
   const comparison = await compare(client, revision, rows, work).catch((error: unknown) => notCompared(client, error));
   if (comparison.level === "error") return [...checks, comparison];
-  if (typeof goal.authRevision === "string")
-    return [
-      ...checks,
-      comparison,
-      age,
-      { level: "warning", text: `users and roles were not compared: ${goal.authRevision}` },
-    ];
-  return [
-    ...checks,
-    comparison,
-    (await withDatabase(path, "read", authRevisionOf)) < goal.authRevision ? lacksUsers : age,
-  ];
+  if (typeof goal.auth === "string")
+    return [...checks, comparison, age, { level: "warning", text: `users and roles were not compared: ${goal.auth}` }];
+  return [...checks, comparison, isOlder(await withDatabase(path, "read", authStateOf), goal.auth) ? lacksUsers : age];
 }
 
 const checkNewest = (verifying: Verifying, histories: readonly History[]): Promise<Check[]> =>

@@ -17,6 +17,8 @@ import type { ConfState } from "@quorate/raft";
 import {
   Alarms,
   AppliedState,
+  type ExportMark,
+  exportMarkOf,
   Lineage,
   type MemberRecord,
   Membership,
@@ -46,6 +48,7 @@ export interface DatabaseFacts {
   readonly usedBytes: number;
   /** Undefined unless Quorate has applied the last entry. */
   readonly own: OwnFacts | undefined;
+  readonly exported?: ExportMark | undefined;
   /** For a restored backup that has applied no entry yet: the lineage with which its member starts. */
   readonly restoredSpans?: readonly Span[];
 }
@@ -105,6 +108,7 @@ export async function readDatabaseFacts(ports: OfflinePorts, path: string): Prom
       alarms: alarms.list(),
       bytes: backend.size(),
       usedBytes: backend.sizeInUse(),
+      exported: exportMarkOf(ownTableOf(backend), applied.index),
       own: ownFactsOf(ownTableOf(backend), applied, membership),
       ...(isRestored && { restoredSpans: restoredSpansOf(backend, applied.index, storedCompactRevision(tables.meta)) }),
     };

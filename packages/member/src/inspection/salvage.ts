@@ -83,6 +83,12 @@ export async function salvageBackup(
   if (index === 0)
     throw new RestoreError("no log reaches back to an empty store; give a database or a backup that the log continues");
   const entries = remains.entries.filter((entry) => applied.index < entry.index && entry.index <= index);
+  if (entries.length > 0 && database?.exported !== undefined && database.exported.revision === database.revision) {
+    throw new RestoreError(
+      `${databasePath} is an export with revisions that the log would apply a second time; ` +
+        `export the backup again with --to-revision ${database.exported.snapshotRevision}`,
+    );
+  }
   const snapshots = new Set(remains.snapshots.map((snapshot) => snapshot.index));
   try {
     if (databasePath !== undefined)

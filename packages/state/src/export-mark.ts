@@ -1,0 +1,23 @@
+/** An export of a continuous backup has the applied index of its snapshot, and later revisions. This key of the own bucket says so. */
+import { emptyBytes, type LogIndex, utf8Decode, utf8Encode } from "@quorate/base";
+import type { Table } from "./ports.ts";
+
+export interface ExportMark {
+  readonly index: LogIndex;
+  readonly snapshotRevision: number;
+  readonly revision: number;
+}
+
+const key = utf8Encode("exported");
+
+export function putExportMark(own: Pick<Table, "put">, { index, snapshotRevision, revision }: ExportMark): void {
+  own.put(key, utf8Encode(`${index} ${snapshotRevision} ${revision}`));
+}
+
+/** The key stays in a cluster that was restored from the export. So it counts only with its applied index. */
+export function exportMarkOf(own: Pick<Table, "get">, index: LogIndex): ExportMark | undefined {
+  const [at, snapshotRevision = 0, revision] = utf8Decode(own.get(key) ?? emptyBytes)
+    .split(" ")
+    .map(Number);
+  return at === index && revision !== undefined ? { index, snapshotRevision, revision } : undefined;
+}
