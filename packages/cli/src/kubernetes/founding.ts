@@ -5,7 +5,7 @@ import { CommandError, Exit } from "../io.ts";
 import type { LifecycleContext } from "../lifecycle/context.ts";
 import { init } from "../lifecycle/init.ts";
 import { foundingOf, recordFounding, refused, type Release } from "./release.ts";
-import { asksForNew, type Founding, mayFound, recordFor, type Wish, wishText } from "./verdicts.ts";
+import { asksForNew, type Founding, isWithdrawn, mayFound, recordFor, type Wish, wishText } from "./verdicts.ts";
 
 const clusterExists = (): CommandError =>
   refused(
@@ -48,6 +48,9 @@ export async function foundOnce(release: Release, c: LifecycleContext, wish: Wis
     c.io.out(`Cluster ${hexId(existing)} exists already. Nothing was founded or restored.\n`);
     return await recordFounding(release, { ...next, replicas: record.replicas ?? replicas });
   }
+  // The hook of the first chart records nothing.
+  if (c.options.given("source") && isWithdrawn(record, wish))
+    throw refused("a later upgrade has changed the values under init", "This job has founded and restored nothing.");
   if (!mayFound(record, wish)) throw notAllowed(record, wish);
   await recordFounding(release, { ...record, begun: wishText(wish) });
   await init.run(c);

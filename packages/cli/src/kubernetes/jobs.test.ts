@@ -2,8 +2,9 @@ import { afterEach, expect, test, vi } from "vitest";
 import type { Io } from "../io.ts";
 import type { KubernetesApi, KubernetesObject } from "./api.ts";
 import { type Change, prepareChange } from "./prepare.ts";
-import { recordFounding, type Release } from "./release.ts";
+import { foundingOf, recordFounding, type Release } from "./release.ts";
 import { ensureCredentials, ensureKey } from "./secrets.ts";
+import { isWithdrawn } from "./verdicts.ts";
 
 afterEach(() => void vi.unstubAllGlobals());
 
@@ -109,4 +110,17 @@ test.each([
     exitCode: 3,
     message: expect.stringContaining(text),
   });
+});
+
+test("chart: the hook withdraws the restore of an earlier upgrade", async () => {
+  const release = newRelease(ofFive, keySecret);
+  const [restore, none] = [
+    { replaces: "a1", source: "s3://b" },
+    { replaces: "", source: "" },
+  ];
+  const values = { replicas: 5, template: "t1", job: "", isInsecure: true, secrets: { keySecret: "", users: [] } };
+  for (const wish of [restore, none]) {
+    await prepareChange(release, { ...values, wish });
+    expect(isWithdrawn(await foundingOf(release), restore)).toBe(wish === none);
+  }
 });

@@ -7,7 +7,7 @@ import { applyShrink, readMembers, withKeyFlags } from "./members.ts";
 import { healthOf, isRunning, showsMember } from "./pods.ts";
 import { foundingOf, recordFounding, refused, type Release, selectorOf } from "./release.ts";
 import { ensureSecrets, type WantedSecrets } from "./secrets.ts";
-import { decideShrink, type RestartFacts, restartRisks, type Wish } from "./verdicts.ts";
+import { decideShrink, type RestartFacts, restartRisks, type Wish, wishText } from "./verdicts.ts";
 
 /** The new values. The flags of `quorate kubernetes prepare` explain them. */
 export interface Change {
@@ -62,10 +62,10 @@ async function look(release: Release, { template, chart, replicas, wish }: Chang
   return { set, pods, replicasNow: recorded > Math.max(replicas, running ?? 0) ? recorded : running };
 }
 
-async function recordReplicas(release: Release, { replicas }: Change): Promise<void> {
+async function recordChange(release: Release, { replicas, wish }: Change): Promise<void> {
   const record = await foundingOf(release);
-  if (record?.clusterId !== undefined && record.replicas !== String(replicas))
-    await recordFounding(release, { ...record, replicas: String(replicas) });
+  if (record?.clusterId !== undefined)
+    await recordFounding(release, { ...record, replicas: String(replicas), wanted: wishText(wish) });
 }
 
 async function checkRestart(
@@ -132,6 +132,6 @@ export async function prepareChange(release: Release, change: Change): Promise<n
   const status = await withKeyFlags(change.isInsecure ? undefined : key, (access) =>
     prepareMembers(release, change, present, access),
   );
-  if (status === Exit.success && change.template !== "") await recordReplicas(release, change);
+  if (status === Exit.success && change.template !== "") await recordChange(release, change);
   return status;
 }

@@ -98,6 +98,7 @@ test.each([
   ["passes without a password with a single member", "t", undefined, ""],
   ["is refused with two of three voters", "drr", "vvv", "q-1-0 is not ready"],
   ["is refused by the voters that a scale-down leaves", "drr", "vvvvv", "q-1-0 is not ready"],
+  ["is refused if a scale-down leaves two voters and a spare that is down", "drr", "dvvv", "q-1-0 is not ready"],
   ["is refused if the pods are silent", "uu", undefined, "q-1-0 did not answer,q-1-1 did not answer"],
   ["is refused without a password if a pod is down", "rdr", undefined, "q-1-1 is not ready"],
   ["is refused without a password if other voters are down", "rtr", undefined, "the cluster can lose no member"],

@@ -16,12 +16,18 @@ export interface Founding extends Partial<Wish> {
   readonly begun?: string;
   /** After the last change by Helm. The members outlive `kubectl scale` and an uninstallation. */
   readonly replicas?: string;
+  /** The `wishText` of that change. Helm leaves the job of a failed upgrade running. */
+  readonly wanted?: string;
 }
 
 export const wishText = ({ replaces, source }: Wish): string => JSON.stringify([replaces, source]);
 
 /** Decides whether pods that are all empty may found a cluster. */
 export const mayFound = ({ clusterId = "" }: Founding, { replaces }: Wish): boolean => replaces === clusterId;
+
+/** Tells whether a later change has replaced the values of a job. */
+export const isWithdrawn = ({ wanted }: Founding, wish: Wish): boolean =>
+  wanted !== undefined && wanted !== wishText(wish);
 
 /** Tells whether the values ask for another cluster than the recorded one. */
 export function asksForNew(record: Founding, wish: Wish): boolean {
@@ -116,5 +122,8 @@ export function restartRisks({ pods, members, shrink }: RestartFacts): string[] 
       return { ...one, role: "voter", faults, isHealthy: faults.length === 0 };
     });
   if (toleranceOf(halvesOf(voters)).members > 0) return [];
-  return [...voters.flatMap(({ faults }) => faults), ...cutLinksIn(voters)];
+  // A pod that is down may be the reason why fewer than three voters stay.
+  const idle =
+    pods.length > 2 && voters.length < 3 ? pods.filter(({ name }) => !voters.some((one) => one.name === name)) : [];
+  return [...voters.flatMap(({ faults }) => faults), ...idle.flatMap(faultOf), ...cutLinksIn(voters)];
 }
