@@ -32,7 +32,14 @@ function clustersOf({ peers, pledge, name, peerUrls = [] }: Seeker, reports: rea
         silent.includes(url) ||
         machines.some((one) => one.peerUrls.includes(url) && ["", one.name].includes(member.name)),
     );
-  const listing = reports.filter((one) => "members" in one && one.members.some(isKnown));
+  // All contacts may have been rebuilt under new names. A neighbour that has had their addresses has other contacts too.
+  const hasSameContacts = (one: At): boolean => {
+    const theirs = (one.kind === "member" && one.card.side.contacts) || [];
+    const counts =
+      "members" in one && one.members.some((member) => member.peerUrls.some((url) => theirs.includes(url)));
+    return counts && theirs.every((url) => peers.includes(url));
+  };
+  const listing = reports.filter((one) => ("members" in one && one.members.some(isKnown)) || hasSameContacts(one));
   return [...[...contacts, ...listing].map(clusterIdOf), pledge && clusterOf(pledge).clusterId];
 }
 

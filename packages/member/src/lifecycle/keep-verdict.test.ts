@@ -25,6 +25,7 @@ test.each(
   [
     ["m4", [old(1), old(2), old(3), recovered()], "m4 drop m1,m2,m3"],
     ["4", [old(1), old(2), recovered(), neighbour], "m4 drop m1,m2; unseen m3; absent 3"],
+    ["m3", [old(1), reportOf(recoveredCard(3))], "m3 drop m1; unseen m2,m4"],
     ["http://m4:2380", [old(1), recovered()], "m4 drop m1; unseen m2,m3"],
     ["m4", [old(1), old(2, { fence: "an older copy" }), recovered()], "m4 drop m1,m2; unseen m3"],
     ["m4", [old(1, { isJoint: true }), old(2), recovered()], "m4 drop m1,m2; unseen m3"],

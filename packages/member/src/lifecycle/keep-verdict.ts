@@ -55,11 +55,9 @@ const unseenOf = ({ side }: Card, seen: readonly Card[]): Side["members"] =>
 
 function droppedLogs(kept: readonly Card[], leaving: readonly Leaver[]): DroppedLog[] {
   const cards = leaving.map(({ card }) => card).toSorted(byNewestLog);
-  // A member that is off may have written since it was heard, unless it had stopped.
-  const final = [
-    ...kept,
-    ...leaving.flatMap(({ card, url }) => (url !== undefined || card.side.isStopped ? card : [])),
-  ];
+  // A member that is off may have written since it was heard, unless it had stopped. A member of the kept side is no
+  // witness, because it may have been recovered from an older copy of its files.
+  const final = leaving.flatMap(({ card, url }) => (url !== undefined || card.side.isStopped ? card : []));
   const logs: DroppedLog[] = [];
   for (const card of cards) {
     if (logs.some((log) => covers(log, card))) continue;

@@ -47,6 +47,7 @@ const initOfAll = (reports) =>
     reports.map(({ url }) => url),
     reports,
   );
+const calling = (...numbers) => ({ side: { ...unknownSide(20), contacts: numbers.map(urlOf) } });
 const neighbour = (members) => member(5, { clusterId: 8n, lead: 5n }, { members });
 const decided = { ...pledge, isDecided: true };
 
@@ -132,6 +133,16 @@ test.each([
   [
     "a neighbour with a damaged machine",
     [waiting(2), neighbour(listed(5, 6)), waiting(6, { condition: "damaged" })],
+    "found",
+  ],
+  [
+    "renamed machines that are all contacts of a cluster",
+    [waiting(2, { name: "x" }), waiting(3, { name: "y" }), member(1, calling(2, 3))],
+    "exists",
+  ],
+  [
+    "machines at addresses that a neighbour still calls",
+    [waiting(2, { name: "x" }), waiting(3, { name: "y" }), member(1, calling(1, 2, 3))],
     "found",
   ],
   ["a damaged machine", [waiting(2), waiting(3, { condition: "damaged" })], "not-empty"],
@@ -234,6 +245,17 @@ test.each([
     { own: card(3, { fence: "copy" }) },
     "twin",
   ],
+  ...[
+    [[1, 3], 1, [1, 3], "twin"],
+    [[3, 4], 4, [3, 4], "none"],
+    [[3, 4], 4, [4], "twin"],
+    [[3], 1, [1, 3], "none"],
+  ].map(([own, at, theirs, expected]) => [
+    `a copy that leads at m${String(at)} and calls ${String(theirs)}, while it leads and calls ${String(own)}`,
+    member(3, { badge: "other", lead: 3n, peerUrls: [urlOf(at)], ...calling(...theirs) }, serving),
+    { hasLeader: true, own: card(3, { lead: 3n, ...calling(...own) }) },
+    expected,
+  ]),
   ["itself", member(3, {}, serving), {}, "none"],
   ["a second process of it that serves", member(3, { badge: "other" }, serving), {}, "twin"],
 ])("a running member meets %s", (_, contact, more, expected) => {

@@ -2,7 +2,7 @@
 import { backupOf } from "../faults/backups.ts";
 import { check } from "../invariants/violation.ts";
 import { init, recover } from "./commands.ts";
-import { type Machine, newPast } from "./machine.ts";
+import { copyOf, type Machine, newPast } from "./machine.ts";
 import type { Site } from "./site.ts";
 import { type Action, meetingMs, startMembers, type StepContext } from "./step-context.ts";
 
@@ -83,7 +83,13 @@ export const startActions: Readonly<
     return true;
   },
   recover: async (context) => {
-    const { site, machines, judge } = context;
+    const { site, machine, machines, judge } = context;
+    const copy = machine.copies.get(context.step.copy ?? -1);
+    if (copy !== undefined) {
+      machine.turnOff();
+      machine.disk.restore(copy.image.files, "files");
+      machine.past = copyOf(copy.past);
+    }
     await keepOn(site, machines);
     const returning = site.members.find(({ isOn }) => !isOn);
     // The survivors do not hear it yet, so only the command can notice it.

@@ -113,6 +113,10 @@ test.each([
   ["three start; wait without m3; recover m3; init-from-latest m3; keep m3", /the other side has w3/],
   ["three start; split m3; keep m1 m3", /the command has failed/],
   ["three start; split m3; keep m3 m1", /the command has failed/],
+  [
+    "three start; wait without m1; recover m3 copy-1; keep m3 without m2",
+    /other side has w2\n.*m2: this member stops/s,
+  ],
   ["three start; init-elsewhere m3", /m5: this member stops serving/],
   ["three start; init-elsewhere; keep m4", /m1, m2, m3, m4, m5 acknowledge/],
   ["three start; init-elsewhere; keep m1", /m1, m2, m3, m4, m5 acknowledge/],

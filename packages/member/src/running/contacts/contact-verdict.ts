@@ -14,15 +14,26 @@ export interface ContactFacts {
 /**
  * - `greet`: the contact has this member in its list, so their cards decide the rest.
  * - `ended`: the cluster has gone on without this member.
- * - `twin`: the contact runs as this member, and the cluster uses that process, or only this one is fenced.
+ * - `twin`: the contact runs as this member, and the cluster uses that process, or only this one is fenced, or
+ *   both lead and this one yields.
  * - `warn`: a second cluster serves, and only an operator can choose.
  */
 export type ContactVerdict = "none" | "greet" | "ended" | "twin" | "warn";
 
+const lists = ({ side }: Card, { peerUrls }: Card): boolean => peerUrls.some((url) => side.contacts?.includes(url));
+
+/** Each copy of an only voter can elect itself. None yields to one that is not in its own `--peers`. */
+function yieldsTo(own: Card, twin: Card): boolean {
+  if (own.lead !== own.id || twin.lead !== twin.id || !lists(own, twin)) return false;
+  const ahead = twin.revision - own.revision;
+  return ahead > 0 || (ahead === 0 && (!lists(twin, own) || twin.peerUrls.join() < own.peerUrls.join()));
+}
+
 export function decideOnContact({ own, hasLeader, contact, hasRemovedIt }: ContactFacts): ContactVerdict {
   const { card, isConfirmed, members } = contact;
   if (card.clusterId !== own.clusterId) return isConfirmed ? "warn" : "none";
-  const isPreferred = (isConfirmed && !hasLeader) || (own.fence !== undefined && card.fence === undefined);
+  const isPreferred =
+    (isConfirmed && (!hasLeader || yieldsTo(own, card))) || (own.fence !== undefined && card.fence === undefined);
   if (card.id === own.id) return card.badge !== own.badge && isPreferred ? "twin" : "none";
   if (members.some(({ id }) => id === own.id)) return "greet";
   if (!isConfirmed) return "none";
