@@ -245,3 +245,17 @@ test("the deadline of a call that waits for a lock does not move other calls awa
   expect(asked.slice(3)).toEqual(["a:1", "b:1"]);
   await caller.close();
 });
+
+test.each([
+  ["a:1", "localhost:2", false],
+  ["a:1", "0.0.0.0:2", false],
+  ["127.0.0.1:1", "localhost:2", true],
+])("a client of %s uses the advertised address %s: %s", async (endpoint, local, isUsed) => {
+  const server = () => ({ isUp: true, clusterId: 1, members: [`http://${local}`] });
+  const servers = { [endpoint]: server(), [local]: server() };
+  const { put, puts } = clientOf(servers, { endpoint });
+  await put("first");
+  servers[endpoint].isUp = false;
+  await put("second").catch(() => undefined);
+  expect(puts.includes(`second at ${local}`)).toBe(isUsed);
+});

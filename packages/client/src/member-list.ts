@@ -25,16 +25,20 @@ const idleIntervalMs = 10_000;
  */
 const lossIntervalMs = 200;
 
+const isLocal = ({ host, unix }: Endpoint): boolean => unix || /^(localhost$|127\.|0\.0\.0\.0$|::1?$)/i.test(host);
+
 /** Returns the client addresses of the voters or of the learners. */
-function addressesIn({ members }: MemberListResponse, isTls: boolean, of: "voters" | "learners"): Endpoint[] {
+function addressesIn({ members }: MemberListResponse, from: Endpoint, of: "voters" | "learners"): Endpoint[] {
   const endpoints: Endpoint[] = [];
   for (const { isLearner, clientUrls } of members) {
     if (isLearner !== (of === "learners")) continue;
     for (const url of clientUrls) {
       try {
         const endpoint = parseEndpoint(url);
+        // On this machine, that is another server. With default flags, it even has the same cluster ID.
+        if (isLocal(endpoint) && !isLocal(from)) continue;
         // A client that was told to use TLS must not send its requests in the clear.
-        if (!endpoint.unix && endpoint.tls === isTls) endpoints.push(endpoint);
+        if (!endpoint.unix && endpoint.tls === from.tls) endpoints.push(endpoint);
       } catch (error) {
         if (!(error instanceof EndpointError)) throw error;
       }
@@ -185,8 +189,8 @@ export class MemberList {
       if (connection.isGiven) this.#clusterId = clusterId;
       if (clusterId !== this.#clusterId) continue;
       const before = textsOf(this.#addresses);
-      this.#addresses = addressesIn(list, connection.endpoint.tls, "voters");
-      this.#learners = addressesIn(list, connection.endpoint.tls, "learners");
+      this.#addresses = addressesIn(list, connection.endpoint, "voters");
+      this.#learners = addressesIn(list, connection.endpoint, "learners");
       this.#connections.keepLearnt(this.#addresses);
       const after = textsOf(this.#addresses);
       if (after.join() !== before.join()) this.#onChange?.(after);
