@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, renameSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { generateIdentity, identityToRecipient } from "@quorate/backup/testing";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import { clientOf, quickElections } from "../e2e/support/operations.ts";
 import { freePort, ownBinary, pause, realBinary, runProgram, Scope, ServerCluster, waitFor } from "../support/index.ts";
 import { Operator, patient, put, restart, runAgentHere } from "./support.ts";
@@ -70,15 +70,16 @@ test.each(["plain", "encrypted"])(
     );
     await operator.shipped(client);
     await client.deleteRange({ key: Buffer.from("deleted") });
-    for (const key of ["overwritten", "disputed", "added"]) await put(client, key, "lost");
+    for (const key of ["overwritten", "disputed", "added", "withdrawn"]) await put(client, key, "lost");
     await operator.shipped(client);
     member.flags.push("--force-new-cluster", "--jump-revision");
     await restart(member, client, () => {
       rmSync(member.dataDir, { recursive: true });
       cpSync(copy, member.dataDir, { recursive: true });
     });
-    for (const key of ["disputed", "later"]) await put(client, key, "new");
-    const [said] = await agent.waitForOutput(/may lack the writes of its revisions 5 to 8.*\n/, patient.timeoutMs);
+    for (const key of ["disputed", "later", "withdrawn"]) await put(client, key, "new");
+    await client.deleteRange({ key: Buffer.from("withdrawn") });
+    const [said] = await agent.waitForOutput(/may lack the writes of its revisions 5 to 9.*\n/, patient.timeoutMs);
     const undo = commandsIn(said)[0].replace("KEY-FILE", keyFile);
     expect(await operator.ctl(`${undo} --yes`, 7)).toContain('skip   "disputed": another client has changed it');
     expect((await operator.ctl("get a z")).replaceAll("\n", " ")).toBe(
@@ -262,4 +263,18 @@ test("salvage refuses an export that is ahead of its snapshot, and verify notice
   };
   const [advice] = / --to-revision \d+/.exec((await salvage("")).stderr);
   expect(await salvage(advice)).toMatchObject({ code: 0, stdout: expect.stringMatching(/revision 3\b/) });
+});
+
+test("the last piece of a lost cluster has the time of a lease from within a long interval", slow, async () => {
+  const { member, client, operator } = await setUp();
+  const asked = vi.spyOn(client, "leaseTimeToLive");
+  const { target, metrics } = await runAgentHere(scope, client, operator.target, { intervalMs: 60_000 });
+  await waitFor("a backup", () => metrics.complete_timestamp_seconds > 0, patient);
+  const id = BigInt(`0x${(await operator.ctl("lease grant 9999")).split(" ")[1]}`);
+  const revision = await put(client, "k", "v", id);
+  await waitFor("the question", () => asked.mock.settledResults.some(({ type }) => type === "fulfilled"));
+  await member.kill();
+  await operator.shipped(revision);
+  const [{ pieces }] = await target.histories();
+  expect((await target.readEvents(pieces.at(-1))).leases).toEqual(new Map([[id, 9999]]));
 });

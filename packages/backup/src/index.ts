@@ -14,7 +14,7 @@ export { withScratchFile } from "./scratch.ts";
 export { openTarget, type Target } from "./target.ts";
 export { parseTime, periodMs, timeText } from "./times.ts";
 export { keysInBackup } from "./undo/from-backup.ts";
-export { lastDeletions } from "./undo/last-deletions.ts";
+export { keysDeletedAfter, lastDeletions } from "./undo/last-deletions.ts";
 export { planLines, planSummary, skipLine, type UndoPlan } from "./undo/plan.ts";
 export { applyUndo, planUndo } from "./undo/undo.ts";
 export type { Work } from "./work.ts";

@@ -71,20 +71,30 @@ export class Shipper {
     this.#merger.add(events, piece.path);
   }
 
+  /** Waits for the next upload. It asks for the leases meanwhile, because the cluster may be gone by then. */
+  async #collect(dueMs: number, watchEnded: AbortSignal): Promise<void> {
+    let asked = 0;
+    while (this.#context.metrics.waiting_bytes < pieceBytesMax && performance.now() < dueMs && !watchEnded.aborted) {
+      const fresh = this.#waiting.slice(asked);
+      asked += fresh.length;
+      await this.#leases.of(fresh);
+      await pause(Math.max(0, Math.min(pauseMsMax, dueMs - performance.now())), watchEnded);
+    }
+  }
+
   /**
    * Ships until the watch has ended and the queue is empty. The queue may be all that is left of a cluster, so only a
    * stop of the agent gives it up.
    */
   async run(watchEnded: AbortSignal): Promise<void> {
-    const { signal, metrics, intervalMs } = this.#context;
+    const { signal, intervalMs } = this.#context;
     const failures = new Failures(this.#context, "write to the target");
     while (!watchEnded.aborted || this.#waiting.length > 0) {
       const dueMs = performance.now() + intervalMs;
       try {
         if (this.#waiting.length > 0) await this.#shipPiece();
         failures.clear();
-        while (metrics.waiting_bytes < pieceBytesMax && performance.now() < dueMs && !watchEnded.aborted)
-          await pause(Math.min(pauseMsMax, dueMs - performance.now()), watchEnded);
+        await this.#collect(dueMs, watchEnded);
       } catch (error) {
         failures.add(error);
         if (signal.aborted) break;

@@ -1,6 +1,6 @@
-/** Helps to find the revision of a mistake. */
+/** Searches the old revisions of a cluster for deletions, above all to find the revision of a mistake. */
 import { decodeKeyValue } from "@quorate/api";
-import { copyBytes } from "@quorate/base";
+import { copyBytes, textOfBytes } from "@quorate/base";
 import { type Client, CompactedError, FilterType, type WatchEvent } from "@quorate/client";
 import { isCompactedError, type KeyRange, readHead } from "../cluster.ts";
 import { mapAhead } from "../work.ts";
@@ -44,26 +44,29 @@ async function beforeMark(client: Client, { key, ...deletion }: Found): Promise<
     : found;
 }
 
-async function searchRange(
+type Findings<Item> = Omit<Search, "bursts"> & { readonly found: Item[] };
+
+async function searchRange<Item>(
   client: Client,
   range: KeyRange,
   revisions: { readonly first: number; readonly last: number },
   silenceMs: number,
-): Promise<Omit<Search, "bursts"> & { readonly found: Found[] }> {
+  toItem: (event: WatchEvent) => Item,
+): Promise<Findings<Item>> {
   const { first, last } = revisions;
-  const found: Found[] = [];
+  const found: Item[] = [];
   const silence = new AbortController();
   const timer = setTimeout(() => silence.abort(), silenceMs);
   try {
     const request = { ...range, startRevision: first, prevKv: true, filters: [FilterType.NOPUT] };
     for await (const { header, events } of client.watch(request, { signal: silence.signal })) {
-      for (const event of events) found.push(toFound(event));
+      for (const event of events) found.push(toItem(event));
       if ((events.at(-1)?.kv.modRevision ?? header.revision) >= last) return { found, first, isComplete: true };
       if (events.length > 0) timer.refresh();
     }
   } catch (error) {
     if (error instanceof CompactedError)
-      return await searchRange(client, range, { first: error.compactRevision, last }, silenceMs);
+      return await searchRange(client, range, { first: error.compactRevision, last }, silenceMs, toItem);
     if (!silence.signal.aborted) throw error;
   } finally {
     clearTimeout(timer);
@@ -71,13 +74,33 @@ async function searchRange(
   return { found, first, isComplete: false };
 }
 
+function withProgress<Result>(client: Client, searches: readonly Promise<Result>[]): Promise<Result[]> {
+  const asking = setInterval(() => client.requestProgress(), progressMs);
+  return Promise.all(searches).finally(() => clearInterval(asking));
+}
+
+/** Returns the keys that were deleted after a revision, by `textOfBytes`, as far as the cluster has not compacted that. */
+export async function keysDeletedAfter(
+  client: Client,
+  ranges: readonly KeyRange[],
+  revision: number,
+  silenceMs: number,
+): Promise<Set<string>> {
+  const { revision: last } = await readHead(client, undefined, ranges[0]?.key);
+  if (last <= revision) return new Set();
+  const search = (range: KeyRange): Promise<Findings<string>> =>
+    searchRange(client, range, { first: revision + 1, last }, silenceMs, ({ kv }) => textOfBytes(kv.key));
+  return new Set((await withProgress(client, ranges.map(search))).flatMap(({ found }) => found));
+}
+
 /** @param silenceMs how long to wait for the next deletion. */
 export async function lastDeletions(client: Client, ranges: readonly KeyRange[], silenceMs: number): Promise<Search> {
   const { revision: last } = await readHead(client, undefined, ranges[0]?.key);
   const revisions = { first: Math.max(1, last - revisionsMax), last };
-  const asking = setInterval(() => client.requestProgress(), progressMs);
-  const searching = ranges.map((range) => searchRange(client, range, revisions, silenceMs));
-  const searches = await Promise.all(searching).finally(() => clearInterval(asking));
+  const searches = await withProgress(
+    client,
+    ranges.map((range) => searchRange(client, range, revisions, silenceMs, toFound)),
+  );
   const deletions: Deletion[] = [];
   const found = searches.flatMap((search) => search.found);
   for await (const deletion of mapAhead(found, readsMax, (one) => beforeMark(client, one))) deletions.push(deletion);

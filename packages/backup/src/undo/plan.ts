@@ -1,6 +1,6 @@
 /** The difference between two states of a range, as transactions. */
 import type { KeyValue } from "@quorate/api";
-import { compareBytes, equalBytes, goQuoteBytes, leaseHex } from "@quorate/base";
+import { compareBytes, equalBytes, goQuoteBytes, leaseHex, textOfBytes } from "@quorate/base";
 
 /** At least one of the two states exists. */
 export interface Difference {
@@ -24,11 +24,13 @@ export interface Selection {
   readonly isDeletedOnly?: boolean;
   /** Only repeats the writes after this revision, at which the cluster has left the history of `past`. */
   readonly lostAfter?: number | undefined;
+  /** The keys that the cluster has deleted after that, by `textOfBytes`. */
+  readonly deletedSince?: ReadonlySet<string> | undefined;
 }
 
 export function select(
   { past, now }: Difference,
-  { isDeletedOnly, lostAfter }: Selection,
+  { isDeletedOnly, lostAfter, deletedSince }: Selection,
 ): "undo" | "leave" | Skipped["why"] {
   if (isDeletedOnly === true && now !== undefined)
     return past === undefined || past.createRevision === now.createRevision ? "leave" : "createdAgain";
@@ -38,7 +40,7 @@ export function select(
   const wasShared = [past, now].some((one) => one !== undefined && one.createRevision <= lostAfter);
   if (past === undefined) return wasShared ? "changed" : "leave";
   if (past.modRevision <= lostAfter) return "leave";
-  return now === undefined && !wasShared ? "undo" : "changed";
+  return now === undefined && !wasShared && deletedSince?.has(textOfBytes(past.key)) !== true ? "undo" : "changed";
 }
 
 export interface UndoPlan {

@@ -4,6 +4,7 @@ import {
   applyUndo,
   isCompactedError,
   type KeyRange,
+  keysDeletedAfter,
   keysInBackup,
   lastDeletions,
   planLines,
@@ -94,7 +95,9 @@ async function planOf(c: Context, client: Client): Promise<UndoPlan> {
     );
     printRebuilt(c.io, wish, found);
     if ((lostAfter ?? 0) > found.revision) throw badArgs(`--lost-after is above revision ${found.revision}`);
-    return await planUndo(client, { ...request, past: found.keys.values() });
+    const deletedSince =
+      lostAfter === undefined ? undefined : await keysDeletedAfter(client, ranges, lostAfter, c.timeoutMs);
+    return await planUndo(client, { ...request, deletedSince, past: found.keys.values() });
   }
   if (wish.revision === undefined)
     throw await withoutRevision(
