@@ -5,7 +5,7 @@ import { findFastest } from "@quorate/base";
 import { localNetworks } from "@quorate/platform";
 import { localAddressTo } from "../join/addresses.ts";
 import { addressesOf } from "./contacts.ts";
-import { isLoopback, ownAddress, type Place, type ResolvedPlace } from "./own-address.ts";
+import { addressIn, isLoopback, ownAddress, type Place, type ResolvedPlace } from "./own-address.ts";
 
 /** A round waits this long. A later answer counts in the next one. */
 const roundMs = 1000;
@@ -57,7 +57,8 @@ export class AddressSearch {
       });
     // A member that is at its place does not wait for the names of its contacts.
     const typed = question.contacts.map((one) => ({ ...one, addresses: isIP(one.host) === 0 ? [] : [one.host] }));
-    if (stored !== undefined && decide(typed) === stored) return stored;
+    const isHere = stored?.addresses.every((one) => isLoopback(one) || networks.map(addressIn).includes(one));
+    if (isHere === true && decide(typed) === stored) return stored;
     const contacts = await Promise.all(question.contacts.map(resolved));
     if (decide(contacts) === undefined && this.#routes.size === 0)
       await this.#call([...contacts, ...(await Promise.all((question.others ?? []).map(resolved)))]);

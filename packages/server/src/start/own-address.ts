@@ -99,7 +99,10 @@ function placeOfMember(facts: AddressFacts, stored: ResolvedPlace): Place | unde
   // The member has had to do without its listed address. A list with one address may name a floating one.
   const regained = !isListed && isAddress(stored) && contacts.length > 1 ? here.find(isAddress) : undefined;
   if (regained?.port === stored.port) return regained;
-  if (mayBeHere(facts, stored) || hasOwnName(facts, stored)) return stored;
+  // A name that leads elsewhere fits NAT. It also fits a clone with the same host name, whose list has another entry for it.
+  const isClone =
+    !isListed && contacts.some(({ addresses }) => addresses.some((one) => !isLoopback(one) && isLocal(facts, one)));
+  if (mayBeHere(facts, stored) || (hasOwnName(facts, stored) && !isClone)) return stored;
   const entry = here.find(({ host }) => !isLoopback(host));
   if (entry !== undefined) return entry;
   const nextTo = (places: readonly ResolvedPlace[]): string[] =>
@@ -107,8 +110,10 @@ function placeOfMember(facts: AddressFacts, stored: ResolvedPlace): Place | unde
       .filter((one) => places.some(({ addresses }) => addresses.some((address) => contains(one, address))))
       .map(addressIn);
   const proven = provenAddresses(facts).filter((address) => !isLoopback(address));
-  // An address in a network that the list does not know is no sign that the listed one stays away.
-  const host = contacts.some((one) => one.host === stored.host)
+  // An address in a network that the list does not know is no sign that the listed one stays away. A pod has no network
+  // to compare, and DNS may still have its last address.
+  const isPod = networks.some((one) => proven.includes(addressIn(one)) && /\/(32|128)$/.test(one));
+  const host = (isPod ? contacts.some((one) => one.host === stored.host) : isListed)
     ? proven.find((address) => isAddress(stored) && nextTo(contacts).includes(address))
     : (proven[0] ?? (isAlone ? nextTo([stored])[0] : undefined));
   return host === undefined ? undefined : { host, port: stored.port };

@@ -121,6 +121,17 @@ test.each([
     { contacts: [at("x", lost)], stored: at("x", lost), routes: [here] },
     undefined,
   ],
+  [
+    "is in a DNS name, and is answered in another network",
+    { ...booting, contacts: [at("all", there, lost)], stored: ip(lost), routes: [bridge] },
+    undefined,
+  ],
+  [
+    "is a clone with its own list",
+    { contacts: [at("a.stage", here), at("b.stage", there)], stored: at("a.prod", lost) },
+    "a.stage",
+  ],
+  ["is behind NAT", { contacts: [at("a.prod", lost), ip(here)], stored: at("a.prod", lost) }, "a.prod"],
   ["is the only member, with a new address in its network", { stored: ip(lost), isAlone: true }, here],
   ["is the only member, and has only a bridge", { ...booting, stored: ip(lost), isAlone: true }, undefined],
   ["is one of several members, and reaches nobody", { stored: ip(lost) }, undefined],
