@@ -34,18 +34,24 @@ function guessedPorts({ peerUrls, clientUrls }: Patient, view: View): Sample["la
   };
 }
 
-function weaknessOf(member: Patient): keyof typeof weaknesses | undefined {
+function portsOf(member: Patient): Sample["labels"] {
   const { view } = member;
-  if (view === undefined) return undefined;
-  const { client_port: client, peer_port: peer } =
-    view.metrics?.samples("quorate_ports_info")[0]?.labels ?? guessedPorts(member, view);
-  if (peer === "everyone" && client !== "everyone") return "open";
+  return view === undefined
+    ? {}
+    : (view.metrics?.samples("quorate_ports_info")[0]?.labels ?? guessedPorts(member, view));
+}
+
+function weaknessOf(member: Patient, all: readonly Patient[]): keyof typeof weaknesses | undefined {
+  const { client_port: client, peer_port: peer } = portsOf(member);
+  // A move to TLS may have stopped halfway.
+  const isProtected = all.some((one) => (portsOf(one)["client_port"] ?? "everyone") !== "everyone");
+  if (peer === "everyone" && isProtected) return "open";
   return peer === "clients" && client === "users" ? "shared" : undefined;
 }
 
 export function portFindings({ look }: Case): Finding[] {
-  const groups = groupsOf(look.members, (member) => weaknessOf(member) ?? "").flatMap((members) => {
-    const kind = weaknessOf(members[0]);
+  const groups = groupsOf(look.members, (member) => weaknessOf(member, look.members) ?? "").flatMap((members) => {
+    const kind = weaknessOf(members[0], look.members);
     return kind === undefined ? [] : { ...weaknesses[kind], names: members.map(({ label }) => label).join(", ") };
   });
   if (groups.length === 0) return [];

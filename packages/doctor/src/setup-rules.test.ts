@@ -142,6 +142,14 @@ test.each([
   await check("", { m1: { args } }, evidence.length === 0 ? [] : [finding]);
 });
 
+test("doctor names an open member next to a protected one", async () => {
+  const ports = (client, peer) => ({
+    metrics: { [`quorate_ports_info{client_port="${client}",peer_port="${peer}"}`]: 1 },
+  });
+  const [closed, open] = [ports("clients", "members"), ports("everyone", "everyone")];
+  await check("", { m1: closed, m2: closed, m3: open }, [{ name: "warning peer-port-weaker" }]);
+});
+
 test("doctor names the member that cannot use its changed TLS files", async () => {
   const [m1, m2] = [1, 0].map((value) => ({ metrics: { quorate_tls_files_refused: value } }));
   await check("", { m1, m2 }, [{ name: "warning tls-files-refused m1" }]);
