@@ -19,7 +19,10 @@ function rowsOf({ kind, from, survivors, trusted, missing, waiting }: RecoveryPl
     }),
     ...missing.map(({ name, id }) => [name || "-", hexId(id), "unknown", fate]),
     ...waiting.map(({ name, condition }) => {
-      const next = condition === "ended" ? "joins, unless it was removed" : "joins as a new member";
+      const next =
+        condition === "ended"
+          ? "joins, unless it was removed"
+          : "joins as a new member, if its --peers has one that stays";
       return [name, "-", condition === "empty" ? "nothing" : `${condition} files`, next];
     }),
   ];

@@ -58,3 +58,9 @@ export function allContacts(contacts: readonly string[], reports: readonly At[])
       if (isAtOneOf(machine, [url])) for (const peer of machine.peers) all.add(peer);
   return [...all];
 }
+
+/** Returns a recovered member with one of these URLs in its `--peers`. Its recovery may have given up the machine there. */
+export const recoveredCaller = (urls: readonly string[], reports: readonly At[]): At | undefined =>
+  ofKind(reports, "member").find(
+    ({ card: { side } }) => side.recovery !== undefined && side.contacts?.some((url) => urls.includes(url)),
+  );

@@ -177,8 +177,10 @@ async function openOrWait(options: MemberOptions, ports: StartPorts): Promise<St
     if (found instanceof Storage) return found;
     const place = await awaitPlace(options, ports, found);
     await forgetPledge(options, ports.disk);
-    if (hasPeers || found.condition !== "empty") await prepareDirectory(options, ports);
-    if ("kind" in place) return await open(options, ports, place);
+    // These flags were about the files that are set aside now.
+    const fresh = found.condition === "empty" ? options : { ...options, restored: false, trustCopy: false };
+    if (hasPeers || found.condition !== "empty") await prepareDirectory(fresh, ports);
+    if ("kind" in place) return await open(fresh, ports, place);
     return await open({ ...options, foundingRows: [foundingRow, ...givenUpRows(place.givenUp ?? [])] }, ports);
   } finally {
     lock?.release();

@@ -145,6 +145,11 @@ test.each([
     [waiting(2, { name: "x" }), waiting(3, { name: "y" }), member(1, calling(1, 2, 3))],
     "found",
   ],
+  [
+    "machines that a recovered standby calls",
+    [waiting(2), waiting(3), member(5, { side: { ...calling(2, 5).side, recovery: {} } }, { members: listed(5) })],
+    "recovered",
+  ],
   ["a damaged machine", [waiting(2), waiting(3, { condition: "damaged" })], "not-empty"],
   ["a member that only a contact knows", [waiting(2), waiting(3), member(1)], "exists"],
   ["etcd", [etcd(2), silent(3)], "exists"],

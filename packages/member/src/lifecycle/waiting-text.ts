@@ -1,7 +1,8 @@
 /** Tells an operator what a machine with `quorate start` waits for. */
-import { shellCommand } from "@quorate/api";
+import { podAt, shellCommand } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { MemberOptions } from "../options.ts";
+import { recoveredCaller } from "./belonging.ts";
 import type { Need } from "./peers-verdict.ts";
 import { type At, ofKind, type SeenCluster } from "../asking/reports.ts";
 
@@ -13,11 +14,23 @@ export const silenceText = (reports: readonly At[]): string =>
     .map(({ url, why }) => `${url} (${why})`)
     .join(", ");
 
-function needText({ name, advertisePeerUrls }: MemberOptions, need: Need): string {
+export const recoveredAdvice = (url: string): string =>
+  `To join it, add ${url} to the --peers of each machine that waits. For another cluster, first stop that one, or correct its --peers.`;
+
+function noClusterText(peerUrls: readonly string[], reports: readonly At[]): string {
+  const caller = recoveredCaller(peerUrls, reports);
+  if (caller !== undefined)
+    return `No contact knows a cluster, but a recovered one calls this machine. ${recoveredAdvice(caller.url)}`;
+  if (podAt(peerUrls) !== undefined)
+    return "No contact knows a cluster. Pods that do not run yet may have its data, so start all pods first. With the Helm chart, only its job founds or restores a cluster; read the log of that job. Without the chart, run `quorate init` once, with the name of each pod in --peers.";
+  return "No contact knows a cluster. If this machine has data on a volume, mount it. If its cluster runs elsewhere, add a member to --peers. To found a new cluster, run `quorate init` once, with the same --peers.";
+}
+
+function needText({ name, advertisePeerUrls }: MemberOptions, need: Need, reports: readonly At[]): string {
   const urls = advertisePeerUrls.join();
   switch (need.kind) {
     case "init":
-      return "No contact knows a cluster. If this machine has data on a volume, mount it. If its cluster runs elsewhere, add a member to --peers. To found a new cluster, run `quorate init` once, with the same --peers.";
+      return noClusterText(advertisePeerUrls, reports);
     case "quorum":
       return "No contact has a quorum. Start the missing members. If they are lost for good, run `quorate recover` with the same --peers.";
     case "answer":
@@ -35,7 +48,7 @@ function needText({ name, advertisePeerUrls }: MemberOptions, need: Need): strin
 
 export function waitingText(options: MemberOptions, need: Need, reports: readonly At[]): string {
   const silence = ["init", "quorum", "answer"].includes(need.kind) ? silenceText(reports) : "";
-  return `${needText(options, need)}${silence === "" ? "" : ` No answer from ${silence}.`}`;
+  return `${needText(options, need, reports)}${silence === "" ? "" : ` No answer from ${silence}.`}`;
 }
 
 /** `quorate recover` and a backup both leave out the writes that only damaged files hold. */

@@ -47,7 +47,7 @@ test.each([
 ])("the writes at stake after %s", async (_, requests, count, keys) => {
   const { cluster, propose, stake } = await parting();
   for (const request of requests) await cluster.settle(propose(request));
-  expect(await stake()).toEqual({ count, keys, hasMoreKeys: count > 10 });
+  expect(await stake()).toEqual({ count, keys, hasMoreKeys: count > 10, isOnlyOfKeys: false });
 });
 
 test("the expiry of a lease is no write at stake", async () => {
@@ -61,5 +61,5 @@ test("writes that are only in the log are at stake", async () => {
   cluster.isolate(cluster.nameOf(leader));
   const open = [put("a"), txn("b"), del("c"), grant(2n)].map(propose);
   await cluster.clock.advance(100);
-  expect(await stake()).toEqual({ count: open.length, keys: ["a", "b", "c"], hasMoreKeys: false });
+  expect(await stake()).toEqual({ count: open.length, keys: ["a", "b", "c"], hasMoreKeys: false, isOnlyOfKeys: false });
 });
