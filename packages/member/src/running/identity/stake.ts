@@ -81,7 +81,7 @@ function commonRevision(own: Card, other: Card, at: LogIndex): number {
 
 /** The count is that of the revisions, and of the writes that are only in the log. Leases and users make it at least 1. */
 export function stakeOf(context: CoreContext, own: Card, other: Card): Stake {
-  if (!hasStake(own, other)) return { count: 0, keys: [], hasMoreKeys: false };
+  if (!hasStake(own, other)) return { count: 0, keys: [], hasMoreKeys: false, isOnlyOfKeys: false };
   const [{ node }, at] = [context, partingOf(own, other)];
   const common = commonRevision(own, other, at);
   const unapplied = node.entriesAfter(Math.max(own.applied, node.firstIndex - 1, at - 1)).filter(isWriteEntry);
