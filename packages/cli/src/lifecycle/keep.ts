@@ -49,6 +49,9 @@ function choiceText(choice: Choice, member: string): string {
   const notes = linesText([
     stake !== undefined && `Kept, only on the side of ${member}: ${writesText(stake)}${keysText(stake)}`,
     ...droppedLines(leaving),
+    leaving.some((one) => one.stake?.access !== stake?.access) &&
+      `Warning: the sides may differ in users, roles, passwords or auth enable. Only those of ${member} stay, so check them afterwards.`,
+    leaving.length > 0 && "Leases that only the other side has end too.",
     leaving.length > 0 && "No file is deleted. `quorateutl salvage` reads the dropped writes from the old files.",
     leaving.some(({ card, url }) => url !== undefined && !card.side.isStopped && card.lead !== noMember) &&
       "Warning: the other side still serves. The writes that it takes until this command stops it are dropped too.",

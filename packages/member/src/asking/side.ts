@@ -40,6 +40,8 @@ export interface Stake {
   readonly hasMoreKeys: boolean;
   /** The sides share no log, so only their revisions were compared. */
   readonly isOnlyOfKeys?: boolean;
+  /** A checksum of all users, roles and passwords, and of whether they apply. */
+  readonly access?: number;
 }
 
 /** The fence of a member that has stopped for another side. */
@@ -83,4 +85,5 @@ export const readStake = (f: Fields): Stake => ({
   keys: f.texts("keys"),
   hasMoreKeys: f.flag("hasMoreKeys"),
   isOnlyOfKeys: f.flag("isOnlyOfKeys"),
+  ...(f.has("access") && { access: f.count("access") }),
 });

@@ -15,7 +15,7 @@ export const silenceText = (reports: readonly At[]): string =>
     .join(", ");
 
 export const recoveredAdvice = (url: string): string =>
-  `To join it, add ${url} to the --peers of each machine that waits. For another cluster, first stop that one, or correct its --peers.`;
+  `To join it, add a member to --peers on each machine that waits, such as ${url}. For another cluster, first stop that one, or correct its --peers.`;
 
 function noClusterText(peerUrls: readonly string[], reports: readonly At[]): string {
   const caller = recoveredCaller(peerUrls, reports);

@@ -63,6 +63,18 @@ export const partitionActions: Readonly<Record<PartitionKind, Action>> = {
   drill: drill({ written: "old" }),
   split: drill({ written: "both" }),
   "split-removed": drill({ written: "both", isRemoved: true }),
+  // A machine is recovered and written. Then it can call the idle others, but they cannot call it.
+  fence: async ({ site, judge, machine }) => {
+    site.setCutOff(machine, true);
+    await site.sleep(noticeMs);
+    await recover(site, { contacts: [machine], on: machine }, () => judge.onForced([machine]));
+    await judge.write(site.leaders.find((one) => one !== machine));
+    site.network.hosts.delete(machine.url);
+    site.repairs.push(() => site.network.hosts.set(machine.url, machine));
+    site.setCutOff(machine, false);
+    check(await site.until(() => site.leaders.length < 2, meetingMs), "split", () => "both sides still have a leader");
+    return true;
+  },
   // With two machines, a second operator keeps the other side at the same time.
   keep: async (context) => {
     const { site, judge, machine } = context;

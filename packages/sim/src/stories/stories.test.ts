@@ -117,6 +117,7 @@ test.each([
     "three start; wait without m1; recover m3 copy-1; keep m3 without m2",
     /other side has w2\n.*m2: this member stops/s,
   ],
+  ["three start; fence m3", /m1: this member stops serving/],
   ["three start; init-elsewhere m3", /m5: this member stops serving/],
   ["three start; init-elsewhere; keep m4", /m1, m2, m3, m4, m5 acknowledge/],
   ["three start; init-elsewhere; keep m1", /m1, m2, m3, m4, m5 acknowledge/],

@@ -18,7 +18,7 @@ export const damageKinds = ["damage-log", "cut-log", "lose-log", "damage-databas
 export type DamageKind = (typeof damageKinds)[number];
 
 /** See `partition-steps.ts`. */
-const partitionKinds = ["isolate", "slow", "idle-drill", "drill", "split", "split-removed", "keep"] as const;
+const partitionKinds = ["isolate", "slow", "idle-drill", "drill", "split", "split-removed", "fence", "keep"] as const;
 export type PartitionKind = (typeof partitionKinds)[number];
 
 /** See `machine-steps.ts`. */

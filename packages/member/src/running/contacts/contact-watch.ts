@@ -8,6 +8,7 @@ import { askReport } from "../../asking/survey.ts";
 import type { PeersPort } from "../../options.ts";
 import type { MemberContext } from "../context.ts";
 import type { GivingWay } from "../identity/conflict-handler.ts";
+import { fateOf } from "../identity/sides-verdict.ts";
 import type { AddressChange } from "../membership/address-change.ts";
 import { decideOnContact } from "./contact-verdict.ts";
 
@@ -119,7 +120,11 @@ export class ContactWatch {
       this.#publishContacts();
       left.onVoucher(card);
     }
-    if (identity.sides.meet(card, contact)) return;
+    if (identity.sides.meet(card, contact)) {
+      // A side that need only join is not watched. But a firewall may keep it from asking here, and it would serve on.
+      if (fateOf(card, own) === "joins") await askReport(this.#context.machines, url, { against: own, met: [] });
+      return;
+    }
     switch (decideOnContact({ own, hasLeader: this.#isLed, contact, hasRemovedIt: membership.isRemoved(card.id) })) {
       case "none":
         return;

@@ -47,7 +47,22 @@ test.each([
 ])("the writes at stake after %s", async (_, requests, count, keys) => {
   const { cluster, propose, stake } = await parting();
   for (const request of requests) await cluster.settle(propose(request));
-  expect(await stake()).toEqual({ count, keys, hasMoreKeys: count > 10, isOnlyOfKeys: false });
+  expect(await stake()).toEqual({
+    count,
+    keys,
+    hasMoreKeys: count > 10,
+    isOnlyOfKeys: false,
+    access: expect.any(Number),
+  });
+});
+
+test("the checksum of the access changes with a role, and not with a key", async () => {
+  const { cluster, propose, stake } = await parting();
+  const { access } = await stake();
+  await cluster.settle(propose(put("a")));
+  expect((await stake()).access).toBe(access);
+  await cluster.settle(propose([RequestKind.authRoleAdd, encodeAuthRoleAddRequest({ name: "r" })]));
+  expect((await stake()).access).not.toBe(access);
 });
 
 test("the expiry of a lease is no write at stake", async () => {
@@ -61,5 +76,11 @@ test("writes that are only in the log are at stake", async () => {
   cluster.isolate(cluster.nameOf(leader));
   const open = [put("a"), txn("b"), del("c"), grant(2n)].map(propose);
   await cluster.clock.advance(100);
-  expect(await stake()).toEqual({ count: open.length, keys: ["a", "b", "c"], hasMoreKeys: false, isOnlyOfKeys: false });
+  expect(await stake()).toEqual({
+    count: open.length,
+    keys: ["a", "b", "c"],
+    hasMoreKeys: false,
+    isOnlyOfKeys: false,
+    access: 0,
+  });
 });

@@ -1,6 +1,6 @@
 /** Finds the writes that this member has, and another history lacks. */
 import { decodeCommitted, readDeleteRangeRequest, readPutRequest, readTxnRequest, type TxnRequest } from "@quorate/api";
-import { type LogIndex, utf8Decode } from "@quorate/base";
+import { crc32cUpdate, emptyBytes, type LogIndex, utf8Decode } from "@quorate/base";
 import { decodeKeyValue, revisionBound } from "@quorate/mvcc";
 import type { Entry } from "@quorate/raft";
 import { isByOperator, parseRaftRequest, RequestKind } from "@quorate/state";
@@ -8,7 +8,7 @@ import type { Card } from "../../asking/card.ts";
 import { lastCommonRevision } from "../../asking/lineage.ts";
 import type { Stake } from "../../asking/side.ts";
 import { isWriteEntry } from "../../data-dir/client-entries.ts";
-import { rowsOf } from "../../data-dir/database.ts";
+import { readOnlyTablesOf, rowsOf } from "../../data-dir/database.ts";
 import type { CoreContext } from "../core-context.ts";
 import { hasStake, partingOf } from "./sides-verdict.ts";
 
@@ -79,14 +79,23 @@ function commonRevision(own: Card, other: Card, at: LogIndex): number {
   return sharedWithBackup(own, other) ?? sharedWithBackup(other, own) ?? 0;
 }
 
+function accessSum({ storage }: CoreContext): number {
+  const { authUsers, authRoles } = readOnlyTablesOf(storage.backend);
+  let sum = Number(storage.machine.auth.isEnabled);
+  for (const table of [authUsers, authRoles])
+    table.range(emptyBytes, undefined, (_name, row) => void (sum = crc32cUpdate(sum, row)));
+  return sum >>> 0;
+}
+
 /** The count is that of the revisions, and of the writes that are only in the log. Leases and users make it at least 1. */
 export function stakeOf(context: CoreContext, own: Card, other: Card): Stake {
-  if (!hasStake(own, other)) return { count: 0, keys: [], hasMoreKeys: false, isOnlyOfKeys: false };
+  const access = accessSum(context);
+  if (!hasStake(own, other)) return { count: 0, keys: [], hasMoreKeys: false, isOnlyOfKeys: false, access };
   const [{ node }, at] = [context, partingOf(own, other)];
   const common = commonRevision(own, other, at);
   const unapplied = node.entriesAfter(Math.max(own.applied, node.firstIndex - 1, at - 1)).filter(isWriteEntry);
   const listed = keysAfter(context, common, unapplied);
   const isOnlyOfKeys = own.clusterId !== other.clusterId;
   const least = Number(!isOnlyOfKeys || listed.keys.length > 0);
-  return { ...listed, isOnlyOfKeys, count: Math.max(least, revisionsAfter(own, common) + unapplied.length) };
+  return { ...listed, isOnlyOfKeys, access, count: Math.max(least, revisionsAfter(own, common) + unapplied.length) };
 }

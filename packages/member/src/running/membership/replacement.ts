@@ -97,7 +97,7 @@ export class Replacement {
       const { start, peerUrls } = applicant;
       if (state === "removed" || (state === "absent" && start === undefined)) return { kind: "absent" };
       const old = this.#memberOf(applicant);
-      const reason = (start && this.#whyMistaken(applicant, old)) ?? this.#whyNotAdmitted(applicant, old, caller);
+      const reason = (start && this.#whyNotYet(applicant, old)) ?? this.#whyNotAdmitted(applicant, old, caller);
       if (reason !== undefined) return { kind: "wait", reason };
       if (start !== undefined) await checkPeer(this.#context, peerUrls, start.token);
       if (state === "lost" && old !== undefined) {
@@ -130,7 +130,7 @@ export class Replacement {
   }
 
   /** Addresses pass from machine to machine, so with `quorate start` only the name says who a machine is. */
-  #whyMistaken({ name }: Applicant, old: MemberRecord | undefined): string | undefined {
+  #whyNotYet({ name, start }: Applicant, old: MemberRecord | undefined): string | undefined {
     const { clock, membership } = this.#context;
     if (old !== undefined && old.name !== "" && old.name !== name) {
       const remove = command(viewOf(this.#context), "remove", old);
@@ -138,6 +138,9 @@ export class Replacement {
     }
     for (const [other, { id, atMs }] of this.#added)
       if (membership.get(id)?.name !== "" || clock.nowMs() - atMs > publishMs) this.#added.delete(other);
+    // If the line broke now, the other side would have no member with its files in place.
+    if (start?.isLeaving === true && this.#added.size > 0 && !this.#added.has(name))
+      return "another machine is still receiving the database";
     const namesake = this.#added.get(name)?.id;
     return namesake === undefined || namesake === old?.id ? undefined : `another machine is joining as ${name}`;
   }
