@@ -207,6 +207,9 @@ test("a drill that takes the target does not release the history of a cluster th
   other.startAgent(...flag.split(" "));
   expect((await agent.waitForExit(patient.timeoutMs)).code).toBe(1);
   expect(await other.ctl(`backup export TARGET ${join(scope.dir(), "db")}`, 1)).toMatch(/0001-\w+ has 1 key/);
+  operator.startAgent(.../--accept-cluster \w+/.exec(agent.output)[0].split(" "));
+  await operator.shipped(client, 3);
+  expect(await operator.ctl("backup list TARGET")).toContain("does not continue history 0002");
 });
 
 test("after a second loss, the undo that was printed for the first one is refused", slow, async () => {

@@ -288,6 +288,7 @@ test.each([
   [{ lostAfter: 5 }, [2, 5], [2, 9], "leave"],
   [{ lostAfter: 5 }, [2, 5], [], "leave"],
   [{ lostAfter: 5 }, [], [6, 6], "leave"],
+  [{ lostAfter: 5, isInBackup: () => true }, [], [6, 6], "undo"],
 ])("an undo with %j of a key that had the revisions %j and has %j decides: %s", (selection, past, now, verdict) => {
   expect(select({ key: Buffer.from("k"), past: state(...past), now: state(...now) }, selection)).toBe(verdict);
 });

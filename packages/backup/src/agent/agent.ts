@@ -96,7 +96,11 @@ class Agent {
     const head = await readHead(client, signal);
     // The operator has said that another cluster replaces this one. But it still runs, so the other one may be a drill.
     const own = histories.findLast(({ clusterId }) => clusterId === head.clusterId);
-    if (own !== undefined && own !== newest) await target.writeNote(own.name, { kind: "parted", value: 1 });
+    if (own !== undefined && newest !== undefined && own !== newest) {
+      // A flag that accepts this cluster may be left from its first time, so it releases nothing.
+      for (const { name } of acceptedClusterId === head.clusterId ? [own, newest] : [own])
+        await target.writeNote(name, { kind: "parted", value: 1 });
+    }
     const encrypts = target.recipients.length > 0;
     const overlap = this.#lastError instanceof StalledError ? "unknown" : undefined;
     return await this.#act({ newest, head, acceptedClusterId, encrypts, overlap });

@@ -1,6 +1,6 @@
 import type { LeaseId } from "@quorate/base";
 import type { Client } from "@quorate/client";
-import { leaseOf } from "@quorate/mvcc";
+import { decodeKeyValue, leaseOf } from "@quorate/mvcc";
 import { decodeChanges, type Recorded } from "../format/events.ts";
 import { mapAhead } from "../work.ts";
 
@@ -21,14 +21,17 @@ export class LeaseTimes {
   /** Never fails, because the last events of a lost cluster matter most. @returns `leases` of `Events`. */
   async of(revisions: readonly Recorded[]): Promise<Map<LeaseId, number>> {
     if (this.#known.size > knownMax) this.#known.clear();
-    const ids = revisions.flatMap(({ changes }) => decodeChanges(changes).map(({ row }) => leaseOf(row)));
-    const times = new Map(ids.filter((id) => id !== 0n).map((id) => [id, this.#known.get(id) ?? 0]));
-    const unknown = [...times.keys()].filter((id) => !this.#known.has(id));
+    const rows = revisions
+      .flatMap(({ changes }) => decodeChanges(changes).map(({ row }) => row))
+      .filter((row) => leaseOf(row) !== 0n);
+    const times = new Map(rows.map((row) => [leaseOf(row), this.#known.get(leaseOf(row)) ?? 0]));
+    // A client may grant an ID again, with another time. The keys of the earlier lease have ended, so it creates them again.
+    const unsure = rows.filter((row) => !this.#known.has(leaseOf(row)) || decodeKeyValue(row).version === 1);
+    const unknown = new Set(unsure.map((row) => leaseOf(row)));
     const ask = async (id: LeaseId) => [id, (await this.#client.leaseTimeToLive(id)).grantedTtl] as const;
     try {
       for await (const [id, seconds] of mapAhead(unknown, callsMax, ask)) {
-        times.set(id, seconds);
-        if (seconds > 0) this.#known.set(id, seconds);
+        if (seconds > 0) for (const map of [times, this.#known]) map.set(id, seconds);
       }
     } catch {
       this.#onUnanswered();

@@ -163,3 +163,10 @@ export function liveKeys<Kept>(
   });
   return live;
 }
+
+/** Returns the digests of the rows after a revision. */
+export function rowsAfter({ batch }: Backend, revision: number): Set<string> {
+  const digests = new Set<string>();
+  batch.range(keyBucket, revisionBound(revision + 1), undefined, (_key, row) => void digests.add(digestOf(row)));
+  return digests;
+}

@@ -1,17 +1,18 @@
-import { decodeKeyValue, type KeyValue } from "@quorate/api";
+import { decodeKeyValue, encodeKeyValue, type KeyValue } from "@quorate/api";
 import { compareBytes, copyBytes } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import { type KeyRange, readHead } from "../cluster.ts";
 import { BackupError } from "../errors.ts";
-import { liveKeys, withDatabase } from "../format/database.ts";
+import { liveKeys, rowsAfter, withDatabase } from "../format/database.ts";
 import { isBehind, waitForAgent, type Waiting } from "../restore/catching-up.ts";
 import { chooseSafely } from "../restore/choice.ts";
 import { heldAdvice, heldHistories, heldText } from "../restore/held.ts";
 import type { Wish } from "../restore/point.ts";
-import type { History } from "../format/names.ts";
+import { digestOf, type History } from "../format/names.ts";
 import { rebuild, type Rebuilt } from "../restore/rebuild.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { Target } from "../target.ts";
+import type { Selection } from "./plan.ts";
 
 /** Returns the keys of some ranges in a backup of the client's cluster, in order. @throws BackupError */
 export async function keysInBackup(
@@ -19,7 +20,7 @@ export async function keysInBackup(
   target: Target,
   wish: Wish & { readonly ranges: readonly KeyRange[]; readonly lostAfter?: number | undefined },
   work: Waiting,
-): Promise<Rebuilt & { readonly keys: readonly KeyValue[] }> {
+): Promise<Rebuilt & Pick<Selection, "isInBackup"> & { readonly keys: readonly KeyValue[] }> {
   const head = await readHead(client, work.signal, wish.ranges[0]?.key);
   const { clusterId } = head;
   const { atMs } = wish;
@@ -50,6 +51,10 @@ export async function keysInBackup(
     }
     const rows = await withDatabase(path, "read", (database) => liveKeys(database, wish.ranges, copyBytes));
     const keys = [...rows.values()].map((row) => decodeKeyValue(row));
-    return { ...rebuilt, keys: keys.sort((a, b) => compareBytes(a.key, b.key)) };
+    const later = await withDatabase(path, "read", (database) =>
+      rowsAfter(database, wish.lostAfter ?? rebuilt.revision),
+    );
+    const isInBackup = (state: KeyValue): boolean => later.has(digestOf(encodeKeyValue(state)));
+    return { ...rebuilt, isInBackup, keys: keys.sort((a, b) => compareBytes(a.key, b.key)) };
   });
 }

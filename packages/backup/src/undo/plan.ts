@@ -24,18 +24,21 @@ export interface Selection {
   readonly isDeletedOnly?: boolean;
   /** Only repeats the writes after this revision, at which the cluster has left the history of `past`. */
   readonly lostAfter?: number | undefined;
+  /** Tells whether the history of `past` has had this very state. `lostAfter` may be lower than the true revision. */
+  readonly isInBackup?: ((state: KeyValue) => boolean) | undefined;
   /** The keys that the cluster has deleted after that, by `textOfBytes`. */
   readonly deletedSince?: ReadonlySet<string> | undefined;
 }
 
 export function select(
   { past, now }: Difference,
-  { isDeletedOnly, lostAfter, deletedSince }: Selection,
+  { isDeletedOnly, lostAfter, deletedSince, isInBackup }: Selection,
 ): "undo" | "leave" | Skipped["why"] {
   if (isDeletedOnly === true && now !== undefined)
     return past === undefined || past.createRevision === now.createRevision ? "leave" : "createdAgain";
   // The cluster has not touched this key since, so the difference comes from a lost write.
-  if (lostAfter === undefined || (now !== undefined && now.modRevision <= lostAfter)) return "undo";
+  if (lostAfter === undefined || (now !== undefined && (now.modRevision <= lostAfter || isInBackup?.(now) === true)))
+    return "undo";
   // If a key from the shared time is missing on one side, that side has deleted it.
   const wasShared = [past, now].some((one) => one !== undefined && one.createRevision <= lostAfter);
   if (past === undefined) return wasShared ? "changed" : "leave";

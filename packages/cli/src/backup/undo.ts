@@ -97,7 +97,12 @@ async function planOf(c: Context, client: Client): Promise<UndoPlan> {
     if ((lostAfter ?? 0) > found.revision) throw badArgs(`--lost-after is above revision ${found.revision}`);
     const deletedSince =
       lostAfter === undefined ? undefined : await keysDeletedAfter(client, ranges, lostAfter, c.timeoutMs);
-    return await planUndo(client, { ...request, deletedSince, past: found.keys.values() });
+    return await planUndo(client, {
+      ...request,
+      deletedSince,
+      isInBackup: found.isInBackup,
+      past: found.keys.values(),
+    });
   }
   if (wish.revision === undefined)
     throw await withoutRevision(
