@@ -152,6 +152,15 @@ describe.runIf(canHaveOwnNetwork)("a late boot", { timeout: 180_000 }, () => {
     expect(await ctl(addresses.b, "get", "k")).toBe("k\nv\n");
   });
 
+  test("a member does not go on with a copy of its files that takes their place while it runs", async () => {
+    await sh("b", "cp -a work/b.etcd stale || true; mount --bind stale work/b.etcd");
+    await until("b", /A copy of its files has taken their place/);
+    await kill("b");
+    await sh("b", "umount work/b.etcd");
+    start("b");
+    await until("b", serves);
+  });
+
   test("a new machine joins when DNS learns its contacts, and takes no entry that only begins like its name", async () => {
     await run("desk", "hostname", "etcd.dc4");
     const late = machines.desk.spawn(quorate, "start", "--peers=etcd.dc1,etcd.dc2", key);

@@ -40,7 +40,7 @@ export {
   type Unreadable,
 } from "./inspection/inspection.ts";
 export { salvageBackup } from "./inspection/salvage.ts";
-export { type StoredMember, storedMember } from "./inspection/stored-member.ts";
+export { loggedMemberId, type StoredMember, storedMember } from "./inspection/stored-member.ts";
 export { ownFeatures } from "./records/features.ts";
 export { clusterIdFor, memberIdFor } from "./records/ids.ts";
 export { leasePaths } from "./asking/lease-paths.ts";

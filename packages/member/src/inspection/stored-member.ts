@@ -1,7 +1,7 @@
 /** Finds the name and the peer URLs of a stopped member, also in damaged files. It changes nothing. */
 import { decodeMetadata } from "@quorate/api";
 import { BackendLockedError } from "@quorate/backend";
-import { InvariantError, type MemberId, runAtOnce, silentLogger } from "@quorate/base";
+import { type Disk, InvariantError, type MemberId, runAtOnce, silentLogger } from "@quorate/base";
 import { decodeV2Store, type MemberRecord, Membership } from "@quorate/state";
 import { readMetadata, Snapshotter } from "@quorate/wal";
 import { readOnlyTablesOf } from "../data-dir/database.ts";
@@ -47,6 +47,13 @@ function among(members: readonly MemberRecord[] | undefined, id: MemberId | unde
   return own && { name: own.name, peerUrls: own.peerUrls, otherUrls };
 }
 
+/** Returns the ID at the head of the log, if that can be read. */
+export const loggedMemberId = (
+  directories: Pick<MemberOptions, "dataDir" | "walDir">,
+  disk: Disk,
+): Promise<MemberId | undefined> =>
+  unlessDamaged(() => decodeMetadata(readMetadata(disk, pathsOf(directories).walDir)).nodeId);
+
 /**
  * Asks the database, and if that does not tell, the whole log and the newest Raft snapshot.
  *
@@ -58,7 +65,7 @@ export async function storedMember(
 ): Promise<StoredMember | undefined> {
   const [{ disk }, ports] = [given, { ...given, logger: silentLogger }];
   const { walDir, snapDir, databasePath } = pathsOf(directories);
-  const logged = await unlessDamaged(() => decodeMetadata(readMetadata(disk, walDir)).nodeId);
+  const logged = await loggedMemberId(directories, disk);
   const applied = among(await unlessDamaged(() => membersIn(databasePath, ports)), logged);
   if (applied?.name) return applied;
   // The lists of a removed member no longer have it.

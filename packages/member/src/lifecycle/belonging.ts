@@ -59,8 +59,14 @@ export function allContacts(contacts: readonly string[], reports: readonly At[])
   return [...all];
 }
 
-/** Returns a recovered member with one of these URLs in its `--peers`. Its recovery may have given up the machine there. */
-export const recoveredCaller = (urls: readonly string[], reports: readonly At[]): At | undefined =>
-  ofKind(reports, "member").find(
-    ({ card: { side } }) => side.recovery !== undefined && side.contacts?.some((url) => urls.includes(url)),
-  );
+/**
+ * Returns a member of a cluster that has probably given up or removed the machines at these URLs. It has them in its
+ * `--peers`, and was recovered or has no other contacts.
+ */
+export function formerCluster(urls: readonly string[], reports: readonly At[]): At | undefined {
+  const isMeant = (url: string): boolean => urls.includes(url);
+  return ofKind(reports, "member").find(({ card }) => {
+    const { recovery, contacts = [] } = card.side;
+    return contacts.some(isMeant) && (recovery !== undefined || contacts.every(isMeant));
+  });
+}

@@ -3,7 +3,7 @@ import { toleranceOf } from "@quorate/api";
 import { type At, clustersIn, ofKind, type SeenCluster, type WaitingReport } from "../asking/reports.ts";
 import { votersDefault } from "../records/settings.ts";
 import { largestOdd, spread } from "../records/spreading.ts";
-import { allContacts, isAtOneOf, recoveredCaller, withoutNeighbours } from "./belonging.ts";
+import { allContacts, isAtOneOf, formerCluster, withoutNeighbours } from "./belonging.ts";
 
 export type InitVerdict =
   /** `machines` are in the order in which they pledge. `voters` are some of them, sorted by name. */
@@ -17,7 +17,7 @@ export type InitVerdict =
   /** Another init has decided, and the machines are writing their directories. */
   | { readonly kind: "starting" }
   | { readonly kind: "two-clusters"; readonly clusters: readonly SeenCluster[] }
-  | { readonly kind: "recovered"; readonly url: string }
+  | { readonly kind: "former-cluster"; readonly url: string }
   /** These machines may have the data of a cluster. */
   | { readonly kind: "silent"; readonly reports: readonly At[] }
   | { readonly kind: "not-empty" | "same-name" | "same-url"; readonly machines: readonly At<WaitingReport>[] }
@@ -62,11 +62,11 @@ export function decideInit(
   if (clusters[0] !== undefined) return { kind: "exists", cluster: clusters[0] };
   const machines = ofKind(reports, "waiting").sort((a, b) => (a.name < b.name ? -1 : 1));
   if (machines.some(({ pledge }) => pledge?.isDecided)) return { kind: "starting" };
-  const caller = recoveredCaller(
+  const caller = formerCluster(
     machines.flatMap(({ peerUrls }) => peerUrls),
     all,
   );
-  if (caller !== undefined) return { kind: "recovered", url: caller.url };
+  if (caller !== undefined) return { kind: "former-cluster", url: caller.url };
   const used = machines.filter(({ condition }) => condition !== "empty");
   if (used.length > 0) return { kind: "not-empty", machines: used };
   const silent = ofKind(reports, "silent").filter(

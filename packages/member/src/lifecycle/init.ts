@@ -16,7 +16,7 @@ import { allContacts } from "./belonging.ts";
 import { decideInit, type InitVerdict, mayPass } from "./init-verdict.ts";
 import { serves, whenAll } from "./serving.ts";
 import { LifecycleError, order, type Tool, toolOf, type ToolPorts } from "./tool.ts";
-import { clustersText, recoveredAdvice, silenceText } from "./waiting-text.ts";
+import { clustersText, formerClusterAdvice, silenceText } from "./waiting-text.ts";
 
 /** A backup that the caller has verified. */
 export interface InitBackup {
@@ -73,10 +73,10 @@ function refusalOf(verdict: Exclude<InitVerdict, { kind: "found" | "exists" }>):
         `no answer from ${silenceText(verdict.reports)}`,
         "Every contact must answer, because a silent one may have the data of a cluster. Run `quorate start` there, with the same cluster key or authority, or correct --peers. The contacts of the waiting machines count too. If a machine is gone for good, name it in --without.",
       );
-    case "recovered":
+    case "former-cluster":
       return refusal(
-        `the recovered cluster at ${verdict.url} has these machines in its --peers`,
-        recoveredAdvice(verdict.url),
+        `the cluster at ${verdict.url} has these machines in its --peers`,
+        formerClusterAdvice(verdict.url),
       );
     case "not-empty":
       return refusal(

@@ -148,7 +148,12 @@ test.each([
   [
     "machines that a recovered standby calls",
     [waiting(2), waiting(3), member(5, { side: { ...calling(2, 5).side, recovery: {} } }, { members: listed(5) })],
-    "recovered",
+    "former-cluster",
+  ],
+  [
+    "the removed only contact of a cluster",
+    [waiting(2), waiting(3), member(5, calling(2), { members: listed(5) })],
+    "former-cluster",
   ],
   ["a damaged machine", [waiting(2), waiting(3, { condition: "damaged" })], "not-empty"],
   ["a member that only a contact knows", [waiting(2), waiting(3), member(1)], "exists"],

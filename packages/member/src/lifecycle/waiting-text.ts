@@ -2,7 +2,7 @@
 import { podAt, shellCommand } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { MemberOptions } from "../options.ts";
-import { recoveredCaller } from "./belonging.ts";
+import { formerCluster } from "./belonging.ts";
 import type { Need } from "./peers-verdict.ts";
 import { type At, ofKind, type SeenCluster } from "../asking/reports.ts";
 
@@ -14,13 +14,13 @@ export const silenceText = (reports: readonly At[]): string =>
     .map(({ url, why }) => `${url} (${why})`)
     .join(", ");
 
-export const recoveredAdvice = (url: string): string =>
+export const formerClusterAdvice = (url: string): string =>
   `To join it, add a member to --peers on each machine that waits, such as ${url}. For another cluster, first stop that one, or correct its --peers.`;
 
 function noClusterText(peerUrls: readonly string[], reports: readonly At[]): string {
-  const caller = recoveredCaller(peerUrls, reports);
+  const caller = formerCluster(peerUrls, reports);
   if (caller !== undefined)
-    return `No contact knows a cluster, but a recovered one calls this machine. ${recoveredAdvice(caller.url)}`;
+    return `No contact knows a cluster, but one has this machine in its --peers. ${formerClusterAdvice(caller.url)}`;
   if (podAt(peerUrls) !== undefined)
     return "No contact knows a cluster. Pods that do not run yet may have its data, so start all pods first. With the Helm chart, only its job founds or restores a cluster; read the log of that job. Without the chart, run `quorate init` once, with the name of each pod in --peers.";
   return "No contact knows a cluster. If this machine has data on a volume, mount it. If its cluster runs elsewhere, add a member to --peers. To found a new cluster, run `quorate init` once, with the same --peers.";

@@ -2,8 +2,8 @@
 import { isIP } from "node:net";
 import { resolve } from "node:path";
 import { isMainThread } from "node:worker_threads";
-import { DiskError } from "@quorate/base";
-import { missingVolume, storedMember } from "@quorate/member";
+import { DiskError, type MemberId } from "@quorate/base";
+import { loggedMemberId, missingVolume, storedMember } from "@quorate/member";
 import { hostName, localNetworks, NodeClock, PinnedDisk } from "@quorate/platform";
 import type { CompleteFlags, ServerCommand, ServerConfig } from "../flags/index.ts";
 import { placesOf } from "../join/addresses.ts";
@@ -24,6 +24,10 @@ const noAddress =
   "It does not know its address: no entry of --peers is this machine, and no contact has answered. " +
   "Check the network and DNS, or add this machine to --peers, or set --initial-advertise-peer-urls.";
 
+const swapped =
+  "A copy of its files has taken their place while it ran, and may lack the last writes. " +
+  "Stop this process, put the newest files into the data directory, and start it again.";
+
 /** What the start line says, and what it leaves open. */
 interface Line extends DirectoryQuestion {
   readonly isDirectoryDefault: boolean;
@@ -34,6 +38,8 @@ export class Choice {
   readonly disk: PinnedDisk;
   /** Other directories that may be meant. */
   unused: readonly string[] = [];
+  /** Other files of the member that ran in this process have taken the place of its own. */
+  isSwapped = false;
   onNoFlock: (() => void) | undefined;
   readonly #dataDir: string;
   readonly #directories: DirectorySearch;
@@ -102,8 +108,13 @@ export class Choice {
     });
   }
 
+  memberId(): Promise<MemberId | undefined> {
+    return loggedMemberId({ dataDir: this.#dataDir, walDir: this.line.walDir }, this.disk);
+  }
+
   /** Why the machine can only wait. */
   get obstacle(): string | undefined {
+    if (this.isSwapped) return swapped;
     if (this.#missingVolume !== undefined) return `${this.#missingVolume}.`;
     if (this.#stored === undefined) return this.#place === undefined ? noAddress : undefined;
     // It may be a copy, which must not call the others from a URL that it does not have.

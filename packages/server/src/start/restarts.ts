@@ -1,6 +1,6 @@
 /** Looks at the machine in each round, and starts the server again when its `Choice` no longer holds. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { errorText, InvariantError, type Logger } from "@quorate/base";
+import { errorText, InvariantError, type Logger, type MemberId } from "@quorate/base";
 import { BootError, DirectoryChanged, type MemberPorts, type StopReason } from "@quorate/member";
 import type { ServerConfig } from "../flags/index.ts";
 import type { Attempt, Supervised } from "../joining.ts";
@@ -15,6 +15,8 @@ export class Restarts {
   readonly #read: ReadCommand;
   #choice: Choice;
   #config: ServerConfig;
+  /** Of the last member that has run in this process. */
+  #memberId: MemberId | undefined;
   #watched: Choice | undefined;
   /** Ends what runs with the present choice. A machine that waits for its cluster asks `isOutdated` instead. */
   #onChange: (() => void) | undefined;
@@ -50,6 +52,7 @@ export class Restarts {
       try {
         const hold: Attempt["hold"] = (ports) => this.#hold(ports);
         const server = await attempt({ config: this.#config, disk: this.#choice.disk, onStop: stop, hold, isChanged });
+        this.#memberId = await this.#choice.memberId();
         this.#onChange = () => void (server.isClosing || stop({ kind: "rejoin" }));
         return server;
       } catch (error) {
@@ -65,6 +68,8 @@ export class Restarts {
       const problems = command.kind === "refused" ? command.problems : [];
       throw new BootError([reason, ...problems.map(({ message }) => message)].join("; "));
     }
+    const hasOtherFiles = this.#choice.isSwapped || this.#choice.disk.replacedPath() !== undefined;
+    choice.isSwapped = hasOtherFiles && this.#memberId !== undefined && this.#memberId === (await choice.memberId());
     [this.#choice, this.#config] = [choice, command.config];
     const { name, dataDir, initialAdvertisePeerUrls } = command.config;
     const fields = { reason, name, "data-dir": dataDir, "peer-urls": initialAdvertisePeerUrls.map(({ text }) => text) };
