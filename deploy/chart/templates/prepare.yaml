@@ -2,6 +2,7 @@
 {{- define "quorate.prepare.rules" -}}
 {{- $name := include "quorate.name" . -}}
 {{ include "quorate.job.secretRules" . }}
+- { apiGroups: [""], resources: [configmaps], verbs: [create] }
 - { apiGroups: [""], resources: [configmaps], verbs: [get, update], resourceNames: [{{ $name }}-founded] }
 - { apiGroups: [""], resources: [pods], verbs: [list] }
 - { apiGroups: [apps], resources: [statefulsets], verbs: [get, list] }

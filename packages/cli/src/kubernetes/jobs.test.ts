@@ -112,10 +112,10 @@ test.each([
   });
 });
 
-test("chart: the hook withdraws the restore of an earlier upgrade", async () => {
-  const release = newRelease(ofFive, keySecret);
+test.each(["a1", ""])("chart: the hook withdraws an earlier restore with init.replaces=%s", async (replaces) => {
+  const release = newRelease(keySecret, ...(replaces ? [ofFive] : []));
   const [restore, none] = [
-    { replaces: "a1", source: "s3://b" },
+    { replaces, source: "s3://b" },
     { replaces: "", source: "" },
   ];
   const values = { replicas: 5, template: "t1", job: "", isInsecure: true, secrets: { keySecret: "", users: [] } };

@@ -64,8 +64,9 @@ async function look(release: Release, { template, chart, replicas, wish }: Chang
 
 async function recordChange(release: Release, { replicas, wish }: Change): Promise<void> {
   const record = await foundingOf(release);
-  if (record?.clusterId !== undefined)
-    await recordFounding(release, { ...record, replicas: String(replicas), wanted: wishText(wish) });
+  if (record === undefined && wish.source === "") return;
+  const size = record?.clusterId === undefined ? {} : { replicas: String(replicas) };
+  await recordFounding(release, { ...record, ...size, wanted: wishText(wish) });
 }
 
 async function checkRestart(

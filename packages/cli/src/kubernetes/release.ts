@@ -38,7 +38,7 @@ export const keptObject = (
   data,
 });
 
-/** Undefined if this release has never begun to found a cluster. */
+/** Undefined if this release has never begun to found or restore a cluster. */
 export const foundingOf = async ({ api, name }: Release): Promise<Founding | undefined> =>
   (await api.get("configmaps", `${name}-founded`))?.data;
 
