@@ -118,6 +118,8 @@ test.each([
     /other side has w2\n.*m2: this member stops/s,
   ],
   ["three start; fence m3", /m1: this member stops serving/],
+  ["three start; wait without m3; init-from-latest m1; keep m3 without m2", /the other side has w3/],
+  ["one start; init-elsewhere; keep m2; init-elsewhere", /m4: this member stops serving/],
   ["three start; init-elsewhere m3", /m5: this member stops serving/],
   ["three start; init-elsewhere; keep m4", /m1, m2, m3, m4, m5 acknowledge/],
   ["three start; init-elsewhere; keep m1", /m1, m2, m3, m4, m5 acknowledge/],

@@ -106,9 +106,14 @@ const hasGivenUp = ({ side }: Card, other: Card): boolean =>
  * So both call each other, or the operator has declared a member of the other one as gone.
  */
 function restoredOf(pair: Pair): Card | undefined {
+  const [a, b] = pair;
+  const areSiblings = a.side.ancestor !== undefined && a.side.ancestor.clusterId === b.side.ancestor?.clusterId;
   const restored =
     onlyOne(pair, (one, other) => one.side.ancestor?.clusterId === other.clusterId) ??
-    onlyOne(pair, (one, other) => shareMachine(one, other) && restoredRevision(one) > restoredRevision(other));
+    onlyOne(
+      pair,
+      (one, other) => (areSiblings || shareMachine(one, other)) && restoredRevision(one) > restoredRevision(other),
+    );
   const old = pair.find((one) => one !== restored);
   if (restored === undefined || old === undefined) return undefined;
   return (calls(restored, old) && calls(old, restored)) || hasGivenUp(restored, old) ? restored : undefined;

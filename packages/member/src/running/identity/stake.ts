@@ -71,7 +71,10 @@ function revisionsAfter({ spans, applied, revision }: Card, common: number): num
 function sharedWithBackup({ side: { ancestor } }: Card, old: Card): number | undefined {
   if (ancestor?.clusterId !== old.clusterId) return undefined;
   const missed = ancestor.recoveries.filter(({ mark }) => !old.spans.some((span) => span.mark === mark));
-  return Math.min(ancestor.revision, ...missed.map(({ revision }) => revision));
+  const further = old.spans.filter(
+    (span) => span.term > 1 && isByOperator(span) && !ancestor.recoveries.some(({ mark }) => mark === span.mark),
+  );
+  return Math.min(ancestor.revision, old.revision, ...[...missed, ...further].map(({ revision }) => revision));
 }
 
 function commonRevision(own: Card, other: Card, at: LogIndex): number {
@@ -96,6 +99,7 @@ export function stakeOf(context: CoreContext, own: Card, other: Card): Stake {
   const unapplied = node.entriesAfter(Math.max(own.applied, node.firstIndex - 1, at - 1)).filter(isWriteEntry);
   const listed = keysAfter(context, common, unapplied);
   const isOnlyOfKeys = own.clusterId !== other.clusterId;
-  const least = Number(!isOnlyOfKeys || listed.keys.length > 0);
+  // The writes that came with a backup are in no span.
+  const least = isOnlyOfKeys ? listed.keys.length : 1;
   return { ...listed, isOnlyOfKeys, access, count: Math.max(least, revisionsAfter(own, common) + unapplied.length) };
 }
