@@ -85,12 +85,16 @@ export async function keysDeletedAfter(
   ranges: readonly KeyRange[],
   revision: number,
   silenceMs: number,
-): Promise<Set<string>> {
+): Promise<Pick<Search, "isComplete"> & { readonly keys: Set<string> }> {
   const { revision: last } = await readHead(client, undefined, ranges[0]?.key);
-  if (last <= revision) return new Set();
+  if (last <= revision) return { keys: new Set(), isComplete: true };
   const search = (range: KeyRange): Promise<Findings<string>> =>
     searchRange(client, range, { first: revision + 1, last }, silenceMs, ({ kv }) => textOfBytes(kv.key));
-  return new Set((await withProgress(client, ranges.map(search))).flatMap(({ found }) => found));
+  const searches = await withProgress(client, ranges.map(search));
+  return {
+    keys: new Set(searches.flatMap(({ found }) => found)),
+    isComplete: searches.every(({ isComplete }) => isComplete),
+  };
 }
 
 /** @param silenceMs how long to wait for the next deletion. */

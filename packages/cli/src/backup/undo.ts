@@ -95,11 +95,13 @@ async function planOf(c: Context, client: Client): Promise<UndoPlan> {
     );
     printRebuilt(c.io, wish, found);
     if ((lostAfter ?? 0) > found.revision) throw badArgs(`--lost-after is above revision ${found.revision}`);
-    const deletedSince =
+    const deleted =
       lostAfter === undefined ? undefined : await keysDeletedAfter(client, ranges, lostAfter, c.timeoutMs);
+    if (deleted?.isComplete === false)
+      c.io.err("Warning: the search for later deletions may be incomplete, so check the keys to put.\n");
     return await planUndo(client, {
       ...request,
-      deletedSince,
+      deletedSince: deleted?.keys,
       isInBackup: found.isInBackup,
       past: found.keys.values(),
     });
