@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { expect } from "vitest";
 import { realBinary, repositoryRoot, waitFor } from "../support/index.ts";
-import { commandsOf, patient, refusalOf } from "./commands.ts";
+import { commandsOf, patient, read, refusalOf } from "./commands.ts";
 import { plainNode } from "./control-plane.ts";
 import type { Host } from "./host.ts";
 import { hostAddress } from "./programs/objects.ts";
@@ -67,7 +67,9 @@ export async function leaveBitnami(host: Host): Promise<void> {
 }
 
 export async function upgradeFirstChart(host: Host): Promise<void> {
-  const values = valuesFile(host, "old", { ...placed, replicas: 1 });
+  // The first chart asks for the image of its own release, which is not built here.
+  const { version } = JSON.parse(read("package.json")) as { version: string };
+  const values = valuesFile(host, "old", { ...placed, replicas: 1, image: { tag: version } });
   const ctl = "podman exec old-quorate-0 quoratectl --command-timeout=1m";
   await host.run(`
     git archive --prefix=first/ ${firstChart}:deploy/chart | tar x -C ~
