@@ -33,7 +33,10 @@ export function revocationFindings({ look }: Case, own: readonly string[]): Find
         text: "It reads no revocations. Run it with this release of Quorate, and the newest --cluster-key.",
         on: label,
       },
-      { text: "Rotate the cluster key.", onlyIf: "you cannot upgrade it" },
+      {
+        text: "Rotate the cluster key. If the member has files from `issue --member`, issue them again and restart it, both after the step trust and after the step drop.",
+        onlyIf: "you cannot upgrade it",
+      },
     ];
     return warning("revocation-missing", label, {
       title: `${label} lacks ${counted(missing.length, "revocation")}, so it still accepts revoked credentials`,

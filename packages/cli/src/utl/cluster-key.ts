@@ -116,7 +116,7 @@ function stateText(path: string, key: ClusterKey): string {
 const afterwards: Readonly<Record<RotationStep, string>> = {
   trust: "Then issue the credentials of all clients again.",
   sign: "Credentials of the old generation work until the next step.",
-  drop: "Then the old key and its credentials open nothing, and the rotation is complete.",
+  drop: "Then the old key opens none of them. A member with files from `issue --member` accepts it until you issue these again and restart that member.",
 };
 
 /** The step must be named, so that a repeated command does not take two. */
