@@ -1,5 +1,6 @@
 export { bumpRevision } from "./bump-revision.ts";
 export { ChangeFeed, type ChangeListener } from "./change-feed.ts";
+export { type ExportMark, exportMarkOf, putExportMark } from "./export-mark.ts";
 export type { CompactionProgress, CompactOutcome, MvccOptions } from "./mvcc-store.ts";
 export { MvccStore } from "./mvcc-store.ts";
 export type { HashJob, KvHash } from "./hash-kv.ts";

@@ -26,4 +26,3 @@ export { checkAuthRequest, isAuthChange, nameBytesMax } from "./auth/changes.ts"
 export { namesResponse } from "./auth/messages.ts";
 export { indexOfToken } from "./auth/simple-tokens.ts";
 export { mayWrite } from "./client-writes.ts";
-export * from "./export-mark.ts";

@@ -6,7 +6,7 @@
  * rows      {"wantsCopy":false,"rows":[[key, value, rank], …]}
  * lineage   [[term, from, to, …], …]
  * written   "<last write of a client> <applied index>"         counts only with the index of the stamp
- * exported  "<applied index> <its revision> <last revision>"   see `export-mark.ts`
+ * exported  "<applied index> <its revision> <last revision>"   see `ExportMark`
  * ```
  *
  * etcd and earlier releases keep the bucket, but do not update it. They send it in snapshots, and restore it into other
@@ -14,7 +14,7 @@
  * decide the outcome of an entry that etcd applies too.
  */
 import { type ClusterId, hexId, type LogIndex, type MemberId, type Term, utf8Decode, utf8Encode } from "@quorate/base";
-import { exportMarkOf } from "./export-mark.ts";
+import { exportMarkOf } from "@quorate/mvcc";
 import { isByOperator, Lineage, spansFromJson, spansToJson } from "./lineage.ts";
 import type { Table } from "./ports.ts";
 

@@ -11,9 +11,9 @@ import {
   revisionBound,
   revisionKey,
   storedCompactRevision,
+  putExportMark,
 } from "@quorate/mvcc";
 import { NodeClock, NodeDisk } from "@quorate/platform";
-import { ownBucketName, putExportMark } from "@quorate/state";
 import { contains, type KeyRange } from "../cluster.ts";
 import type { Chunks } from "../stores/store.ts";
 import type { Work } from "../work.ts";
@@ -26,6 +26,7 @@ export const unknownLeaseSeconds = 60;
 export const keyBucket: Uint8Array = utf8Encode("key");
 const leaseBucket = utf8Encode("lease");
 const metaBucket = utf8Encode("meta");
+const ownBucket = utf8Encode("quorate");
 
 /** Replaces the content of a file, without a sync. */
 export async function writeDatabase(path: string, chunks: Chunks): Promise<void> {
@@ -110,7 +111,7 @@ export function authStateOf({ batch }: Backend): AuthState {
 /** Records that `addRevision` has taken the database beyond its applied index. */
 export function markExport({ batch }: Backend, snapshotRevision: number, revision: number): void {
   const index = counterIn(batch.get(metaBucket, utf8Encode("consistent_index")));
-  const bucket = batch.createBucket(utf8Encode(ownBucketName));
+  const bucket = batch.createBucket(ownBucket);
   putExportMark({ put: (key, value) => batch.put(bucket, key, value) }, { index, snapshotRevision, revision });
 }
 

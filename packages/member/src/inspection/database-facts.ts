@@ -12,13 +12,11 @@ import {
   utf8Decode,
   utf8Encode,
 } from "@quorate/base";
-import { IndexBuilder, storedCompactRevision } from "@quorate/mvcc";
+import { IndexBuilder, storedCompactRevision, type ExportMark, exportMarkOf } from "@quorate/mvcc";
 import type { ConfState } from "@quorate/raft";
 import {
   Alarms,
   AppliedState,
-  type ExportMark,
-  exportMarkOf,
   Lineage,
   type MemberRecord,
   Membership,

@@ -256,11 +256,11 @@ test.each([
     "twin",
   ],
   ...[
-    [[1, 3], 1, [1, 3], "twin"],
-    [[3, 4], 4, [3, 4], "none"],
-    [[3, 4], 4, [4], "twin"],
-    [[3], 1, [1, 3], "none"],
-  ].map(([own, at, theirs, expected]) => [
+    { own: [1, 3], at: 1, theirs: [1, 3], expected: "twin" },
+    { own: [3, 4], at: 4, theirs: [3, 4], expected: "none" },
+    { own: [3, 4], at: 4, theirs: [4], expected: "twin" },
+    { own: [3], at: 1, theirs: [1, 3], expected: "none" },
+  ].map(({ own, at, theirs, expected }): [string, object, object, string] => [
     `a copy that leads at m${String(at)} and calls ${String(theirs)}, while it leads and calls ${String(own)}`,
     member(3, { badge: "other", lead: 3n, peerUrls: [urlOf(at)], ...calling(...theirs) }, serving),
     { hasLeader: true, own: card(3, { lead: 3n, ...calling(...own) }) },

@@ -1,6 +1,10 @@
-/** An export of a continuous backup has the applied index of its snapshot, and later revisions. This key of the own bucket says so. */
+/** An export of a continuous backup has the applied index of its snapshot, and later revisions. This key of the bucket `quorate` says so. */
 import { emptyBytes, type LogIndex, utf8Decode, utf8Encode } from "@quorate/base";
-import type { Table } from "./ports.ts";
+
+interface Table {
+  get(key: Uint8Array): Uint8Array | undefined;
+  put(key: Uint8Array, value: Uint8Array): void;
+}
 
 export interface ExportMark {
   readonly index: LogIndex;
