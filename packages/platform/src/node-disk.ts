@@ -57,6 +57,7 @@ function run<T>(operation: string, path: string, body: () => T): T {
 }
 
 export class NodeDisk implements Disk {
+  readonly #open: Set<number> = new Set();
   readonly #running: RunningOperations = new RunningOperations();
   #onNoFlock: (() => void) | undefined;
 
@@ -71,7 +72,18 @@ export class NodeDisk implements Disk {
       path,
       run("open", path, () => fs.openSync(path, openFlags[how], mode)),
       this.#running,
+      this.#open,
     );
+  }
+
+  /** Whether files are open, and none of them has a name any more. */
+  protected holdsOnlyDeletedFiles(): boolean {
+    try {
+      return this.#open.size > 0 && [...this.#open].every((descriptor) => fs.fstatSync(descriptor).nlink === 0);
+    } catch {
+      // The volume is gone, so its files hold nothing.
+      return false;
+    }
   }
 
   info(path: string): FileInfo | undefined {
@@ -187,10 +199,13 @@ class NodeFile implements DiskFile {
   #descriptor: number;
   #lock: FileLock | undefined;
   readonly #running: RunningOperations;
+  /** The descriptors of all open files of the disk. */
+  readonly #open: Set<number>;
   /** The last read in the background. They run one by one, so that threads remain for the syncs of the log. */
   #reading: Promise<unknown> = Promise.resolve();
 
-  constructor(path: string, descriptor: number, running: RunningOperations) {
+  constructor(path: string, descriptor: number, running: RunningOperations, open: Set<number>) {
+    this.#open = open.add(descriptor);
     this.#running = running;
     this.path = path;
     this.#descriptor = descriptor;
@@ -384,6 +399,7 @@ class NodeFile implements DiskFile {
   close(): void {
     if (this.#descriptor < 0) return;
     const descriptor = this.#descriptor;
+    this.#open.delete(this.#descriptor);
     this.#descriptor = -1;
     this.#unlock();
     // All data that must survive was synced before, so an error here loses nothing.

@@ -32,10 +32,15 @@ export class PinnedDisk extends NodeDisk {
   }
 
   /**
-   * Returns a path that leads to another directory than before, and does so from then on. A directory that is only missing
-   * does not count, because the open files may be the last copy of the data.
+   * Returns a path that leads to another directory than before, and does so from then on. A directory that is only missing,
+   * or was deleted and created again, does not count, because the open files may be the last copy of the data.
    */
   replacedPath(): string | undefined {
+    const path = this.#changedPath();
+    return path === undefined || this.holdsOnlyDeletedFiles() ? undefined : path;
+  }
+
+  #changedPath(): string | undefined {
     for (const chain of this.#chains) this.#replaced ??= this.#replacedIn(chain);
     return this.#replaced;
   }
@@ -53,7 +58,7 @@ export class PinnedDisk extends NodeDisk {
   }
 
   #check(operation: string, path: string): void {
-    if (this.replacedPath() !== undefined) throw new DiskError(operation, path, "ESTALE");
+    if (this.#changedPath() !== undefined) throw new DiskError(operation, path, "ESTALE");
   }
 
   override open(path: string, how: OpenMode, mode?: number): DiskFile {
