@@ -148,9 +148,8 @@ describe.runIf(canHaveOwnNetwork)("a cluster with a standby", { timeout: 240_000
     await succeed("b", `${init} --without a`);
     await start("a", /a choice between two sides/);
     await start("s", serves);
-    expect(await succeed("b", `${commandIn(await choiceAt("b", /of a had 2 writes/))} --yes`)).toContain(
-      '"k/production", "k/new"',
-    );
+    const choice = await choiceAt("b", /of a had an unknown number of changes to users, .* and 2 writes of keys/);
+    expect(await succeed("b", `${commandIn(choice)} --yes`)).toContain('"k/production", "k/new"');
     expect(await keysAt("a")).toEqual(["k/first"]);
   });
 });
