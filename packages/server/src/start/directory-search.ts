@@ -50,6 +50,9 @@ async function whereItRan(
   return isIP(stored.host) === 0 && addresses.length > 0 ? "elsewhere" : "unknown";
 }
 
+/** Searches overlap when the machine chooses again. They take turns, or one would take the other's lock for a running member. */
+let lastReading: Promise<unknown> = Promise.resolve();
+
 export class DirectorySearch {
   /** Each directory is read once, because the lock of a reader could make the start of its member fail. */
   readonly #places: Map<string, Place | undefined> = new Map();
@@ -73,7 +76,9 @@ export class DirectorySearch {
     const key = `${dataDir} ${disk.fileIdentity(dataDir)}`;
     if (!this.#places.has(key)) {
       const ports = { disk, clock: new NodeClock(), lockWaitMs: 0 };
-      const stored = await storedMember({ dataDir, walDir }, ports).catch((error: unknown) => {
+      const reading = lastReading.then(() => storedMember({ dataDir, walDir }, ports));
+      lastReading = reading.catch(() => undefined);
+      const stored = await reading.catch((error: unknown) => {
         if (error instanceof InvariantError) throw error;
         return undefined;
       });
