@@ -87,7 +87,7 @@ async function clientUrlsOf(peers: string, isTls: boolean, options: Options, tim
   // The credentials of a client do not open the peer port.
   const [asked, signal] = [isTls && context === undefined ? [] : urls, AbortSignal.timeout(timeoutMs)];
   const members = await Promise.any(asked.map((url) => membersAt(url, context, signal))).catch(() => []);
-  // The health check of a member that is down must not pass on the word of the others.
+  // The health check of a member that is down must fail, even if the others are healthy.
   const local = options.given("peers") ? [] : members.filter(({ peerURLs }) => peerURLs.some(isOnThisMachine));
   const listed = urls.map(
     (url) =>

@@ -88,7 +88,7 @@ function addRevocations(c: UtlContext, path: string): string {
       "name either one certificate with --cert FILE, or all of a user with --user NAME",
     );
   const key = read(c, path);
-  // A comma may separate two users, or be a part of one name. Nobody who was meant may keep access.
+  // A comma may separate two users, or be a part of one name. So the command revokes the parts and the whole.
   const usersIn = (text: string): string[] => (text.includes(",") ? [...settingItems(text), text] : [text]);
   const revocations = isByUser
     ? [...new Set(texts.flatMap(usersIn))].map((user) => userRevocation(user))

@@ -50,7 +50,7 @@ async function whereItRan(
   return isIP(stored.host) === 0 && addresses.length > 0 ? "elsewhere" : "unknown";
 }
 
-/** Searches overlap when the machine chooses again. They take turns, or one would take the other's lock for a running member. */
+/** Searches overlap when the machine chooses again. They take turns, or one would mistake the other's lock for that of a running member. */
 let lastReading: Promise<unknown> = Promise.resolve();
 
 export class DirectorySearch {

@@ -97,7 +97,7 @@ function restoredRevision({ spans: [first, second], revision }: Card): number {
   return first?.term === 1 && first.mark !== 0 ? second?.revision || revision : 0;
 }
 
-/** This is the same for all members of the two sides, whatever their own `--peers` are. */
+/** Tells whether `init --without` has named a member of `other`. The answer does not depend on `--peers`. */
 const hasGivenUp = ({ side }: Card, other: Card): boolean =>
   other.side.members.some(({ peerUrls }) => peerUrls.some((url) => side.givenUp.includes(url)));
 

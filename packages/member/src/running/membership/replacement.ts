@@ -138,7 +138,7 @@ export class Replacement {
     }
     for (const [other, { id, atMs }] of this.#added)
       if (membership.get(id)?.name !== "" || clock.nowMs() - atMs > publishMs) this.#added.delete(other);
-    // If the line broke now, the other side would have no member with its files in place.
+    // Members leave the other side one at a time, so that some keep their files in place if the network fails.
     if (start?.isLeaving === true && this.#added.size > 0 && !this.#added.has(name))
       return "another machine is still receiving the database";
     const namesake = this.#added.get(name)?.id;
