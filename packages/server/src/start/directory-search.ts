@@ -50,40 +50,48 @@ async function whereItRan(
   return isIP(stored.host) === 0 && addresses.length > 0 ? "elsewhere" : "unknown";
 }
 
-/** Searches overlap when the machine chooses again. They take turns, or one would mistake the other's lock for that of a running member. */
-let lastReading: Promise<unknown> = Promise.resolve();
+/** Another search holds the lock of a database for a moment. A running member holds it for longer than this. */
+const lockWaitMs = 2000;
+
+/** Undefined if no file names the member, or if `lock` is given and another process keeps the database. */
+async function placeIn(
+  dataDir: string,
+  walDir: string | undefined,
+  lock?: { readonly lockWaitMs: number },
+): Promise<Place | undefined> {
+  try {
+    return placesOf((await storedMember({ dataDir, walDir }, { disk, clock: new NodeClock(), ...lock }))?.peerUrls)[0];
+  } catch (error) {
+    if (error instanceof InvariantError) throw error;
+    return undefined;
+  }
+}
 
 export class DirectorySearch {
-  /** Each directory is read once, because the lock of a reader could make the start of its member fail. */
+  /** Each directory is read once. One that was in use stays excluded, also while its member restarts. */
   readonly #places: Map<string, Place | undefined> = new Map();
 
   /** Returns the absolute paths that may be meant. @param isByName opens no files of other members. */
   async find(question: DirectoryQuestion, isByName = false): Promise<string[]> {
-    const { name, isNameDefault, contacts, walDir } = question;
+    const { name, isNameDefault, contacts } = question;
     const near = namesIn(resolve()).flatMap((one) => (one.endsWith(suffix) ? resolve(one) : []));
     const candidates = new Map<string, Candidate>();
     for (const path of [...near, ...notedDirectories(contacts)].filter(hasFiles)) {
       const hasOwnName = isNameDefault ? isSameHost(name, basename(path, suffix)) : name === basename(path, suffix);
       if (candidates.has(realPath(path)) || (!hasOwnName && (isByName || !isNameDefault))) continue;
-      const ran = hasOwnName ? "unknown" : await whereItRan(await this.#placeIn(path, walDir), question);
-      candidates.set(realPath(path), { path, hasOwnName, ran, isInWorkingDirectory: near.includes(path) });
+      const found = { path, hasOwnName, isInWorkingDirectory: near.includes(path) };
+      candidates.set(realPath(path), { ...found, ran: hasOwnName ? "unknown" : await this.#locate(found, question) });
     }
     return ownDirectories([...candidates.values()]);
   }
 
-  /** Undefined if another process uses the directory, or if no file names its member. */
-  async #placeIn(dataDir: string, walDir: string | undefined): Promise<Place | undefined> {
-    const key = `${dataDir} ${disk.fileIdentity(dataDir)}`;
-    if (!this.#places.has(key)) {
-      const ports = { disk, clock: new NodeClock(), lockWaitMs: 0 };
-      const reading = lastReading.then(() => storedMember({ dataDir, walDir }, ports));
-      lastReading = reading.catch(() => undefined);
-      const stored = await reading.catch((error: unknown) => {
-        if (error instanceof InvariantError) throw error;
-        return undefined;
-      });
-      this.#places.set(key, placesOf(stored?.peerUrls)[0]);
-    }
-    return this.#places.get(key);
+  async #locate(found: Omit<Candidate, "ran">, question: DirectoryQuestion): Promise<Candidate["ran"]> {
+    const key = `${found.path} ${disk.fileIdentity(found.path)}`;
+    if (!this.#places.has(key)) this.#places.set(key, await placeIn(found.path, question.walDir));
+    const ran = await whereItRan(this.#places.get(key), question);
+    // A lock on the directory of another machine could make the start of its member fail.
+    if (ownDirectories([{ ...found, ran }]).length === 0) return ran;
+    this.#places.set(key, await placeIn(found.path, question.walDir, { lockWaitMs }));
+    return await whereItRan(this.#places.get(key), question);
   }
 }
