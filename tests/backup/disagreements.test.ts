@@ -197,6 +197,27 @@ test.skipIf(realBinary("etcd-3.7") === undefined)(
   },
 );
 
+test.skipIf(realBinary("etcd-3.4") === undefined)(
+  "undo --lost-after skips missing keys if its search for deletions has no end",
+  slow,
+  async ({ skip }) => {
+    const { client, operator } = await setUp("etcd-3.4");
+    const { stdout } = await runProgram(realBinary("etcd-3.4"), ["--version"]);
+    skip(Number(/3\.4\.(\d+)/.exec(stdout)[1]) >= 25, "this etcd confirms the end of a search");
+    const agent = operator.startAgent();
+    await operator.shipped(await put(client, "lost"));
+    await agent.stop();
+    const other = await setUp("etcd-3.4");
+    await put(other.client, "new");
+    other.operator.env["ETCDCTL_COMMAND_TIMEOUT"] = "3s";
+    const undo = `undo --all-keys --from ${operator.target} --history 1 --yes`;
+    const said = await other.operator.ctl(`${undo} --lost-after 1`, 7);
+    expect(said).toContain('skip   "lost": a client may have deleted it since');
+    await other.operator.ctl(`${undo} ${/`(--to-revision.*?)`/.exec(said)[1]}`);
+    expect(await other.operator.ctl("get a z")).toBe("lost\nv\nnew\nv\n");
+  },
+);
+
 test("a drill that takes the target does not release the history of a cluster that still runs", slow, async () => {
   const [{ client, operator }, drill] = await Promise.all([setUp(), setUp()]);
   await put(client, "production");

@@ -288,6 +288,10 @@ test.each([
   [{ lostAfter: 5 }, [2, 5], [2, 9], "leave"],
   [{ lostAfter: 5 }, [2, 5], [], "leave"],
   [{ lostAfter: 5 }, [], [6, 6], "leave"],
+  [{ lostAfter: 5, deletedSince: { keys: new Set(["k"]), isComplete: true } }, [6, 6], [], "changed"],
+  [{ lostAfter: 5, deletedSince: { keys: new Set(), isComplete: true } }, [6, 6], [], "undo"],
+  [{ lostAfter: 5, deletedSince: { keys: new Set(), isComplete: false } }, [6, 6], [], "mayBeDeleted"],
+  [{ lostAfter: 5, deletedSince: { keys: new Set(), isComplete: false } }, [2, 6], [2, 5], "undo"],
   [{ lostAfter: 5, isInBackup: () => true }, [], [6, 6], "undo"],
 ])("an undo with %j of a key that had the revisions %j and has %j decides: %s", (selection, past, now, verdict) => {
   expect(select({ key: Buffer.from("k"), past: state(...past), now: state(...now) }, selection)).toBe(verdict);

@@ -49,11 +49,11 @@ export async function keysInBackup(
         `The cluster is at revision ${head.revision}. The last known state before that time is --to-revision ${rebuilt.revision}. With --deleted-only, it removes no newer key.`,
       );
     }
-    const rows = await withDatabase(path, "read", (database) => liveKeys(database, wish.ranges, copyBytes));
+    const { rows, later } = await withDatabase(path, "read", (database) => ({
+      rows: liveKeys(database, wish.ranges, copyBytes),
+      later: rowsAfter(database, wish.lostAfter ?? rebuilt.revision),
+    }));
     const keys = [...rows.values()].map((row) => decodeKeyValue(row));
-    const later = await withDatabase(path, "read", (database) =>
-      rowsAfter(database, wish.lostAfter ?? rebuilt.revision),
-    );
     const isInBackup = (state: KeyValue): boolean => later.has(digestOf(encodeKeyValue(state)));
     return { ...rebuilt, isInBackup, keys: keys.sort((a, b) => compareBytes(a.key, b.key)) };
   });

@@ -14,8 +14,9 @@ export interface Skipped extends Difference {
    * - `leaseEnded`: without its lease, the key would stay for ever.
    * - `createdAgain`: it was deleted, but exists by now.
    * - `changed`: a client has written it since the preview, or since the loss.
+   * - `mayBeDeleted`: the search for deletions since the loss has not ended.
    */
-  readonly why: "leaseEnded" | "createdAgain" | "changed";
+  readonly why: "leaseEnded" | "createdAgain" | "changed" | "mayBeDeleted";
 }
 
 /** Limits an undo to a part of the differences. */
@@ -27,7 +28,7 @@ export interface Selection {
   /** Tells whether the history of `past` has had this very state. `lostAfter` may be lower than the true revision. */
   readonly isInBackup?: ((state: KeyValue) => boolean) | undefined;
   /** The keys that the cluster has deleted after that, by `textOfBytes`. */
-  readonly deletedSince?: ReadonlySet<string> | undefined;
+  readonly deletedSince?: { readonly keys: ReadonlySet<string>; readonly isComplete: boolean } | undefined;
 }
 
 export function select(
@@ -43,7 +44,8 @@ export function select(
   const wasShared = [past, now].some((one) => one !== undefined && one.createRevision <= lostAfter);
   if (past === undefined) return wasShared ? "changed" : "leave";
   if (past.modRevision <= lostAfter) return "leave";
-  return now === undefined && !wasShared && deletedSince?.has(textOfBytes(past.key)) !== true ? "undo" : "changed";
+  if (now !== undefined || wasShared || deletedSince?.keys.has(textOfBytes(past.key)) === true) return "changed";
+  return deletedSince?.isComplete === false ? "mayBeDeleted" : "undo";
 }
 
 export interface UndoPlan {
@@ -122,6 +124,7 @@ export function skipLine({ key, past, why }: Skipped): string {
     leaseEnded: `its lease ${leaseHex(past?.lease ?? 0n)} has ended`,
     createdAgain: "it was created again",
     changed: "another client has changed it",
+    mayBeDeleted: "a client may have deleted it since",
   };
   return `skip   ${goQuoteBytes(key)}: ${reasons[why]}`;
 }

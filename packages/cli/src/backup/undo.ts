@@ -33,6 +33,9 @@ import {
 
 const keysText = (count: number): string => `${count} ${count === 1 ? "key" : "keys"}`;
 
+const unconfirmedText = ({ timeoutMs }: Context): string =>
+  `The search may be incomplete: the member has not confirmed its end within ${timeoutMs / 1000} s (--command-timeout).`;
+
 function rangesOf({ options, args }: Context): KeyRange[] {
   const [isPrefix, isAll] = [options.given("prefix"), options.bool("all-keys")];
   if (isPrefix && isAll) throw badArgs("--prefix and --all-keys exclude each other");
@@ -60,10 +63,7 @@ async function withoutRevision(c: Context, client: Client, message: string): Pro
   } else if (isComplete) {
     lines.push(`No deletion was found there from revision ${first} on.`);
   }
-  if (!isComplete)
-    lines.push(
-      `The search may be incomplete: the member has not confirmed its end within ${c.timeoutMs / 1000} s (--command-timeout).`,
-    );
+  if (!isComplete) lines.push(unconfirmedText(c));
   if (bursts.length === 0) lines.push("`quoratectl get KEY -w fields` shows the revision of a key's last write.");
   return badArgs(message, lines.join("\n"));
 }
@@ -95,13 +95,16 @@ async function planOf(c: Context, client: Client): Promise<UndoPlan> {
     );
     printRebuilt(c.io, wish, found);
     if ((lostAfter ?? 0) > found.revision) throw badArgs(`--lost-after is above revision ${found.revision}`);
-    const deleted =
+    const deletedSince =
       lostAfter === undefined ? undefined : await keysDeletedAfter(client, ranges, lostAfter, c.timeoutMs);
-    if (deleted?.isComplete === false)
-      c.io.err("Warning: the search for later deletions may be incomplete, so check the keys to put.\n");
+    if (deletedSince?.isComplete === false)
+      c.io.err(
+        `Warning: ${unconfirmedText(c)} So missing keys are skipped. Repeat with a longer timeout. ` +
+          `To put back all missing keys, also deleted ones, replace --lost-after with \`--to-revision ${found.revision} --deleted-only\`.\n`,
+      );
     return await planUndo(client, {
       ...request,
-      deletedSince: deleted?.keys,
+      deletedSince,
       isInBackup: found.isInBackup,
       past: found.keys.values(),
     });
@@ -142,9 +145,5 @@ export async function undo(c: Context): Promise<number> {
     );
   }
   if (left === 0) return Exit.success;
-  throw new CommandError(
-    Exit.incomplete,
-    `skipped ${keysText(left)} with a newer change, or without a lease`,
-    "The lines with `skip` name them.",
-  );
+  throw new CommandError(Exit.incomplete, `skipped ${keysText(left)}`, "The lines with `skip` name them, and say why.");
 }
