@@ -1,11 +1,13 @@
 /** Log entries that change members, in etcd's format. */
 import { CorruptError, type LogIndex, noMember } from "@quorate/base";
-import { type ConfChange, ConfChangeType, decodeConfChange } from "@quorate/raft";
+import { type ConfChange, ConfChangeType, decodeConfChange, decodeConfChangeV2 } from "@quorate/raft";
 import {
   clusterVersionText,
+  type MemberRecord,
   type MembershipChange,
   parseMemberJson,
   parseVersion,
+  toJointChange,
   understands,
   type V2Cluster,
   type Version,
@@ -36,6 +38,8 @@ export function clusterFault({
   const isKnown = version === undefined || understands(version);
   return isKnown ? undefined : unsupportedText(version);
 }
+
+const notOneMember = "a change of members does not name one member";
 
 const emptyChange: ConfChange = {
   id: 0n,
@@ -75,7 +79,19 @@ export function membershipFault(data: Uint8Array): string | undefined {
   const { type, nodeId, context } = parseConfChange(data);
   if (type === ConfChangeType.removeNode) return undefined;
   const { record, isPromote } = parseMemberJson(context);
-  if (record.id !== nodeId || nodeId === noMember) return "a change of members does not name one member";
+  return record.id === nodeId ? recordFault(record, isPromote) : notOneMember;
+}
+
+/** The same for a joint entry. A change that does not fit the members has no effect when it is applied. */
+export function jointChangeFault(data: Uint8Array): string | undefined {
+  if (data.length > memberBytesMax) return "a change of members is too large";
+  const change = toJointChange(decodeConfChangeV2(data));
+  if (change === undefined) return "a joint change of members has an unknown form";
+  return change.kind === "learner" ? recordFault(change.member, false) : undefined;
+}
+
+function recordFault(record: MemberRecord, isPromote: boolean): string | undefined {
+  if (record.id === noMember) return notOneMember;
   if (arePeerUrlsTooLong(record.peerUrls)) return "a member has too many or too long peer URLs";
   if (areAttributesTooLong(record)) return "the name and the client URLs of a member are too long";
   const hasUrls = record.peerUrls.length > 0 && record.peerUrls.every(isPeerUrl);

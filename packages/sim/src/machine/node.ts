@@ -18,7 +18,7 @@ import {
   Storage,
   type WaitingHost,
 } from "@quorate/member";
-import type { HardState, Message } from "@quorate/raft";
+import type { HardState, Message, MessageChannel } from "@quorate/raft";
 import { type Directory, Inode } from "../disk/directory-tree.ts";
 import { DiskPort } from "../disk/disk-port.ts";
 import { type CrashMode, SimDisk } from "../disk/disk.ts";
@@ -311,6 +311,10 @@ export class SimNode implements Host {
 
   onConnection(from: MemberId, urls: readonly string[]): void {
     this.#link?.onConnection(from, urls);
+  }
+
+  channelFrom(id: MemberId): MessageChannel {
+    return this.#link?.hasPeer(id) === true ? "streamed" : "posted";
   }
 
   onRefused(by: Host): void {

@@ -1,6 +1,6 @@
 import type { MemberId } from "@quorate/base";
 import type { Member, WaitingHost } from "@quorate/member";
-import type { Message } from "@quorate/raft";
+import type { Message, MessageChannel } from "@quorate/raft";
 import type { MachineTime } from "../time/clock.ts";
 import type { SimProcess } from "../time/scheduler.ts";
 
@@ -22,6 +22,8 @@ export interface Host {
   onRefused(by: Host): void;
   /** Another member has connected. A member that was unknown can be reached from now on. */
   onConnection(from: MemberId, urls: readonly string[]): void;
+  /** A member opens streams only to the members that it knows. All others must post their messages. */
+  channelFrom(id: MemberId): MessageChannel;
 }
 
 /** Receives all messages. */

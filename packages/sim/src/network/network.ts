@@ -196,6 +196,10 @@ export class NodeLink implements PeerLink {
     this.#addedUs.set(id, this.#network.scheduler.nowUs);
   }
 
+  hasPeer(id: MemberId): boolean {
+    return this.#peers.has(id);
+  }
+
   updatePeer(id: MemberId, urls: readonly string[]): void {
     if (this.#peers.has(id)) this.addPeer(id, urls);
   }
@@ -265,7 +269,7 @@ export class NodeLink implements PeerLink {
       if (message.from === this.#host.member?.id) this.reportRemoval(to);
       return;
     }
-    member.step(message, "streamed", badge);
+    member.step(message, to.channelFrom(message.from), badge);
   }
 
   /** Tells the other side which member has connected. */

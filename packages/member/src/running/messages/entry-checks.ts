@@ -26,7 +26,12 @@ import {
   understands,
 } from "@quorate/state";
 import { areAttributesTooLong } from "../../records/member-data.ts";
-import { memberBytesMax, membershipFault, unsupportedText } from "../../records/membership-entries.ts";
+import {
+  jointChangeFault,
+  memberBytesMax,
+  membershipFault,
+  unsupportedText,
+} from "../../records/membership-entries.ts";
 
 /** Maximum number of fields of a request in an entry. Members write up to 17. */
 const requestFieldsMax = 100;
@@ -70,6 +75,8 @@ const withoutEffect: ReadonlySet<number> = new Set([
 /** What the checks of entries need to know about the member. */
 export interface EntryContext {
   readonly channel: MessageChannel;
+  /** Raft gets a message with a badge only after its sender has shown its card. */
+  readonly hasBadge: boolean;
   /** Maximum of operations in a transaction per level. */
   readonly txnOpsMax: number;
   /** Maximum size of a request. */
@@ -100,7 +107,9 @@ function* entryFault({ type, data }: Entry, isProposal: boolean, context: EntryC
   }
   if (type === EntryType.confChange) return membershipFault(data);
   // Only the leader writes such entries, after it has checked that no member runs etcd.
-  return isProposal || context.channel === "posted" ? "joint changes of members come only from the leader" : undefined;
+  if (isProposal || !context.hasBadge) return "joint changes of members come only from the leader";
+  // A leader that has joined while this member was off can only post them.
+  return jointChangeFault(data);
 }
 
 function* requestFault(request: RaftRequest, { txnOpsMax, alarms }: EntryContext): Steps<string | undefined> {

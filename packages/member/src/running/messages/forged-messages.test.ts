@@ -7,13 +7,14 @@ import {
   type Entry,
   EntryType,
   encodeConfChange,
+  encodeConfChangeV2,
   type Message,
   MessageType,
   newEntry,
   newMessage,
   type Snapshot,
 } from "@quorate/raft";
-import { encodeRaftRequest, encodeV2Store, RequestKind } from "@quorate/state";
+import { encodeRaftRequest, encodeV2Store, RequestKind, toRaftChange } from "@quorate/state";
 import { expect, test, vi } from "vitest";
 import type { Member } from "../member.ts";
 import { Node, TestCluster } from "../../testing/cluster.ts";
@@ -164,6 +165,22 @@ test("a posted append with an entry that no member could apply does not get into
   for (const [what, entry] of Object.entries(unappliable)) {
     expect(member.step(append(member, entry), "posted"), what).toEqual(expect.any(String));
   }
+  expect(member.term).toBe(before);
+  await expectRestart(cluster);
+});
+
+test("a posted joint entry must be well-formed, and its badge counts only with a card (S14)", async () => {
+  const cluster = await TestCluster.start(1);
+  const member = cluster.node("m1").running;
+  const before = member.term;
+  const post = (data) => member.step(append(member, newEntry(EntryType.confChangeV2, 0, 0, data)), "posted", "99.1");
+  const learner = { id: attacker, name: "", peerUrls: ["no URL"], clientUrls: [], isLearner: true };
+  expect(post(Uint8Array.of(255))).toMatch(/cannot be decoded/);
+  expect(post(new Uint8Array(100_000))).toMatch(/too large/);
+  expect(post(Uint8Array.of(8, 1))).toMatch(/unknown form/);
+  expect(post(encodeConfChangeV2(toRaftChange({ kind: "learner", member: learner })))).toMatch(/no valid peer URLs/);
+  expect(post(noData)).toBeUndefined();
+  await cluster.clock.advance(5000);
   expect(member.term).toBe(before);
   await expectRestart(cluster);
 });

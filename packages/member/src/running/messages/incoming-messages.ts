@@ -40,7 +40,7 @@ export class IncomingMessages {
   /** See `Member.receive`. */
   receive(message: Message, channel: MessageChannel, badge: string | undefined): Refusal | Promise<Refusal> {
     if (!isLongCheck(message, channel) || this.#isIgnored(message)) return this.#step(message, channel, badge, false);
-    const fault = messageFault(message, this.#contextFor(channel), true);
+    const fault = messageFault(message, this.#contextFor(channel, badge), true);
     if (fault !== undefined) return this.#refuse(message, fault);
     const lane = message.type === MessageType.snap ? "snapshotChecks" : (`${channel}Checks` as const);
     const bytes = contentBytes(message);
@@ -50,7 +50,7 @@ export class IncomingMessages {
   }
 
   *#checkLong(message: Message, channel: MessageChannel, badge: string | undefined): Steps<Refusal> {
-    const fault = yield* contentFault(message, this.#contextFor(channel));
+    const fault = yield* contentFault(message, this.#contextFor(channel, badge));
     return fault === undefined ? this.#step(message, channel, badge, true) : this.#refuse(message, fault);
   }
 
@@ -60,7 +60,7 @@ export class IncomingMessages {
 
   #step(message: Message, channel: MessageChannel, badge: string | undefined, isContentChecked: boolean): Refusal {
     if (this.#isIgnored(message)) return undefined;
-    const fault = messageFault(message, this.#contextFor(channel), isContentChecked);
+    const fault = messageFault(message, this.#contextFor(channel, badge), isContentChecked);
     if (fault !== undefined) return this.#refuse(message, fault);
     const { context, loop } = this.#parts;
     const passage = context.identity.check(message, badge);
@@ -90,13 +90,14 @@ export class IncomingMessages {
     if (snapshot !== undefined) this.#parts.loop.removeUnused(snapshot.metadata.index);
   }
 
-  #contextFor(channel: MessageChannel): CheckContext {
+  #contextFor(channel: MessageChannel, badge: string | undefined): CheckContext {
     const { applier, context, snapshots } = this.#parts;
     const { machine } = this.#storage;
     return {
       txnOpsMax: this.#limits.txnOpsMax,
       requestBytesMax: this.#limits.requestBytesMax,
       channel,
+      hasBadge: badge !== undefined,
       isLogFull: snapshots.isLogFull,
       alarms: machine.alarms.size,
       receivedRevision: (index) => this.#storage.receivedRevision(index),
