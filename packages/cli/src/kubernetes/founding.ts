@@ -1,9 +1,9 @@
 /** Runs `quorate init` unless the release has had a cluster. Empty pods cannot know that, so a ConfigMap records it. */
 import { hexId } from "@quorate/base";
 import { findCluster } from "@quorate/member";
-import { CommandError, Exit } from "../io.ts";
+import type { CommandError } from "../io.ts";
 import type { LifecycleContext } from "../lifecycle/context.ts";
-import { init } from "../lifecycle/init.ts";
+import { runInit } from "../lifecycle/init.ts";
 import { foundingOf, recordFounding, refused, type Release } from "./release.ts";
 import { asksForNew, type Founding, isWithdrawn, mayFound, recordFor, type Wish, wishText } from "./verdicts.ts";
 
@@ -37,24 +37,31 @@ export async function checkWish(release: Release, wish: Wish, hasMember: () => P
   if (!mayFound(record, wish)) throw notAllowed(record, wish);
 }
 
-export async function foundOnce(release: Release, c: LifecycleContext, wish: Wish): Promise<void> {
-  const find = (): Promise<bigint | undefined> => findCluster(c.ports, c.options.number("timeout"));
-  const existing = await find();
+/** Returns the present record, if it lets this job found a cluster. */
+async function allowingRecord(release: Release, c: LifecycleContext, wish: Wish): Promise<Founding> {
   const record = (await foundingOf(release)) ?? {};
-  const replicas = String(c.options.string("peers").split(",").length);
-  if (existing !== undefined) {
-    const next = recordFor(hexId(existing), record, wish);
-    if (next === undefined) throw clusterExists();
-    c.io.out(`Cluster ${hexId(existing)} exists already. Nothing was founded or restored.\n`);
-    return await recordFounding(release, { ...next, replicas: record.replicas ?? replicas });
-  }
   // The hook of the first chart records nothing.
   if (c.options.given("source") && isWithdrawn(record, wish))
     throw refused("a later upgrade has changed the values under init", "This job has founded and restored nothing.");
   if (!mayFound(record, wish)) throw notAllowed(record, wish);
-  await recordFounding(release, { ...record, begun: wishText(wish) });
-  await init.run(c);
-  const founded = await find();
-  if (founded === undefined) throw new CommandError(Exit.error, "all pods have lost their data after the founding");
-  await recordFounding(release, { clusterId: hexId(founded), ...wish, replicas });
+  return record;
+}
+
+export async function foundOnce(release: Release, c: LifecycleContext, wish: Wish): Promise<void> {
+  const replicas = String(c.options.string("peers").split(",").length);
+  const recordExisting = async (clusterId: string): Promise<void> => {
+    const record = (await foundingOf(release)) ?? {};
+    const next = recordFor(clusterId, record, wish);
+    if (next === undefined) throw clusterExists();
+    c.io.out(`Cluster ${clusterId} exists already. Nothing was founded or restored.\n`);
+    await recordFounding(release, { ...next, replicas: record.replicas ?? replicas });
+  };
+  const existing = await findCluster(c.ports, c.options.number("timeout"));
+  if (existing !== undefined) return await recordExisting(hexId(existing));
+  await allowingRecord(release, c, wish);
+  // Reading and sending a backup can take minutes, in which the user may upgrade again.
+  const beforeFounding = async (): Promise<void> =>
+    await recordFounding(release, { ...(await allowingRecord(release, c, wish)), begun: wishText(wish) });
+  const { isNew, clusterId } = await runInit({ ...c, beforeFounding });
+  await (isNew ? recordFounding(release, { clusterId, ...wish, replicas }) : recordExisting(clusterId));
 }

@@ -13,6 +13,11 @@ import { requireFile } from "../utl/context.ts";
 import { contentLines, toRestoreError } from "../utl/restore-text.ts";
 import type { LifecycleContext } from "./context.ts";
 
+interface InitContext extends LifecycleContext {
+  /** See `initCluster`. */
+  readonly beforeFounding?: () => Promise<void>;
+}
+
 const wrongClock =
   "Warning: the clock of this machine is wrong, or the backup is ahead of it. If clients have seen a higher revision " +
   "after an earlier restore, restart those that watch.\n";
@@ -70,11 +75,12 @@ function resultText(result: InitResult, backup: OpenedBackup | undefined): strin
 }
 
 /** @param path of a snapshot file, or empty. */
-async function found(c: LifecycleContext, path: string): Promise<InitResult> {
+async function found(c: InitContext, path: string): Promise<InitResult> {
   const opened = await openBackup(c, path);
   const progress = new Progress(c.io, "Sending the backup:");
   const backup = opened && { ...opened, onSent: (done: number, all: number) => progress.show(done, all) };
-  const result = await initCluster(c.ports, { timeoutMs: c.options.number("timeout"), backup }).finally(() => {
+  const options = { timeoutMs: c.options.number("timeout"), backup, beforeFounding: c.beforeFounding };
+  const result = await initCluster(c.ports, options).finally(() => {
     progress.end();
     opened?.close();
   });
@@ -90,14 +96,25 @@ async function found(c: LifecycleContext, path: string): Promise<InitResult> {
   return result;
 }
 
-async function foundFromTarget(c: LifecycleContext): Promise<void> {
+async function foundFromTarget(c: InitContext): Promise<InitResult> {
   if (c.options.given("skip-hash-check"))
     throw new CommandError(Exit.error, "--skip-hash-check needs a file in --from");
   const { withExport } = await import("../backup/for-init.ts");
-  const { clusterId } = await withExport(c, (path) => found(c, path));
+  const result = await withExport(c, (path) => found(c, path));
   c.io.out(
-    `If this cluster replaces the old one, add --accept-cluster ${clusterId} to quoratectl backup run. A drill or a copy needs a target of its own.\n`,
+    `If this cluster replaces the old one, add --accept-cluster ${result.clusterId} to quoratectl backup run. A drill or a copy needs a target of its own.\n`,
   );
+  return result;
+}
+
+export async function runInit(given: InitContext): Promise<InitResult> {
+  const c = { ...given, ports: { ...given.ports, without: await givenUpHosts(given.options.strings("without")) } };
+  const from = c.options.string("from");
+  const kind = from === "" ? undefined : (await c.io.openDisk()).info(from)?.kind;
+  if (kind === "directory" || (kind === undefined && /^\w{2,}:/.test(from))) return await foundFromTarget(c);
+  const pointFlag = pointOptions.find(({ name }) => c.options.given(name))?.name;
+  if (pointFlag === undefined) return await found(c, from);
+  throw new CommandError(Exit.error, `--${pointFlag} needs --from with an existing folder or bucket of backup run`);
 }
 
 export const init: Command<LifecycleContext> = {
@@ -121,15 +138,8 @@ export const init: Command<LifecycleContext> = {
       help: "How long to wait for machines that are still starting",
     },
   ],
-  async run(given) {
-    const c = { ...given, ports: { ...given.ports, without: await givenUpHosts(given.options.strings("without")) } };
-    const from = c.options.string("from");
-    const kind = from === "" ? undefined : (await c.io.openDisk()).info(from)?.kind;
-    const pointFlag = pointOptions.find(({ name }) => c.options.given(name))?.name;
-    if (kind === "directory" || (kind === undefined && /^\w{2,}:/.test(from))) await foundFromTarget(c);
-    else if (pointFlag === undefined) await found(c, from);
-    else
-      throw new CommandError(Exit.error, `--${pointFlag} needs --from with an existing folder or bucket of backup run`);
+  async run(c) {
+    await runInit(c);
     return Exit.success;
   },
 };

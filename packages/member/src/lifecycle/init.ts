@@ -31,6 +31,8 @@ export interface InitOptions {
   /** How long the command waits for contacts that are still starting, and for another init. */
   readonly timeoutMs: number;
   readonly backup?: InitBackup | undefined;
+  /** Runs just before the request that decides. If it rejects, no cluster is founded. */
+  readonly beforeFounding?: (() => Promise<void>) | undefined;
 }
 
 export interface InitResult {
@@ -149,7 +151,7 @@ async function found(
   tool: Tool,
   { machines, voters }: Extract<InitVerdict, { kind: "found" }>,
   founding: Founding,
-  backup: InitBackup | undefined,
+  { backup, beforeFounding }: InitOptions,
 ): Promise<LifecycleError | undefined> {
   const { id } = founding;
   for (const machine of machines) {
@@ -161,9 +163,10 @@ async function found(
     if (obstacle !== undefined) return obstacle;
   }
   const [decider, ...others] = voters as [Machine, ...Machine[]];
-  const obstacle =
-    (backup && (await sendBackup(tool, voters, id, backup))) ??
-    obstacleIn(await order(tool, decider.url, "found", { id }), decider);
+  const unsent = backup && (await sendBackup(tool, voters, id, backup));
+  if (unsent !== undefined) return unsent;
+  await beforeFounding?.();
+  const obstacle = obstacleIn(await order(tool, decider.url, "found", { id }), decider);
   // They would also notice it by themselves.
   if (obstacle === undefined) await Promise.all(others.map(({ url }) => order(tool, url, "found", { id })));
   return obstacle;
@@ -218,7 +221,8 @@ export async function findCluster(ports: ToolPorts, timeoutMs: number): Promise<
 }
 
 /** Founds a cluster of the waiting machines, unless they have one. Resolves when it serves. @throws LifecycleError */
-export async function initCluster(ports: ToolPorts, { timeoutMs, backup }: InitOptions): Promise<InitResult> {
+export async function initCluster(ports: ToolPorts, options: InitOptions): Promise<InitResult> {
+  const { timeoutMs, backup } = options;
   const [{ clock, random }, tool] = [ports, toolOf(ports, timeoutMs)];
   let last: { readonly machines: readonly Machine[]; readonly founding: Founding } | undefined;
   for (const endMs = clock.nowMs() + timeoutMs; ; await sleep(clock, retryMs + random.below(retryMs))) {
@@ -241,7 +245,7 @@ export async function initCluster(ports: ToolPorts, { timeoutMs, backup }: InitO
         backup: backup && { bytes: backup.file.size(), bump: backup.bump },
       };
       last = { machines, founding };
-      obstacle = await found(tool, verdict, founding, backup);
+      obstacle = await found(tool, verdict, founding, options);
     } else {
       obstacle = refusalOf(verdict);
       if (!mayPass(verdict)) throw obstacle;
