@@ -44,6 +44,7 @@ test.each([
   ["name either", ["revoke", path]],
   ["name either", ["revoke", path, "--user="]],
   ["name either", ["revoke", path, "--user=app", "--cert=cert.pem"]],
+  ["takes no password", ["revoke", path, "--user=app:secret"]],
   ["only authorities", ["revoke", path, "--cert", path]],
   ["--step trust", ["rotate", path]],
   ["drop is not the next step", ["rotate", path, "--step=drop"]],
