@@ -140,7 +140,7 @@ export class ContactWatch {
           isFinal: true,
         });
       case "twin": {
-        const message = `This member also runs at ${url}, with a copy of this data directory. Stop one of the two for good.`;
+        const message = `This member also runs at ${url}, with a copy of this data directory. Stop one of the two for good. If both have served, each may have writes that the other lacks, so keep both directories.`;
         return this.#onStop({ kind: "conflict", message, isFinal: false });
       }
       case "warn":

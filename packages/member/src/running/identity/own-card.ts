@@ -165,8 +165,8 @@ export class OwnCard {
     const { link, localId, membership, node } = this.#context;
     const runs = (id: MemberId): boolean => id === localId || link.activeSince(id) > 0;
     if (node.lead !== localId) return !runs(node.lead);
-    const { voters } = membership.confState();
-    return voters.filter(runs).length < quorumOf(voters.length);
+    const { voters, votersOutgoing } = membership.confState();
+    return [voters, votersOutgoing].some((half) => half.length > 0 && half.filter(runs).length < quorumOf(half.length));
   }
 
   #claimOn({ id, card }: Receiver): Knowledge["claim"] {
