@@ -67,4 +67,36 @@ const lostLeader: Scenario = {
   },
 };
 
-export const jointScenarios: readonly Scenario[] = [lostLeader];
+const unknownLeader: Scenario = {
+  id: "M41-unknown-leader",
+  title: "a voter that has missed a joint change forms a quorum with a member that it does not know",
+  members: 3,
+  // With a short log, a snapshot would take the place of the joint entries.
+  plan: { operators: ["joint"], catchUpEntries: 5000 },
+  run: async (cluster) => {
+    const [a, b, c] = await cluster.readyForChanges();
+    // etcd's call adds a learner only while all voters run, so c stops before the addition reaches it.
+    cluster.link(a, c).delayUs = 400_000;
+    const joined = join(cluster, a, "m4", true);
+    await cluster.until("the addition", () => cluster.member(a).raftStatus().config.learners.length > 0);
+    cluster.kill(c);
+    await joined;
+    cluster.link(a, c).delayUs = 0;
+    const edits = [
+      { ...newMemberEdit(), action: "promote", member: "m4" },
+      { ...newMemberEdit(), action: "demote", member: b },
+    ];
+    cluster.operators.follow("swap", cluster.member(a).operations.apply({ ...newApplyRequest(), id: "swap", edits }));
+    await cluster.until("the change to end", () =>
+      cluster.member("m4").raftStatus().config.learners.includes(cluster.member(b).id),
+    );
+    cluster.kill(a);
+    await cluster.bootAndWait(c);
+    await cluster.leader(10_000);
+    await cluster.mustPut("after", "1");
+    await cluster.bootAndWait(a);
+    await expectSameMembers(cluster);
+  },
+};
+
+export const jointScenarios: readonly Scenario[] = [lostLeader, unknownLeader];
