@@ -1,0 +1,51 @@
+/** The record changes after the job's first look at it. The machine is a real one. */
+import { findCluster } from "@quorate/member";
+import { afterEach, expect, test } from "vitest";
+import { Scope, ServerCluster } from "../../../../tests/support/index.ts";
+import { string } from "../ctl/options.ts";
+import { accessOptions, contextOf } from "../lifecycle/context.ts";
+import { init, runInit } from "../lifecycle/init.ts";
+import { Options, parseOptions } from "../pflag.ts";
+import { FakeIo } from "../testing/fake-io.ts";
+import { foundOnce } from "./founding.ts";
+import { wishText } from "./verdicts.ts";
+
+const scope = new Scope();
+afterEach(() => scope.close());
+const patient = { timeout: 120_000 };
+const wish = { replaces: "", source: "" };
+
+async function newJob(meanwhile) {
+  const [member] = (await ServerCluster.create(scope, { program: "quorate", members: 1 })).members;
+  const line = [`--peers=${member.peerUrl}`, "--insecure"];
+  member.flags = ["start", ...line, ...member.flags.filter((flag) => !flag.startsWith("--initial-cluster"))];
+  member.start();
+  const [io, options] = [new FakeIo(), new Options([...accessOptions, ...init.options, string("source", "", "")])];
+  parseOptions([...line, "--source=", "--timeout=60s"], options);
+  const c = await contextOf(io, options);
+  const stored = { data: undefined };
+  const api = {
+    async get() {
+      const { data } = stored;
+      stored.data ??= await meanwhile(c);
+      return { data };
+    },
+    replace: async (_, { data }) => Object.assign(stored, { data }),
+  };
+  return { c, stored, run: () => foundOnce({ name: "q", marks: {}, io, api }, c, wish) };
+}
+
+test("chart: a job that is withdrawn during its init founds nothing, and a later one can", patient, async () => {
+  const { c, stored, run } = await newJob(() => ({ wanted: wishText({ ...wish, source: "s3://b" }) }));
+  await expect(run()).rejects.toThrow("a later upgrade has changed the values");
+  expect(await findCluster(c.ports, 60_000)).toBeUndefined();
+  stored.data = { wanted: wishText(wish) };
+  await run();
+  expect(stored.data.clusterId).toBe((await findCluster(c.ports, 60_000)).toString(16));
+});
+
+test("chart: a job that loses against another one keeps the source of the winner", patient, async () => {
+  const { stored, run } = await newJob(async (c) => ({ clusterId: (await runInit(c)).clusterId, source: "s3://b" }));
+  await run();
+  expect(stored.data.source).toBe("s3://b");
+});
