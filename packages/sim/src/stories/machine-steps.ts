@@ -8,6 +8,8 @@ import type { MachineKind } from "./story.ts";
 
 /** Members refuse a replacement for five seconds after they have connected, so a wrong one needs this time to show. */
 const wrongMs = 7000;
+/** A member that has a leader notices new contacts within this time. Until then, it can make `init` at an old one fail. */
+const contactRoundMs = 11_000;
 const autoscaleRounds = 3;
 
 /** An outsider with the name of a member runs while that member reboots. */
@@ -96,7 +98,10 @@ export const machineActions: Readonly<Record<MachineKind, Action>> = {
     neighbour.setContacts([machine]);
     neighbour.turnOn();
     await site.sleep(2 * site.plan.electionMs);
-    await init(site, { contacts: [machine] });
+    if (!(await init(site, { contacts: [machine] }))) {
+      await site.sleep(contactRoundMs);
+      await init(site, { contacts: [machine] });
+    }
     await judge.onNeighbour(neighbour);
     return true;
   },

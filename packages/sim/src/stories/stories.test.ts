@@ -66,6 +66,7 @@ test.each([
   "grown start; split-removed m2; keep m2 cut-7",
   "three start; isolate m1; replace m2",
   "grown start; reimage m1 m2; neighbour m1",
+  "grown start; recover m2; neighbour m1",
 ])("the story '%s' loses no write", async (text) => {
   expect(await runStory(parseStory(text))).toEqual({ kind: expect.stringMatching(/served|advised/) });
 });
