@@ -43,6 +43,28 @@ async function startScheduler(host: Host): Promise<void> {
   await host.run("kubectl create -f -", JSON.stringify({ apiVersion: "v1", kind: "List", items }));
 }
 
+function startControllers(host: Host): void {
+  host.spawn(
+    "controllers",
+    "sh",
+    "-c",
+    'echo $$ >/run/controllers.pid; exec "$0" "$@"',
+    "kube-controller-manager",
+    `--kubeconfig=${host.dir}/kubeconfig`,
+    `--controllers=${controllers}`,
+    `--root-ca-file=${host.dir}/apiserver.crt`,
+    "--leader-elect=false",
+    "--secure-port=0",
+  );
+}
+
+export async function withoutControllers(host: Host, act: () => Promise<unknown>): Promise<void> {
+  // A signal to the program would reach only nsenter.
+  await host.run("kill -KILL $(cat /run/controllers.pid)");
+  await host.programs.findLast(({ name }) => name === "controllers").waitForExit(60_000);
+  await act().finally(() => startControllers(host));
+}
+
 export async function startKubernetes(host: Host): Promise<void> {
   const { dir } = host;
   const authority = `${dir}/apiserver.crt`;
@@ -80,15 +102,7 @@ export async function startKubernetes(host: Host): Promise<void> {
     timeoutMs: 180_000,
     intervalMs: 1000,
   });
-  host.spawn(
-    "controllers",
-    "kube-controller-manager",
-    `--kubeconfig=${dir}/kubeconfig`,
-    `--controllers=${controllers}`,
-    `--root-ca-file=${authority}`,
-    "--leader-elect=false",
-    "--secure-port=0",
-  );
+  startControllers(host);
   await startScheduler(host);
   await host.run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted");
   host.env["NODE_EXTRA_CA_CERTS"] = authority;

@@ -2,6 +2,7 @@
 import { expect } from "vitest";
 import { blocksOf } from "../e2e/support/machines.ts";
 import { waitFor } from "../support/index.ts";
+import { withoutControllers } from "./control-plane.ts";
 import type { Host } from "./host.ts";
 
 const patient = { timeoutMs: 180_000, intervalMs: 1000 };
@@ -35,7 +36,7 @@ export async function expectNamespaceUndone(host: Host): Promise<void> {
   const { stderr } = await host.try(inStore + search);
   const [, revision] =
     /--to-revision (\d+) is just before the deletion of 3\d\d keys/.exec(stderr) ?? expect.fail(stderr);
-  await host.run(`${inStore}${undo.replace("41", revision)} --yes`);
+  await withoutControllers(host, () => host.run(`${inStore}${undo.replace("41", revision)} --yes`));
   await expect.poll(objects, { timeout: patient.timeoutMs, interval: 1000 }).toBe(before);
   // When this has ended, the controllers have had their turn to delete something again.
   await host.run(
