@@ -1,0 +1,31 @@
+/** Follows "Copies of a cluster with one voter" in docs/limits.md. */
+import { cpSync } from "node:fs";
+import { expect, test } from "vitest";
+import { clientOfTest, scopeOfTest } from "../library/support.ts";
+import { foundCluster, ServerCluster } from "../support/index.ts";
+
+const keysAt = ({ clientUrl }) =>
+  clientOfTest({ endpoints: clientUrl, followMembers: false, timeoutMs: 30_000 }).keyspace("");
+
+test("the copy of an only voter that gives way keeps its writes, and serves them when it runs alone", {
+  timeout: 180_000,
+}, async () => {
+  const [original, copy] = (await ServerCluster.create(scopeOfTest(), { program: "quorate", members: 2 })).members;
+  await foundCluster({ members: [original] }, () => []);
+  await original.stop();
+  cpSync(original.dataDir, copy.dataDir, { recursive: true });
+  const own = copy.flags.filter((flag) => !/^--(initial-cluster|name)/.test(flag));
+  copy.flags = ["start", "--insecure", `--peers=${original.peerUrl},${copy.peerUrl}`, ...own];
+  copy.start();
+  await keysAt(copy).put("k", "of the copy");
+  // They must not meet before the original is ahead.
+  copy.process.signal("SIGSTOP");
+  original.start();
+  for (const value of ["first", "second"]) await keysAt(original).put("k", value);
+  copy.process.signal("SIGCONT");
+  expect((await copy.process.waitForExit(60_000)).code).toBe(81);
+  expect(copy.process.output).toContain("keep both directories");
+  await original.stop();
+  copy.start();
+  expect((await keysAt(copy).get("k")).value).toBe("of the copy");
+});
