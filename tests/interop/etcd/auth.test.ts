@@ -48,7 +48,7 @@ test.each(seeds(1, 5).flatMap((seed) => patched.map((etcd) => ({ seed, etcd })))
     const [dice, tokens] = [new Dice(seed), new Tokens()];
     await enableAuth(sides[1] as Side);
     let permitted = 0;
-    for (let count = 1; count <= 800; count++) {
+    for (let count = 1, last = 800; count <= last; count++) {
       const { path, body, user } = randomAuthRequest(dice);
       const token = await tokens.of(dice.pick(sides), user);
       const { code } = await overGrpc(dice.pick(sides), path, body, token);
@@ -58,6 +58,8 @@ test.each(seeds(1, 5).flatMap((seed) => patched.map((etcd) => ({ seed, etcd })))
       const ofRoot = await tokens.of(sides[0] as Side, "root");
       const [ours, theirs] = await Promise.all(sides.slice(0, 2).map((side) => stateOf(side, ofRoot)));
       expect(ours, `after ${count} requests`).toEqual(theirs);
+      // Some seeds grant few rights at first.
+      if (count === last && permitted <= 10 && last < 2400) last += 50;
     }
     expect(permitted).toBeGreaterThan(10);
   },
