@@ -24,7 +24,11 @@ test(`${policyCount} seeds with spares, flapping members and rolling reboots bre
   expect(lines.join()).toContain("policy: ");
 });
 
-test.each(corpus)("seed $seed, which once broke $broke, breaks no invariant", { timeout: 60_000 }, ({ seed }) => {
-  const lines = runSimulator({ args: ["--seed", `${seed}`], timeoutMs: 50_000 });
-  expect(lines.at(-1)).toMatch(new RegExp(`^seed ${seed}: held, \\d+ events, trace [0-9a-f]{16}$`));
-});
+test.each(corpus)(
+  "seed $seed, which once broke $broke, breaks no invariant",
+  { timeout: 60_000 },
+  ({ seed, flags = [] }) => {
+    const lines = runSimulator({ args: ["--seed", `${seed}`, ...flags], timeoutMs: 50_000 });
+    expect(lines.at(-1)).toMatch(new RegExp(`^seed ${seed}: held, \\d+ events, trace [0-9a-f]{16}$`));
+  },
+);

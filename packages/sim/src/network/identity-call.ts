@@ -13,15 +13,16 @@ export interface IdentityCall {
   readonly timeoutMs: number;
 }
 
+/** TCP repeats an unanswered SYN after this time, and doubles it each time (RFC 6298). */
+const firstRepeatMs = 1000;
+
 /** Sends the request over a new connection. A paused process accepts the connection, and answers when it resumes. */
-export function post(
-  network: Network,
-  { from, process, urls, body, timeoutMs }: IdentityCall,
-): Promise<IdentityAnswer> {
+export function post(network: Network, call: IdentityCall, waitedMs = 0): Promise<IdentityAnswer> {
+  const { from, process, urls, body, timeoutMs } = call;
   const { scheduler } = network;
   return new Promise((resolve) => {
     let isOpen = false;
-    const timeout = scheduler.after(timeoutMs * 1000, EventKind.query, process, () =>
+    const timeout = scheduler.after((timeoutMs - waitedMs) * 1000, EventKind.query, process, () =>
       resolve(timedOut(timeoutMs, isOpen)),
     );
     const host = network.hostAt(urls);
@@ -36,7 +37,14 @@ export function post(
       });
     };
     const broken = (): void => respond(brokenOff("the connection was closed", isOpen));
-    if (there.cut || back.cut || (host.powerLost && host.process === undefined)) return;
+    if (there.cut || back.cut) {
+      const pauseMs = waitedMs + firstRepeatMs;
+      if (waitedMs + pauseMs >= timeoutMs) return;
+      timeout.cancelled = true;
+      scheduler.after(pauseMs * 1000, EventKind.query, process, () => resolve(post(network, call, waitedMs + pauseMs)));
+      return;
+    }
+    if (host.powerLost && host.process === undefined) return;
     const { member, waiting, process: listener } = host;
     const answerIdentity = member?.answerIdentity.bind(member) ?? waiting?.answer.bind(waiting);
     if (answerIdentity === undefined) {
