@@ -15,7 +15,12 @@ const runs = seeds(1, 10).map((seed) => ({ seed, oracle: seed % 2 === 0 ? "etcd-
 test.each(runs.filter(({ oracle }) => realBinary(oracle) !== undefined))(
   "users, roles and permissions have the same effects as in $oracle (seed $seed)",
   async ({ seed, oracle }) => {
-    const pair = await Pair.start(scope, { oracle, flags: ["--bcrypt-cost=4", "--unsafe-no-fsync"] });
+    // The versions 3.6 and 3.7 judge some empty ranges differently.
+    const pair = await Pair.start(scope, {
+      oracle,
+      inheritsVersion: true,
+      flags: ["--bcrypt-cost=4", "--unsafe-no-fsync"],
+    });
     await Promise.all(pair.sides.map(enableAuth));
     const [dice, tokens, seen] = [new Dice(seed), [new Tokens(), new Tokens()], new Set<string>()];
     for (let count = 0; count < 1200; count++) {

@@ -213,9 +213,22 @@ const everything: Tree = { key: "\0", rangeEnd: "\0" };
 /** If the store has no keys, a hash depends on the progress of the compaction. This request waits for its end. */
 const settled: Request = { method: "etcdserverpb.KV/Compact", body: { revision: 1, physical: true } };
 
-/** Removes unknown enum values that crash etcd 3.5. */
+function hasCheckedPut(value: Value): boolean {
+  if (typeof value !== "object") return false;
+  const put = (value as Tree)["requestPut"] as Tree | undefined;
+  return (
+    ["lease", "ignoreLease", "ignoreValue"].some((name) => put?.[name]) || Object.values(value).some(hasCheckedPut)
+  );
+}
+
+/**
+ * Removes unknown enum values that crash etcd 3.5. That version also checks all puts of a transaction before its ranges,
+ * while Quorate has the order of 3.6. So only one of the two kinds may be wrong.
+ */
 export function forOlder(request: Request): Request {
+  const mayPutFail = hasCheckedPut(request.body);
   const known = (value: Value, name = ""): Value => {
+    if (name === "revision" && mayPutFail) return 0;
     if (name === "sortOrder" || name === "sortTarget" || name === "alarm")
       return [0, 1, 2].includes(value as number) ? value : 0;
     if (typeof value !== "object") return value;

@@ -176,10 +176,20 @@ export interface PairOptions {
   readonly flags?: readonly string[];
   /** Another program instead of Quorate, to test these tests. */
   readonly ours?: ServerProgram;
+  /** Quorate continues a directory of the oracle, so that it keeps a cluster version above its own. */
+  readonly inheritsVersion?: boolean;
 }
 
 /** Short election timeouts, so that a new server is ready soon. */
 export const quick: readonly string[] = ["--heartbeat-interval=50", "--election-timeout=500"];
+
+async function restartAs(member: ServerMember, program: ServerProgram): Promise<void> {
+  await member.process.waitForOutput(/set initial cluster version/);
+  await member.stop();
+  member.program = program;
+  member.start();
+  await member.ready();
+}
 
 export class Pair {
   readonly oracle: Side;
@@ -193,11 +203,18 @@ export class Pair {
     this.ours = ours;
   }
 
-  static async start(scope: Scope, { oracle, flags = [], ours = "quorate" }: PairOptions): Promise<Pair> {
+  static async start(
+    scope: Scope,
+    { oracle, flags = [], ours = "quorate", inheritsVersion }: PairOptions,
+  ): Promise<Pair> {
     const clusters = await Promise.all(
-      [oracle, ours].map((program) => ServerCluster.start(scope, { program, members: 1, flags: [...quick, ...flags] })),
+      [oracle, inheritsVersion ? oracle : ours].map((program) =>
+        ServerCluster.start(scope, { program, members: 1, flags: [...quick, ...flags] }),
+      ),
     );
     const [theirs, own] = clusters.map(({ members }) => members[0] as ServerMember) as [ServerMember, ServerMember];
+    // Both restart, so that their terms stay equal.
+    if (inheritsVersion) await Promise.all([restartAs(theirs, oracle), restartAs(own, ours)]);
     const front = via === undefined ? undefined : await startVia(scope, own, via);
     const [left, right] = [new Side(scope, theirs), new Side(scope, own, front)];
     await Promise.all([left.learnIds(), right.learnIds()]);
