@@ -29,6 +29,6 @@ test.each(corpus)(
   { timeout: 60_000 },
   ({ seed, flags = [] }) => {
     const lines = runSimulator({ args: ["--seed", `${seed}`, ...flags], timeoutMs: 50_000 });
-    expect(lines.at(-1)).toMatch(new RegExp(`^seed ${seed}: held, \\d+ events, trace [0-9a-f]{16}$`));
+    expect(lines.at(-1)).toMatch(new RegExp(`^seed ${seed}: held, \\d+ events, trace [0-9a-f]{16}(, policy: .+)?$`));
   },
 );
