@@ -68,7 +68,7 @@ async function placeIn(
 }
 
 export class DirectorySearch {
-  /** Each directory is read once. One that was in use stays excluded, also while its member restarts. */
+  /** The stored peer URL of each directory. One that was in use stays excluded, also while its member restarts. */
   readonly #places: Map<string, Place | undefined> = new Map();
 
   /** Returns the absolute paths that may be meant. @param isByName opens no files of other members. */

@@ -8,7 +8,7 @@ import type { MachineKind } from "./story.ts";
 
 /** Members refuse a replacement for five seconds after they have connected, so a wrong one needs this time to show. */
 const wrongMs = 7000;
-/** A member that has a leader notices new contacts within this time. Until then, it can make `init` at an old one fail. */
+/** A member that has a leader notices new contacts within this time. Until then, `init` may refuse an old address. */
 const contactRoundMs = 11_000;
 const autoscaleRounds = 3;
 
