@@ -154,6 +154,18 @@ describe.skipIf(etcd === undefined)("TLS compared with real etcd", () => {
       expect([port, ...(await Promise.all(answers))]).toEqual([port, false, false]);
       expect(await isServed(certificates, "second-name", port, ours.ports[port])).toBe(true);
     }
+    // A list that cannot be read may revoke any certificate. Its correction needs no restart.
+    for (const [file, served] of [
+      ["ca.pem", false],
+      ["list.der", true],
+    ] as const) {
+      certificates.replace("in-use.der", file);
+      for (const port of tlsPorts) {
+        const answers = [ours, theirs].map((member) => isServed(certificates, "valid", port, member.ports[port]));
+        expect([file, port, ...(await Promise.all(answers))]).toEqual([file, port, served, served]);
+      }
+    }
+    await ours.process.waitForOutput(/cannot use the client revocation list.*in-use\.der: not a revocation list/);
   });
 
   test("Quorate and etcd form a cluster over TLS with a list of allowed common names", async () => {

@@ -141,8 +141,11 @@ function refusedFilesFindings({ label, view }: Patient): Finding[] {
   if (view?.metrics?.value("quorate_tls_files_refused") !== 1) return [];
   return [
     warning("tls-files-refused", label, {
-      title: `${label} cannot use its changed TLS files, so new revocations have no effect, and its next start will fail`,
-      evidence: ["it still uses the previous files"],
+      title: `${label} cannot use its changed TLS files, so its next start will fail`,
+      evidence: [
+        "it keeps its previous certificates and authorities",
+        "if the file is a revocation list, that port refuses new connections with a certificate",
+      ],
       steps: [{ text: "Correct the file that its log names. It needs no restart.", on: label }],
     }),
   ];

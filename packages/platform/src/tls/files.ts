@@ -4,7 +4,7 @@ import { createSecureContext, type SecureContext, type SecureContextOptions } fr
 import { errorText } from "@quorate/base";
 import { keyPairProblem, parseCertificates, pemText } from "./pem.ts";
 import type { CertificateInUse, TlsMaterial, TlsVersions } from "./policy.ts";
-import { revokedSerials } from "./revocation-list.ts";
+import { revokedSerials, type SerialNumbers } from "./revocation-list.ts";
 import { systemAuthorities } from "./system-authorities.ts";
 
 /** Paths of PEM files. An empty text means "not given". */
@@ -24,8 +24,10 @@ export interface TlsFileNames {
 /** Called after files have changed. */
 export interface TlsFileEvents {
   onRenewed(): void;
-  /** The new files cannot be used. The previous ones stay in force. */
+  /** The new certificates, keys or authorities cannot be used. The previous ones stay in force. */
   onProblem(error: Error): void;
+  /** The new revocation list cannot be used. Listeners refuse all certificates until it can. */
+  onListProblem?(error: Error): void;
 }
 
 /**
@@ -95,6 +97,14 @@ function contextOf(options: SecureContextOptions, certFile: string, keyFile: str
   }
 }
 
+function attempt<T>(work: () => T): T | Error {
+  try {
+    return work();
+  } catch (error) {
+    return error instanceof Error ? error : new Error(String(error));
+  }
+}
+
 /**
  * The certificates, keys and revocation lists for clients or for peers. Changed files are read again before the next
  * connection.
@@ -128,27 +138,29 @@ export class TlsFiles {
     const paths = [certFile, keyFile, clientCertFile, clientKeyFile, this.#authorities, crlFile];
     this.#paths = paths.filter((path) => path !== "");
     this.#stamp = this.#stampNow();
-    this.#material = this.#read();
+    this.#material = { ...this.#readCertificates(), revoked: this.#readList() };
   }
 
   /** Returns the current certificates and keys. The result is the same object until a file changes. */
   current(): TlsMaterial {
     const stamp = this.#stampNow();
-    if (stamp === this.#stamp) return this.#material;
+    if (stamp === this.#stamp && !this.#hasListRecovered()) return this.#material;
     this.#stamp = stamp;
-    try {
-      this.#material = this.#read();
-      this.#isRefused = false;
-    } catch (error) {
-      this.#isRefused = true;
-      this.#events.onProblem(error instanceof Error ? error : new Error(String(error)));
-      return this.#material;
-    }
-    this.#events.onRenewed();
+    // A faulty renewal of a certificate must not hold back a revocation, so each part is read by itself.
+    const [certificates, list] = [attempt(() => this.#readCertificates()), attempt(() => this.#readList())];
+    this.#material = {
+      ...(certificates instanceof Error ? this.#material : certificates),
+      revoked: list instanceof Error ? this.#material.revoked : list,
+      isListUnusable: list instanceof Error,
+    };
+    this.#isRefused = certificates instanceof Error || list instanceof Error;
+    if (certificates instanceof Error) this.#events.onProblem(certificates);
+    if (list instanceof Error) this.#events.onListProblem?.(list);
+    if (!this.#isRefused) this.#events.onRenewed();
     return this.#material;
   }
 
-  /** Whether `current` has last returned earlier files, because the present ones cannot be used. */
+  /** Whether `current` has last found a file that cannot be used. */
   get isRefused(): boolean {
     return this.#isRefused;
   }
@@ -157,8 +169,18 @@ export class TlsFiles {
     return this.#paths.map(stampOf).join(" ");
   }
 
-  #read(): TlsMaterial {
-    const { certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile, crlFile } = this.#names;
+  /** A read can fail for a moment although the file is good, as when the process has no free descriptor. */
+  #hasListRecovered(): boolean {
+    return this.#material.isListUnusable === true && !(attempt(() => this.#readList()) instanceof Error);
+  }
+
+  #readList(): SerialNumbers {
+    const { crlFile } = this.#names;
+    return crlFile === "" ? new Set() : parsed(crlFile, revokedSerials);
+  }
+
+  #readCertificates(): Omit<TlsMaterial, "revoked"> {
+    const { certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile } = this.#names;
     const named = [certFile, clientCertFile, trustedCaFile].filter((path) => path !== "");
     const certificates = named.flatMap(certificatesIn);
     const server = this.#contextOptions(certFile, keyFile);
@@ -168,7 +190,6 @@ export class TlsFiles {
       server,
       serverContext,
       clientContext: client === server ? serverContext : contextOf(client, clientCertFile, clientKeyFile),
-      revoked: crlFile === "" ? new Set() : parsed(crlFile, revokedSerials),
       certificates,
     };
   }

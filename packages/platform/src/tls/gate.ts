@@ -142,6 +142,8 @@ export class TlsGate {
 
   async #refusalOf(socket: TLSSocket, certificate: X509Certificate): Promise<string | undefined> {
     const { policy } = this.#options;
+    // The client gets no alert, because its certificate may be good.
+    if (policy.material().isListUnusable === true) return "the revocation list cannot be used";
     const refusal = refusedCertificate(policy, certificate);
     if (refusal === undefined) return await refusedAddress(policy, certificate, socket.remoteAddress ?? "");
     // This cannot wait for the promise, because Node completes the handshake when the current event returns.

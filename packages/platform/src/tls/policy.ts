@@ -19,6 +19,11 @@ export interface TlsMaterial {
   /** The same for outgoing connections. */
   readonly clientContext: SecureContext;
   readonly revoked: SerialNumbers;
+  /**
+   * `revoked` is from an earlier file, and the present one may revoke any certificate. As in etcd, listeners then accept
+   * none. Outgoing connections go on, so that one such member does not lose its cluster.
+   */
+  readonly isListUnusable?: boolean;
   /** Returns why a verified certificate is refused, for other causes than `revoked`. */
   refusalOf?(certificate: X509Certificate): string | undefined;
   /** All certificates of the configured files, without those of the operating system. */

@@ -1,9 +1,10 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import fs, { rmSync, writeFileSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { type AddressInfo, connect as connectPlain, createServer, type Server, type Socket } from "node:net";
 import { connect, type ConnectionOptions } from "node:tls";
 import type { LogFields } from "@quorate/base";
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
 import { NodeClock } from "../node-clock.ts";
 import { Certificates } from "../testing/index.ts";
 import { clientTlsOptions } from "./client.ts";
@@ -274,12 +275,27 @@ describe("a port with TLS", () => {
     expect(await dial(gate, "good", { ca: certificates.read("other-ca.pem") })).toBe("welcome");
   });
 
-  test("a TLS port keeps the previous files while the new ones cannot be used", async () => {
+  test("a TLS port keeps its previous pair while the new one cannot be used, and obeys a new revocation list", async () => {
     for (const end of ["pem", "key"]) certificates.replace(`kept.${end}`, `server.${end}`);
-    certificates.replace("kept-list.pem", "one.pem");
-    const gate = await open(clientPolicy({ crl: "kept-list.pem" }));
-    writeFileSync(certificates.path("kept-list.pem"), "rubbish");
+    certificates.replace("kept-list.der", "none.der");
+    const gate = await open(certificates.policy("kept", { crl: "kept-list.der", checkClientAddress: false }));
     certificates.replace("kept.pem", "stranger.pem");
+    expect([await dial(gate, "second"), await dial(gate, "good")]).toEqual(["welcome", "welcome"]);
+    certificates.replace("kept-list.der", "one.der");
+    expect([await dial(gate, "second"), await dial(gate, "good")]).toEqual(["", "welcome"]);
+  });
+
+  test.each<[string, (path: string) => void]>([
+    ["empty", (path) => writeFileSync(path, "")],
+    ["truncated", (path) => writeFileSync(path, certificates.read("one.pem").slice(0, 200))],
+    ["missing", (path) => rmSync(path)],
+  ])("a TLS port accepts no certificate while its revocation list is %s", async (_, damage) => {
+    certificates.replace("damaged.crl", "none.der");
+    const gate = await open(clientPolicy({ crl: "damaged.crl" }));
+    damage(certificates.path("damaged.crl"));
+    expect([await dial(gate, "second"), await dial(gate, "good")]).toEqual(["", ""]);
+    expect(gate.lines[0].fields["error"]).toBe("the revocation list cannot be used");
+    certificates.replace("damaged.crl", "one.pem");
     expect([await dial(gate, "second"), await dial(gate, "good")]).toEqual(["", "welcome"]);
   });
 
@@ -327,6 +343,26 @@ test("each TLS file is read again after it was replaced, and not before", () => 
     certificates.replace(file, source);
     expect(policy.material(), file).not.toBe(before);
   }
+});
+
+test("a revocation list is read again after a read has failed, although its file has not changed", () => {
+  certificates.replace("unread.crl", "none.der");
+  const policy = certificates.policy("server", { crl: "unread.crl" });
+  certificates.replace("unread.crl", "one.der");
+  const { readFileSync } = fs;
+  const failing = vi.spyOn(fs, "readFileSync").mockImplementation((path) => {
+    if (String(path).endsWith("unread.crl")) throw Object.assign(new Error("too many open files"), { code: "EMFILE" });
+    return readFileSync(path);
+  });
+  syncBuiltinESMExports();
+  const during = policy.material();
+  failing.mockRestore();
+  syncBuiltinESMExports();
+  expect([during.isListUnusable, policy.material().isListUnusable, policy.material().revoked.size]).toEqual([
+    true,
+    false,
+    1,
+  ]);
 });
 
 test("a key of another type than its certificate is refused, for listeners and for outgoing connections", () => {
@@ -399,6 +435,15 @@ describe("an outgoing connection with TLS", () => {
     const policy = certificates.policy("server", { client: "dials" });
     certificates.replace("dials.key", "good.key");
     expect(await dial(await open(clientPolicy()), "good", clientTlsOptions(policy))).toBe("welcome");
+  });
+
+  test("outgoing connections obey the previous revocation list while the new one cannot be used", async () => {
+    certificates.replace("dials.crl", "one.der");
+    const policy = certificates.policy("good", { crl: "dials.crl" });
+    writeFileSync(certificates.path("dials.crl"), "rubbish");
+    const answerOf = async (server: string): Promise<string> =>
+      dial(await open(certificates.policy(server, { checkClientAddress: false })), "good", clientTlsOptions(policy));
+    expect([await answerOf("second"), await answerOf("server")]).toEqual(["", "welcome"]);
   });
 
   test("an outgoing TLS connection checks the alternative names of the server's certificate, not its common name", async () => {

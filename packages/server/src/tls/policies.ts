@@ -129,6 +129,10 @@ class PolicyMaker {
         const message = `cannot use the renewed ${side} TLS files; the member still uses the previous files; correct the new ones`;
         logger.log("error", message, { error: error.message });
       },
+      onListProblem: (error: Error) => {
+        const message = `cannot use the ${side} revocation list; the member refuses new ${side} connections with a certificate; correct the file`;
+        logger.log("error", message, { error: error.message });
+      },
     };
     return new TlsFiles(
       { ...names, ...dialPair(side, names) },
