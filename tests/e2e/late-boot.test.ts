@@ -37,6 +37,7 @@ function start(names: string, folder = "work", ...flags: string[]): void {
 
 const serves = /ready to serve client requests/;
 const servesAgain = /starts again[^]*ready to serve client requests/;
+const holdLock = "echo locked; exec sleep 120";
 const addAddress = "ip address add $ADDRESS/24 dev eth0";
 
 describe.runIf(canHaveOwnNetwork)("a late boot", { timeout: 180_000 }, () => {
@@ -89,6 +90,20 @@ describe.runIf(canHaveOwnNetwork)("a late boot", { timeout: 180_000 }, () => {
     start("bc", ".");
     await until("abc", /ready to serve client requests|waits for its cluster/);
     for (const { output } of Object.values(running)) expect(output).not.toContain("quorate init");
+    await expectSameCluster();
+  });
+
+  test("a renamed machine whose database is in use names that directory, and starts from it afterwards", async () => {
+    await kill("c");
+    await sh("c", "hostname third");
+    const tool = machines["c"].spawn("flock", "--no-fork", "work/c.etcd/member/snap/db", "sh", "-c", holdLock);
+    await tool.waitForOutput(/locked/);
+    start("c");
+    await until("c", /c\.etcd is in use by another process|waits for its cluster|ready to serve/);
+    expect(running["c"].output).toContain("c.etcd is in use by another process");
+    await tool.kill();
+    start("c");
+    await until("c", serves);
     await expectSameCluster();
   });
 

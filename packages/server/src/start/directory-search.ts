@@ -7,7 +7,7 @@ import { localAddresses, NodeClock, NodeDisk, realPath } from "@quorate/platform
 import { placesOf } from "../join/addresses.ts";
 import { resolved } from "./address-search.ts";
 import { notedDirectories } from "./directory-notes.ts";
-import { isLoopback, isSameHost, type Place } from "./own-address.ts";
+import { isLoopback, isSameHost, type Place, type ResolvedPlace } from "./own-address.ts";
 import { type Candidate, ownDirectories } from "./own-directory.ts";
 
 const suffix = ".etcd";
@@ -35,6 +35,18 @@ export interface DirectoryQuestion {
   readonly typedPlaces: readonly Place[] | undefined;
 }
 
+const isLocal = (address: string): boolean => isLoopback(address) || localAddresses().includes(address);
+
+/** Tells whether the start line leaves this process no other place than the stored one. No neighbour can run there. */
+async function isOwnPlace(stored: Place, { contacts, typedPlaces }: DirectoryQuestion): Promise<boolean> {
+  const isStored = ({ host, port }: Place): boolean => host === stored.host && port === stored.port;
+  if (typedPlaces !== undefined) return typedPlaces.some(isStored);
+  const here = (await Promise.all(contacts.map(resolved))).filter(({ addresses }) => addresses.some(isLocal));
+  const leadsThere = ({ host, port, addresses }: ResolvedPlace): boolean =>
+    port === stored.port && (host === stored.host || addresses.filter(isLocal).every((one) => one === stored.host));
+  return here.length > 0 && here.every(leadsThere);
+}
+
 async function whereItRan(
   stored: Place | undefined,
   { contacts, typedPlaces }: DirectoryQuestion,
@@ -45,7 +57,7 @@ async function whereItRan(
       ? "here"
       : "elsewhere";
   const { addresses } = await resolved(stored);
-  if (addresses.some((address) => isLoopback(address) || localAddresses().includes(address)))
+  if (addresses.some(isLocal))
     return (typedPlaces ?? [stored]).some(({ port }) => port === stored.port) ? "here" : "elsewhere";
   return isIP(stored.host) === 0 && addresses.length > 0 ? "elsewhere" : "unknown";
 }
@@ -88,9 +100,12 @@ export class DirectorySearch {
   async #locate(found: Omit<Candidate, "ran">, question: DirectoryQuestion): Promise<Candidate["ran"]> {
     const key = `${found.path} ${disk.fileIdentity(found.path)}`;
     if (!this.#places.has(key)) this.#places.set(key, await placeIn(found.path, question.walDir));
-    const ran = await whereItRan(this.#places.get(key), question);
+    const stored = this.#places.get(key);
+    const ran = await whereItRan(stored, question);
     // A lock on the directory of another machine could make the start of its member fail.
     if (ownDirectories([{ ...found, ran }]).length === 0) return ran;
+    // A lock then comes from a tool or from an earlier process of this member. The start reports it.
+    if (stored !== undefined && (await isOwnPlace(stored, question))) return ran;
     this.#places.set(key, await placeIn(found.path, question.walDir, { lockWaitMs }));
     return await whereItRan(this.#places.get(key), question);
   }
