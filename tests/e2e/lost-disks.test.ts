@@ -1,7 +1,15 @@
 import { renameSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { ctlOk, initialCluster, ownBinary, runProgram, Scope, type ServerMember } from "../support/index.ts";
+import {
+  ctlOk,
+  initialCluster,
+  ownBinary,
+  runProgram,
+  Scope,
+  type ServerCluster,
+  type ServerMember,
+} from "../support/index.ts";
 import {
   at,
   copyOf,
@@ -31,6 +39,16 @@ async function rejoin(member: ServerMember, key: string, movesAway = true): Prom
   expect(await memberIds(member)).toHaveLength(3);
 }
 
+async function restore({ members }: ServerCluster, member: ServerMember, backup: string): Promise<void> {
+  wipe(member);
+  const restored = await runProgram(ownBinary("quorateutl"), [
+    ...["snapshot", "restore", backup, `--name=${member.name}`, `--data-dir=${member.dataDir}`],
+    `--initial-cluster=${initialCluster(members)}`,
+    ...["--initial-cluster-token=quorate-test", `--initial-advertise-peer-urls=${member.peerUrl}`],
+  ]);
+  expect(restored.code, restored.stderr).toBe(0);
+}
+
 test("a wiped member and one that lacks a write elect no leader until the third one returns", async () => {
   const { m1, m2, m3 } = await startThree(scope);
   await m3.stop();
@@ -57,13 +75,7 @@ test("a member that is repaired with a backup takes no entry, stops, and names t
   await ctlOk(["snapshot", "save", backup], at(m1));
   await put(m1, "after");
   await m3.kill();
-  wipe(m3);
-  const restored = await runProgram(ownBinary("quorateutl"), [
-    ...["snapshot", "restore", backup, "--name=m3", `--data-dir=${m3.dataDir}`],
-    `--initial-cluster=${initialCluster(cluster.members)}`,
-    ...["--initial-cluster-token=quorate-test", `--initial-advertise-peer-urls=${m3.peerUrl}`],
-  ]);
-  expect(restored.code, restored.stderr).toBe(0);
+  await restore(cluster, m3, backup);
   for (const flags of [[], ["--rejoin"]]) {
     m3.flags.push(...flags);
     m3.start();
@@ -74,6 +86,30 @@ test("a member that is repaired with a backup takes no entry, stops, and names t
   }
   await rejoin(m3, "after");
 }, 90_000);
+
+test.each(["old", "restored"])(
+  "a restored and an old member wait without a quorum, and the %s side serves when the other one is stopped",
+  async (wanted) => {
+    const { cluster, m1, m2, m3 } = await startThree(scope);
+    const backup = join(scope.dir("backup"), "db");
+    await ctlOk(["snapshot", "save", backup], at(m1));
+    await put(m1, "after");
+    await cluster.stop();
+    await restore(cluster, m1, backup);
+    await Promise.all([m1, m2].map((member) => member.start().waitForOutput(/another disk.*There is no quorum/)));
+    await expectNoLeader(m1, m2);
+    const [kept, stopped] = wanted === "old" ? [m2, m1] : [m1, m2];
+    await stopped.stop();
+    if (wanted === "restored") await restore(cluster, m3, backup);
+    m3.start();
+    await put(kept, "goes on");
+    expect([await valueAt(kept, "before"), await valueAt(kept, "after")]).toEqual([
+      "before",
+      wanted === "old" ? "after" : "",
+    ]);
+  },
+  90_000,
+);
 
 test("the survivor of a wiped majority keeps its data, stays out, and names the way back", async () => {
   const { cluster, m1, m2, m3 } = await startThree(scope);

@@ -99,4 +99,36 @@ const unknownLeader: Scenario = {
   },
 };
 
-export const jointScenarios: readonly Scenario[] = [lostLeader, unknownLeader];
+const emptyJoiner: Scenario = {
+  id: "M41-empty-joiner",
+  title: "a new member that restarts before its first entry, and reaches nobody then, catches up past a joint change",
+  members: 3,
+  plan: { operators: ["joint"], catchUpEntries: 5000 },
+  run: async (cluster) => {
+    const [a, b, c] = await cluster.readyForChanges();
+    await join(cluster, a, "m4", true);
+    const edits = [
+      { ...newMemberEdit(), action: "promote", member: "m4" },
+      { ...newMemberEdit(), action: "remove", member: c },
+    ];
+    cluster.operators.follow("swap", cluster.member(a).operations.apply({ ...newApplyRequest(), id: "swap", edits }));
+    await cluster.until("the change to end", () => cluster.member(a).operations.stored.at(-1)?.state === "succeeded");
+    await cluster.readyForChanges();
+    const joiner = cluster.machine("m5");
+    await cluster.member(a).changes.add([joiner.url], true);
+    await cluster.converged();
+    joiner.initialCluster = { state: "existing", cluster: cluster.world.clusterAsSeenBy(cluster.member(a)) };
+    cluster.cut(a, "m5");
+    await cluster.bootAndWait("m5");
+    cluster.kill("m5");
+    for (const name of [b, "m4"]) cluster.cut(name, "m5");
+    await cluster.bootAndWait("m5");
+    const { initial, remotes } = cluster.member("m5").storage;
+    cluster.expect(initial.entries.length + remotes.length === 0, "script", "the new member knows its cluster");
+    cluster.heal();
+    await cluster.until("the new member to follow", () => cluster.member("m5").publisher.isPublished);
+    await expectSameMembers(cluster);
+  },
+};
+
+export const jointScenarios: readonly Scenario[] = [lostLeader, unknownLeader, emptyJoiner];

@@ -95,6 +95,14 @@ describe("operations", () => {
     expect(cluster.node(leader.options.name).stopped).toEqual({ kind: "removed", known: true });
   });
 
+  test("a leader tells that its voters have left if only the outgoing half of a joint quorum is gone", async () => {
+    const { cluster, leader, follower, other } = await untilJoint("leader");
+    cluster.kill(follower.options.name);
+    expect(leader.identity.lastCard().side.isDeserted).toBe(false);
+    cluster.kill(other.options.name);
+    expect(leader.identity.lastCard().side.isDeserted).toBe(true);
+  });
+
   test("an operation adds and removes a member with a name of 253 characters", async () => {
     const { cluster, leader } = await started(1);
     const name = "n".repeat(253);
