@@ -7,12 +7,16 @@ import { expect, test } from "vitest";
 import { scopeOfTest } from "../library/support.ts";
 import { ownBinary, runProgram, ServerCluster } from "../support/index.ts";
 import { canHaveOwnDns, startOwnDns } from "../support/own-dns.ts";
-import { doctor, expectHealthy, kinds, type Report, startCluster } from "./support.ts";
+import { doctor, expectHealthy, kinds, noSyncs, type Report, startCluster } from "./support.ts";
 
 test.runIf(canHaveOwnDns)("doctor names DNS first while running members cannot resolve each other", async () => {
   const dns = await startOwnDns(scopeOfTest());
   const env = { RES_OPTIONS: "timeout:2 attempts:1" };
-  const cluster = await ServerCluster.create(scopeOfTest(), { program: dns.wrap(ownBinary("quorate")), env });
+  const cluster = await ServerCluster.create(scopeOfTest(), {
+    program: dns.wrap(ownBinary("quorate")),
+    env,
+    flags: [noSyncs],
+  });
   dns.nameMembers(cluster);
   dns.names.clear();
   dns.names.set("m3.test", "dropped");
@@ -74,7 +78,7 @@ test.each(kinds)(
     files.replace("ca.pem", "old-ca.pem");
     const tls = { cert: "peer.pem", key: "peer.key", "trusted-ca": "ca.pem" };
     const flags = Object.entries(tls).map(([flag, file]) => `--peer-${flag}-file=${files.path(file)}`);
-    const cluster = await ServerCluster.create(scopeOfTest(), { program, flags });
+    const cluster = await ServerCluster.create(scopeOfTest(), { program, flags: [...flags, noSyncs] });
     for (const member of cluster.members)
       member.flags = member.flags.map((flag) =>
         flag.includes("-client-") ? flag : flag.replaceAll("http:", "https:"),

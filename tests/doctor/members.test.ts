@@ -15,6 +15,7 @@ import {
   keepWriting,
   kinds,
   metricOf,
+  noSyncs,
   shared,
   startCluster,
   type Trio,
@@ -103,7 +104,7 @@ describe.each(kinds)("one cluster of %s", (program) => {
 describe.each(kinds)("%s", (program) => {
   test("doctor names a member that is cut off, and has missed a change of members", long, async () => {
     const scope = scopeOfTest();
-    const cluster = await ServerCluster.create(scope, { program });
+    const cluster = await ServerCluster.create(scope, { program, flags: [noSyncs] });
     const network = await PeerNetwork.between(scope, cluster);
     cluster.startAll();
     await cluster.ready();

@@ -25,6 +25,7 @@ import {
   keepWriting,
   kinds,
   metricOf,
+  noSyncs,
   shared,
   startCluster,
   type Trio,
@@ -131,7 +132,7 @@ describe.each(kinds)("%s", (program) => {
       ["over", -1],
     ] as const)
       files.certificate(name, { days });
-    const cluster = await ServerCluster.create(scopeOfTest(), { program, members: 1 });
+    const cluster = await ServerCluster.create(scopeOfTest(), { program, members: 1, flags: [noSyncs] });
     const [member] = cluster.members as Trio;
     const url = member.clientUrl.replace("http:", "https:");
     const tls = [

@@ -70,12 +70,15 @@ export interface Started {
   readonly etcd: Etcd;
 }
 
-/** The members sync only with `syncs`. On a busy machine, doctor would rightly find their disk slow. */
+/** On a busy machine, doctor would rightly find the disk of a member slow. */
+export const noSyncs = "--unsafe-no-fsync";
+
+/** The members sync only with `syncs`. */
 export async function startCluster(
   { syncs = false, ...options }: ClusterOptions & { readonly syncs?: boolean },
   scope: Scope = scopeOfTest(),
 ): Promise<Started> {
-  const flags = [...(options.flags ?? []), ...(syncs ? [] : ["--unsafe-no-fsync"])];
+  const flags = [...(options.flags ?? []), ...(syncs ? [] : [noSyncs])];
   const cluster = await ServerCluster.start(scope, { ...options, flags });
   // After a second check, the member that was ready first has also applied what the last one has published.
   await cluster.ready();

@@ -2,7 +2,7 @@ import { Client, credentials, Metadata, type ServiceError, status } from "@grpc/
 import { decodeStatusResponse, encodeStatusRequest } from "@quorate/api";
 import { Etcd3 } from "etcd3";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { Scope, ServerCluster, type ServerMember, waitFor } from "../support/index.ts";
+import { Scope, ServerCluster, type ServerMember, untilClusterVersion, waitFor } from "../support/index.ts";
 import { bytes, KvClient } from "./support/kv-client.ts";
 
 const scope = new Scope();
@@ -11,6 +11,7 @@ afterAll(() => scope.close());
 let cluster: ServerCluster;
 beforeAll(async () => {
   cluster = await ServerCluster.start(scope, { program: "quorate", flags: ["--enable-v2"] });
+  await untilClusterVersion(cluster.endpoints);
 });
 afterAll(() => cluster.stop());
 

@@ -9,6 +9,7 @@ export {
   type ServerProgram,
   serverCommand,
 } from "./cluster.ts";
+export { untilClusterVersion } from "./cluster-version.ts";
 export { type CtlOptions, ctl, ctlOk } from "./ctl.ts";
 export { foundCluster } from "./founding.ts";
 export { type Front, startFront } from "./front.ts";

@@ -3,7 +3,16 @@ import { chmodSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import { addUsers, cheapHashes, clientAs, root } from "../../e2e/support/users.ts";
-import { freePorts, type Program, realBinary, runProgram, Scope, ServerCluster, waitFor } from "../../support/index.ts";
+import {
+  freePorts,
+  type Program,
+  realBinary,
+  runProgram,
+  Scope,
+  ServerCluster,
+  untilClusterVersion,
+  waitFor,
+} from "../../support/index.ts";
 
 const scope = new Scope();
 afterEach(() => scope.close());
@@ -137,6 +146,8 @@ test.skipIf(patroni === undefined)(
   async () => {
     const cluster = await ServerCluster.start(scope, { program, flags: [cheapHashes] });
     await addUsers(clientAs(scope, cluster.endpoints));
+    // Patroni chooses the path of its requests only once, by the cluster version.
+    await untilClusterVersion(cluster.endpoints);
     const first = await startNode("pg1", cluster.endpoints);
     await becomes(first, "primary");
     const second = await startNode("pg2", cluster.endpoints);
