@@ -154,7 +154,7 @@ describe.skipIf(etcd === undefined)("TLS compared with real etcd", () => {
       expect([port, ...(await Promise.all(answers))]).toEqual([port, false, false]);
       expect(await isServed(certificates, "second-name", port, ours.ports[port])).toBe(true);
     }
-    // A list that cannot be read may revoke any certificate. Its correction needs no restart.
+    // Both members refuse all certificates while the list is damaged. Its correction needs no restart.
     for (const [file, served] of [
       ["ca.pem", false],
       ["list.der", true],

@@ -146,7 +146,7 @@ test.skipIf(patroni === undefined)(
   async () => {
     const cluster = await ServerCluster.start(scope, { program, flags: [cheapHashes] });
     await addUsers(clientAs(scope, cluster.endpoints));
-    // Patroni chooses the path of its requests only once, by the cluster version.
+    // With `use_proxies`, Patroni reads the cluster version only once, and chooses the path of its requests by it.
     await untilClusterVersion(cluster.endpoints);
     const first = await startNode("pg1", cluster.endpoints);
     await becomes(first, "primary");

@@ -26,7 +26,7 @@ export interface TlsFileEvents {
   onRenewed(): void;
   /** The new certificates, keys or authorities cannot be used. The previous ones stay in force. */
   onProblem(error: Error): void;
-  /** The new revocation list cannot be used. Listeners refuse all certificates until it can. */
+  /** The new revocation list cannot be used. Listeners refuse all certificates until it is corrected. */
   onListProblem?(error: Error): void;
 }
 

@@ -20,8 +20,8 @@ export interface TlsMaterial {
   readonly clientContext: SecureContext;
   readonly revoked: SerialNumbers;
   /**
-   * `revoked` is from an earlier file, and the present one may revoke any certificate. As in etcd, listeners then accept
-   * none. Outgoing connections go on, so that one such member does not lose its cluster.
+   * The revocation list cannot be read, so `revoked` is from an earlier file. As in etcd, listeners then refuse all
+   * certificates. Outgoing connections use `revoked`, so that the member can still call the others.
    */
   readonly isListUnusable?: boolean;
   /** Returns why a verified certificate is refused, for other causes than `revoked`. */

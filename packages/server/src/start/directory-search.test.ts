@@ -9,7 +9,7 @@ import { DirectorySearch } from "./directory-search.ts";
 const scope = new Scope();
 const contacts = placesOf(goldenManifest("etcd-3.6", "single").member_list.members[0].peerURLs);
 const question = { name: "renamed", isNameDefault: true, walDir: undefined, contacts, typedPlaces: undefined };
-/** With this line, a second member could run next to the stored one. */
+/** Two entries of `--peers` lead to this machine, so a second member could run on it. */
 const twoPlaces = { ...question, contacts: [...contacts, { host: "127.0.0.1", port: 1 }] };
 let dataDir = "";
 

@@ -37,7 +37,7 @@ export interface DirectoryQuestion {
 
 const isLocal = (address: string): boolean => isLoopback(address) || localAddresses().includes(address);
 
-/** Tells whether the start line leaves this process no other place than the stored one. No neighbour can run there. */
+/** Tells whether the flags give this process exactly the stored host and port. Then no other member can use them. */
 async function isOwnPlace(stored: Place, { contacts, typedPlaces }: DirectoryQuestion): Promise<boolean> {
   const isStored = ({ host, port }: Place): boolean => host === stored.host && port === stored.port;
   if (typedPlaces !== undefined) return typedPlaces.some(isStored);
@@ -104,7 +104,7 @@ export class DirectorySearch {
     const ran = await whereItRan(stored, question);
     // A lock on the directory of another machine could make the start of its member fail.
     if (ownDirectories([{ ...found, ran }]).length === 0) return ran;
-    // A lock then comes from a tool or from an earlier process of this member. The start reports it.
+    // Only a tool or an earlier process of this member can have locked its own directory. The start reports that.
     if (stored !== undefined && (await isOwnPlace(stored, question))) return ran;
     this.#places.set(key, await placeIn(found.path, question.walDir, { lockWaitMs }));
     return await whereItRan(this.#places.get(key), question);

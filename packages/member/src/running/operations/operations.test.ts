@@ -95,7 +95,7 @@ describe("operations", () => {
     expect(cluster.node(leader.options.name).stopped).toEqual({ kind: "removed", known: true });
   });
 
-  test("a leader tells that its voters have left if only the outgoing half of a joint quorum is gone", async () => {
+  test("a leader reports that it is deserted if only the outgoing voters of a joint change have no quorum", async () => {
     const { cluster, leader, follower, other } = await untilJoint("leader");
     cluster.kill(follower.options.name);
     expect(leader.identity.lastCard().side.isDeserted).toBe(false);
