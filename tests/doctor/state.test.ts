@@ -263,6 +263,11 @@ describe.each(kinds)("three members of %s", (program) => {
     // A sync of three election timeouts would count as a disk that hangs.
     await delaySyncs(slow, 2000);
     keepWriting([leader.clientUrl]);
+    // etcd applies up to 1 MiB after each sync. With small writes alone, it would catch up each time, and no lag would last.
+    if (program !== "quorate") {
+      const keys = clientOfTest({ endpoints: [leader.clientUrl], followMembers: false }).keyspace("backlog/");
+      for (let at = 0; at < 24; at++) await keys.put(`${at}`, "v".repeat(600_000));
+    }
     const applied = (member: ServerMember) => metricOf(member, /^etcd_server_proposals_applied_total /);
     await waitFor("a lag", async () => (await applied(leader)) - (await applied(slow)) > 100, { intervalMs: 200 });
     const report = await doctor(cluster.endpoints);
