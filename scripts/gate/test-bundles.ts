@@ -1,0 +1,54 @@
+/**
+ * Gives a slow test file to vitest as one bundle. A slow file has a process of its own, and vitest would need two seconds to
+ * load the packages into it, module by module.
+ */
+import { readFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { pathToFileURL } from "node:url";
+import { build, type Plugin as BuildPlugin } from "esbuild";
+import type { Plugin } from "vitest/config";
+import { needsOwnProcess } from "./test-files.ts";
+
+/** In the bundle, each module still knows the place of its source. Libraries stay outside, so `tests/setup.ts` reaches them. */
+const asUnbundled: BuildPlugin = {
+  name: "as-unbundled",
+  setup(bundler) {
+    bundler.onResolve({ filter: /^[^./]/ }, ({ kind, path }) =>
+      kind === "entry-point" || path.startsWith("@quorate/") ? undefined : { path, external: true },
+    );
+    bundler.onLoad({ filter: /\.(ts|mjs)$/ }, ({ path }) => {
+      const text = readFileSync(path, "utf8");
+      if (!text.includes("import.meta.")) return undefined;
+      const meta = { url: pathToFileURL(path).href, dirname: dirname(path), filename: path };
+      const contents = `${text.replaceAll("import.meta.", "importMeta().")}\nfunction importMeta() { return ${JSON.stringify(meta)}; }`;
+      return { contents, loader: "default" };
+    });
+  },
+};
+
+/** @param files paths from the root. Those that replace a module or change their process stay as they are. */
+export function testBundles(root: string, files: readonly string[]): Plugin {
+  return {
+    name: "test-bundles",
+    enforce: "pre",
+    async load(id) {
+      const path = relative(root, id).replaceAll("\\", "/");
+      if (!files.includes(path) || needsOwnProcess(root, path)) return undefined;
+      const outfile = join(root, "node_modules/.cache/tests", `${path}.mjs`);
+      await build({
+        entryPoints: [id],
+        outfile,
+        bundle: true,
+        format: "esm",
+        platform: "node",
+        target: "node20",
+        conditions: ["quorate-source"],
+        sourcemap: "linked",
+        sourcesContent: false,
+        logLevel: "error",
+        plugins: [asUnbundled],
+      });
+      return `import ${JSON.stringify(outfile)};`;
+    },
+  };
+}
