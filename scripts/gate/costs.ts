@@ -1,4 +1,4 @@
-/** The table of what each test file costs at the small scale. It decides which files are slow, and which run together. */
+/** The table of what each test file costs at the small scale. It decides which files are slow, and their order. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { testFiles } from "./test-files.ts";

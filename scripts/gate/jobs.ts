@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Costs } from "./costs.ts";
+import { demandPerCore } from "./demand.ts";
 import { type Result, summary } from "./results.ts";
 import { runScheduled, type Scheduled } from "./schedule.ts";
 import { type Checkout, runVitest, type VitestRun, withSlowFiles } from "./vitest.ts";
@@ -14,8 +15,8 @@ export interface Job extends Scheduled, VitestRun {
 /** Ends a file that hangs. */
 const fileTimeoutMs = 25 * 60_000;
 
-/** Their containers are not their children, so the table lacks their CPU time. */
-const unmeasured = new Set(["tests/containers/containers.test.ts", "tests/containers/units.test.ts"]);
+/** Each starts a machine of its own, with Kubernetes or systemd. */
+const wholeMachines = new Set(["tests/containers/containers.test.ts", "tests/containers/units.test.ts"]);
 
 export function fileJob(path: string, costs: Costs): Job {
   return {
@@ -25,7 +26,7 @@ export function fileJob(path: string, costs: Costs): Job {
     env: withSlowFiles,
     timeoutMs: fileTimeoutMs,
     cost: costs[path] ?? { cpu: 0, wall: 0 },
-    isAlone: unmeasured.has(path),
+    isAlone: wholeMachines.has(path),
   };
 }
 
@@ -67,7 +68,7 @@ export async function runJobs(
   };
   const endMs = performance.now() + minutes * 60_000;
   const isLate = (): boolean => performance.now() >= endMs;
-  const left = await runScheduled(jobs, { cores: availableParallelism(), run, isLate });
+  const left = await runScheduled(jobs, { cores: availableParallelism(), demand: demandPerCore, run, isLate });
   process.off("exit", removeCache);
   removeCache();
   return left;

@@ -1,9 +1,10 @@
 /**
  * Decides which slow files run at the same time, and in which order.
  *
- * The *load* of a file is its CPU time divided by its wall time, in cores. Files start while their loads fit the machine,
- * so many run together if they mostly wait.
+ * Members that get too little CPU time miss their deadlines, and their retries need even more of it. So a file starts only
+ * while the cores have room. That is measured during the run, because the same file needs a larger share of a slower core.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Cost } from "./costs.ts";
 
 export interface Scheduled {
@@ -12,36 +13,44 @@ export interface Scheduled {
   readonly isAlone?: boolean;
 }
 
-/** The time that vitest needs to start, and to load a file. */
-const startSeconds = 2;
-/** The planned use of each core. The rest is for peaks, in which members would otherwise miss their heartbeats. */
-const loadPerCore = 0.9;
-/** A file that mostly waits still has peaks, when it starts a cluster. */
-const loadMin = 0.25;
+/** A little more than one, because the cores would otherwise be idle between the peaks. */
+const threadsPerCore = 1.25;
+/** Files that wait now may all become busy later. */
+const filesPerCore = 3;
+const sampleMs = 50;
+/** The number of samples that decide. They are all taken after the last start. */
+const samplesNeeded = 30;
 
-function loadOf({ cost, isAlone }: Scheduled): number {
-  if (isAlone === true) return Number.POSITIVE_INFINITY;
-  // A file that can use more than one core also works with one.
-  return Math.min(loadPerCore, Math.max(loadMin, (cost.cpu + startSeconds) / (cost.wall + startSeconds)));
+export interface Machine {
+  readonly cores: number;
+  /** Of the threads that run or wait for a core, per core. The newest one is last. */
+  readonly samples: readonly number[];
+}
+
+function hasRoom(running: readonly Scheduled[], { cores, samples }: Machine): boolean {
+  if (running.some(({ isAlone }) => isAlone === true) || running.length >= cores * filesPerCore) return false;
+  const newest = samples.slice(-samplesNeeded);
+  return newest.length === samplesNeeded && newest.reduce((sum, one) => sum + one) < threadsPerCore * samplesNeeded;
 }
 
 /**
- * Returns the job to start now: the longest one that fits, so that short ones fill the end of the run. Undefined if a
- * running job has to end first, or if none is left.
+ * Returns the job to start now: the longest one that may, so that short ones fill the end of the run. Undefined if the
+ * machine has no room, or if none is left.
  */
 export function nextJob<Job extends Scheduled>(
   remaining: readonly Job[],
   running: readonly Job[],
-  cores: number,
+  machine: Machine,
 ): Job | undefined {
-  const free = cores * loadPerCore - running.reduce((sum, job) => sum + loadOf(job), 0);
-  return remaining
-    .toSorted((a, b) => b.cost.wall - a.cost.wall)
-    .find((job) => running.length === 0 || loadOf(job) <= free);
+  const byLength = remaining.toSorted((a, b) => b.cost.wall - a.cost.wall);
+  if (running.length === 0) return byLength[0];
+  return hasRoom(running, machine) ? byLength.find(({ isAlone }) => isAlone !== true) : undefined;
 }
 
 export interface RunOptions<Job> {
   readonly cores: number;
+  /** Returns how many threads want each core at this moment. Undefined if the system does not tell. */
+  readonly demand: () => number | undefined;
   /** Runs one job. It does not reject. */
   readonly run: (job: Job) => Promise<void>;
   /** True when no further job may start. */
@@ -51,20 +60,23 @@ export interface RunOptions<Job> {
 /** Runs the jobs, and returns those that were not started because it was too late. */
 export async function runScheduled<Job extends Scheduled>(
   jobs: readonly Job[],
-  { cores, run, isLate }: RunOptions<Job>,
+  { cores, demand, run, isLate }: RunOptions<Job>,
 ): Promise<readonly Job[]> {
   let remaining = jobs;
+  let samples: readonly number[] = [];
   const running = new Map<Job, Promise<unknown>>();
   for (;;) {
-    const job = isLate() ? undefined : nextJob(remaining, [...running.keys()], cores);
+    const job = isLate() ? undefined : nextJob(remaining, [...running.keys()], { cores, samples });
     if (job !== undefined) {
       remaining = remaining.filter((other) => other !== job);
+      samples = [];
       running.set(
         job,
         run(job).then(() => running.delete(job)),
       );
     } else if (running.size > 0) {
-      await Promise.race(running.values());
+      await Promise.race([sleep(sampleMs), ...running.values()]);
+      samples = [...samples, demand() ?? running.size / cores].slice(-samplesNeeded);
     } else {
       return remaining;
     }
