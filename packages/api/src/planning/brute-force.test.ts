@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { scaled } from "../../../../tests/support/index.ts";
 import type { PlanStep } from "../gen/quorate.gen.ts";
 import { add, edit, layout, refusalOf } from "../testing/layouts.ts";
 import { makePlan } from "./plan.ts";
@@ -40,7 +41,7 @@ function* multisets(words: readonly string[], count: number): Generator<string[]
 const memberKinds = ["a", "b", "c"].flatMap((zone) => [zone, `${zone}!`, `${zone}>`, `${zone}!>`]);
 
 describe.each([false, true])("the planner against a brute-force search (single steps: %s)", (isSingleSteps) => {
-  test.each([1, 2, 3, 4, 5, 6, 7])(
+  test.each([1, 2, 3, 4, 5, 6, ...scaled([], [7])])(
     "every step of every plan for %i voters survives exactly what it shows",
     (size) => {
       const wrong: string[] = [];
