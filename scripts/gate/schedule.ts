@@ -34,8 +34,8 @@ function hasRoom(running: readonly Scheduled[], { cores, samples }: Machine): bo
 }
 
 /**
- * Returns the job to start now: the longest one that may, so that short ones fill the end of the run. Undefined if the
- * machine has no room, or if none is left.
+ * Returns the job to start now. Those that run alone are first, because the machine is still empty then. The others follow
+ * by their length, so that short ones fill the end of the run. Undefined if the machine has no room, or if none is left.
  */
 export function nextJob<Job extends Scheduled>(
   remaining: readonly Job[],
@@ -43,8 +43,9 @@ export function nextJob<Job extends Scheduled>(
   machine: Machine,
 ): Job | undefined {
   const byLength = remaining.toSorted((a, b) => b.cost.wall - a.cost.wall);
-  if (running.length === 0) return byLength[0];
-  return hasRoom(running, machine) ? byLength.find(({ isAlone }) => isAlone !== true) : undefined;
+  const alone = byLength.find(({ isAlone }) => isAlone === true);
+  if (running.length === 0) return alone ?? byLength[0];
+  return alone === undefined && hasRoom(running, machine) ? byLength[0] : undefined;
 }
 
 export interface RunOptions<Job> {

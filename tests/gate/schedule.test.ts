@@ -3,7 +3,7 @@ import { nextJob, runScheduled } from "../../scripts/gate/schedule.ts";
 import { pause } from "../support/index.ts";
 
 const kinds = {
-  a: { cost: { cpu: 10, wall: 300 }, isAlone: true },
+  a: { cost: { cpu: 10, wall: 100 }, isAlone: true },
   l: { cost: { cpu: 1, wall: 200 } },
   s: { cost: { cpu: 40, wall: 50 } },
 };
@@ -21,7 +21,7 @@ const machines = {
 
 test.each([
   { remaining: "sla", running: "", machine: "crowded", cores: 2, next: "a" },
-  { remaining: "sla", running: "s", machine: "idle", cores: 2, next: "l" },
+  { remaining: "sl", running: "", machine: "crowded", cores: 2, next: "l" },
   { remaining: "a", running: "s", machine: "idle", cores: 8, next: undefined },
   { remaining: "s", running: "a", machine: "idle", cores: 8, next: undefined },
   { remaining: "sl", running: "ss", machine: "busy", cores: 2, next: "l" },
