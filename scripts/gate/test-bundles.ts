@@ -43,6 +43,8 @@ export function testBundles(root: string, files: readonly string[]): Plugin {
         platform: "node",
         target: "node20",
         conditions: ["quorate-source"],
+        // With `sideEffects: false`, esbuild forgets to initialise some modules that `import()` also reaches.
+        ignoreAnnotations: true,
         sourcemap: "linked",
         sourcesContent: false,
         logLevel: "error",
