@@ -14,7 +14,7 @@ const asUnbundled: BuildPlugin = {
   name: "as-unbundled",
   setup(bundler) {
     bundler.onResolve({ filter: /^[^./]/ }, ({ kind, path }) =>
-      kind === "entry-point" || path.startsWith("@quorate/") ? undefined : { path, external: true },
+      kind === "entry-point" || /^@?quorate\//.test(path) ? undefined : { path, external: true },
     );
     bundler.onLoad({ filter: /\.(ts|mjs)$/ }, ({ path }) => {
       const text = readFileSync(path, "utf8");
