@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
-import { build, type Plugin as BuildPlugin } from "esbuild";
+import { build, type Plugin as BuildPlugin, transform } from "esbuild";
 import type { Plugin } from "vitest/config";
 import { needsOwnProcess } from "./test-files.ts";
 
@@ -16,12 +16,16 @@ const asUnbundled: BuildPlugin = {
     bundler.onResolve({ filter: /^[^./]/ }, ({ kind, path }) =>
       kind === "entry-point" || /^@?quorate\//.test(path) ? undefined : { path, external: true },
     );
-    bundler.onLoad({ filter: /\.(ts|mjs)$/ }, ({ path }) => {
+    bundler.onLoad({ filter: /\.(ts|mjs)$/ }, async ({ path }) => {
       const text = readFileSync(path, "utf8");
       if (!text.includes("import.meta.")) return undefined;
-      const meta = { url: pathToFileURL(path).href, dirname: dirname(path), filename: path };
-      const contents = `${text.replaceAll("import.meta.", "importMeta().")}\nfunction importMeta() { return ${JSON.stringify(meta)}; }`;
-      return { contents, loader: "default" };
+      const define = {
+        "import.meta.url": JSON.stringify(pathToFileURL(path).href),
+        "import.meta.dirname": JSON.stringify(dirname(path)),
+        "import.meta.filename": JSON.stringify(path),
+      };
+      const { code } = await transform(text, { define, loader: "ts", sourcefile: path, sourcemap: "inline" });
+      return { contents: code };
     });
   },
 };
