@@ -13,8 +13,8 @@ export interface Scheduled {
   readonly isAlone?: boolean;
 }
 
-/** A little more than one, because the cores would otherwise be idle between the peaks. */
-const threadsPerCore = 1.25;
+/** More than one, because the cores would otherwise be idle between the peaks. */
+const threadsPerCore = 1.5;
 /** Files that wait now may all become busy later. */
 const filesPerCore = 3;
 const sampleMs = 50;

@@ -14,7 +14,7 @@ const machines = {
   idle: repeated(30, 0),
   busy: repeated(30, 1),
   crowded: repeated(30, 1.5),
-  "crowded with pauses": repeated(10, 4, 0, 0),
+  "crowded with pauses": repeated(10, 5, 0, 0),
   "idle again": [...repeated(30, 9), ...repeated(30, 0)],
   "hardly measured": repeated(29, 0),
 };
