@@ -10,7 +10,7 @@ import { testSeed } from "./support/scale.ts";
 // By default, fast-check takes its seed from the clock, and creates lists of at most ten elements.
 fc.configureGlobal({ seed: testSeed, defaultSizeToMaxWhenMaxSpecified: true });
 
-/** `toEqual` needs microseconds for each byte. It still judges all that is not plainly the same. */
+/** `toEqual` compares bytes one by one, which is slow. With the result undefined, it does its own comparison. */
 function areSameBytes(a: unknown, b: unknown): true | undefined {
   if (!(a instanceof Uint8Array) || !(b instanceof Uint8Array) || a.constructor !== b.constructor) return undefined;
   return Buffer.compare(a, b) === 0 || undefined;

@@ -13,7 +13,7 @@ export interface Scheduled {
   readonly isAlone?: boolean;
 }
 
-/** More than one, because the cores would otherwise be idle between the peaks. */
+/** The limit for a further start. It is above one, because the cores would otherwise be idle between the peaks. */
 const threadsPerCore = 1.5;
 /** Files that wait now may all become busy later. */
 const filesPerCore = 3;
@@ -23,7 +23,7 @@ const samplesNeeded = 30;
 
 export interface Machine {
   readonly cores: number;
-  /** Of the threads that run or wait for a core, per core. The newest one is last. */
+  /** Each sample is the number of running or waiting threads per core. The newest one is last. */
   readonly samples: readonly number[];
 }
 
