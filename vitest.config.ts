@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { defineConfig, type Plugin } from "vitest/config";
 import { filesBySpeed } from "./scripts/gate/costs.ts";
 import { testBundles } from "./scripts/gate/test-bundles.ts";
+import { briefRunEnvironment, briefRunOptions } from "./tests/support/brief-runs.ts";
 import { scaled } from "./tests/support/scale.ts";
 
 /** Plants the bug that `npm run mutants` gives, so that it can see whether a test finds it. */
@@ -33,6 +34,8 @@ export default defineConfig({
     expect: { poll: { timeout: 20_000 } },
     hookTimeout: 120_000,
     pool: "forks",
+    execArgv: [...briefRunOptions],
+    env: briefRunEnvironment,
     maxWorkers: 2,
   },
 });

@@ -26,7 +26,7 @@ describe.runIf(canHaveOwnNetwork)("the first hour", { timeout: 300_000 }, () => 
     root,
     "/bin/sh",
     "-c",
-    `export PATH=/usr/local/bin:/bin HOME=/ ETCDCTL_DIAL_TIMEOUT=20s; ${line}`,
+    `unset NODE_OPTIONS; export PATH=/usr/local/bin:/bin HOME=/ ETCDCTL_DIAL_TIMEOUT=20s; ${line}`,
   ];
   const spawn = (name: string, line: string) => machines[name].spawn(...inRoot(`exec ${line}`));
   async function said(name: string, line: string, exitCode = 0): Promise<string> {

@@ -1,5 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { bundleProgram } from "../../scripts/lib/program.mjs";
+import { briefRunOptions } from "../support/brief-runs.ts";
 import { cleanEnvironment, repositoryRoot } from "../support/index.ts";
 
 const programs = {
@@ -38,7 +39,13 @@ export function runSimulator({
 }: SimulatorCommand): string[] {
   const { status, error, stdout, stderr } = spawnSync(
     node,
-    [...flags, "--enable-source-maps", programs[program], ...args],
+    [
+      ...(node === process.execPath ? briefRunOptions : []),
+      ...flags,
+      "--enable-source-maps",
+      programs[program],
+      ...args,
+    ],
     {
       cwd: repositoryRoot,
       env: cleanEnvironment(),
