@@ -1,4 +1,5 @@
 /** `npm test` and `npm run test:long`. Together they run each test file once. Both return the exit code. */
+import { inBatches } from "./batches.ts";
 import { filesBySpeed, readCosts } from "./costs.ts";
 import { fileJob, matching, minutesOf, runJobs } from "./jobs.ts";
 import { conclude, failure, type Result, sumOf } from "./results.ts";
@@ -23,7 +24,9 @@ export async function testLong(
   const jobs = matching(filesBySpeed(checkout.root).slow, filters).map((path) => fileJob(path, costs));
   console.log(`${jobs.length} files`);
   const results: Result[] = [];
-  const left = await runJobs(checkout, jobs, minutes, (_job, result) => results.push(result));
-  const late = left.map(({ name }) => failure(`${name} did not start within ${minutes} minutes`));
+  const left = await runJobs(checkout, inBatches(jobs), minutes, (_job, result) => results.push(result));
+  const late = left
+    .flatMap(({ files }) => files)
+    .map((path) => failure(`${path} did not start within ${minutes} minutes`));
   return conclude(sumOf([...results, ...late]));
 }
