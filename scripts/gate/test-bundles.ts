@@ -2,7 +2,7 @@
  * Gives a slow test file to vitest as one bundle. A slow file has a process of its own, and vitest would need two seconds to
  * load the packages into it, module by module.
  */
-import { readFileSync } from "node:fs";
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build, type Plugin as BuildPlugin, transform } from "esbuild";
@@ -39,10 +39,11 @@ export function testBundles(root: string, files: readonly string[]): Plugin {
       const path = relative(root, id).replaceAll("\\", "/");
       if (!files.includes(path) || needsOwnProcess(root, path)) return undefined;
       const outfile = join(root, "node_modules/.cache/tests", `${path}.mjs`);
-      await build({
+      const { outputFiles } = await build({
         entryPoints: [id],
         outfile,
         bundle: true,
+        write: false,
         format: "esm",
         platform: "node",
         target: "node20",
@@ -54,6 +55,12 @@ export function testBundles(root: string, files: readonly string[]): Plugin {
         logLevel: "error",
         plugins: [asUnbundled],
       });
+      mkdirSync(dirname(outfile), { recursive: true });
+      // The slices of a soak load the same bundle at the same time.
+      for (const file of outputFiles) {
+        writeFileSync(`${file.path}.${process.pid}`, file.contents);
+        renameSync(`${file.path}.${process.pid}`, file.path);
+      }
       return `import ${JSON.stringify(outfile)};`;
     },
   };
