@@ -1,7 +1,7 @@
 /** The client library keeps working while all members of a cluster are replaced, with Quorate and with real etcd. */
 import { Client, prefixEnd } from "@quorate/client";
 import { afterEach, expect, test } from "vitest";
-import { realBinary, Scope, ServerCluster, waitFor } from "../../support/index.ts";
+import { pause, realBinary, scaled, Scope, ServerCluster, waitFor } from "../../support/index.ts";
 import { haveCtl, quickMemberChanges, replaceMember } from "../etcd/support.ts";
 
 const scope = new Scope();
@@ -15,6 +15,8 @@ const lostByEtcd = [
   "KvError: etcdserver: request timed out",
   "KvError: etcdserver: request timed out, possibly due to previous leader failure",
 ];
+
+const writerPauseMs = scaled(20, 0);
 
 const programs = [
   { program: "quorate", expected: [] },
@@ -52,6 +54,7 @@ test.skipIf(!haveCtl).each(programs)(
         } catch (error) {
           failures.push(String(error));
         }
+        if (writerPauseMs > 0) await pause(writerPauseMs);
       }
     };
     const writers = [1, 2, 3, 4].map(write);

@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { KvClient } from "../../e2e/support/kv-client.ts";
 import { Writers } from "../../e2e/support/writers.ts";
-import { ctlOk, realBinary, Scope, ServerCluster, waitFor } from "../../support/index.ts";
+import { ctlOk, realBinary, scaled, Scope, ServerCluster, waitFor } from "../../support/index.ts";
 import { type GoAnswer, GoWatcher, haveGoWatcher } from "./go-watcher.ts";
 
 const scope = new Scope();
@@ -152,7 +152,7 @@ describe.skipIf(!haveGoWatcher || needed.some((name) => realBinary(name) === und
 
   /** Starts two writers. They stop with the tests at the latest. */
   function startWriters(): Writers {
-    const writers = new Writers(cluster.endpoints, moves.key, 2);
+    const writers = new Writers(cluster.endpoints, moves.key, 2, scaled(10, 0));
     scope.defer(() => writers.stop());
     return writers;
   }

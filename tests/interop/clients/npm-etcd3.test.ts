@@ -2,7 +2,7 @@
 import { Etcd3, type IKeyValue, type Watcher } from "etcd3";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Writers } from "../../e2e/support/writers.ts";
-import { Scope, ServerCluster, waitFor } from "../../support/index.ts";
+import { scaled, Scope, ServerCluster, waitFor } from "../../support/index.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
@@ -62,7 +62,7 @@ describe("watchers of npm etcd3", () => {
     const seen: string[] = [];
     watcher.on("put", ({ key }) => seen.push(key.toString()));
     watcher.on("error", () => undefined);
-    const writers = new Writers(cluster.endpoints, "moves/", 1);
+    const writers = new Writers(cluster.endpoints, "moves/", 1, scaled(5, 0));
     scope.defer(() => writers.stop());
     for (const member of cluster.members) {
       const before = writers.count;

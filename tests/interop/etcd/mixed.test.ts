@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Writers } from "../../e2e/support/writers.ts";
-import { Scope, ServerCluster, type ServerMember, waitFor } from "../../support/index.ts";
+import { scaled, Scope, ServerCluster, type ServerMember, waitFor } from "../../support/index.ts";
 import {
   etcdctl,
   etcds,
@@ -75,7 +75,7 @@ describe.skipIf(!haveCtl).each(etcds)("a cluster of Quorate and %s", (etcd) => {
   });
 
   test("a mixed cluster loses no write when its leaders are killed under load", async () => {
-    const writers = new Writers(cluster.endpoints, "load/", 4);
+    const writers = new Writers(cluster.endpoints, "load/", 4, scaled(20, 0));
     try {
       await waitFor("writers to be under way", () => writers.count > 50);
       for (const victim of [member(ours), member(real)]) {

@@ -7,6 +7,7 @@ import {
   ownBinary,
   realBinary,
   runProgram,
+  scaled,
   type Scope,
   ServerCluster,
   type ServerMember,
@@ -152,7 +153,7 @@ const replaceUnderLoad: Scenario = {
     const session = await Session.open(client, { ttlSeconds: 10 });
     await client.put({ key: Buffer.from("leased"), value: Buffer.from("1"), lease: session.leaseId });
     const watch = new KeyWatch(client, "load/");
-    const writers = new Writers(cluster.endpoints, "load/", 4, 2);
+    const writers = new Writers(cluster.endpoints, "load/", 4, scaled(20, 2));
     scope.defer(() => writers.stop());
     const leaving = [...original, ...replacements];
     for (const member of replacements) {
