@@ -22,7 +22,9 @@ export function entryAt(index: number, term: number, size: number): Entry {
 }
 
 function dataOf(index: number, term: number, size: number): Uint8Array {
-  return Uint8Array.from({ length: size }, (_, i) => 1 + ((index * 31 + term * 7 + i) % 255));
+  const data = new Uint8Array(size);
+  for (let i = 0; i < size; i++) data[i] = 1 + ((index * 31 + term * 7 + i) % 255);
+  return data;
 }
 
 export const stateAt = (term: number, commit: number): HardState => ({ term, vote, commit });
