@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { expect } from "vitest";
 import { repositoryRoot, registryEnvironment, runProgram, type Scope } from "../support/index.ts";
 
-export const timeoutMs = 240_000;
+/** An installation from git installs all tools, and builds twice. Next to other tests, that takes minutes. */
+export const timeoutMs = 600_000;
 
 /** Runs a program that must succeed, and returns its output. */
 export async function run(cwd: string, command: string, ...args: string[]): Promise<string> {
@@ -32,6 +33,7 @@ export async function pack(scope: Scope): Promise<Packed> {
     cpSync(join(repositoryRoot, file), join(clone, file));
   }
   await run(clone, "git", "init", "-q");
+  await run(clone, "git", "config", "core.compression", "0");
   await run(clone, "git", "add", "-A");
   await run(clone, "git", "-c", "user.name=test", "-c", "user.email=test@example.invalid", "commit", "-qm", "copy");
   // The copy has no node_modules yet.

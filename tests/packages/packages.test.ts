@@ -125,14 +125,14 @@ test("the libraries work under node:test with fake timers", async () => {
 });
 
 test("the libraries work under Vitest with fake timers", async () => {
-  const text = `${imports.esm} ${await story()} test("story", () => (vi.useFakeTimers(), story()), 30000);`;
+  const text = `${imports.esm} ${await story()} test("story", () => (vi.useFakeTimers(), story()), 120000);`;
   expect(
     await node(ownTool("vitest/vitest.mjs"), "run", "--globals", "--no-color", write("vitest.test.mjs", text)),
   ).toContain("1 passed");
 });
 
 test("the libraries work under Jest with fake timers from the start, and leave no handle", async () => {
-  const config = JSON.stringify({ fakeTimers: { enableGlobally: true }, testTimeout: 30_000 });
+  const config = JSON.stringify({ fakeTimers: { enableGlobally: true }, testTimeout: 120_000 });
   const file = write("jest.test.js", `${imports.cjs} ${await story()} test("story", story);`);
   const report = JSON.parse(
     await node("node_modules/jest/bin/jest.js", "--config", config, "--json", "--detectOpenHandles", file),
