@@ -1,6 +1,5 @@
 // Bundles the commands: packages/cli/src/bin/X.ts becomes packages/cli/dist/X.mjs, which packages/cli/bin/X.mjs starts.
-// Modules imported with `await import(…)` are loaded only when needed. This takes less than a second, so it runs
-// before every start.
+// Modules imported with `await import(…)` are loaded only when needed. The build runs before every start.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
