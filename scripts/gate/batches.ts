@@ -16,8 +16,7 @@ function joined(first: Job, next: Job): Job {
 }
 
 const fits = (batch: Job, next: Job): boolean =>
-  batch.isAlone !== true &&
-  next.isAlone !== true &&
+  [batch, next].every(({ isAlone, isDelicate }) => isAlone !== true && isDelicate !== true) &&
   batch.files.length < batchFiles &&
   batch.cost.wall + next.cost.wall <= batchSeconds;
 

@@ -18,6 +18,12 @@ const fileTimeoutMs = 25 * 60_000;
 /** Each starts a machine of its own, with Kubernetes or systemd. */
 const wholeMachines = new Set(["tests/containers/containers.test.ts", "tests/containers/units.test.ts"]);
 
+/**
+ * Their members wait for most of the time, so the machine seems to have room. But they must then meet limits of the product,
+ * such as the second in which a distrusted connection may finish its requests.
+ */
+const delicate = new Set(["two-sides", "whole-life", "slow-links"].map((name) => `tests/e2e/${name}.test.ts`));
+
 export function fileJob(path: string, costs: Costs): Job {
   return {
     name: path,
@@ -27,6 +33,7 @@ export function fileJob(path: string, costs: Costs): Job {
     timeoutMs: fileTimeoutMs,
     cost: costs[path] ?? { cpu: 0, wall: 0 },
     isAlone: wholeMachines.has(path),
+    isDelicate: delicate.has(path),
   };
 }
 

@@ -11,6 +11,8 @@ export interface Scheduled {
   readonly cost: Cost;
   /** No other file may run next to it. */
   readonly isAlone?: boolean;
+  /** Only other such files may run next to it. */
+  readonly isDelicate?: boolean;
 }
 
 /** The limit for a further start. It is above one, because the cores would otherwise be idle between the peaks. */
@@ -34,8 +36,9 @@ function hasRoom(running: readonly Scheduled[], { cores, samples }: Machine): bo
 }
 
 /**
- * Returns the job to start now. Those that run alone are first, because the machine is still empty then. The others follow
- * by their length, so that short ones fill the end of the run. Undefined if the machine has no room, or if none is left.
+ * Returns the job to start now. Those that run alone are first, because the machine is still empty then, and the delicate
+ * ones are next. The others follow by their length, so that short ones fill the end of the run. Undefined if the machine has
+ * no room, or if none is left.
  */
 export function nextJob<Job extends Scheduled>(
   remaining: readonly Job[],
@@ -44,8 +47,10 @@ export function nextJob<Job extends Scheduled>(
 ): Job | undefined {
   const byLength = remaining.toSorted((a, b) => b.cost.wall - a.cost.wall);
   const alone = byLength.find(({ isAlone }) => isAlone === true);
-  if (running.length === 0) return alone ?? byLength[0];
-  return alone === undefined && hasRoom(running, machine) ? byLength[0] : undefined;
+  const delicate = byLength.find(({ isDelicate }) => isDelicate === true);
+  if (running.length === 0) return alone ?? delicate ?? byLength[0];
+  if (alone !== undefined || !hasRoom(running, machine)) return undefined;
+  return running.some(({ isDelicate }) => isDelicate === true) ? delicate : byLength[0];
 }
 
 export interface RunOptions<Job> {

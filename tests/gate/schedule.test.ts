@@ -4,10 +4,11 @@ import { pause } from "../support/index.ts";
 
 const kinds = {
   a: { cost: { cpu: 10, wall: 100 }, isAlone: true },
+  d: { cost: { cpu: 10, wall: 100 }, isDelicate: true },
   l: { cost: { cpu: 1, wall: 200 } },
   s: { cost: { cpu: 40, wall: 50 } },
 };
-/** Each letter is a file: alone, long or short. */
+/** Each letter is a file: alone, delicate, long or short. */
 const jobsLike = (letters) => letters.split("").map((letter) => ({ letter, ...kinds[letter] }));
 const repeated = (count, ...values) => Array.from({ length: count }, () => values).flat();
 const machines = {
@@ -22,6 +23,11 @@ const machines = {
 test.each([
   { remaining: "sla", running: "", machine: "crowded", cores: 2, next: "a" },
   { remaining: "sl", running: "", machine: "crowded", cores: 2, next: "l" },
+  { remaining: "lda", running: "", machine: "idle", cores: 2, next: "a" },
+  { remaining: "ld", running: "", machine: "idle", cores: 2, next: "d" },
+  { remaining: "ld", running: "d", machine: "idle", cores: 2, next: "d" },
+  { remaining: "ld", running: "d", machine: "crowded", cores: 2, next: undefined },
+  { remaining: "l", running: "d", machine: "idle", cores: 8, next: undefined },
   { remaining: "a", running: "s", machine: "idle", cores: 8, next: undefined },
   { remaining: "s", running: "a", machine: "idle", cores: 8, next: undefined },
   { remaining: "sl", running: "ss", machine: "busy", cores: 2, next: "l" },
