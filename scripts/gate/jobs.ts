@@ -19,8 +19,8 @@ const fileTimeoutMs = 25 * 60_000;
 const wholeMachines = new Set(["tests/containers/containers.test.ts", "tests/containers/units.test.ts"]);
 
 /**
- * Their members wait for most of the time, so the machine seems to have room. But they must then meet limits of the product,
- * such as the second in which a distrusted connection may finish its requests.
+ * The members of these files mostly wait, so the machine seems to have room. But they must also meet short time limits. For
+ * example, a connection with a certificate that is no longer trusted has one second to finish its requests.
  */
 const delicate = new Set(["two-sides", "whole-life", "slow-links"].map((name) => `tests/e2e/${name}.test.ts`));
 

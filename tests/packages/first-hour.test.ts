@@ -21,6 +21,7 @@ describe.runIf(canHaveOwnNetwork)("the first hour", { timeout: 300_000 }, () => 
   let root = "";
   afterAll(() => scope.close());
 
+  // NODE_OPTIONS names a file that this root lacks.
   const inRoot = (line: string): string[] => [
     "chroot",
     root,
