@@ -55,7 +55,7 @@ const rooms = {
 /** These packages compile without Node's types. */
 const core = "^packages/(base|api|raft|mvcc|state|wal|backend|watch|member)/";
 /** Files for tests and benchmarks only. */
-const testCode = "\\.(test|bench)\\.ts$|/(testing|conformance|test|testdata|fixtures)/";
+const testCode = "\\.test\\.ts$|/(testing|conformance|test|testdata|fixtures)/";
 /** Files that other packages may import: index.ts, helpers for tests, and the other entries in a package.json. */
 const entryPoints = `^packages/(${[
   "[^/]+/src/index\\.ts",

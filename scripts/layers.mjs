@@ -19,7 +19,7 @@ import { localBin, root, run } from "./lib/run.mjs";
 
 const config = join(root, ".dependency-cruiser.cjs");
 const problems = [];
-const testCode = /\.(test|bench)\.ts$|\/(testing|conformance)\//;
+const testCode = /\.test\.ts$|\/(testing|conformance)\//;
 
 /** @param {string} cwd @param {readonly string[]} folders */
 async function cruise(cwd, folders) {

@@ -105,7 +105,7 @@ export const distantTests: Readonly<Record<string, readonly string[]>> = {
 };
 
 const isProduction = (file: string): boolean =>
-  file.endsWith(".ts") && !/\.(test|bench|gen|d)\.ts$|\/(testing|conformance)\//.test(file);
+  file.endsWith(".ts") && !/\.(test|gen|d)\.ts$|\/(testing|conformance)\//.test(file);
 
 /** Returns the production files that an entry of `areas` matches, sorted, as paths from `root`. */
 export function filesOf(root: string, entry: string): string[] {

@@ -10,7 +10,6 @@ import { runAgentBench } from "./agent.ts";
 import { checkAnswers } from "./answers.ts";
 import { runBackup } from "./backup.ts";
 import { runBounds } from "./bounds/run.ts";
-import { runCosts } from "./costs.ts";
 import { runGrowth } from "./growth.ts";
 import { runLarge } from "./large-store.ts";
 import { runLibrary } from "./library.ts";
@@ -36,7 +35,6 @@ import {
   type Options,
   readBackupOptions,
   readBoundOptions,
-  readCostOptions,
   readGrowthOptions,
   readLightOptions,
   readOptions,
@@ -85,7 +83,6 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   if (values["light"] === true) return () => runLight(readLightOptions(values, lightWorkloads));
   if (values["overload"] === true) return () => runLight(readLightOptions(values, overloadWorkloads));
   if (values["proxy"] === true) return () => runProxies(readProxyOptions(values));
-  if (values["costs"] === true) return () => runCosts(readCostOptions(values));
   if (values["growth"] === true) return () => runGrowth(readGrowthOptions(values));
   return undefined;
 }

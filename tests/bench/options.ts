@@ -4,7 +4,6 @@ import { parseArgs } from "node:util";
 import { serverCommand } from "../support/index.ts";
 import type { BackupOptions } from "./backup.ts";
 import { type BoundOptions, boundParts } from "./bounds/run.ts";
-import type { CostOptions } from "./costs.ts";
 import type { ProxyOptions } from "./proxy.ts";
 import type { ReplaceOptions } from "./replace.ts";
 import { growthAxes, type GrowthAxis, type GrowthOptions } from "./growth.ts";
@@ -61,7 +60,6 @@ export function readValues(): Values {
       light: { type: "boolean", default: false },
       overload: { type: "boolean", default: false },
       proxy: { type: "boolean", default: false },
-      costs: { type: "boolean", default: false },
       growth: { type: "boolean", default: false },
       points: { type: "string" },
       keys: { type: "string" },
@@ -147,15 +145,6 @@ export function readLargeOptions(values: Values): LargeOptions {
     only,
     keys: Number(values["keys"] ?? 80_000),
     flags: list(textOf(values["flags"])) ?? [],
-    nodeOptions: list(textOf(values["node-options"])) ?? [],
-  };
-}
-
-/** Reads the options of `--costs`. `--only` is a part of a request's name. */
-export function readCostOptions(values: Values): CostOptions {
-  return {
-    keys: Number(values["keys"] ?? (values["quick"] === true ? 20_000 : 200_000)),
-    only: textOf(values["only"]) ?? "",
     nodeOptions: list(textOf(values["node-options"])) ?? [],
   };
 }

@@ -10,7 +10,7 @@ function serverSource(): string {
   return folders
     .flatMap((folder) =>
       readdirSync(folder, { recursive: true, encoding: "utf8" })
-        .filter((path) => path.endsWith(".ts") && !/\.(test|bench)\.ts$|^testing/.test(path))
+        .filter((path) => path.endsWith(".ts") && !/\.test\.ts$|^testing/.test(path))
         .map((path) => readFileSync(join(folder, path), "utf8")),
     )
     .join("\n");
