@@ -1,41 +1,54 @@
+import { readFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { defineConfig, type Plugin } from "vitest/config";
-import { filesBySpeed } from "./scripts/gate/costs.ts";
-import { testBundles } from "./scripts/gate/test-bundles.ts";
-import { briefRunEnvironment, briefRunOptions } from "./tests/support/brief-runs.ts";
+import { defineConfig, type ViteUserConfig } from "vitest/config";
+import { needsWholeMachine, testFiles } from "./scripts/gate/tiers.ts";
 import { scaled } from "./tests/support/scale.ts";
 
-/** Plants the bug that `npm run mutants` gives, so that it can see whether a test finds it. */
-function plantedMutant(text: string): Plugin {
-  const { file, from, to } = JSON.parse(text) as Record<"file" | "from" | "to", string>;
-  const path = join(import.meta.dirname, file);
+const root = import.meta.dirname;
+
+/** Adds the settings that all tests have. */
+export function project(test: ViteUserConfig["test"]): ViteUserConfig {
   return {
-    name: "planted-mutant",
-    enforce: "pre",
-    transform: (code, id) => (id === path ? code.replace(from, () => to) : undefined),
+    // Tests use the source of the client, and users get its build.
+    ssr: { resolve: { conditions: ["quorate-source", "node"] } },
+    test: {
+      setupFiles: ["tests/setup.ts"],
+      // These limits only end a test that hangs.
+      testTimeout: scaled(180_000, 600_000),
+      hookTimeout: 120_000,
+      expect: { poll: { timeout: 20_000 } },
+      ...test,
+    },
   };
 }
 
-const mutant = process.env["QUORATE_MUTANT"];
-/** Without it the tests answer within minutes; see `npm run test:long`. */
-const withLongTests = process.env["QUORATE_LONG_TESTS"] !== undefined;
-const { slow } = filesBySpeed(import.meta.dirname);
+/** Tells whether a file replaces a module or the timers of one, or sets a flag of V8 to measure the heap. */
+function needsOwnProcess(file: string): boolean {
+  const changes = /vi\.(mock|doMock|resetModules)\(|syncBuiltinESMExports|assign\(realTimers|setFlagsFromString/;
+  return changes.test(readFileSync(join(root, file), "utf8"));
+}
+
+const fast = testFiles(root, "fast");
+const long = testFiles(root, "long");
+const testTimeout = scaled(60_000, 600_000);
 
 export default defineConfig({
-  plugins: [mutant === undefined ? testBundles(import.meta.dirname, slow) : plantedMutant(mutant)],
-  // Tests use the source of the client, and users get its build.
-  ssr: { resolve: { conditions: ["quorate-source", "node"] } },
   test: {
-    include: ["packages/*/src/**/*.test.ts", "tests/**/*.test.ts"],
-    setupFiles: ["tests/setup.ts"],
-    exclude: ["**/node_modules/**", "**/dist/**", ...(withLongTests ? [] : slow)],
-    // This only ends a test that hangs. Slow tests share the cores with other files.
-    testTimeout: scaled(withLongTests ? 180_000 : 60_000, 600_000),
-    expect: { poll: { timeout: 20_000 } },
-    hookTimeout: 120_000,
-    pool: "forks",
-    execArgv: [...briefRunOptions],
-    env: briefRunEnvironment,
-    maxWorkers: 2,
+    // A file may start several members, which miss their deadlines without enough CPU.
+    maxWorkers: availableParallelism() < 8 ? 2 : 4,
+    projects: [
+      // Loading the packages again for each fast file would cost as much as its tests.
+      project({ name: "fast", include: fast.filter((file) => !needsOwnProcess(file)), testTimeout, isolate: false }),
+      project({ name: "fast-isolated", include: fast.filter(needsOwnProcess), testTimeout }),
+      project({ name: "gate", include: testFiles(root, "gate") }),
+      project({ name: "long", include: long.filter((file) => !needsWholeMachine(file)) }),
+      project({
+        name: "long-alone",
+        include: long.filter(needsWholeMachine),
+        maxWorkers: 1,
+        sequence: { groupOrder: 1 },
+      }),
+    ],
   },
 });

@@ -4,27 +4,26 @@
 //   npm run check -- --only lint,layers
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { fail, localBin, parseArgs, root, run, since } from "./lib/run.mjs";
+import { fail, parseArgs, root, run, since, tools } from "./lib/run.mjs";
 import { setup } from "./setup.mjs";
 
 const outputLinesMax = 120;
 const env = { ...process.env, NO_COLOR: "1", FORCE_COLOR: "0" };
-const tool = (name) => join(localBin, name);
 const script = (name) => join(root, "scripts", name);
 
-/** @type {readonly { name: string, command: string, args: readonly string[] }[]} */
+/** @type {readonly { name: string, args: readonly string[] }[]} */
 const steps = [
-  { name: "types", command: tool("tsc"), args: ["-p", "tsconfig.source.json"] },
-  { name: "types-core", command: tool("tsc"), args: ["-p", "tsconfig.core.json"] },
-  { name: "types-page", command: tool("tsc"), args: ["-p", "packages/console/page"] },
-  { name: "lint", command: tool("oxlint"), args: ["--deny-warnings"] },
-  { name: "layers", command: process.execPath, args: [script("layers.mjs")] },
-  { name: "dead-code", command: tool("knip"), args: ["--no-config-hints"] },
-  { name: "format", command: tool("biome"), args: ["check", "."] },
-  { name: "reference", command: process.execPath, args: [script("reference.mjs"), "--check"] },
-  { name: "api", command: process.execPath, args: [script("api-reference.mjs"), "--check"] },
-  { name: "documents", command: process.execPath, args: [script("documents.mjs")] },
-  { name: "generated", command: process.execPath, args: [script("gen-proto.mjs"), "--check"] },
+  { name: "types", args: [tools.tsc, "-p", "tsconfig.source.json"] },
+  { name: "types-core", args: [tools.tsc, "-p", "tsconfig.core.json"] },
+  { name: "types-page", args: [tools.tsc, "-p", "packages/console/page"] },
+  { name: "lint", args: [tools.oxlint, "--deny-warnings"] },
+  { name: "layers", args: [script("layers.mjs")] },
+  { name: "dead-code", args: [tools.knip, "--no-config-hints"] },
+  { name: "format", args: [tools.biome, "check", "."] },
+  { name: "reference", args: [script("reference.mjs"), "--check"] },
+  { name: "api", args: [script("api-reference.mjs"), "--check"] },
+  { name: "documents", args: [script("documents.mjs")] },
+  { name: "generated", args: [script("gen-proto.mjs"), "--check"] },
 ];
 
 const { options } = parseArgs(process.argv.slice(2), ["only"]);
@@ -41,14 +40,14 @@ const failed = [];
 function shorten(output, step) {
   const lines = output.split("\n");
   if (lines.length <= outputLinesMax) return output;
-  const rest = `… ${lines.length - outputLinesMax} more lines: ${[step.command, ...step.args].join(" ")}`;
+  const rest = `… ${lines.length - outputLinesMax} more lines: node ${step.args.join(" ")}`;
   return [...lines.slice(0, outputLinesMax), rest].join("\n");
 }
 
 async function work() {
   for (let step = waiting.shift(); step !== undefined; step = waiting.shift()) {
     const begun = performance.now();
-    const { code, output } = await run(step.command, step.args, { env, capture: true, timeoutMs: 300_000 });
+    const { code, output } = await run(process.execPath, step.args, { env, capture: true, timeoutMs: 300_000 });
     if (code !== 0) failed.push(step.name);
     console.log(`${code === 0 ? "ok  " : "FAIL"} ${step.name.padEnd(11)} ${since(begun)}`);
     if (code !== 0) process.stdout.write(`${shorten(output.trimEnd(), step)}\n\n`);

@@ -15,7 +15,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { localBin, root, run } from "./lib/run.mjs";
+import { root, run, tools } from "./lib/run.mjs";
 
 const config = join(root, ".dependency-cruiser.cjs");
 const problems = [];
@@ -23,8 +23,8 @@ const testCode = /\.test\.ts$|\/(testing|conformance)\//;
 
 /** @param {string} cwd @param {readonly string[]} folders */
 async function cruise(cwd, folders) {
-  const args = ["--config", config, "--output-type", "json", ...folders];
-  const { stdout, output } = await run(join(localBin, "depcruise"), args, { cwd, capture: true, timeoutMs: 180_000 });
+  const args = [tools.depcruise, "--config", config, "--output-type", "json", ...folders];
+  const { stdout, output } = await run(process.execPath, args, { cwd, capture: true, timeoutMs: 180_000 });
   try {
     return JSON.parse(stdout);
   } catch {

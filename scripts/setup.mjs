@@ -3,7 +3,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { localBin, root, run } from "./lib/run.mjs";
+import { root, run } from "./lib/run.mjs";
 
 /** @returns {string | undefined} why node_modules differs from package-lock.json. Undefined if it does not differ. */
 function staleReason() {
@@ -59,6 +59,7 @@ function linkCommands() {
   // On Windows, npm writes batch files instead, and only administrators may create links.
   if (process.platform === "win32") return;
   const { bin } = JSON.parse(readFileSync(join(root, "packages/cli/package.json"), "utf8"));
+  const localBin = join(root, "node_modules/.bin");
   mkdirSync(localBin, { recursive: true });
   for (const [name, file] of Object.entries(bin)) {
     const link = join(localBin, name);

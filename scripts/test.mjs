@@ -2,9 +2,8 @@
 // `412 passed, 0 failed`, and `, N skipped` if tests were skipped.
 //
 //   npm test [-- ARGUMENTS OF VITEST]
-//   npm run test:long [-- PATH… --minutes N]
+//   npm run test:long [-- PATH… --gate]
 //   npm run soak [-- PATH… --minutes N --part K/N --seed N --new]
-//   npm run test:costs
 import { importProgram } from "./lib/program.mjs";
 import { fail, parseArgs, root, run } from "./lib/run.mjs";
 import { setup } from "./setup.mjs";
@@ -15,18 +14,16 @@ if (!(await setup())) {
 }
 const gate = await importProgram("scripts/gate/index.ts");
 const [command, ...args] = process.argv.slice(2);
+const onShippedNode = () => ({ root, run, node: gate.nodeOfVersion(gate.shippedNode) });
 try {
   if (command === "--long") {
-    const { options, rest } = parseArgs(args, ["minutes"]);
-    process.exitCode = await gate.testLong({ root, run }, rest, options);
+    const { options, rest } = parseArgs(args, [], ["gate"]);
+    process.exitCode = await gate.testLong(onShippedNode(), rest, options);
   } else if (command === "--soak") {
     const { options, rest } = parseArgs(args, ["minutes", "part", "seed"], ["new"]);
-    process.exitCode = await gate.soak({ root, run }, rest, options);
-  } else if (command === "--costs") {
-    if (args.length > 0) fail("npm run test:costs takes no arguments; it records the files that ran before");
-    gate.recordCosts(root);
+    process.exitCode = await gate.soak(onShippedNode(), rest, options);
   } else {
-    process.exitCode = await gate.test({ root, run }, process.argv.slice(2));
+    process.exitCode = await gate.test({ root, run, node: process.execPath }, process.argv.slice(2));
   }
 } catch (error) {
   if (error instanceof RangeError) fail(error.message);

@@ -1,3 +1,3 @@
-export { recordCosts } from "./costs.ts";
+export { nodeOfVersion, shippedNode } from "./node-version.ts";
 export { test, testLong } from "./small-scale.ts";
 export { soak } from "./soak.ts";

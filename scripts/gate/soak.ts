@@ -7,10 +7,13 @@
 import { randomInt } from "node:crypto";
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { filesBySpeed, readCosts } from "./costs.ts";
-import { fileJob, type Job, matching, minutesOf, runJobs } from "./jobs.ts";
-import { conclude, type Result, sumOf } from "./results.ts";
-import { type Checkout, fastConfig } from "./vitest.ts";
+import { conclude, type Result, summary, sumOf } from "./results.ts";
+import { matching, needsWholeMachine, testFiles } from "./tiers.ts";
+import { type Checkout, fastRun, runVitest, type VitestRun } from "./vitest.ts";
+
+interface Job extends VitestRun {
+  readonly name: string;
+}
 
 export interface SoakOptions {
   readonly minutes?: string;
@@ -29,33 +32,44 @@ interface Progress {
 const progressFile = ".soak.json";
 const seedLimit = 2 ** 28;
 const unfinishedExitCode = 3;
-const jobTimeoutMs = 60 * 60_000;
 
-/** This file alone takes over an hour, so it runs in slices. */
-const stories = { path: "tests/seeds/stories.test.ts", slices: 40 };
+/** These files take an hour or more, so they run in slices. The soak starts with them. */
+const slicedFiles = new Map([
+  ["tests/seeds/seeds.test.ts", 20],
+  ["tests/seeds/stories.test.ts", 40],
+]);
 
-function slicesOf(job: Job): Job[] {
-  if (job.name !== stories.path) return [job];
-  return Array.from({ length: stories.slices }, (_, at) => {
-    const slice = `${at + 1}/${stories.slices}`;
-    return { ...job, name: `${job.name} ${slice}`, env: { ...job.env, TEST_SLICE: slice } };
+function jobsOfFile(path: string): Job[] {
+  const job = { name: path, files: [path], args: [path] };
+  const slices = slicedFiles.get(path);
+  if (slices === undefined) return [job];
+  return Array.from({ length: slices }, (_, at) => {
+    const slice = `${at + 1}/${slices}`;
+    return { ...job, name: `${path} ${slice}`, env: { TEST_SLICE: slice } };
   });
 }
 
 function jobsOf(root: string, filters: readonly string[]): Job[] {
-  const [{ fast, slow }, costs] = [filesBySpeed(root), readCosts(root)];
-  const oneByOne = (files: readonly string[]): Job[] => files.flatMap((path) => slicesOf(fileJob(path, costs)));
-  if (filters.length > 0) return oneByOne(matching([...fast, ...slow], filters));
-  const cost = { cpu: 0, wall: Number.MAX_VALUE };
-  return [{ name: "the fast files", files: fast, args: [fastConfig], cost, isAlone: true }, ...oneByOne(slow)];
+  if (filters.length > 0) return matching(testFiles(root, "fast", "gate", "long"), filters).flatMap(jobsOfFile);
+  const slow = testFiles(root, "gate", "long");
+  return [
+    ...slow.filter((path) => slicedFiles.has(path)).flatMap(jobsOfFile),
+    { name: "the fast files", ...fastRun(root) },
+    ...slow.filter((path) => !slicedFiles.has(path)).flatMap(jobsOfFile),
+  ];
 }
 
-/** Deals the jobs out by their length, so that the parts take about the same time. */
 function partOf(jobs: readonly Job[], text = "1/1"): Job[] {
   const [part = 0, parts = 0] = /^\d+\/\d+$/.test(text) ? text.split("/").map(Number) : [];
   if (part < 1 || part > parts) throw new RangeError(`--part needs a text such as 2/4, not "${text}"`);
   if (parts > jobs.length) throw new RangeError(`--part ${text} has more parts than the ${jobs.length} jobs`);
-  return jobs.toSorted((a, b) => b.cost.wall - a.cost.wall).filter((_job, at) => at % parts === part - 1);
+  return jobs.filter((_job, at) => at % parts === part - 1);
+}
+
+function minutesOf(text: string | undefined): number {
+  if (text === undefined) return Number.POSITIVE_INFINITY;
+  if (/^\d+(\.\d+)?$/.test(text)) return Number(text);
+  throw new RangeError(`--minutes needs a number, not "${text}"`);
 }
 
 function seedOf(text: string): number {
@@ -84,21 +98,36 @@ function progressOf(root: string, options: SoakOptions): Progress {
   throw new RangeError(`the soak with seed ${stored.seed} is unfinished; add --new to give it up`);
 }
 
+/** Runs two jobs at a time, and starts none after `minutes`. @returns the jobs that were not started. */
+async function runJobs(jobs: readonly Job[], minutes: number, run: (job: Job) => Promise<void>): Promise<Job[]> {
+  const endMs = performance.now() + minutes * 60_000;
+  const work = async (queue: Job[]): Promise<void> => {
+    while (queue.length > 0 && performance.now() < endMs) await run(queue.shift() as Job);
+  };
+  const alone = jobs.filter(({ files }) => files.some(needsWholeMachine));
+  const others = jobs.filter((job) => !alone.includes(job));
+  await Promise.all([work(others), work(others)]);
+  await work(alone);
+  return [...others, ...alone];
+}
+
 /** @returns the exit code: 0 if all chosen jobs have passed, 1 if one has failed, and 3 if some are left. */
 export async function soak(checkout: Checkout, filters: readonly string[], options: SoakOptions): Promise<number> {
   const { root, run } = checkout;
-  const [jobs, minutes] = [partOf(jobsOf(root, filters), options.part), minutesOf(options.minutes)];
+  const jobs = partOf(jobsOf(root, filters), options.part);
+  const minutes = minutesOf(options.minutes);
   const progress = progressOf(root, options);
   const commit = (await run("git", ["rev-parse", "HEAD"], { capture: true })).output.trim();
   const env = { CI: "true", TEST_SCALE: "full", TEST_SEED: String(progress.seed) };
-  const open = jobs
-    .filter((job) => !hasPassed(progress, job))
-    .map((job) => ({ ...job, env: { ...job.env, ...env }, timeoutMs: jobTimeoutMs }));
+  const open = jobs.filter((job) => !hasPassed(progress, job)).map((job) => ({ ...job, env: { ...job.env, ...env } }));
   if (open.length === 0) throw new RangeError("these jobs have passed in this soak; add --new to begin another one");
   console.log(`soak with seed ${progress.seed}: ${open.length} of ${jobs.length} jobs to run`);
   const path = join(root, progressFile);
-  const left = await runJobs(checkout, open, minutes, ({ name }, result) => {
-    progress.results[name] = { ...result, commit };
+  const left = await runJobs(open, minutes, async (job) => {
+    const { result, output } = await runVitest(checkout, { ...job, capture: true });
+    const line = `${job.name}: ${summary(result)}`;
+    console.log(result.failures.length === 0 ? `ok   ${line}` : `FAIL ${line}\n${output}`);
+    progress.results[job.name] = { ...result, commit };
     writeFileSync(`${path}.new`, `${JSON.stringify(progress, undefined, 2)}\n`);
     renameSync(`${path}.new`, path);
   });

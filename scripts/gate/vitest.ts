@@ -1,13 +1,15 @@
 /** Runs vitest once. */
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, relative } from "node:path";
-import { type Cost, noteCosts } from "./costs.ts";
+import { delimiter, dirname, join, relative } from "node:path";
 import { type FileReport, judge, type Result } from "./results.ts";
+import { testFiles } from "./tiers.ts";
 
-/** The exports of `scripts/lib/run.mjs` that the runner needs. */
 export interface Checkout {
   readonly root: string;
+  /** The path of the Node that runs the tests, and the programs that they start. */
+  readonly node: string;
+  /** The function of `scripts/lib/run.mjs`. */
   readonly run: (
     command: string,
     args: readonly string[],
@@ -25,9 +27,7 @@ export interface VitestRun {
   readonly timeoutMs?: number;
 }
 
-/** Lets vitest find the slow files too. */
-export const withSlowFiles: Readonly<Record<string, string>> = { QUORATE_LONG_TESTS: "true" };
-export const fastConfig = "--config=vitest.fast.config.ts";
+export const fastRun = (root: string): VitestRun => ({ args: ["--project=fast*"], files: testFiles(root, "fast") });
 
 const choosesTitles = (args: readonly string[]): boolean => args.some((arg) => /^(-t|--testNamePattern)/.test(arg));
 const fromRoot = (root: string, path: string): string => relative(root, path).replaceAll("\\", "/");
@@ -38,39 +38,26 @@ function readReports(root: string, path: string): FileReport[] {
   return testResults.map((report) => ({ ...report, name: fromRoot(root, report.name) }));
 }
 
-/** Keeps what `tests/setup.ts` has measured, for the files whose tests have all passed. */
-function keepCosts(root: string, path: string, reports: readonly FileReport[]): void {
-  if (!existsSync(path)) return;
-  const whole = reports.filter(({ assertionResults }) => assertionResults.every(({ status }) => status === "passed"));
-  const rows = readFileSync(path, "utf8")
-    .trim()
-    .split("\n")
-    .map((line) => JSON.parse(line) as [string, Cost])
-    .filter(([file]) => whole.some(({ name }) => name === file));
-  noteCosts(root, Object.fromEntries(rows));
-}
-
 /** With the variable CI, a skipped test is a failure, unless the arguments choose tests by their titles. */
 export async function runVitest(
-  { root, run }: Checkout,
+  { root, node, run }: Checkout,
   { args, files, env: own, capture = false, timeoutMs = 3_600_000 }: VitestRun,
 ): Promise<{ result: Result; output: string }> {
   const folder = mkdtempSync(join(tmpdir(), "quorate-test-"));
-  const [reportPath, costsPath] = [join(folder, "report.json"), join(folder, "costs")];
+  const reportPath = join(folder, "report.json");
   const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${reportPath}`];
   const env: NodeJS.ProcessEnv = {
     ...process.env,
     ...own,
-    TEST_COSTS_FILE: costsPath,
+    ...(node !== process.execPath && { PATH: [dirname(node), process.env["PATH"]].join(delimiter) }),
     // Extra authorities add 0.1 s to each start of Node. So only the tests that download something pass them on.
     NODE_EXTRA_CA_CERTS: undefined,
     TEST_EXTRA_CA_CERTS: process.env["NODE_EXTRA_CA_CERTS"],
   };
   try {
     const words = [join(root, "node_modules/vitest/vitest.mjs"), "run", ...reporters, ...args];
-    const { code, output } = await run(process.execPath, words, { env, capture, timeoutMs });
+    const { code, output } = await run(node, words, { env, capture, timeoutMs });
     const reports = readReports(root, reportPath);
-    if (env["TEST_SCALE"] !== "full") keepCosts(root, costsPath, reports);
     return {
       result: judge(reports, code, { files, allowsSkips: env["CI"] !== "true" || choosesTitles(args) }),
       output,

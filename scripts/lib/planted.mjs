@@ -1,7 +1,7 @@
 // Plants bugs ("mutants") into the production code, in bundles and in tests. The source files stay unchanged.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { localBin, root, run } from "./run.mjs";
+import { root, run, tools } from "./run.mjs";
 
 /**
  * A change of one place in one file.
@@ -36,14 +36,13 @@ export function planted(mutant) {
 export async function runTests(files, mutant) {
   const env = {
     ...process.env,
-    QUORATE_LONG_TESTS: "true",
     // Some bugs show only in a few of the random rounds.
     TEST_SCALE: "full",
     ...(mutant === undefined ? {} : { QUORATE_MUTANT: JSON.stringify(mutant) }),
   };
   for (const [index, file] of files.entries()) {
-    const args = ["run", "--bail=1", "--reporter=dot", file];
-    const { code, output } = await run(join(localBin, "vitest"), args, { env, capture: true });
+    const args = [tools.vitest, "run", "--config=tests/mutants/vitest.config.ts", "--bail=1", "--reporter=dot", file];
+    const { code, output } = await run(process.execPath, args, { env, capture: true });
     if (code !== 0) return { found: 1, seen: index + 1, output };
   }
   return { found: 0, seen: files.length, output: "" };

@@ -7,8 +7,15 @@ import { fileURLToPath } from "node:url";
 /** The root of the repository. */
 export const root = join(dirname(fileURLToPath(import.meta.url)), "../..");
 
-/** The programs of the installed packages. */
-export const localBin = join(root, "node_modules/.bin");
+/** The scripts of the installed tools, for `process.execPath`. On Windows, only a shell can start npm's wrappers. */
+export const tools = {
+  biome: join(root, "node_modules/@biomejs/biome/bin/biome"),
+  depcruise: join(root, "node_modules/dependency-cruiser/bin/dependency-cruise.mjs"),
+  knip: join(root, "node_modules/knip/bin/knip.js"),
+  oxlint: join(root, "node_modules/oxlint/bin/oxlint"),
+  tsc: join(root, "node_modules/typescript/bin/tsc"),
+  vitest: join(root, "node_modules/vitest/vitest.mjs"),
+};
 
 /** The process groups that run. They do not get the signals of the terminal. */
 const groups = new Set();

@@ -66,7 +66,6 @@ export class Trial {
   }
 
   private async open(): Promise<{ vitest: Vitest; tests: TestSpecification[] }> {
-    process.env["QUORATE_LONG_TESTS"] = "true";
     delete process.env["NODE_EXTRA_CA_CERTS"];
     Object.assign(process.env, { QUORATE_PROBES: this.probesPath, NODE_ENV: "test", VITEST: "true" });
     const related = this.mutants.map(({ file }) => join(this.root, file));
@@ -75,7 +74,7 @@ export class Trial {
     const vitest = await createVitest(
       "test",
       // The limit of memory ends a mutant that allocates without end.
-      { ...options, pool: "forks", isolate: true, execArgv: ["--max-old-space-size=1024"] },
+      { ...options, config: "tests/mutants/vitest.config.ts", execArgv: ["--max-old-space-size=1024"] },
       { plugins: [{ name: "drawn-mutants", enforce: "pre", transform }] },
     );
     for (const { config } of vitest.projects) config.setupFiles.unshift(join(this.root, "scripts/mutants/probes.ts"));

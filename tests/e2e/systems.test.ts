@@ -123,8 +123,6 @@ test.runIf(canUnshare)(
         name: "member",
         command: "unshare",
         args: [namespaces, `--root=${image}`, process.execPath, "/quorate/bin/quorate.mjs", ...flags],
-        // The options of the tests name a file that the image lacks.
-        env: { NODE_OPTIONS: "" },
       });
 
     const { client, flags } = await single("/data");

@@ -1,6 +1,6 @@
 /** Runs the commands in a small checkout. A function stands in for vitest, apart from the last test. */
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { delimiter, dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import * as gate from "../../scripts/gate/index.ts";
 import { run as runReally } from "../../scripts/lib/run.mjs";
@@ -26,8 +26,6 @@ function checkoutWith(statuses = {}, slow = [a, b]) {
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), "");
   }
-  const costs = Object.fromEntries(slow.map((path) => [path, { cpu: 60, wall: 60 }]));
-  writeFileSync(join(root, "tests/costs.json"), JSON.stringify(costs));
   const run = async (command, args, { env }) => {
     if (command === "git") return { code: 0, output: "commit" };
     const path = args.find((arg) => slow.includes(arg)) ?? fast;
@@ -38,7 +36,7 @@ function checkoutWith(statuses = {}, slow = [a, b]) {
     writeFileSync(args.find((arg) => arg.startsWith("--outputFile")).split("=")[1], JSON.stringify({ testResults }));
     return { code: status === "failed" || status === "unhandled" ? 1 : 0, output: "" };
   };
-  return { root, run, runs };
+  return { root, run, runs, node: process.execPath };
 }
 
 test.each([
@@ -56,9 +54,13 @@ test.each([
   expect([await gate.testLong(checkout, [], {}), lines.at(-1)]).toEqual([code, last]);
 });
 
-test("a slow file that did not start in time is a failure with its name", async () => {
-  expect(await gate.testLong(checkoutWith(), ["./tests/b"], { minutes: "0" })).toBe(1);
-  expect(lines.slice(-2)).toEqual([`failed: ${b} did not start within 0 minutes`, "0 passed, 1 failed"]);
+test("--gate runs only the files of the gate, and their programs find the chosen Node", async () => {
+  const checkout = { ...checkoutWith({}, [a, stories]), node: "/other/node" };
+  const run = vi.spyOn(checkout, "run");
+  expect(await gate.testLong(checkout, [], { gate: true })).toBe(0);
+  const [command, args, { env }] = run.mock.lastCall;
+  expect([command, env.PATH.split(delimiter)[0]]).toEqual(["/other/node", "/other"]);
+  expect(args.filter((arg) => arg.endsWith(".test.ts"))).toEqual([stories]);
 });
 
 test("a soak continues with its seed, repeats only what has not passed, and is followed by one with a new seed", async () => {
@@ -103,6 +105,9 @@ test("in CI, each way in which vitest skips a test is a failure", async () => {
     test("late", ({ skip }) => skip());
     describe.runIf(false)("group", () => void test("early", () => {}));`,
   );
-  const run = (command, args, options) => runReally(command, args, { ...options, cwd: root });
-  expect([await gate.testLong({ root, run }, [], {}), lines.at(-1)]).toEqual([1, "1 passed, 2 failed"]);
+  const run = (command, args, options) => runReally(command, args, { ...options, cwd: root, capture: true });
+  expect([await gate.testLong({ root, run, node: process.execPath }, [], {}), lines.at(-1)]).toEqual([
+    1,
+    "1 passed, 2 failed",
+  ]);
 });

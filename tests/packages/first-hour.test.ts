@@ -21,13 +21,12 @@ describe.runIf(canHaveOwnNetwork)("the first hour", { timeout: 300_000 }, () => 
   let root = "";
   afterAll(() => scope.close());
 
-  // NODE_OPTIONS names a file that this root lacks.
   const inRoot = (line: string): string[] => [
     "chroot",
     root,
     "/bin/sh",
     "-c",
-    `unset NODE_OPTIONS; export PATH=/usr/local/bin:/bin HOME=/ ETCDCTL_DIAL_TIMEOUT=20s; ${line}`,
+    `export PATH=/usr/local/bin:/bin HOME=/ ETCDCTL_DIAL_TIMEOUT=20s; ${line}`,
   ];
   const spawn = (name: string, line: string) => machines[name].spawn(...inRoot(`exec ${line}`));
   async function said(name: string, line: string, exitCode = 0): Promise<string> {

@@ -1,5 +1,5 @@
-import { execFileSync } from "node:child_process";
 import { beforeAll, describe, expect, test } from "vitest";
+import { nodeOfVersion } from "../../scripts/gate/node-version.ts";
 import { cleanEnvironment, registryEnvironment, scaled, testSeed } from "../support/index.ts";
 import { runSimulator } from "./run-simulator.ts";
 
@@ -10,23 +10,6 @@ const perProcessMs = 300_000;
 
 /** The lines that show the trace of a seed. */
 const seedsOf = (lines: readonly string[]): string[] => lines.filter((line) => /^seed \d+: /.test(line));
-
-/** Downloads another version of Node as an npm package and returns its path. Without a network it returns undefined, except in CI. */
-function otherNode(version: string): string | undefined {
-  const args = ["--yes", "--loglevel=error", `--package=node@${version}`, "--", "node", "-p", "process.execPath"];
-  try {
-    const env = cleanEnvironment(registryEnvironment());
-    return execFileSync("npx", args, {
-      env,
-      encoding: "utf8",
-      timeout: 240_000,
-      stdio: ["ignore", "pipe", "pipe"],
-    }).trim();
-  } catch (error) {
-    if (process.env["CI"] === "true") throw error;
-    return undefined;
-  }
-}
 
 describe("the same seeds give the same traces", () => {
   let once: readonly string[] = [];
@@ -51,15 +34,11 @@ describe("the same seeds give the same traces", () => {
     );
   });
 
-  test.for(scaled(["24"], ["22", "24", "26"]))(
+  test.for(scaled([20, 24], [20, 22, 24, 26]))(
     "traces are the same on Node %s",
     { timeout: perProcessMs + 240_000 },
-    (version, { skip }) => {
-      const node = otherNode(version);
-      if (node === undefined) {
-        skip(`there is no Node ${version} here`);
-        return;
-      }
+    (version) => {
+      const node = nodeOfVersion(version, cleanEnvironment(registryEnvironment()));
       expect(seedsOf(runSimulator({ node, args: some, timeoutMs: perProcessMs }))).toEqual(once.slice(0, someSeeds));
     },
   );

@@ -1,6 +1,5 @@
 import { spawnSync } from "node:child_process";
 import { bundleProgram } from "../../scripts/lib/program.mjs";
-import { briefRunOptions } from "../support/brief-runs.ts";
 import { cleanEnvironment, repositoryRoot } from "../support/index.ts";
 
 const programs = {
@@ -39,13 +38,7 @@ export function runSimulator({
 }: SimulatorCommand): string[] {
   const { status, error, stdout, stderr } = spawnSync(
     node,
-    [
-      ...(node === process.execPath ? briefRunOptions : []),
-      ...flags,
-      "--enable-source-maps",
-      programs[program],
-      ...args,
-    ],
+    [...flags, "--enable-source-maps", programs[program], ...args],
     {
       cwd: repositoryRoot,
       env: cleanEnvironment(),

@@ -1,0 +1,31 @@
+name: tests
+
+on:
+  push:
+  schedule:
+    - cron: "17 2 * * *"
+
+permissions:
+  contents: read
+
+jobs:
+  tests:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    # The tests need the packages of Debian 12, and create network namespaces and containers.
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # The tests of upgrades build earlier releases.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+      - if: github.event_name == 'push'
+        run: .ci/run
+      - if: github.event_name == 'schedule'
+        run: .ci/install && npm run test:long

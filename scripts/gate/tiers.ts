@@ -1,0 +1,144 @@
+/** Assigns each test file to a tier. `npm test` runs `fast`, the gate adds `gate`, and `npm run test:long` runs `gate` and `long`. */
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+
+export type Tier = "fast" | "gate" | "long";
+
+/** Files and folders. The longest path that matches a file decides its tier. */
+export const tiers: Readonly<Record<Tier, readonly string[]>> = {
+  fast: [
+    "packages/",
+    "tests/console/server.test.ts",
+    "tests/e2e/other-cluster.test.ts",
+    "tests/gate/",
+    "tests/interop/clients/server-name.test.ts",
+    "tests/library/etcd3.test.ts",
+    "tests/mutants/",
+    "tests/releases/exports.test.ts",
+    "tests/robustness/",
+  ],
+  gate: [
+    "packages/backend/src/copy.test.ts",
+    "packages/backend/src/golden.test.ts",
+    "packages/backend/src/model.test.ts",
+    "packages/backend/src/page-checksum.test.ts",
+    "packages/backend/src/space.test.ts",
+    "packages/backup/src/restore/rebuild.test.ts",
+    "packages/cli/src/ctl/etcdctl.test.ts",
+    "packages/cli/src/ctl/key-pair.test.ts",
+    "packages/cli/src/doctor.test.ts",
+    "packages/cli/src/utl/offline.test.ts",
+    "packages/cli/src/utl/restore.test.ts",
+    "packages/client/src/membership/membership.test.ts",
+    "packages/crash/src/crash.test.ts",
+    "packages/crash/src/damage.test.ts",
+    "packages/member/src/first-start.test.ts",
+    "packages/member/src/golden-damage.test.ts",
+    "packages/member/src/running/identity/identity.test.ts",
+    "packages/member/src/running/leases/lessor.test.ts",
+    "packages/member/src/running/loop/rounds.test.ts",
+    "packages/member/src/running/loop/slow-database.test.ts",
+    "packages/member/src/running/member.test.ts",
+    "packages/member/src/running/membership/changes.test.ts",
+    "packages/member/src/running/membership/faults.test.ts",
+    "packages/member/src/running/membership/pending-voters.test.ts",
+    "packages/member/src/running/membership/updates.test.ts",
+    "packages/member/src/running/operations/operations.test.ts",
+    "packages/member/src/running/policy/policy.test.ts",
+    "packages/member/src/running/policy/vote-wait.test.ts",
+    "packages/member/src/running/snapshots/snapshot-install.test.ts",
+    "packages/mvcc/src/key-tree.test.ts",
+    "packages/peer/src/interop.test.ts",
+    "packages/platform/src/tls/tls.test.ts",
+    "packages/raft/src/codec/codec.test.ts",
+    "packages/raft/src/simulation.test.ts",
+    "packages/server/src/flags/typed-value.test.ts",
+    "packages/sim/src/scenarios/scenarios.test.ts",
+    "packages/sim/src/seed-run.test.ts",
+    "packages/sim/src/stories/stories.test.ts",
+    "packages/state/src/large-txn.test.ts",
+    "packages/state/src/leases.test.ts",
+    "packages/wal/src/crash.test.ts",
+    "packages/wal/src/damage.test.ts",
+    "packages/watch/src/watch-hub.test.ts",
+    "tests/backup/commands.test.ts",
+    "tests/backup/disagreements.test.ts",
+    "tests/bench/bench.test.ts",
+    "tests/e2e/absent-member.test.ts",
+    "tests/e2e/admission.test.ts",
+    "tests/e2e/failover.test.ts",
+    "tests/e2e/first-process.test.ts",
+    "tests/e2e/hash.test.ts",
+    "tests/e2e/hostile-peer.test.ts",
+    "tests/e2e/late-boot.test.ts",
+    "tests/e2e/membership.test.ts",
+    "tests/e2e/metric-values.test.ts",
+    "tests/e2e/one-line.test.ts",
+    "tests/e2e/service-manager.test.ts",
+    "tests/e2e/stopping.test.ts",
+    "tests/e2e/tls.test.ts",
+    "tests/e2e/wildcard-address.test.ts",
+    "tests/interop/clients/progress.test.ts",
+    "tests/interop/diff/auth-matrix.test.ts",
+    "tests/interop/diff/calls.test.ts",
+    "tests/interop/diff/compaction-hash.test.ts",
+    "tests/interop/diff/election.test.ts",
+    "tests/interop/diff/intended-differences.test.ts",
+    "tests/interop/diff/json-gateway.test.ts",
+    "tests/interop/diff/lease.test.ts",
+    "tests/interop/diff/observe.test.ts",
+    "tests/interop/diff/peer-leases.test.ts",
+    "tests/interop/diff/streams.test.ts",
+    "tests/interop/diff/through-proxy.test.ts",
+    "tests/interop/diff/watch-events.test.ts",
+    "tests/interop/diff/watch.test.ts",
+    "tests/interop/etcd/directories.test.ts",
+    "tests/interop/etcd/features.test.ts",
+    "tests/interop/etcd/mixed.test.ts",
+    "tests/interop/raft-oracle/raft-oracle.test.ts",
+    "tests/library/contract.test.ts",
+    "tests/packages/first-put.test.ts",
+    "tests/releases/client.test.ts",
+    "tests/releases/data.test.ts",
+    "tests/releases/secured-upgrade.test.ts",
+    "tests/seeds/seeds.test.ts",
+    "tests/seeds/stories.test.ts",
+  ],
+  long: [
+    "packages/api/src/planning/brute-force.test.ts",
+    "packages/member/src/golden.test.ts",
+    "packages/sim/src/faults/fault-kinds.test.ts",
+    "packages/wal/src/golden.test.ts",
+    "tests/",
+  ],
+};
+
+/** These files start Kubernetes or systemd, so no other file may run next to them. */
+export const needsWholeMachine = (file: string): boolean => file.startsWith("tests/containers/");
+
+function tierOf(file: string): string | undefined {
+  const rows = Object.entries(tiers).flatMap(([tier, paths]) => paths.map((path) => ({ tier, path })));
+  return rows.filter(({ path }) => file.startsWith(path)).sort((a, b) => b.path.length - a.path.length)[0]?.tier;
+}
+
+function testFilesIn(root: string, folder: string): string[] {
+  return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = `${folder}/${entry.name}`;
+    if (!entry.isDirectory()) return path.endsWith(".test.ts") ? [path] : [];
+    return entry.name === "node_modules" || entry.name === "dist" ? [] : testFilesIn(root, path);
+  });
+}
+
+/** Returns the sorted test files of these tiers, as paths from the root of the repository. */
+export function testFiles(root: string, ...wanted: readonly Tier[]): string[] {
+  const files = ["packages", "tests"].flatMap((folder) => testFilesIn(root, folder));
+  return files.filter((file) => wanted.some((tier) => tier === tierOf(file))).sort();
+}
+
+/** Returns the files whose path contains one of `filters`, or all if there is none. @throws RangeError for a typo. */
+export function matching(files: readonly string[], filters: readonly string[]): string[] {
+  const parts = filters.map((filter) => filter.replaceAll("\\", "/").replace(/^\.\//, ""));
+  const unused = parts.find((part) => !files.some((path) => path.includes(part)));
+  if (unused !== undefined) throw new RangeError(`no test file of this command has "${unused}" in its path`);
+  return files.filter((path) => parts.length === 0 || parts.some((part) => path.includes(part)));
+}
