@@ -24,6 +24,8 @@ export function compareMinor(a: Version, b: Version): number {
 /** The newest cluster version whose log entries and files Quorate can read. */
 export const newestClusterVersion: Version = { major: 3, minor: 7, patch: 0 };
 
+export const newestVersionText: string = `this release supports the cluster versions of etcd up to ${newestClusterVersion.major}.${newestClusterVersion.minor}`;
+
 /**
  * The oldest target of a downgrade. Members of etcd 3.5 crash when a downgrade to 3.4 begins, and those of etcd 3.4 crash
  * when they read the request for it.

@@ -189,3 +189,20 @@ test("an inspection counts the leases of a backup, and neither it nor a restore 
     if (type === "return") expect(() => value.readAt(new Uint8Array(1), 0), value.path).toThrow(DiskError);
   }
 });
+
+test.each([
+  ["cluster", "clusterVersion"],
+  ["meta", "storageVersion"],
+])("a restore accepts 3.7 in the row %s/%s, refuses 3.8, and then leaves no file", async (bucket, row) => {
+  const machineAt = async (version: string) => {
+    const changed = await changedDatabase(source, database, (batch) =>
+      batch.put(utf8Encode(bucket), utf8Encode(row), utf8Encode(version)),
+    );
+    return machineWith(withChecksum(changed));
+  };
+  await (await machineAt("3.7.0")).restore();
+  const { clock, disk, ports, restore } = await machineAt("3.8.0");
+  await expect(restore()).rejects.toThrow("3.8.0, which is too new");
+  await expect(clock.finish(inspectBackup("/backup.db", ports))).rejects.toThrow(RestoreError);
+  expect(disk.list("/")).toEqual(["backup.db"]);
+});

@@ -23,7 +23,17 @@ import {
 } from "@quorate/base";
 import { bumpRevision } from "@quorate/mvcc";
 import type { Snapshot } from "@quorate/raft";
-import { Alarms, AppliedState, encodeV2Store, Membership, usesAuthentication } from "@quorate/state";
+import {
+  Alarms,
+  AppliedState,
+  encodeV2Store,
+  Membership,
+  newestVersionText,
+  parseVersion,
+  type Tables,
+  understands,
+  usesAuthentication,
+} from "@quorate/state";
 import { Snapshotter, Wal } from "@quorate/wal";
 import type { Sha256 } from "../options.ts";
 import { newestRevision, readOnlyTablesOf, rowsOf, tablesOf } from "./database.ts";
@@ -121,15 +131,27 @@ export function verifyBackup(backupPath: string, ports: RestorePorts): void {
   while (chunks.next().done !== true);
 }
 
+/** @throws RestoreError if no member of this release could serve the database. */
+function checkVersion(tables: Tables): void {
+  for (const text of [new Membership(tables, 0).clusterVersion, new AppliedState(tables.meta).storageVersion]) {
+    const version = parseVersion(text);
+    if (version !== undefined && !understands(version))
+      throw new RestoreError(
+        `the backup has the version ${text}, which is too new: ${newestVersionText}; restore it with etcd, or downgrade its cluster and save another backup`,
+      );
+  }
+}
+
 /**
  * Reads what a backup contains, without its keys.
  *
- * @throws CorruptError for a damaged database, DiskError.
+ * @throws RestoreError if its version is too new, CorruptError for a damaged database, DiskError.
  */
 export async function inspectBackup(backupPath: string, ports: RestorePorts): Promise<BackupContent> {
   const backend = await openOffline(backupPath, true, ports);
   const tx = backend.read();
   try {
+    checkVersion(readOnlyTablesOf(backend));
     const alarms: AlarmMember[] = [];
     tx.range(utf8Encode("alarm"), emptyBytes, undefined, (key) => void alarms.push(decodeAlarmMember(key.slice())));
     return {
@@ -283,6 +305,7 @@ async function rewriteDatabase(
   const backend = await openOffline(path, false, ports);
   try {
     const tables = tablesOf(backend);
+    checkVersion(tables);
     const membership = new Membership(tables, 0);
     runAtOnce(membership.load());
     membership.startOver(cluster.members);
