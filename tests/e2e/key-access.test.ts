@@ -1,4 +1,5 @@
 /** Limits and takes back the access that a cluster key has given, by following what the commands print. */
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { freePort, ownBinary, Scope, type ServerMember, waitFor } from "../support/index.ts";
@@ -27,6 +28,7 @@ describe.skipIf(process.platform === "win32")("the cluster key", { timeout: 240_
   beforeAll(async () => {
     cluster = await KeyCluster.found(scope, ["quorate", "quorate", "quorate"]);
     [m1, m2, m3] = cluster.servers.members;
+    await cluster.run("cp cluster.pem first.pem");
   }, 180_000);
 
   test("the commands that issue and doctor print limit a user to its keys", async () => {
@@ -81,6 +83,31 @@ describe.skipIf(process.platform === "win32")("the cluster key", { timeout: 240_
     await watcher.kill();
   });
 
+  test.each(["kept", "lost"])(
+    "a machine with the first copy of the key and %s data waits for the file",
+    async (data) => {
+      await m3.stop();
+      if (data === "lost") rmSync(m3.dataDir, { recursive: true });
+      await cluster.run("cp first.pem m3.pem");
+      const advice = /lacks the revocation.*? of the member (\w+) to (\S+) on this machine/;
+      const [, source, file] = await m3.start().waitForOutput(advice, patient.timeoutMs);
+      await fails("--credentials app-credentials put app/k revoked", m3);
+      await cluster.run(`cp ${source}.pem ${file}`);
+      await m3.process.waitForOutput(/ready to serve client requests/, patient.timeoutMs);
+      await waitFor("three voters", () => cluster.run(`${root} doctor`), patient);
+    },
+  );
+
+  test("doctor's advice merges the revocations of two files", async () => {
+    await cluster.run("quorateutl cluster-key revoke m1.pem --user one");
+    await key("revoke", "--user two");
+    await cluster.distribute([m2, m3]);
+    const [{ steps }] = await findings("revocation-missing");
+    await cluster.run(steps[0].command.replace("OTHER", "m1.pem").replace("FILE", "cluster.pem"));
+    await cluster.distribute();
+    expect(await findings("revocation-missing")).toEqual([]);
+  });
+
   test("the step drop cuts off a member with only the old key, and doctor's advice brings it back", async () => {
     for (const step of ["trust", "sign"]) {
       await key("rotate", `--step ${step}`);
@@ -124,6 +151,9 @@ describe.skipIf(process.platform === "win32")("the cluster key", { timeout: 240_
     const [{ title, evidence }] = await findings("cluster-key-rotation");
     expect(title).toMatch(/but the user "job" used the old one \w+ ago/);
     expect(evidence.join()).toMatch(/"job" last used the old generation \w+ ago, from 127.0.0.1 at m/);
+    await key("revoke", "--user job");
+    await cluster.distribute();
+    expect((await findings("cluster-key-rotation"))[0].evidence.join()).not.toContain('"job"');
   });
 
   test("each command that removes a member says that its machine still has the key", async () => {

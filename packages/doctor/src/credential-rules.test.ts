@@ -21,7 +21,7 @@ test.each([
   [
     "the members have different revocations",
     { all: revoking("a"), m2: revoking("b") },
-    ["m1", "m2", "m3"].map((name) => lacks(name, name === "m2" ? "a" : "b", "No file has all…")),
+    ["m1", "m2", "m3"].map((name) => lacks(name, name === "m2" ? "a" : "b", "$ sed…")),
   ],
   ["an earlier release lacks all revocations", { all: revoking("a"), m3: { clusterKey: undefined } }, unable],
   ["etcd lacks all revocations", { all: revoking("a"), m3: { isQuorate: false } }, unable],

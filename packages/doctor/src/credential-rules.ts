@@ -26,7 +26,8 @@ export function revocationFindings({ look }: Case, own: readonly string[]): Find
     if (missing.length === 0) return [];
     const copy = { text: "Copy the newest file of the cluster key to it. Then run doctor again.", on: label };
     const merge = {
-      text: "No file has all revocations. Repeat them in one file, copy it to every member, and restart the members in turn.",
+      text: "No file has all revocations. Append those of each OTHER file to one FILE, and copy that to every member.",
+      command: "sed -n '/BEGIN QUORATE REVOCATIONS/,/END QUORATE REVOCATIONS/p' OTHER >> FILE",
     };
     const upgrade = [
       {

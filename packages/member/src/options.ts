@@ -101,6 +101,8 @@ export interface MemberOptions {
   readonly requiresCertificates?: boolean;
   /** The names in its certificates for the peer port, as `PeerCaller` has them. */
   readonly certificateNames?: readonly string[] | undefined;
+  /** Set with `--cluster-key`. The file can change while the machine runs. */
+  readonly clusterKey?: { readonly file: string; trust(): KeyTrust } | undefined;
   /** What this member is while it has no vote. Undefined with etcd's flags, where the policy leaves it alone. */
   readonly reserve?: Reserve | undefined;
   /** Defragments the database when that pays, and ends the alarm NOSPACE when all members have room. */
@@ -202,6 +204,8 @@ export interface Joiner {
   apply(machine: {
     readonly token: string;
     checkItself(): Promise<void>;
+    /** Returns why the cluster version is unknown, if it is. @throws BootError if it is too new. */
+    checkVersion(members: readonly RemoteMember[]): Promise<string | undefined>;
   }): Promise<(RemoteCluster & { readonly memberId: MemberId }) | { readonly waitsFor: string }>;
   /** Returns the members, for a log that has no entries yet. */
   members(): Promise<readonly RemoteMember[]>;
@@ -321,3 +325,6 @@ export interface PromoteAnswer {
 export type PeerCaller =
   | { readonly kind: "anonymous" | "member" }
   | { readonly kind: "client"; readonly name: string; readonly isRevoked: boolean };
+
+/** The generations of a cluster key, oldest first. A revocation also counts for the generations before its own. */
+export type KeyTrust = readonly { readonly fingerprint: string; readonly revocations: readonly string[] }[];

@@ -10,6 +10,7 @@ import {
 } from "@quorate/base";
 import { logWhenFull } from "@quorate/calls";
 import {
+  awaitCurrentKey,
   checkRunsOnce,
   type ClusterDirectory,
   Member,
@@ -333,14 +334,17 @@ export class QuorateServer {
       ? await (await import("./discovery/discover.ts")).discover(config, ports.directory, logger)
       : config;
     const access = new PortAccess(config, tls);
-    const options = { ...memberOptions(complete, ports.disk), ...access.terms, ...around.once };
+    const options = { ...memberOptions(complete, ports.disk), ...access.terms, clusterKey: tls.ring, ...around.once };
     const joiner = joining?.joiner?.({ config, logger });
     const storage = await openMember(options, { ...ports, logger, ...(joiner && { joiner }) });
     try {
       checkTokens(jwt, storage.machine.auth, logger);
       const quiet = { ...ports, directory: createDirectory(scheduler, silentLogger, dial) };
       // This process has just run the member, and the lost ones would only delay it.
-      if (options.isRecovering !== true) await checkRunsOnce(options, quiet, storage);
+      if (options.isRecovering !== true) {
+        await awaitCurrentKey(options, quiet, storage);
+        await checkRunsOnce(options, quiet, storage);
+      }
       await defragmentAtStart(storage, logger, config.bootstrapDefragThresholdMegabytes);
       if (config.featureGates.InitialCorruptCheck && !isNew) await checkInitialData(storage, logger, dial);
     } catch (error) {

@@ -1,6 +1,6 @@
 /** What a machine says about itself on its peer port. `quorate start`, `init` and `recover` decide by these reports. */
 import { type Deadlines, type MemberId, noMember } from "@quorate/base";
-import type { RemoteCluster, RemoteMember } from "../options.ts";
+import type { KeyTrust, RemoteCluster, RemoteMember } from "../options.ts";
 import type { Fields } from "../records/fields.ts";
 import { type Card, readCard } from "./card.ts";
 import { type Pledge, readPledge } from "./founding.ts";
@@ -60,6 +60,8 @@ export interface MemberReport {
   /** Empty in the answer to a member. */
   readonly opposites: readonly Opposite[];
   readonly compactRevision: number;
+  /** Undefined unless the question asks for it, without a cluster key, and for releases up to 0.3.0. */
+  readonly trust?: KeyTrust | undefined;
 }
 
 export type Report =
@@ -79,6 +81,8 @@ export interface Question {
   readonly from?: readonly string[];
   /** A member with a leader first lets a quorum confirm it. */
   readonly confirm?: boolean;
+  /** Asks what its cluster key trusts. */
+  readonly trust?: boolean;
   /** Asks for the stake. */
   readonly against?: Card;
   /** Set by the member `against`: the members of another side that it has just heard. */
@@ -106,6 +110,9 @@ export function readReport(f: Fields): WaitingReport | MemberReport {
       stake: f.optional("stake", readStake),
       opposites: f.has("opposites") ? f.objects("opposites", readOpposite) : [],
       compactRevision: f.has("compactRevision") ? f.count("compactRevision") : 0,
+      trust: f.has("trust")
+        ? f.objects("trust", (one) => ({ fingerprint: one.text("fingerprint"), revocations: one.texts("revocations") }))
+        : undefined,
     };
   }
   return {

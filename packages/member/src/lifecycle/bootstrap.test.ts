@@ -3,8 +3,9 @@ import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import type { BootstrapPlan } from "../data-dir/first-log.ts";
 import type { ClusterDirectory, MemberOptions, RemoteCluster, RemoteMember } from "../options.ts";
-import { planFirstStart } from "./first-start.ts";
+import { findPlace, planFirstStart } from "./first-start.ts";
 import { startPortsOf } from "./start-ports.ts";
+import { emptyDirectory, WaitingMachine } from "./waiting-machine.ts";
 
 const urlOf = (name: string): string => `http://${name}:2380`;
 
@@ -144,3 +145,32 @@ describe("joining an existing cluster", () => {
     expect(messageOf(plan)).toMatch(/cannot fetch cluster info from peer urls: .*http:..m1:2380: connection refused/);
   });
 });
+
+test.each([
+  ["m1 m3", "3.7.0", "join"],
+  ["m1 m3", "3.8.0", "it runs 3.8.0"],
+  ["m1", "3.8.0", "it runs 3.8.0"],
+])(
+  "quorate start of m3 meets etcd with the members %s, which tells its version %s late: %s",
+  async (names, version, expected) => {
+    const clock = new VirtualClock();
+    const directory = {
+      identity: async () => answered({ status: 404, body: "" }),
+      members: async () => answered(view(names.split(" "), ["m1"])),
+      versions: async () => answered({ cluster: clock.nowMs() < 3000 ? "not_decided" : version }),
+    };
+    const options = { name: "m3", dataDir: "/data", advertisePeerUrls: [urlOf("m3")], electionMs: 1000 };
+    const peers = { contacts: async () => [urlOf("m1")] };
+    const ports = startPortsOf(options, {
+      clock,
+      directory,
+      peers,
+      disk: new MemoryDisk(),
+      logger: silentLogger,
+      random: new SeededRandom(1),
+    });
+    ports.disk.makeDirectory("/data/member");
+    const machine = new WaitingMachine(options, ports, { ...emptyDirectory, hasChanged: () => false });
+    expect(await clock.finish(findPlace(options, ports, machine).then(({ kind }) => kind, String))).toContain(expected);
+  },
+);

@@ -11,7 +11,7 @@ import {
   type Wait,
   whyUnanswered,
 } from "@quorate/base";
-import { compareMinor, parseVersion, understands } from "@quorate/state";
+import { compareMinor, newestVersionText, parseVersion, understands } from "@quorate/state";
 import { BootError } from "../data-dir/boot-error.ts";
 import { type BootstrapPlan, newCluster } from "../data-dir/first-log.ts";
 import type { ClusterDirectory, MemberOptions, RemoteCluster, RemoteMember } from "../options.ts";
@@ -258,7 +258,8 @@ async function tryJoin(options: MemberOptions, ports: StartPorts): Promise<Boots
         `start with --rejoin, or remove it with 'member remove ${hexId(self.id)}' and add it again`,
     );
   }
-  if (!(await hasClusterVersion(options, ports, remote, self.id))) return undefined;
+  const others = remote.members.filter(({ id }) => id !== self.id);
+  if (!(await hasClusterVersion(options, ports, others))) return undefined;
   const learners = remote.members.filter((member) => member.isLearner).length;
   if (learners > options.learnersMax && !(await hasSameLearnersMax(options, ports, remote, self.id))) {
     throw new BootError(`the cluster has ${learners} learners, more than --max-learners=${options.learnersMax}`);
@@ -320,14 +321,12 @@ async function matchMembers(options: MemberOptions, ports: StartPorts, remote: R
 }
 
 /** @throws BootError if this member cannot run with that version. */
-async function hasClusterVersion(
+export async function hasClusterVersion(
   options: MemberOptions,
   ports: StartPorts,
-  remote: RemoteCluster,
-  self: MemberId,
+  others: readonly RemoteMember[],
 ): Promise<boolean> {
   let known = 0;
-  const others = remote.members.filter(({ id }) => id !== self);
   for (const result of await Promise.all(others.map(({ peerUrls }) => ports.machines.versions(peerUrls)))) {
     const text = result.kind === "answer" ? result.value.cluster : "";
     const cluster = parseVersion(text);
@@ -335,7 +334,7 @@ async function hasClusterVersion(
     known += 1;
     if (compareMinor(cluster, minVersion) < 0 || !understands(cluster)) {
       throw new BootError(
-        `incompatible with current running cluster: it runs ${text}, this member is ${options.serverVersion}`,
+        `incompatible with current running cluster: it runs ${text}, this member is ${options.serverVersion}; ${newestVersionText}`,
       );
     }
   }

@@ -136,9 +136,13 @@ async function act(
       if (self !== undefined) return { kind: "new", memberId: self.id, clusterId, members };
       throw new BootError(`quorate init has met --data-dir ${options.dataDir} under another name; correct --name`);
     }
-    case "enter":
-      return joinPlan(action.cluster, action.id);
+    case "enter": {
+      const reason = await machine.checkVersion(action.cluster.members);
+      return reason === undefined ? joinPlan(action.cluster, action.id) : { kind: "wait", reason };
+    }
     case "await":
+      // The advice would add a member that can never start.
+      if (action.need.kind === "own-member") await machine.checkVersion(action.need.members);
       if (action.need.kind === "quorum" && facts.line === "start" && facts.condition === "damaged")
         return { kind: "wait", reason: `${damageText(options)} ${waitingText(options, action.need, facts.reports)}` };
       return { kind: "wait", reason: waitingText(options, action.need, facts.line === "start" ? facts.reports : []) };

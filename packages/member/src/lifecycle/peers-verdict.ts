@@ -3,9 +3,10 @@ import type { MemberId } from "@quorate/base";
 import type { Card } from "../asking/card.ts";
 import { clusterOf, type Pledge } from "../asking/founding.ts";
 import { type At, clustersIn, type Condition, isLed, ofKind, type SeenCluster } from "../asking/reports.ts";
-import type { RemoteCluster } from "../options.ts";
+import type { KeyTrust, RemoteCluster } from "../options.ts";
 import { areOpposed, fateOf, hasStake } from "../running/identity/sides-verdict.ts";
 import { withoutNeighbours } from "./belonging.ts";
+import { findOutdatedKey, type OutdatedKey } from "./outdated-key.ts";
 
 /** The facts of a machine whose directory runs no member. */
 export interface PeersFacts {
@@ -26,12 +27,16 @@ export interface PeersFacts {
   readonly isInitActive: boolean;
   /** Why no further directory can be set aside. */
   readonly asideObstacle: string | undefined;
+  /** Undefined without a cluster key. */
+  readonly trust: KeyTrust | undefined;
   /** Of the other machines. */
   readonly reports: readonly At[];
 }
 
 export type Need =
-  | { readonly kind: "init" | "quorum" | "own-member" | "operator" | "answer" | "salvage" }
+  | OutdatedKey
+  | { readonly kind: "own-member"; readonly members: RemoteCluster["members"] }
+  | { readonly kind: "init" | "quorum" | "operator" | "answer" | "salvage" }
   | { readonly kind: "one-cluster"; readonly clusters: readonly SeenCluster[] };
 
 export type PeersAction =
@@ -67,7 +72,7 @@ function placeAmongForeign({ peerUrls, condition }: PeersFacts, reports: readonl
   const { cluster, self } = places.find((place) => place.self !== undefined) ?? {};
   const isNew = places.every((place) => (place.self?.name ?? "") === "");
   if (cluster === undefined || self === undefined || !isNew || condition !== "empty")
-    return awaiting({ kind: "own-member" });
+    return awaiting({ kind: "own-member", members: places[0]?.cluster.members ?? [] });
   return { kind: "enter", cluster, id: self.id };
 }
 
@@ -113,5 +118,7 @@ export function decideWithPeers(facts: PeersFacts): PeersAction {
   if (removed?.clusterId === card.clusterId && areOpposed(removed, card) && hasStake(removed, card))
     return awaiting({ kind: "salvage" });
   if (condition !== "empty" && asideObstacle !== undefined) return { kind: "stop", why: asideObstacle };
+  const outdated = findOutdatedKey(facts.trust ?? [], members);
+  if (outdated !== undefined) return awaiting(outdated);
   return { kind: "ask-leader", urls: [decider.url] };
 }

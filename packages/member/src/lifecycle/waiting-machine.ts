@@ -10,9 +10,10 @@ import { type At, callersMax, type Condition, type WaitingReport } from "../aski
 import { survey } from "../asking/survey.ts";
 import type { EndedMark } from "../data-dir/ended-mark.ts";
 import { whyNotAside } from "../data-dir/removing.ts";
-import type { LeaseAnswer, MemberOptions, PeersPort, WaitingHost } from "../options.ts";
+import type { LeaseAnswer, MemberOptions, PeersPort, RemoteMember, WaitingHost } from "../options.ts";
 import { Fields, toJson } from "../records/fields.ts";
 import { isAtOneOf } from "./belonging.ts";
+import { hasClusterVersion } from "./bootstrap.ts";
 import type { PeersFacts } from "./peers-verdict.ts";
 import { Pledges } from "./pledges.ts";
 import type { StartPorts } from "./start-ports.ts";
@@ -102,6 +103,14 @@ export class WaitingMachine implements WaitingHost {
     if (why !== "") throw unreachable([{ why: `This machine cannot reach ${why}`, isLate }]);
   }
 
+  /** Returns why the cluster version is unknown, if it is. @throws BootError if it is too new. */
+  async checkVersion(members: readonly RemoteMember[]): Promise<string | undefined> {
+    const started = members.filter(({ name }) => name !== "");
+    if (await hasClusterVersion(this.#options, this.#ports, started)) return undefined;
+    const urls = started.flatMap(({ peerUrls }) => peerUrls).join(", ");
+    return `No member has told the cluster version at ${urls}. Check that this machine reaches these URLs, and its TLS flags for peers.`;
+  }
+
   /** Ends a wait early, with undefined, when `quorate init` has decided. */
   #unlessDecided<T>(wait: () => Promise<T>): Promise<T | undefined> {
     const { pledges } = this;
@@ -117,7 +126,7 @@ export class WaitingMachine implements WaitingHost {
     this.#contacts = listed.filter((url) => !this.#misleading.includes(url));
     const founders = this.pledges?.pledge?.founders.flatMap(({ peerUrls }) => peerUrls) ?? [];
     const urls = [...listed, ...this.#callers, ...founders];
-    const reports = await survey(this.#ports.machines, urls, { applicant: this.applicant });
+    const reports = await survey(this.#ports.machines, urls, { applicant: this.applicant, trust: true });
     const strangers = reports.filter((one) =>
       isOfOtherService(this.#options.advertisePeerUrls, peers.hosts ?? [], one),
     );
@@ -140,6 +149,7 @@ export class WaitingMachine implements WaitingHost {
       pledge: this.pledges?.pledge,
       isInitActive: this.pledges?.isActive === true,
       asideObstacle: whyNotAside(this.#ports.disk, this.#options.dataDir),
+      trust: this.#options.clusterKey?.trust(),
       reports,
     };
   }

@@ -3,6 +3,7 @@ import { podAt, shellCommand } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { MemberOptions } from "../options.ts";
 import { formerCluster } from "./belonging.ts";
+import { outdatedKeyText } from "./outdated-key.ts";
 import type { Need } from "./peers-verdict.ts";
 import { type At, ofKind, type SeenCluster } from "../asking/reports.ts";
 
@@ -26,13 +27,16 @@ function noClusterText(peerUrls: readonly string[], reports: readonly At[]): str
   return "No contact knows a cluster. If this machine has data on a volume, mount it. If its cluster runs elsewhere, add a member to --peers. To found a new cluster, run `quorate init` once, with the same --peers.";
 }
 
-function needText({ name, advertisePeerUrls }: MemberOptions, need: Need, reports: readonly At[]): string {
+function needText(options: MemberOptions, need: Need, reports: readonly At[]): string {
+  const { name, advertisePeerUrls } = options;
   const urls = advertisePeerUrls.join();
   switch (need.kind) {
     case "init":
       return noClusterText(advertisePeerUrls, reports);
     case "quorum":
       return "No contact has a quorum. Start the missing members. If they are lost for good, run `quorate recover` with the same --peers.";
+    case "newer-key":
+      return outdatedKeyText(options, need);
     case "answer":
       return "It asks the other side of its cluster for a place.";
     case "salvage":

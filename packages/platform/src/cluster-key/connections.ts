@@ -4,7 +4,7 @@ import { plainAddress } from "@quorate/base";
 import { dismiss } from "../tls/dismissal.ts";
 import type { SecureConnection } from "../tls/policy.ts";
 import { type ClusterKey, fingerprintOf, type Generation, hasSigned, type Side } from "./key-file.ts";
-import { userOf } from "./revocations.ts";
+import { toRevocable } from "./revocations.ts";
 import { certificateRefusal } from "./trust.ts";
 import { Uses } from "./uses.ts";
 
@@ -46,7 +46,11 @@ export class Connections {
     this.#open.add(link);
     const isClient = side === "clients" && generation !== undefined;
     const endUse = isClient
-      ? this.uses.begin(fingerprintOf(generation), userOf(certificate), plainAddress(socket.remoteAddress ?? ""))
+      ? this.uses.begin(
+          fingerprintOf(generation),
+          toRevocable(certificate, true),
+          plainAddress(socket.remoteAddress ?? ""),
+        )
       : undefined;
     socket.once("close", () => {
       this.#open.delete(link);

@@ -6,7 +6,7 @@ import { Connections } from "./connections.ts";
 import { keyPolicy, type Machine, materialFor } from "./credentials.ts";
 import { followFile } from "./following.ts";
 import { type ClusterKey, exposureOf, fingerprintOf, readClusterKey, revocationsOf, type Side } from "./key-file.ts";
-import { revocationText, withoutPassword } from "./revocations.ts";
+import { revocationText } from "./revocations.ts";
 import { changeRefusal } from "./trust.ts";
 import type { Use } from "./uses.ts";
 
@@ -76,7 +76,7 @@ export class KeyRing {
   generations(): GenerationInUse[] {
     return this.#loaded.key.map((generation, at) => {
       const fingerprint = fingerprintOf(generation);
-      const uses = this.#connections.uses.of(fingerprint).map((use) => ({ ...use, user: withoutPassword(use.user) }));
+      const uses = this.#connections.uses.of(fingerprint, revocationsOf(this.#loaded.key));
       const clients = uses.reduce((sum, { connections }) => sum + connections, 0);
       return { number: generation.number, fingerprint, signs: at === 0, clients, uses };
     });
@@ -89,6 +89,17 @@ export class KeyRing {
 
   revocations(): string[] {
     return revocationsOf(this.#loaded.key).map(revocationText);
+  }
+
+  get file(): string {
+    return this.#machine.file;
+  }
+
+  /** Returns the generations, oldest first, for a comparison with the key of another machine. */
+  trust(): { fingerprint: string; revocations: string[] }[] {
+    return this.#loaded.key
+      .toSorted((a, b) => a.number - b.number)
+      .map((one) => ({ fingerprint: fingerprintOf(one), revocations: one.revocations.map(revocationText) }));
   }
 
   async #reload(): Promise<void> {

@@ -30,10 +30,10 @@ export const certificateRevocation = ({ serialNumber }: X509Certificate): Revoca
 /** Empty for none. As in Go, the last common name counts. */
 export const userOf = (certificate: X509Certificate): string => subjectValues(certificate, "CN").at(-1) ?? "";
 
-/** Earlier releases have put `name:password` into a certificate. */
+/** A name with a colon may be a mistaken `name:password`. */
 export const withoutPassword = (user: string): string => user.replace(/:.*/s, ":***");
 
-/** Doctor compares these texts between members, so they must stay the same in all releases. */
+/** Doctor and starting machines compare these texts, so they must stay the same in all releases. */
 export const revocationText = ({ id, user }: Revocation): string =>
   user === undefined ? `the certificate ${id}` : `the user ${JSON.stringify(withoutPassword(user))} (${id})`;
 
@@ -43,15 +43,21 @@ const markOf = ({ id }: Revocation): string => `after revocation ${id}`;
 export const marksFor = (all: readonly Revocation[], user: string): string[] =>
   all.filter((one) => one.user === user).map(markOf);
 
-/** @param isClient false for a member, whose name is no user. */
-export function revocationOf(
-  all: readonly Revocation[],
-  certificate: X509Certificate,
-  isClient: boolean,
-): Revocation | undefined {
-  if (all.length === 0) return undefined;
-  const [{ id }, user] = [certificateRevocation(certificate), isClient ? userOf(certificate) : undefined];
-  const marks = subjectValues(certificate, "OU");
+/** The parts of a certificate that decide whether it is revoked. */
+export interface Revocable {
+  readonly id: string;
+  /** Undefined for a member, whose name is no user. */
+  readonly user: string | undefined;
+  readonly marks: readonly string[];
+}
+
+export const toRevocable = (certificate: X509Certificate, isClient: boolean): Revocable => ({
+  id: certificateRevocation(certificate).id,
+  user: isClient ? userOf(certificate) : undefined,
+  marks: subjectValues(certificate, "OU"),
+});
+
+export function revocationOf(all: readonly Revocation[], { id, user, marks }: Revocable): Revocation | undefined {
   return all.find((one) =>
     one.user === undefined ? one.id === id : one.user === user && !marks.includes(markOf(one)),
   );

@@ -7,6 +7,7 @@ import {
   clientCredentials,
   clusterKeyText,
   createGeneration,
+  fingerprintOf,
   memberCredentials,
   parseClusterKey,
   revocationsOf,
@@ -123,9 +124,9 @@ test("a handshake of the old generation that ends after the step drop gives no c
 test("a member remembers the end of each user's last connection, for 1,000 users", () => {
   let nowMs = 5;
   const uses = new Uses(() => nowMs);
-  uses.begin("g", "open", "a");
+  uses.begin("g", { user: "open" }, "a");
   for (let at = 0; at < 1000; at++) {
-    const end = uses.begin("g", `user${at}`, "b");
+    const end = uses.begin("g", { user: `user${at}` }, "b");
     nowMs += 1;
     end();
   }
@@ -135,4 +136,18 @@ test("a member remembers the end of each user's last connection, for 1,000 users
     { user: "open", address: "a", connections: 1, agoMs: 0 },
     { user: "user1", address: "b", connections: 0, agoMs: 998 },
   ]);
+});
+
+test.each([
+  ["first other", "plain", "app app2"],
+  ["first sibling other", "once", "app2"],
+  ["second first", "once", "app"],
+  ["first", "single", ""],
+  ["sibling first", "single", "app"],
+])("after connections with [%s], the key %s counts the users [%s]", (names, key, expected) => {
+  const connections = new Connections();
+  for (const name of names.split(" "))
+    connections.add({ socket: new Socket(), certificate: certificates[name] }, "clients", plain, plain);
+  const uses = connections.uses.of(fingerprintOf(plain[0]), revocationsOf(keys[key]));
+  expect(uses.map(({ user }) => user).join(" ")).toBe(expected);
 });

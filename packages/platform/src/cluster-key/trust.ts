@@ -3,7 +3,7 @@ import type { X509Certificate } from "node:crypto";
 import { subjectValues } from "../tls/names.ts";
 import { holderOrganization } from "./certificates.ts";
 import { type ClusterKey, fingerprintOf, revocationsOf, type Side } from "./key-file.ts";
-import { revocationOf, revocationText } from "./revocations.ts";
+import { revocationOf, revocationText, toRevocable } from "./revocations.ts";
 
 const serverAuth = "1.3.6.1.5.5.7.3.1";
 
@@ -16,7 +16,8 @@ export function certificateRefusal(key: ClusterKey, side: Side, certificate: X50
   // The names of authorities from another tool may not show that they are swapped.
   if (side === "members" && isOfClient(certificate))
     return "this is the certificate of a client; the authorities in one copy of the cluster key are in the wrong order";
-  const revocation = revocationOf(revocationsOf(key), certificate, side === "clients");
+  const all = revocationsOf(key);
+  const revocation = all.length === 0 ? undefined : revocationOf(all, toRevocable(certificate, side === "clients"));
   return revocation && `the certificate is revoked: the cluster key revokes ${revocationText(revocation)}`;
 }
 

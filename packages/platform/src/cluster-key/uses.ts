@@ -1,7 +1,10 @@
 /** Remembers when each user has last used each generation of the cluster key. */
+import { type Revocable, type Revocation, revocationOf } from "./revocations.ts";
 
 /** For each generation. Above this, the user who has been away for the longest time is forgotten. */
 const usersMax = 1000;
+/** For each user. */
+const certificatesMax = 16;
 
 export interface Use {
   /** Empty for credentials without one. */
@@ -14,6 +17,8 @@ export interface Use {
 }
 
 interface Entry {
+  /** The latest ones with which the user has connected. */
+  certificates: readonly Revocable[];
   address: string;
   connections: number;
   endedMs: number;
@@ -36,9 +41,12 @@ export class Uses {
   }
 
   /** Counts a connection until the result is called. */
-  begin(fingerprint: string, user: string, address: string): () => void {
+  begin(fingerprint: string, certificate: Revocable, address: string): () => void {
+    const { user = "" } = certificate;
     const users = this.#entries.get(fingerprint) ?? new Map<string, Entry>();
-    const entry = users.get(user) ?? { address, connections: 0, endedMs: 0 };
+    const entry = users.get(user) ?? { certificates: [], address, connections: 0, endedMs: 0 };
+    const others = entry.certificates.filter(({ id }) => id !== certificate.id);
+    entry.certificates = [...others, certificate].slice(-certificatesMax);
     entry.address = address;
     entry.connections += 1;
     this.#entries.set(fingerprint, users.set(user, entry));
@@ -55,8 +63,12 @@ export class Uses {
     };
   }
 
-  of(fingerprint: string): Use[] {
-    return [...(this.#entries.get(fingerprint) ?? [])].map(([user, { address, connections, endedMs }]) => ({
+  /** Leaves out each user whose certificates are all revoked. */
+  of(fingerprint: string, revocations: readonly Revocation[] = []): Use[] {
+    const valid = [...(this.#entries.get(fingerprint) ?? [])].filter(([, { certificates }]) =>
+      certificates.some((one) => revocationOf(revocations, one) === undefined),
+    );
+    return valid.map(([user, { address, connections, endedMs }]) => ({
       user,
       address,
       connections,

@@ -148,6 +148,8 @@ export class ClusterJoiner implements ServerJoiner {
     try {
       this.#answeredMs ??= await client.clusterStatus().then(() => performance.now());
       if (!this.#isReached) await this.#proveReachable(client, machine);
+      const waitsFor = await machine.checkVersion((await client.clusterStatus()).members.map(toRemote));
+      if (waitsFor !== undefined) return { waitsFor };
       const admission = await this.#attempt(client);
       this.#client = undefined;
       return admission;

@@ -16,8 +16,15 @@ export function keyStatus(ring: KeyRing, { machine: { auth } }: Member, who: Req
   };
   if (auth.checkAdmin(who) !== undefined) return { ...forAll, uses: [], watchedMs: 0 };
   const isRoot = (user: string): boolean => user === "root" || auth.users.get(user)?.roles.includes("root") === true;
+  // `app:secret` may have the password of a user, but `system:node:a` is only a name.
+  const shown = (user: string): string => {
+    const [name = ""] = user.split(":");
+    return auth.users.get(user) === undefined && auth.users.get(name) !== undefined ? `${name}:***` : user;
+  };
   const uses = ring
     .generations()
-    .flatMap(({ fingerprint, uses }) => uses.map((use) => ({ ...use, fingerprint, isRoot: isRoot(use.user) })));
+    .flatMap(({ fingerprint, uses }) =>
+      uses.map((use) => ({ ...use, user: shown(use.user), fingerprint, isRoot: isRoot(use.user) })),
+    );
   return { ...forAll, uses, watchedMs: ring.watchedMs };
 }

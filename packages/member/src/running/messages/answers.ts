@@ -115,6 +115,7 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
         stake: stake && refusal !== undefined ? { ...stake, keys: [] } : stake,
         opposites: isForCommand && refusal === undefined ? sides.opposites : [],
         compactRevision: Math.max(0, context.storage.machine.store.compactRevision),
+        trust: request.flag("trust") ? context.options.clusterKey?.trust() : undefined,
       };
     };
   },
