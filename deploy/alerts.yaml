@@ -121,6 +121,18 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A certificate of {{ $labels.instance }} ends within 14 days. Replace its file"
+      - alert: QuorateRevocationsDiffer
+        expr: max by (job) (quorate_cluster_key_revocations_checksum) != min by (job) (quorate_cluster_key_revocations_checksum)
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "A member of {{ $labels.job }} accepts revoked credentials. Copy the newest cluster key to the members that `quoratectl doctor` names"
+      - alert: QuorateClusterKeyRefused
+        expr: quorate_cluster_key_file_refused == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the file of its cluster key, and its log says why. Copy the newest file to it before its next start"
       - alert: QuorateBackupIsOld
         # The long range keeps the alert on when the agent is gone. A time in the future is wrong too.
         expr: min by (job) (abs(time() - last_over_time(quorate_backup_complete_timestamp_seconds[7d]))) > 120

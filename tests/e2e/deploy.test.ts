@@ -133,6 +133,21 @@ test.skipIf(promtool === undefined)(
         firing(7, "QuorateStandbyLags"),
       ],
     };
+    const keys = {
+      interval: "1m",
+      input_series: [
+        { series: 'quorate_cluster_key_revocations_checksum{job="quorate",instance="m1"}', values: "7+0x15" },
+        { series: 'quorate_cluster_key_revocations_checksum{job="quorate",instance="m2"}', values: "0+0x6 7+0x8" },
+        { series: 'quorate_cluster_key_revocations_checksum{job="quorate-2",instance="n1"}', values: "0+0x15" },
+        { series: 'quorate_cluster_key_file_refused{job="quorate",instance="m1"}', values: "0+0x6 1+0x8" },
+      ],
+      promql_expr_test: [
+        firing(4),
+        firing(6, "QuorateRevocationsDiffer"),
+        firing(8),
+        firing(13, "QuorateClusterKeyRefused"),
+      ],
+    };
     const disks = {
       interval: "1m",
       input_series: [
@@ -168,7 +183,7 @@ test.skipIf(promtool === undefined)(
       join(dir, "story.yaml"),
       JSON.stringify({
         rule_files: [pathOf("alerts.yaml"), "panels.yaml"],
-        tests: [story, outages, machines, disks, backups],
+        tests: [story, outages, machines, keys, disks, backups],
       }),
     );
     const { code, stdout, stderr } = await runProgram(promtool as string, ["test", "rules", join(dir, "story.yaml")]);

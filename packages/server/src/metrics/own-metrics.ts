@@ -104,6 +104,10 @@ const table = {
     help: "Open connections of clients, by the generation of the cluster key that has issued their certificate.",
     labels: ["fingerprint", "generation"],
   },
+  quorate_cluster_key_revocations_checksum: {
+    type: "gauge",
+    help: "A checksum of the revocations that this member enforces, or 0 for none. It should be the same on all members.",
+  },
   quorate_cluster_key_file_refused: {
     type: "gauge",
     help: "Whether the file of the cluster key has changed and cannot be used. The log says why.",

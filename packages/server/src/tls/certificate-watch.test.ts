@@ -53,3 +53,13 @@ test("a gauge shows the expiry of each certificate once per file and side", () =
   const [, seconds = ""] = /file="[^"]*server.pem",.*subject="CN=server"\} (\S+)/.exec(samples.join("\n")) ?? [];
   expect(Math.abs(Number(seconds) * 1000 - Date.now() - 32 * dayMs)).toBeLessThan(3_600_000);
 });
+
+test("the checksum of the revocations depends on their content, and not on their order", () => {
+  const sums = [[], ["a", "b"], ["b", "a"], ["a", "c"]].map((revocations) => {
+    const w = new MetricsWriter();
+    const ring = { generations: () => [], revocations: () => revocations };
+    new CertificateWatch(new VirtualClock(), { log: () => undefined }, {}, ring).write(w);
+    return /^quorate_cluster_key_revocations_checksum (\S+)/m.exec(w.text())[1];
+  });
+  expect(sums.map((sum) => sums.indexOf(sum))).toEqual([0, 1, 1, 3]);
+});

@@ -1,4 +1,4 @@
-import type { Clock, Logger, Timer } from "@quorate/base";
+import { type Clock, crc32cUpdate, type Logger, type Timer, utf8Encode } from "@quorate/base";
 import type { CertificateInUse, TlsPolicy } from "@quorate/platform";
 import type { KeyRing } from "@quorate/platform/cluster-key";
 import type { MetricsWriter, Sample } from "../metrics/exposition.ts";
@@ -80,6 +80,8 @@ export class CertificateWatch {
       generations.map((one) => [{ fingerprint: one.fingerprint, generation: `${one.number}` }, Number(one[field])]);
     w.own("quorate_cluster_key_signs", each("signs"));
     w.own("quorate_cluster_key_clients", each("clients"));
+    const revocations = this.#ring?.revocations().toSorted() ?? [];
+    w.own("quorate_cluster_key_revocations_checksum", crc32cUpdate(0, utf8Encode(revocations.join())));
     w.own("quorate_cluster_key_file_refused", Number(this.#ring?.isFileRefused === true));
   }
 
