@@ -3,6 +3,10 @@ import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { requireNode } from "../../packages/cli/bin/launch.mjs";
+
+// Each script imports this file.
+requireNode(20, 19);
 
 /** The root of the repository. */
 export const root = join(dirname(fileURLToPath(import.meta.url)), "../..");

@@ -3,6 +3,14 @@ import { existsSync } from "node:fs";
 import * as nodeModule from "node:module";
 import { fileURLToPath } from "node:url";
 
+/** Ends the process with a sentence if Node is older than this version. @param {number} major @param {number} minor */
+export function requireNode(major, minor) {
+  const [ownMajor, ownMinor] = process.versions.node.split(".").map(Number);
+  if (ownMajor > major || (ownMajor === major && ownMinor >= minor)) return;
+  process.stderr.write(`Quorate needs Node 20.19 or later, but this is Node ${process.versions.node}.\n`);
+  process.exit(1);
+}
+
 /**
  * Runs `dist/<name>.mjs`. Ends the process with 1 if the bundle does not exist.
  *
@@ -12,6 +20,7 @@ import { fileURLToPath } from "node:url";
  * @param {"quorate" | "quoratectl" | "quorateutl"} name
  */
 export async function launch(name) {
+  requireNode(20, 0); // An upgrade must not stop a member that runs on an earlier Node 20.
   const bundle = new URL(`../dist/${name}.mjs`, import.meta.url);
   if (!existsSync(bundle)) {
     process.stderr.write(`${name} is not built; run "npm run setup" in the repository\n`);
