@@ -1,5 +1,16 @@
+import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { ownBinary, planDevCluster, runProgram, Scope, waitFor } from "../support/index.ts";
+import { nodeOfVersion } from "../../scripts/gate/node-version.ts";
+import {
+  cleanEnvironment,
+  ownBinary,
+  planDevCluster,
+  registryEnvironment,
+  repositoryRoot,
+  runProgram,
+  Scope,
+  waitFor,
+} from "../support/index.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
@@ -49,3 +60,43 @@ test("the members of quorate dev stop when it is killed, and the next start cont
     await waitFor("the members to stop", async () => (await membersIn(dataDir)).length === 0);
   }
 });
+
+test("the commands that npm start suggests work in another folder, without the PATH of npm", async () => {
+  const dataDir = await newCluster();
+  const args = [join(repositoryRoot, "scripts/start.mjs"), "--data-dir", dataDir];
+  const env = { npm_command: "start", PATH: `${dirname(ownBinary("quorate"))}:${process.env.PATH}` };
+  const dev = scope.spawn({ name: "dev", command: process.execPath, args, env });
+  const paste = (text) =>
+    scope.spawn({
+      name: "shell",
+      command: "/bin/sh",
+      args: ["-ec", text],
+      cwd: scope.dir(),
+      env: { PATH: dirname(process.execPath) },
+    });
+  const [, setup, put, others, watch] = await dev.waitForOutput(
+    /terminal.*\n([^]*?)(.* put .*\n)([^]*?)(.* watch .*)\n/,
+    60_000,
+  );
+  const shell = paste(`${setup}${put}${others}exec ${watch}`);
+  await shell.waitForOutput(/^OK\ngreeting\nhello\n[^]*has a quorum/);
+  await waitFor(
+    "an event",
+    async () => (await paste(setup + put).waitForExit()).code === 0 && shell.output.includes("PUT\n"),
+  );
+  process.kill((await membersIn(dataDir))[0], "SIGKILL");
+  const [, restart] = await dev.waitForOutput(/To restart it, run\n(.*)\n/);
+  await paste(`exec ${restart}`).waitForOutput(/ready to serve/);
+});
+
+test.each(["scripts/start.mjs", "scripts/test.mjs", "packages/cli/bin/quoratectl.mjs"])(
+  "on Node 18, %s names the version that it needs",
+  async (script) => {
+    const node = nodeOfVersion(18, cleanEnvironment(registryEnvironment()));
+    expect(await runProgram(node, [join(repositoryRoot, script)])).toEqual({
+      code: 1,
+      stdout: "",
+      stderr: expect.stringMatching(/^Quorate needs Node 20.19 or later, but this is Node 18\S+\n$/),
+    });
+  },
+);

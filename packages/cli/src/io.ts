@@ -9,6 +9,11 @@ export interface ProgramEnd {
   readonly failure: string | undefined;
 }
 
+export interface TerminalSize {
+  readonly columns: number;
+  readonly rows: number;
+}
+
 export interface Io {
   out(text: string | Uint8Array): void;
   /** Resolves when the output was written. Commands wait for it, so that a slow reader does not fill the memory. */
@@ -30,6 +35,8 @@ export interface Io {
   openDisk(): Promise<Disk>;
   /** Whether a person reads standard error as it is written. */
   readonly isTerminal: boolean;
+  /** The present size of that terminal. */
+  readonly terminalSize: () => TerminalSize;
   /** Monotonic milliseconds. */
   nowMs(): number;
   /** Also resolves when the signal fires. */

@@ -1,4 +1,5 @@
 import type { Io } from "./io.ts";
+import { LiveBlock } from "./live-block.ts";
 import { humanBytes } from "./print/go-text.ts";
 
 /** Minimum time between two updates of the line. */
@@ -7,15 +8,16 @@ const intervalMs = 200;
 /** Shows on a terminal how far long work is. Where standard error is no terminal, it prints nothing. */
 export class Progress {
   readonly #io: Io;
+  readonly #block: LiveBlock;
   readonly #what: string;
   readonly #format: (amount: number) => string;
   #shownAtMs = Number.NEGATIVE_INFINITY;
-  #isShown = false;
 
   /** @param what is being done, for example "Receiving". */
   constructor(io: Io, what: string, format: (amount: number) => string = humanBytes) {
     this.#format = format;
     this.#io = io;
+    this.#block = new LiveBlock((text) => io.err(text), io.terminalSize);
     this.#what = what;
   }
 
@@ -24,14 +26,12 @@ export class Progress {
     const nowMs = this.#io.nowMs();
     if (!this.#io.isTerminal || nowMs - this.#shownAtMs < intervalMs) return;
     this.#shownAtMs = nowMs;
-    this.#isShown = true;
     const percent = all === 0 ? 100 : Math.floor((100 * done) / all);
-    this.#io.err(`\r\x1b[K${this.#what} ${this.#format(done)} of ${this.#format(all)} (${percent} %)`);
+    this.#block.show([`${this.#what} ${this.#format(done)} of ${this.#format(all)} (${percent} %)`]);
   }
 
   /** Removes the line. */
   end(): void {
-    if (this.#isShown) this.#io.err("\r\x1b[K");
-    this.#isShown = false;
+    this.#block.clear();
   }
 }

@@ -136,7 +136,10 @@ async function applyEdits(c: Context, edits: readonly Edit[]): Promise<number> {
     ? await askQuorate(client.membership.apply(request), instead)
     : await follow(c, client, request, view);
   if (operation === undefined) return Exit.error;
-  if (c.options.bool("no-wait")) view.show(operation);
+  if (c.options.bool("no-wait")) {
+    view.show(operation);
+    view.clear();
+  }
   const added = (operation.plan?.edits ?? []).filter(({ peerUrls }) => peerUrls.length > 0);
   if (isJson)
     printJson(c, { ...operationJson(operation), startLines: added.map((edit) => startLine(edit, operation)) });

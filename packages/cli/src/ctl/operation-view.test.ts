@@ -36,7 +36,13 @@ test("on a terminal, each learner has a bar with the time in which its gap close
   view.show(at([bytes(25_000_000), { member: "m5", unit: "entries", done: 1100, total: 2000 }]));
   expect(io.errors).toContain("m4 [######..................] 25 %  25 MB of 100 MB, 6 s left\n");
   expect(io.errors).toContain("55 %  1100 of 2000 entries, 18 s left\n");
-  expect(io.errors.startsWith("\x1b[3A")).toBe(true);
+  expect(io.errors.startsWith("\r\x1b[J")).toBe(true);
+});
+
+test("on a terminal, a long reason for a wait continues in the next line", () => {
+  const { io, view } = viewOn(true);
+  view.show(at([], { waitingFor: `${"m4 is silent; ".repeat(5)}start it` }));
+  expect(io.errors).toContain("m4 is silent;\nstart it");
 });
 
 test("without a terminal, each step and each long wait is one line", async () => {

@@ -13,6 +13,7 @@ import {
 } from "@quorate/api";
 import { escapeControls, noMember } from "@quorate/base";
 import type { Io } from "../io.ts";
+import { LiveBlock } from "../live-block.ts";
 import { humanBytes } from "../print/go-text.ts";
 
 const barWidth = 24;
@@ -46,8 +47,14 @@ function timeLeftText(seconds: number): string {
   return seconds < 90 ? `, ${Math.ceil(seconds)} s left` : `, ${Math.round(seconds / 60)} min left`;
 }
 
+/** Breaks a text into lines, at spaces where that is possible. */
+function wrap(text: string, columns: number): string[] {
+  return text.match(new RegExp(`\\S.{0,${columns - 1}}(?= |$)|\\S{${columns}}`, "g")) ?? [];
+}
+
 export class OperationView {
   readonly #io: Io;
+  readonly #block: LiveBlock;
   readonly #print: (text: string) => void;
   readonly #startLine: (edit: MemberEdit, operation: Operation) => string;
   readonly #announced: Set<string> = new Set();
@@ -56,11 +63,10 @@ export class OperationView {
   #steps: readonly string[] = [];
   #printedSteps: Set<string> = new Set();
   #waiting = { text: "", sinceMs: 0, isPrinted: true };
-  /** The number of lines at the bottom of the terminal that the next update replaces. */
-  #liveLines = 0;
 
   constructor(io: Io, print: (text: string) => void, startLine: (edit: MemberEdit, operation: Operation) => string) {
     this.#io = io;
+    this.#block = new LiveBlock((text) => io.err(text), io.terminalSize);
     this.#print = print;
     this.#startLine = startLine;
   }
@@ -85,8 +91,7 @@ export class OperationView {
     }
     if (plan.isSingleSteps && operation.id !== "")
       for (const text of plan.missingGuarantees) this.#once(`Warning: ${escapeControls(text)}\n`);
-    if (this.#io.isTerminal)
-      this.#draw([...catchUps.map((one) => this.#bar(one)), ...(waitingFor === "" ? [] : [`Waiting: ${waitingFor}`])]);
+    if (this.#io.isTerminal) this.#draw(catchUps, waitingFor);
     else if (waitingFor !== this.#waiting.text)
       this.#waiting = { text: waitingFor, sinceMs: this.#io.nowMs(), isPrinted: waitingFor === "" };
   }
@@ -117,15 +122,14 @@ export class OperationView {
     return `${member} [${bar}] ${Math.floor(100 * share)} %  ${amount}${perSecond > 0 ? timeLeftText(left / perSecond) : ""}`;
   }
 
-  /** A line that wraps could not be replaced, so wrapping is off meanwhile. */
-  #draw(lines: readonly string[]): void {
-    if (lines.length > 0) this.#io.err(`\x1b[?7l${lines.map((line) => `${escapeControls(line)}\n`).join("")}\x1b[?7h`);
-    this.#liveLines = lines.length;
+  #draw(catchUps: readonly CatchUp[], waitingFor: string): void {
+    const waiting =
+      waitingFor === "" ? [] : wrap(`Waiting: ${escapeControls(waitingFor)}`, this.#io.terminalSize().columns);
+    this.#block.show([...catchUps.map((one) => this.#bar(one)), ...waiting]);
   }
 
   /** Removes the bars. */
   clear(): void {
-    if (this.#liveLines > 0) this.#io.err(`\x1b[${this.#liveLines}A\x1b[J`);
-    this.#liveLines = 0;
+    this.#block.clear();
   }
 }

@@ -1,7 +1,15 @@
 import { expect, test } from "vitest";
 import { endpointsOf, makePlan, memberArgs, parsePlan } from "./plan.ts";
 import { Screen } from "./screen.ts";
-import { adviceText, stoppedText, type MemberState, statusLine, statusTable } from "./view.ts";
+import {
+  adviceText,
+  endpointColumn,
+  type MemberState,
+  statusLine,
+  statusTable,
+  stoppedText,
+  urlColumns,
+} from "./view.ts";
 
 const everythingFree = async (): Promise<boolean> => true;
 
@@ -70,7 +78,7 @@ const states: MemberState[] = [
 ];
 
 test("the table of quorate dev shows the leader, starting members and dead members", async () => {
-  const table = statusTable(await makePlan("t", everythingFree), states);
+  const table = statusTable(await makePlan("t", everythingFree), states, urlColumns);
   expect(table.split("\n")).toEqual([
     "  MEMBER  CLIENTS                 PEERS                   PID  STATE           REVISION  DB",
     "  m1      http://127.0.0.1:2379   http://127.0.0.1:2380   11   leader          7         25 kB",
@@ -83,40 +91,53 @@ test("the table of quorate dev shows the leader, starting members and dead membe
 
 test("quorate dev mentions keys to press only on a terminal", async () => {
   const plan = await makePlan("t", everythingFree);
-  const shell = { isPowerShell: false, launcher: [] };
-  expect(adviceText(plan, "/d", true, shell)).toContain("Press 1, 2, 3");
-  expect(adviceText(plan, "/d", false, shell)).not.toContain("Press");
-  expect(stoppedText("m2", "SIGKILL", "quorate --name=m2", "", true)).toContain(
-    "press 2, or run\n  quorate --name=m2\n",
-  );
+  const shell = { isPowerShell: false };
+  expect(adviceText(plan, true, shell)).toContain("Press 1, 2, 3");
+  expect(adviceText(plan, false, shell)).not.toContain("Press");
+  expect(stoppedText("m2", "SIGKILL", "quorate --name=m2", "", true)).toContain("press 2.\n");
   expect(stoppedText("m2", "exit status 1", "quorate --name=m2", "a\nb", false)).toContain(
-    "log ends with:\n    a\n    b\n",
+    "log ends with:\n    a\n    b\n  To restart it, run\n  quorate --name=m2\n",
   );
 });
 
 test("the commands that quorate dev suggests fit PowerShell, and a start through npm", async () => {
-  const text = adviceText(await makePlan("t", everythingFree), "/d", false, { isPowerShell: true, launcher: ["npx"] });
+  const text = adviceText(await makePlan("t", everythingFree), false, { isPowerShell: true, binFolder: "C:\\it's" });
   expect(text).toContain('  $env:ETCDCTL_ENDPOINTS="127.0.0.1:2379,');
-  expect(text).toContain("  npx quoratectl put greeting hello\n");
+  expect(text).toContain("  $env:PATH='C:\\it''s;'+$env:PATH\n");
 });
 
-test("on a terminal, the status table is redrawn in place, and messages stay above it", () => {
-  let text = "";
-  const screen = new Screen((part) => {
-    text += part;
-  }, true);
-  screen.show("a\nb\n", "x");
-  screen.show("c\nd\n", "x");
+test("the advice and the widest table of quorate dev fit 80 columns", async () => {
+  const plan = await makePlan("t", everythingFree);
+  const busy = { name: "m1", pid: 4_194_304, status: { ...status, revision: 999_999_999, dbSize: 999e6 } };
+  const table = statusTable(plan, [busy, { name: "m2", ended: "exit status 137" }], endpointColumn);
+  const text = adviceText(plan, true, { binFolder: "/home/somebody/src/quorate/node_modules/.bin" }) + table;
+  expect(text.split("\n").filter((line) => line.length > 80)).toEqual([]);
+});
+
+test("on a terminal, the status table is cut to the present size, and the cursor returns to its start", () => {
+  const writes = [];
+  const size = { columns: 80, rows: 24 };
+  const screen = new Screen(
+    (text) => writes.push(text),
+    () => size,
+  );
+  screen.show("first\nsecond\nthird\n", "x");
+  Object.assign(size, { columns: 4, rows: 3 });
+  screen.show("first\nsecond\nthird\n", "x");
   screen.say("said\n");
-  screen.show("e\n", "x");
-  expect(text).toBe("a\nb\n\x1b[2A\x1b[Jc\nd\n\x1b[2A\x1b[Jsaid\ne\n");
+  expect(writes).toEqual([
+    "\r\x1b[J\x1b[?7lfirst\nsecond\nthird\x1b[?7h\r\x1b[2A",
+    "\r\x1b[J\x1b[?7lfirs\nseco\x1b[?7h\r\x1b[1A",
+    "\r\x1b[J",
+    "said\n",
+  ]);
 });
 
 test("without a terminal, the status line is printed only after a change", () => {
   let text = "";
   const screen = new Screen((part) => {
     text += part;
-  }, false);
+  }, undefined);
   for (const line of ["x", "x", "y", "x"]) screen.show("block\n", line);
   expect(text).toBe("x\ny\nx\n");
 });

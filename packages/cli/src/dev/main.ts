@@ -6,13 +6,22 @@ import { resolve } from "node:path";
 import { Asker, deadlinesFor } from "@quorate/base";
 import { Client, grpcConnect } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";
-import { systemText } from "../node-io.ts";
+import { sizeOf, systemText } from "../node-io.ts";
 import { type Option, Options, parseOptions, UsageError } from "../pflag.ts";
-import { DevMembers, launcher } from "./members.ts";
-import { clientUrl, type DevMember, type DevPlan, endpointsOf, makePlan, parsePlan } from "./plan.ts";
+import { DevMembers } from "./members.ts";
+import { clientUrl, type DevMember, type DevPlan, endpointsOf, makePlan, memberArgs, parsePlan } from "./plan.ts";
 import { Screen } from "./screen.ts";
+import { quorateLine, type Shell, usersShell } from "./shell.ts";
 import { statusOf } from "./status.ts";
-import { adviceText, stoppedText, type MemberState, statusLine, statusTable } from "./view.ts";
+import {
+  adviceText,
+  endpointColumn,
+  type MemberState,
+  statusLine,
+  statusTable,
+  stoppedText,
+  urlColumns,
+} from "./view.ts";
 
 const options: readonly Option[] = [
   { name: "data-dir", kind: "string", fallback: ".quorate-dev", help: "Directory for data, logs and ports" },
@@ -80,6 +89,7 @@ class DevCluster {
   readonly #members: DevMembers;
   readonly #screen: Screen;
   readonly #clients: readonly Client[];
+  readonly #shell: Shell = usersShell();
   readonly #canPress: boolean;
   readonly #states: MemberState[];
   #stop: () => void = () => undefined;
@@ -92,7 +102,8 @@ class DevCluster {
     this.#plan = plan;
     this.#folder = folder;
     this.#canPress = process.stdin.isTTY === true && process.stdout.isTTY === true;
-    this.#screen = new Screen((text) => void process.stdout.write(text), process.stdout.isTTY === true);
+    const size = process.stdout.isTTY === true ? () => sizeOf(process.stdout) : undefined;
+    this.#screen = new Screen((text) => void process.stdout.write(text), size);
     this.#members = new DevMembers(plan, folder, (member, how) => this.#onEnd(member, how));
     this.#clients = plan.members.map(
       ({ clientPort }) =>
@@ -116,7 +127,9 @@ class DevCluster {
     // The reader of the output has gone, as in `quorate dev | head`.
     process.stdout.on("error", () => this.#stop());
     this.#listenToKeys();
-    this.#screen.say(`${isNew ? "Starting a new cluster" : "Continuing the cluster"} in ${this.#folder}\n\n`);
+    this.#screen.say(
+      `${isNew ? "Starting a new cluster" : "Continuing the cluster"} in ${this.#folder}\nThis folder keeps the data and the logs for the next start.\n`,
+    );
     for (const member of this.#plan.members) this.#members.start(member);
     const page = await (await import("../console.ts")).startOwnConsole(endpointsOf(this.#plan), allowsChanges);
     this.#screen.say(`The console is at ${page?.url}\n\n`);
@@ -145,7 +158,8 @@ class DevCluster {
   #onEnd(member: DevMember, how: string): void {
     // The log of a killed member does not explain why it stopped.
     const tail = how.startsWith("SIG") ? "" : this.#members.logTail(member);
-    this.#screen.say(`${stoppedText(member.name, how, this.#members.command(member), tail, this.#canPress)}\n`);
+    const command = quorateLine(this.#shell, memberArgs(this.#plan, member, this.#folder));
+    this.#screen.say(stoppedText(member.name, how, command, tail, this.#canPress));
     this.#show();
   }
 
@@ -177,15 +191,12 @@ class DevCluster {
     if (this.#stopped) return;
     if (!this.#wasReady && this.#states.every((state) => state.status?.hasLeader === true)) {
       this.#wasReady = true;
-      const table = process.stdout.isTTY === true ? "" : `${statusTable(this.#plan, this.#states)}\n`;
-      const shell = { isPowerShell: process.platform === "win32", launcher: launcher() };
-      this.#screen.say(
-        `The cluster is ready.\n\n${table}${adviceText(this.#plan, this.#folder, this.#canPress, shell)}\n`,
-      );
+      const table = process.stdout.isTTY === true ? "" : `${statusTable(this.#plan, this.#states, urlColumns)}\n`;
+      this.#screen.say(`The cluster is ready.\n\n${table}${adviceText(this.#plan, this.#canPress, this.#shell)}\n`);
       // Only a write finds a closed pipe. The line about the state follows with the next poll, when `head` has ended.
       if (process.stdout.isTTY !== true) return;
     }
-    this.#screen.show(statusTable(this.#plan, this.#states), statusLine(this.#states));
+    this.#screen.show(statusTable(this.#plan, this.#states, endpointColumn), statusLine(this.#states));
   }
 }
 

@@ -1,7 +1,6 @@
 /** The processes of a development cluster. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
-import { shellWord } from "@quorate/api";
 import { devMemberVariable } from "./parent.ts";
 import { type DevMember, type DevPlan, memberArgs } from "./plan.ts";
 
@@ -19,14 +18,6 @@ function ownProgram(): readonly string[] {
 function memberEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(ETCD|QUORATE)_/.test(name)));
 }
-
-function quoteWord(word: string): string {
-  if (process.platform === "win32") return /^[\w=:./\\-]+$/.test(word) ? word : `'${word.replaceAll("'", "''")}'`;
-  return shellWord(word);
-}
-
-/** Returns the words before a command in another terminal. npm and npx set the PATH only for their own children. */
-export const launcher = (): readonly string[] => (process.env["npm_command"] === undefined ? [] : ["npx"]);
 
 /** Starts, monitors and stops one process per member. */
 export class DevMembers {
@@ -46,12 +37,6 @@ export class DevMembers {
 
   logPath(member: DevMember): string {
     return `${this.#folder}/${member.name}.log`;
-  }
-
-  /** Returns the shell command that starts a member. */
-  command(member: DevMember): string {
-    const words = [...launcher(), "quorate", ...memberArgs(this.#plan, member, this.#folder)];
-    return words.map(quoteWord).join(" ");
   }
 
   /** Starts a member, unless it runs already. */

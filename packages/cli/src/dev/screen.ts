@@ -1,24 +1,22 @@
+import type { TerminalSize } from "../io.ts";
+import { LiveBlock } from "../live-block.ts";
+
 /** On a terminal, keeps a block of text up to date below all messages. Otherwise prints a line after each change. */
 export class Screen {
   readonly #write: (text: string) => void;
-  readonly #isTty: boolean;
-  #shownLines = 0;
+  readonly #block: LiveBlock | undefined;
   #lastLine = "";
 
-  constructor(write: (text: string) => void, isTty: boolean) {
+  /** @param size undefined without a terminal. */
+  constructor(write: (text: string) => void, size: (() => TerminalSize) | undefined) {
     this.#write = write;
-    this.#isTty = isTty;
-  }
-
-  #eraseBlock(): string {
-    const erase = this.#shownLines === 0 ? "" : `\x1b[${this.#shownLines}A\x1b[J`;
-    this.#shownLines = 0;
-    return erase;
+    this.#block = size && new LiveBlock(write, size);
   }
 
   /** Prints a message above the block. */
   say(text: string): void {
-    this.#write(this.#eraseBlock() + text);
+    this.#block?.clear();
+    this.#write(text);
   }
 
   /**
@@ -28,10 +26,8 @@ export class Screen {
    * @param line for other outputs. Printed only if it differs from the previous one.
    */
   show(block: string, line: string): void {
-    if (this.#isTty) {
-      const erase = this.#eraseBlock();
-      this.#shownLines = block.split("\n").length - 1;
-      this.#write(erase + block);
+    if (this.#block !== undefined) {
+      this.#block.show(block.trimEnd().split("\n"));
     } else if (line !== this.#lastLine) {
       this.#lastLine = line;
       this.#write(`${line}\n`);

@@ -1,6 +1,7 @@
 /** The texts of `quorate dev`. */
 import { humanBytes } from "../print/go-text.ts";
-import { clientUrl, type DevPlan, endpointsOf, peerUrl } from "./plan.ts";
+import { clientUrl, type DevMember, type DevPlan, endpointsOf, peerUrl } from "./plan.ts";
+import { type Shell, setupLines } from "./shell.ts";
 
 /** The state of one member. */
 export interface MemberState {
@@ -25,22 +26,28 @@ export function stateWord(member: MemberState): string {
   return member.ended === undefined ? "stopped" : `dead (${member.ended})`;
 }
 
+/** By their headings. */
+type AddressColumns = Readonly<Record<string, (member: DevMember) => string>>;
+
+export const urlColumns: AddressColumns = { CLIENTS: clientUrl, PEERS: peerUrl };
+/** With this, the table fits a terminal of 80 columns. */
+export const endpointColumn: AddressColumns = { ENDPOINT: ({ clientPort }) => `127.0.0.1:${clientPort}` };
+
 /** Returns a table of all members. Ends with a newline. */
-export function statusTable(plan: DevPlan, states: readonly MemberState[]): string {
+export function statusTable(plan: DevPlan, states: readonly MemberState[], addresses: AddressColumns): string {
   const rows = states.map((state, at) => {
     const member = plan.members[at];
     const status = state.status;
     return [
       state.name,
-      member === undefined ? "" : clientUrl(member),
-      member === undefined ? "" : peerUrl(member),
+      ...Object.values(addresses).map((cell) => (member === undefined ? "" : cell(member))),
       state.pid === undefined ? "-" : String(state.pid),
       stateWord(state),
       status === undefined ? "-" : String(status.revision),
       status === undefined ? "-" : humanBytes(status.dbSize),
     ];
   });
-  const all = [["MEMBER", "CLIENTS", "PEERS", "PID", "STATE", "REVISION", "DB"], ...rows];
+  const all = [["MEMBER", ...Object.keys(addresses), "PID", "STATE", "REVISION", "DB"], ...rows];
   const widths = (all[0] as string[]).map((_, at) => Math.max(...all.map((row) => (row[at] as string).length)));
   return (
     all.map((row) => `  ${row.map((cell, at) => cell.padEnd(widths[at] as number)).join("  ")}`.trimEnd()).join("\n") +
@@ -53,37 +60,27 @@ export function statusLine(states: readonly MemberState[]): string {
   return states.map((state) => `${state.name}: ${stateWord(state)}`).join(", ");
 }
 
-/** How the user types commands. */
-export interface Shell {
-  readonly isPowerShell: boolean;
-  /** The words before the name of a command, such as `npx`. */
-  readonly launcher: readonly string[];
-}
-
-/** Returns commands to try. */
-export function adviceText(plan: DevPlan, folder: string, canPress: boolean, shell: Shell): string {
-  const ctl = [...shell.launcher, "quoratectl"].join(" ");
-  const endpoints = endpointsOf(plan);
+/** Returns commands to try. They have no comments, because an interactive zsh passes those on as arguments. */
+export function adviceText(plan: DevPlan, canPress: boolean, shell: Shell): string {
   const keys = plan.members.map((_, at) => at + 1).join(", ");
-  const press = `Press ${keys} to kill that member (kill -9), and again to restart it.\n`;
+  const press = `Press ${keys} to kill or restart that member. `;
   return [
-    "Try in another terminal (etcdctl works too):",
-    shell.isPowerShell ? `  $env:ETCDCTL_ENDPOINTS="${endpoints}"` : `  export ETCDCTL_ENDPOINTS=${endpoints}`,
-    `  ${ctl} put greeting hello`,
-    `  ${ctl} get greeting`,
-    `  ${ctl} watch --prefix gre   prints events, also while you kill members`,
-    `  ${ctl} endpoint status -w table`,
-    `  ${shell.isPowerShell ? "kill" : "kill -9"} <PID of the leader>     another member becomes leader, and no write is lost`,
+    "Paste this into another terminal (etcdctl works too):",
+    ...setupLines(shell, endpointsOf(plan)).map((line) => `  ${line}`),
+    "  quoratectl put greeting hello",
+    "  quoratectl get greeting",
+    "  quoratectl member status",
+    "  quoratectl watch --prefix gre",
     "",
-    `Data and logs are in ${folder}. The next start continues with them.`,
+    "If you kill the leader, the watch goes on, and no write is lost.",
     `${canPress ? press : ""}Ctrl-C stops all members.`,
     "",
   ].join("\n");
 }
 
-/** Returns the message for a member that has stopped, with the command that restarts it. */
+/** Returns the message for a member that has stopped, with the key or the command that restarts it. */
 export function stoppedText(name: string, how: string, command: string, logTail: string, canPress: boolean): string {
-  const key = canPress ? `press ${name.replace(/\D/g, "")}, or run\n` : "run\n";
+  const restart = canPress ? `press ${name.replace(/\D/g, "")}.` : `run\n  ${command}`;
   const tail = logTail === "" ? "" : `  its log ends with:\n${logTail.replace(/^/gm, "    ")}\n`;
-  return `${name} stopped (${how}). The cluster works while two of three members run.\n${tail}  To restart it, ${key}  ${command}\n`;
+  return `${name} stopped (${how}). The cluster works while two of three members run.\n${tail}  To restart it, ${restart}\n`;
 }

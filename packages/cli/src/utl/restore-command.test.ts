@@ -301,7 +301,7 @@ describe("typed commands", () => {
   test("a terminal shows how much of the backup was read, and the line is removed at the end", async () => {
     const io = Object.assign(new FakeIo(), { isTerminal: true });
     const { err } = await utl(["snapshot", "restore", "backup.db", "--cluster", three], io);
-    expect(err).toMatch(/^\r\x1b\[KReading the backup: .* \(100 %\)\r\x1b\[K$/);
+    expect(err).toMatch(/^\r\x1b\[J\x1b\[\?7lReading the backup: .* \(100 %\)\x1b\[\?7h\r\r\x1b\[J$/);
   });
 
   const tooHigh = `--bump-revision ${9e15 - 3} --mark-compacted`;
