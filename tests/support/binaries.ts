@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { accessSync, constants, existsSync } from "node:fs";
-import { delimiter, dirname, join } from "node:path";
+import { basename, delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 /** The root of the repository: the first folder above this file with a lock file. Also works from a bundle. */
@@ -59,9 +59,17 @@ export function realBinary(name: string): string | undefined {
   }
   const path = found.get(name);
   if (path === undefined && process.env["CI"] === "true") {
-    throw new Error(`${name} is missing; run "npm run peers", or install Debian's packages (see CONTRIBUTING.md)`);
+    throw new Error(`${name} is missing; .ci/install installs it`);
   }
   return path;
+}
+
+const localBin = join(repositoryRoot, "node_modules/.bin");
+
+/** Returns the arguments of `spawn`. Quorate's commands run on this Node, because only a shell starts npm's wrappers on Windows. */
+export function spawnable(command: string, args: readonly string[]): [string, readonly string[]] {
+  const script = join(repositoryRoot, `packages/cli/bin/${basename(command)}.mjs`);
+  return dirname(command) === localBin && existsSync(script) ? [process.execPath, [script, ...args]] : [command, args];
 }
 
 /**
@@ -70,7 +78,7 @@ export function realBinary(name: string): string | undefined {
  * @throws Error if it is not built. `npm run setup` builds it, and `npm test` starts with that.
  */
 export function ownBinary(name: "quorate" | "quoratectl" | "quorateutl"): string {
-  const path = join(repositoryRoot, "node_modules/.bin", name);
+  const path = join(localBin, name);
   const bundle = join(repositoryRoot, `packages/cli/dist/${name}.mjs`);
   if (!existsSync(path) || !existsSync(bundle)) throw new Error(`${name} is not built; run "npm run setup"`);
   return path;

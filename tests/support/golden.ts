@@ -1,8 +1,8 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { gunzipSync } from "node:zlib";
+import { unpackArchive } from "./archive.ts";
 import { repositoryRoot } from "./binaries.ts";
-import { runProgram } from "./program.ts";
 import type { Scope } from "./scope.ts";
 
 /** The version of etcd that wrote the data. */
@@ -32,10 +32,7 @@ export function goldenManifest<T>(version: GoldenVersion, name: string): T {
  */
 export async function unpackGolden(scope: Scope, version: GoldenVersion, set: string): Promise<string> {
   const dir = join(scope.dir("golden"), basename(set));
-  mkdirSync(dir, { mode: 0o700 });
-  const archive = goldenPath(version, `${set}.data.tar.gz`);
-  const { code, stderr } = await runProgram("tar", ["-xzf", archive, "-C", dir], { timeoutMs: 60_000 });
-  if (code !== 0) throw new Error(`could not unpack ${archive}: ${stderr}`);
+  unpackArchive(goldenPath(version, `${set}.data.tar.gz`), dir);
   return dir;
 }
 

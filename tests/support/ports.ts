@@ -7,7 +7,7 @@ import { join } from "node:path";
 const portMin = 12_000;
 const portMax = 31_999;
 
-const claimDir = join(tmpdir(), "quorate-test-ports");
+const claimDir = join(tmpdir(), `quorate-test-ports-${process.getuid?.() ?? ""}`);
 const claimed = new Set<number>();
 
 process.on("exit", () => {
@@ -23,7 +23,7 @@ function isAlive(pid: number): boolean {
   }
 }
 
-/** Reserves a port among all test processes of this machine, with a file that contains the process ID. */
+/** Reserves a port among all test processes of this user, with a file that contains the process ID. */
 function claim(port: number): boolean {
   mkdirSync(claimDir, { recursive: true });
   const file = join(claimDir, String(port));

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
+import { spawnable } from "./binaries.ts";
 import { waitFor } from "./wait.ts";
 
 /** How a program ended: with an exit code, or by a signal. */
@@ -54,7 +55,11 @@ export class Program {
 
   constructor({ name, command, args, cwd, env }: ProgramOptions) {
     this.name = name;
-    this.#child = spawn(command, args, { cwd, env: cleanEnvironment(env), stdio: ["ignore", "pipe", "pipe"] });
+    this.#child = spawn(...spawnable(command, args), {
+      cwd,
+      env: cleanEnvironment(env),
+      stdio: ["ignore", "pipe", "pipe"],
+    });
     running.add(this.#child);
     for (const stream of [this.#child.stdout, this.#child.stderr]) {
       stream?.setEncoding("utf8").on("data", (text: string) => {
@@ -176,7 +181,11 @@ export async function runProgram(
   } = {},
 ): Promise<Outcome> {
   const { env, input, cwd, timeoutMs = 30_000 } = options;
-  const child = spawn(command, args, { cwd, env: cleanEnvironment(env), stdio: ["pipe", "pipe", "pipe"] });
+  const child = spawn(...spawnable(command, args), {
+    cwd,
+    env: cleanEnvironment(env),
+    stdio: ["pipe", "pipe", "pipe"],
+  });
   running.add(child);
   let stdout = "";
   let stderr = "";

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { encodeStatusDetails, ownUserAgent, Status } from "@quorate/api";
 import { GrpcClient, GrpcServer, realTimers, type ServerCall } from "@quorate/grpc";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { isPosix } from "../../../tests/support/system.ts";
 import { parseEndpoint } from "./endpoint.ts";
 import { grpcConnect, toNodeTls } from "./grpc-transport.ts";
 import type { CallOptions, Outcome, StreamTransport } from "./transport.ts";
@@ -26,7 +27,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test("the client reaches a restarted server within a second, after any length of downtime", async () => {
+test.runIf(isPosix)("the client reaches a restarted server within a second, after any length of downtime", async () => {
   // Connections are real, but the timers are fake.
   useFakeTimers();
   const path = join(folder, "socket");
@@ -48,7 +49,7 @@ test("the client reaches a restarted server within a second, after any length of
   await server.close({ graceMs: 0 });
 });
 
-test("a stream ends within the time of one ping when its connection stops carrying data", async () => {
+test.runIf(isPosix)("a stream ends within the time of one ping when its connection stops carrying data", async () => {
   useFakeTimers();
   const server = new GrpcServer();
   server.stream("/test.Echo/Stream", (call) => call.sendHeaders());
@@ -83,32 +84,35 @@ test("a stream ends within the time of one ping when its connection stops carryi
   await server.close({ graceMs: 0 });
 });
 
-test("calls that wait for very long do not hold back others, although a server limits the calls of a connection", async () => {
-  const path = join(folder, "socket");
-  const server = new GrpcServer({ maxConcurrentStreams: 10_000 });
-  const waiting: ServerCall[] = [];
-  let isFree = false;
-  server.unary("/test.Lock/Lock", (call) => {
-    if (isFree) call.respond(call.message);
-    else waiting.push(call);
-  });
-  server.unary("/test.Echo/Say", (echo) => echo.respond(echo.message));
-  await server.listen({ path });
-  const transport = grpcConnect(parseEndpoint(`unix:${path}`), undefined, limits);
-  const call = (name: string): Promise<Outcome> =>
-    new Promise((resolve) => {
-      transport.unary(name, Uint8Array.of(7), { metadata: [], timeoutMs: 60_000 }, resolve);
+test.runIf(isPosix)(
+  "calls that wait for very long do not hold back others, although a server limits the calls of a connection",
+  async () => {
+    const path = join(folder, "socket");
+    const server = new GrpcServer({ maxConcurrentStreams: 10_000 });
+    const waiting: ServerCall[] = [];
+    let isFree = false;
+    server.unary("/test.Lock/Lock", (call) => {
+      if (isFree) call.respond(call.message);
+      else waiting.push(call);
     });
-  const locks = Array.from({ length: 10_000 }, () => call("/test.Lock/Lock"));
-  expect(await call("/test.Echo/Say")).toMatchObject({ ok: true });
-  isFree = true;
-  for (const lock of waiting) lock.respond(lock.message);
-  await Promise.all(locks);
-  await transport.close();
-  await server.close({ graceMs: 0 });
-});
+    server.unary("/test.Echo/Say", (echo) => echo.respond(echo.message));
+    await server.listen({ path });
+    const transport = grpcConnect(parseEndpoint(`unix:${path}`), undefined, limits);
+    const call = (name: string): Promise<Outcome> =>
+      new Promise((resolve) => {
+        transport.unary(name, Uint8Array.of(7), { metadata: [], timeoutMs: 60_000 }, resolve);
+      });
+    const locks = Array.from({ length: 10_000 }, () => call("/test.Lock/Lock"));
+    expect(await call("/test.Echo/Say")).toMatchObject({ ok: true });
+    isFree = true;
+    for (const lock of waiting) lock.respond(lock.message);
+    await Promise.all(locks);
+    await transport.close();
+    await server.close({ graceMs: 0 });
+  },
+);
 
-test("a response above the limit fails", async () => {
+test.runIf(isPosix)("a response above the limit fails", async () => {
   const server = new GrpcServer();
   server.unary("/test.Echo/Say", (echo) => echo.respond(echo.message));
   await server.listen({ path: `${folder}/server` });
@@ -161,26 +165,29 @@ test("a call over TCP carries its deadline, and its failure has the server's exp
   await server.close({ graceMs: 0 });
 });
 
-test("a member that is not ready accepts only the connections for its status, and a server without TLS none with it", async () => {
-  const server = new GrpcServer();
-  server.unary("/test.Echo/Say", (echo) => echo.respond(echo.message));
-  await server.listen({ path: `${folder}/server` });
-  const onLost = vi.fn();
-  const isServed = async (more: object, tls?: object): Promise<boolean> => {
-    const transport = grpcConnect(parseEndpoint(`unix:${folder}/server`), tls, { ...limits, ...more }, onLost);
-    const { ok } = await say(transport);
-    await transport.close();
-    return ok;
-  };
-  expect(await isServed({}, {})).toBe(false);
-  server.acceptsOnlyMarked = true;
-  expect([await isServed({}), onLost.mock.calls.length, await isServed({ isForStatus: true })]).toEqual([
-    false,
-    0,
-    true,
-  ]);
-  await server.close({ graceMs: 0 });
-});
+test.runIf(isPosix)(
+  "a member that is not ready accepts only the connections for its status, and a server without TLS none with it",
+  async () => {
+    const server = new GrpcServer();
+    server.unary("/test.Echo/Say", (echo) => echo.respond(echo.message));
+    await server.listen({ path: `${folder}/server` });
+    const onLost = vi.fn();
+    const isServed = async (more: object, tls?: object): Promise<boolean> => {
+      const transport = grpcConnect(parseEndpoint(`unix:${folder}/server`), tls, { ...limits, ...more }, onLost);
+      const { ok } = await say(transport);
+      await transport.close();
+      return ok;
+    };
+    expect(await isServed({}, {})).toBe(false);
+    server.acceptsOnlyMarked = true;
+    expect([await isServed({}), onLost.mock.calls.length, await isServed({ isForStatus: true })]).toEqual([
+      false,
+      0,
+      true,
+    ]);
+    await server.close({ graceMs: 0 });
+  },
+);
 
 test("a closed transport refuses calls and streams, but only after they have returned", async () => {
   const transport = grpcConnect(parseEndpoint(`unix:${folder}/server`), undefined, limits);

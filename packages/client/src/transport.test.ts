@@ -4,7 +4,8 @@ import type { Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { GrpcServer } from "@quorate/grpc";
-import { afterEach } from "vitest";
+import { afterEach, describe } from "vitest";
+import { isPosix } from "../../../tests/support/system.ts";
 import { type MakeTransport, transportConformance } from "./conformance/transport.ts";
 import { parseEndpoint } from "./endpoint.ts";
 import { grpcConnect } from "./grpc-transport.ts";
@@ -71,7 +72,7 @@ const makeReal: MakeTransport = async ({ unary, stream }, onLost) => {
   return transport;
 };
 
-transportConformance("over sockets", makeReal);
+describe.runIf(isPosix)("unix", () => transportConformance("over sockets", makeReal));
 transportConformance("in memory", async (servers, onLost) =>
   fakeConnect(servers)(parseEndpoint("a:1"), undefined, limits, onLost),
 );

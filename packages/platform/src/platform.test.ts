@@ -14,6 +14,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describeDisk } from "@quorate/base/conformance";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { hasFlock, isLinux } from "../../../tests/support/system.ts";
 import { runOnDescriptor } from "./descriptor-command.ts";
 import { NodeClock, NodeDisk, NodeRandom, processFacts } from "./index.ts";
 
@@ -170,7 +171,7 @@ describe("the disk", () => {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  test("allocate reserves blocks on the disk", async () => {
+  test.runIf(isLinux)("allocate reserves blocks on the disk", async () => {
     vi.spyOn(process.memoryUsage, "rss").mockReturnValue(50 * 2 ** 20);
     const file = new NodeDisk().open(path, "create");
     await file.allocate(1_000_000);
@@ -178,7 +179,7 @@ describe("the disk", () => {
     file.close();
   });
 
-  test("without the fallocate command, allocate writes zeros", async () => {
+  test.runIf(isLinux)("without the fallocate command, allocate writes zeros", async () => {
     vi.spyOn(process.memoryUsage, "rss").mockReturnValue(50 * 2 ** 20);
     vi.stubEnv("PATH", directory);
     const file = new NodeDisk().open(path, "create");
@@ -192,7 +193,7 @@ describe("the disk", () => {
     file.close();
   });
 
-  test.each([
+  test.runIf(isLinux).each([
     ["small process uses", 50, "used"],
     ["large process does not use", 500, "not used"],
   ])("to allocate space, a %s the fallocate command", async (_, megabytes, command) => {
@@ -228,7 +229,7 @@ describe("the disk", () => {
     }
   });
 
-  test.skipIf(process.platform !== "linux")("operations on directories close their file descriptors", async () => {
+  test.runIf(isLinux)("operations on directories close their file descriptors", async () => {
     const disk = new NodeDisk();
     const before = processFacts().openDescriptors;
     for (let i = 0; i < 10; i++) {
@@ -238,11 +239,11 @@ describe("the disk", () => {
       lock?.release();
       expect(disk.list(directory)).toEqual([]);
     }
-    // Files of earlier tests may still be closing.
-    expect(processFacts().openDescriptors).toBeLessThanOrEqual(before ?? 0);
+    // Files of earlier tests may still be closing. The pipes to a missing flock command close in a later turn.
+    await expect.poll(() => processFacts().openDescriptors).toBeLessThanOrEqual(before ?? 0);
   });
 
-  test("if the flock command fails, locking a file fails", async () => {
+  test.runIf(isLinux)("if the flock command fails, locking a file fails", async () => {
     writeFileSync(join(directory, "flock"), "#!/bin/sh\necho 'No locks available' >&2\nexit 1\n", { mode: 0o755 });
     vi.stubEnv("PATH", directory);
     const disk = new NodeDisk();
@@ -251,26 +252,29 @@ describe("the disk", () => {
     file.close();
   });
 
-  test("files can be locked and allocated with the commands of BusyBox, as in Alpine Linux", async () => {
-    for (const name of ["flock", "fallocate"]) {
-      const real = spawnSync("sh", ["-c", `command -v ${name}`], { encoding: "utf8" }).stdout.trim();
-      // BusyBox knows -l, -n and -x, but no long options.
-      const script = `#!/bin/sh\ncase "$*" in *--*) echo "unrecognized option" >&2; exit 1;; esac\nexec ${real} "$@"\n`;
-      writeFileSync(join(directory, name), script, { mode: 0o755 });
-    }
-    vi.stubEnv("PATH", `${directory}:${process.env["PATH"]}`);
-    const disk = new NodeDisk();
-    const file = disk.open(path, "create");
-    expect(await disk.lock(file)).toBeDefined();
-    const second = disk.open(path, "write");
-    expect(await disk.lock(second)).toBeUndefined();
-    await file.allocate(1_000_000);
-    expect(file.size()).toBe(1_000_000);
-    file.close();
-    second.close();
-  });
+  test.runIf(hasFlock)(
+    "files can be locked and allocated with the commands of BusyBox, as in Alpine Linux",
+    async () => {
+      for (const name of ["flock", "fallocate"]) {
+        const real = spawnSync("sh", ["-c", `command -v ${name}`], { encoding: "utf8" }).stdout.trim();
+        // BusyBox knows -l, -n and -x, but no long options.
+        const script = `#!/bin/sh\ncase "$*" in *--*) echo "unrecognized option" >&2; exit 1;; esac\nexec ${real} "$@"\n`;
+        writeFileSync(join(directory, name), script, { mode: 0o755 });
+      }
+      vi.stubEnv("PATH", `${directory}:${process.env["PATH"]}`);
+      const disk = new NodeDisk();
+      const file = disk.open(path, "create");
+      expect(await disk.lock(file)).toBeDefined();
+      const second = disk.open(path, "write");
+      expect(await disk.lock(second)).toBeUndefined();
+      await file.allocate(1_000_000);
+      expect(file.size()).toBe(1_000_000);
+      file.close();
+      second.close();
+    },
+  );
 
-  test("the lock on a file excludes other processes until the file is closed", async () => {
+  test.runIf(hasFlock)("the lock on a file excludes other processes until the file is closed", async () => {
     const disk = new NodeDisk();
     const file = disk.open(path, "create");
     expect(await disk.lock(file)).toBeDefined();
@@ -280,7 +284,7 @@ describe("the disk", () => {
     expect(attempt()).toBe(0);
   });
 
-  test("a file that another process has locked cannot be locked", async () => {
+  test.runIf(hasFlock)("a file that another process has locked cannot be locked", async () => {
     const disk = new NodeDisk();
     const file = disk.open(path, "create");
     // The lock remains on this descriptor after the command has ended.
@@ -360,7 +364,7 @@ describe("random numbers", () => {
   });
 });
 
-describe.skipIf(process.platform !== "linux")("process statistics", () => {
+describe.runIf(isLinux)("process statistics", () => {
   test("processFacts counts the open file descriptors, and knows their limit", () => {
     const before = processFacts();
     const descriptor = openSync("/dev/null", "r");

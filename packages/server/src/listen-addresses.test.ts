@@ -3,6 +3,7 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { isPosix } from "../../../tests/support/system.ts";
 import { checkAddresses } from "./listen-addresses.ts";
 import { config } from "./testing/flags.ts";
 
@@ -47,7 +48,7 @@ test("the start fails if two flags have the same address", async () => {
   await check({ "listen-client-urls": url }); // The check has closed its own listeners.
 });
 
-test("the check of addresses ends even if other members stay connected to its listeners", async () => {
+test.runIf(isPosix)("the check of addresses ends even if other members stay connected to its listeners", async () => {
   const port = await listening({ port: 0, host: "127.0.0.1" });
   servers.pop()?.close();
   const held: Socket[] = [];
@@ -70,21 +71,24 @@ test("the check of addresses ends even if other members stay connected to its li
   }
 });
 
-test("a unix socket with a listener is in use, a socket without one is removed, and any other file is refused", async () => {
-  const path = join(directory, "s");
-  const flags = { "listen-client-urls": `unix://${path}` };
-  const inUse = `--listen-client-urls: listen unix ${path}: bind: address already in use`;
-  await check(flags);
-  await listening({ path });
-  await expect(check(flags)).rejects.toThrow(inUse);
-  await check({});
-  servers.pop()?.close();
-  const left = join(directory, "left");
-  await leave(left);
-  await check({ "listen-client-urls": `unix://${left}` });
-  writeFileSync(path, "precious");
-  await expect(check(flags)).rejects.toThrow(inUse);
-});
+test.runIf(isPosix)(
+  "a unix socket with a listener is in use, a socket without one is removed, and any other file is refused",
+  async () => {
+    const path = join(directory, "s");
+    const flags = { "listen-client-urls": `unix://${path}` };
+    const inUse = `--listen-client-urls: listen unix ${path}: bind: address already in use`;
+    await check(flags);
+    await listening({ path });
+    await expect(check(flags)).rejects.toThrow(inUse);
+    await check({});
+    servers.pop()?.close();
+    const left = join(directory, "left");
+    await leave(left);
+    await check({ "listen-client-urls": `unix://${left}` });
+    writeFileSync(path, "precious");
+    await expect(check(flags)).rejects.toThrow(inUse);
+  },
+);
 
 /** Creates a socket file as a killed process leaves it. */
 async function leave(path: string): Promise<void> {

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gunzipSync } from "node:zlib";
+import { databaseOfArchive } from "../../../../tests/support/archive.ts";
 
 const repository = fileURLToPath(new URL("../../../../", import.meta.url));
 
@@ -65,13 +66,7 @@ export function goldenSnapshot(path: string): Uint8Array {
 
 /** Extracts `member/snap/db` from an archive of a data directory. */
 export function goldenDatabase(archive: string): Uint8Array {
-  return inTemporaryFolder((folder) => {
-    const run = spawnSync("tar", ["-xzf", archive, "-C", folder, "--wildcards", "*member/snap/db"], {
-      encoding: "utf8",
-    });
-    if (run.status !== 0) throw new Error(run.stderr);
-    return new Uint8Array(readFileSync(join(folder, "member/snap/db")));
-  });
+  return new Uint8Array(databaseOfArchive(archive));
 }
 
 function inTemporaryFolder<T>(use: (folder: string) => T): T {

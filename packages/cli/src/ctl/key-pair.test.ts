@@ -14,7 +14,7 @@ beforeAll(() => {
   certificates.authority("ca");
   certificates.certificate("one");
   certificates.certificate("two");
-  certificates.certificate("rsa", { isRsa: true });
+  certificates.certificate("rsa", { keyType: "rsa" });
   const options = { type: "pkcs8", format: "pem", cipher: "aes-128-cbc", passphrase: "secret" } as const;
   writeFileSync(certificates.path("encrypted.key"), createPrivateKey(certificates.read("one.key")).export(options));
 });

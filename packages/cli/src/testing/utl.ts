@@ -1,11 +1,12 @@
 /** Runs quorateutl on real files next to etcdutl. */
-import { execFileSync, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gunzipSync } from "node:zlib";
 import { NodeDisk } from "@quorate/platform";
+import { unpackArchive } from "../../../../tests/support/archive.ts";
 import { runUtl } from "../utl/main.ts";
 import { FakeIo } from "./fake-io.ts";
 
@@ -55,8 +56,7 @@ export class Scratch {
   /** Unpacks a data directory of real etcd. */
   dataDir(name: string): string {
     const path = this.path("data");
-    execFileSync("mkdir", [path]);
-    execFileSync("tar", ["xzSf", join(golden, name), "-C", path], { timeout: 20_000 });
+    unpackArchive(join(golden, name), path);
     return path;
   }
 

@@ -14,6 +14,7 @@ import { join } from "node:path";
 import { NodeDisk } from "@quorate/platform";
 import { readClusterKey } from "@quorate/platform/cluster-key";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { isPosix } from "../../../../tests/support/system.ts";
 import { runUtl } from "./main.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quorate-key-"));
@@ -100,7 +101,7 @@ test.each([
   expect([...text.matchAll(/the user "(.*?)"/g)].map(([, user]) => user)).toEqual(users);
 });
 
-test.each([
+test.runIf(isPosix).each([
   ["644", "600"],
   ["640", "640"],
 ])("issue replaces a key.pem with the mode %s by one with %s", async (before, after) => {
@@ -112,7 +113,7 @@ test.each([
   ]);
 });
 
-test("each step of two rotations names the next one, and cannot be taken twice", async () => {
+test.runIf(isPosix)("each step of two rotations names the next one, and cannot be taken twice", async () => {
   for (const generation of [2, 3]) {
     let text = "--step trust";
     for (let step = "trust"; step !== undefined; step = /--step (\w+)/.exec(text)?.[1]) {

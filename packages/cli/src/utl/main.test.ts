@@ -9,6 +9,7 @@ import { Backend } from "@quorate/backend";
 import { silentLogger, utf8Encode } from "@quorate/base";
 import { NodeClock, NodeDisk } from "@quorate/platform";
 import { afterAll, describe, expect, test } from "vitest";
+import { isPosix } from "../../../../tests/support/system.ts";
 import { etcdutl, golden, quorateutl, runEtcdutl, Scratch } from "../testing/utl.ts";
 
 const scratch = new Scratch();
@@ -116,7 +117,7 @@ test("check and wal dump refuse other files in one line", async () => {
   });
 });
 
-test("a path that may not be read ends each command with one line that names it", async () => {
+test.runIf(isPosix)("a path that may not be read ends each command with one line that names it", async () => {
   // Root may read everything, but not a link to itself.
   const folder = scratch.path("loop");
   symlinkSync(folder, folder);

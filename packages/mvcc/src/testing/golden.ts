@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { gunzipSync } from "node:zlib";
+import { databaseOfArchive } from "../../../../tests/support/archive.ts";
 import { MemoryMeta, MemoryRows } from "../conformance/index.ts";
 
 const folder: string = fileURLToPath(new URL("../../../../tests/golden/", import.meta.url));
@@ -49,19 +50,7 @@ export function readJson(path: string): unknown {
 
 /** Reads the database of a backup that was restored with `--bump-revision`. */
 export function readBumped(version: string): Buffer {
-  return readArchived(`${folder}etcd-${version}/restore-bump.data.tar.gz`, "member/snap/db");
-}
-
-/** Reads one file of a tar archive. */
-function readArchived(path: string, name: string): Buffer {
-  const tar = gunzipSync(readFileSync(path));
-  for (let at = 0; at + 512 <= tar.length; ) {
-    const entry = tar.toString("latin1", at, at + 100).replace(/\0.*$/s, "");
-    const size = Number.parseInt(tar.toString("latin1", at + 124, at + 136), 8);
-    if (entry === name) return tar.subarray(at + 512, at + 512 + size);
-    at += 512 + Math.ceil((size || 0) / 512) * 512;
-  }
-  throw new Error(`the archive ${path} does not contain ${name}`);
+  return databaseOfArchive(`${folder}etcd-${version}/restore-bump.data.tar.gz`);
 }
 
 /**

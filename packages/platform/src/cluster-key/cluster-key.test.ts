@@ -1,10 +1,11 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { chmodSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, createServer } from "node:tls";
 import { afterAll, expect, test, vi } from "vitest";
+import { isPosix } from "../../../../tests/support/system.ts";
 import { Certificates } from "../testing/index.ts";
 import { clientCredentials, createGeneration, KeyRing, materialFor, nextStep, rotated, saveKey } from "./index.ts";
 import { clusterKeyText, parseClusterKey, withRevocation } from "./key-file.ts";
@@ -76,22 +77,28 @@ test("a file with its authorities in another order is refused", () => {
   expect(() => parse(pairOf("clients") + pairOf("members"))).toThrow("wrong order");
 });
 
-test("with intermediate authorities, ca.pem passes the strict checks of OpenSSL without their root", async () => {
-  files.authority("root");
-  for (const name of ["one", "two"])
-    files.certificate(name, { ca: "root", isAuthority: true, names: "", purposes: "" });
-  const own = await stagesOf(parse(pairOf("one") + pairOf("two")));
-  const client = await clientCredentials(own[0], "app");
-  writeFileSync(files.path("anchor.pem"), client.ca);
-  for (const key of [own[0], own[2]]) {
-    const port = await portOf(key, "clients");
-    // Unlike a member, the server of this test needs the root.
-    expect(await connects(client, { ...port, ca: port.ca + files.read("root.pem") })).toBe(true);
-    writeFileSync(files.path("port.pem"), port.cert);
-    const args = "verify -x509_strict -CAfile anchor.pem -untrusted port.pem port.pem".split(" ");
-    expect(String(execFileSync("openssl", args, { cwd: files.folder }))).toContain("OK");
-  }
-});
+// On macOS, this command is LibreSSL, which has other checks.
+const hasOpenSsl = String(spawnSync("openssl", ["version"]).stdout).startsWith("OpenSSL 3");
+
+test.runIf(hasOpenSsl)(
+  "with intermediate authorities, ca.pem passes the strict checks of OpenSSL without their root",
+  async () => {
+    files.authority("root");
+    for (const name of ["one", "two"])
+      files.certificate(name, { ca: "root", isAuthority: true, names: "", purposes: "" });
+    const own = await stagesOf(parse(pairOf("one") + pairOf("two")));
+    const client = await clientCredentials(own[0], "app");
+    writeFileSync(files.path("anchor.pem"), client.ca);
+    for (const key of [own[0], own[2]]) {
+      const port = await portOf(key, "clients");
+      // Unlike a member, the server of this test needs the root.
+      expect(await connects(client, { ...port, ca: port.ca + files.read("root.pem") })).toBe(true);
+      writeFileSync(files.path("port.pem"), port.cert);
+      const args = "verify -x509_strict -CAfile anchor.pem -untrusted port.pem port.pem".split(" ");
+      expect(String(execFileSync("openssl", args, { cwd: files.folder }))).toContain("OK");
+    }
+  },
+);
 
 test("a file is refused wherever it is cut, also during a rotation", () => {
   const whole = clusterKeyText(stages[2]).trimEnd();
@@ -121,19 +128,13 @@ test("members of neighbouring steps accept each other, and the old key ends with
   expect(table.map((row) => row.map(Number).join(""))).toEqual(["1110", "1110", "1111", "0011"]);
 });
 
-test.each(["rsa:2048", "ed25519"])(
-  "authorities of OpenSSL with %s serve clients until they are dropped",
-  async (type) => {
-    const create = (name) =>
-      execFileSync("openssl", ["req", "-x509", "-newkey", type, "-nodes", "-subj", `/CN=${name}`, "-keyout", "-"], {
-        stdio: "pipe",
-      });
-    const own = await stagesOf(parse(Buffer.concat([create("peers"), create("users")])));
-    const client = await clientCredentials(own[0], "root");
-    const served = await Promise.all(own.map(async (key) => connects(client, await portOf(key, "clients"))));
-    expect(served).toEqual([true, true, true, false]);
-  },
-);
+test.each(["rsa", "ed25519"])("an operator's own CAs with %s serve clients until they are dropped", async (type) => {
+  for (const name of ["peers", "users"]) files.authority(name, 30, type);
+  const own = await stagesOf(parse(pairOf("peers") + pairOf("users")));
+  const client = await clientCredentials(own[0], "root");
+  const served = await Promise.all(own.map(async (key) => connects(client, await portOf(key, "clients"))));
+  expect(served).toEqual([true, true, true, false]);
+});
 
 test("a client passes neither as a member nor as a server", async () => {
   const [client, peerPort] = [await clientCredentials(stages[0], "root"), await portOf(stages[0], "members")];
@@ -146,7 +147,7 @@ test.each(["app,CN=root", "#0c04726f6f74", '"root"', "r\\6Fot", "Zoë"])("the us
   expect(new X509Certificate(cert).toLegacyObject().subject.CN).toBe(user);
 });
 
-test("a running machine keeps its key while the file is cut short or foreign", async () => {
+test.runIf(isPosix)("a running machine keeps its key while the file is cut short or foreign", async () => {
   const logged = [];
   saveKey(machine.file, stages[0]);
   const ring = await KeyRing.open(machine, { log: (_level, _message, { error }) => error && logged.push(error) });

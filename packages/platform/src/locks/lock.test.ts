@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describeDisk } from "@quorate/base/conformance";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { hasFlock } from "../../../../tests/support/system.ts";
 import { NodeDisk } from "../node-disk.ts";
 import { lockInFolder } from "./sockets.ts";
 
@@ -28,7 +29,7 @@ describeDisk("NodeDisk without the flock command", () => {
 });
 
 describe.runIf(process.platform === "linux")("locks on Linux", () => {
-  test("a lock with flock and a lock without it exclude each other, in both orders", async () => {
+  test.runIf(hasFlock)("a lock with flock and a lock without it exclude each other, in both orders", async () => {
     const lock = (path: string | undefined) => {
       vi.stubEnv("PATH", path);
       return new NodeDisk().lockDirectory(directory);
@@ -42,15 +43,18 @@ describe.runIf(process.platform === "linux")("locks on Linux", () => {
     }
   });
 
-  test("a lock with flock leaves no file, and respects the socket of a container without flock", async () => {
-    const disk = new NodeDisk(() => expect.unreachable());
-    const held = await disk.lockDirectory(directory);
-    expect(readdirSync(directory)).toEqual([]);
-    held?.release();
-    const theirs = await lockInFolder(directory, inodeOf(directory));
-    expect(await disk.lockDirectory(directory)).toBeUndefined();
-    if (typeof theirs === "object") theirs.release();
-  });
+  test.runIf(hasFlock)(
+    "a lock with flock leaves no file, and respects the socket of a container without flock",
+    async () => {
+      const disk = new NodeDisk(() => expect.unreachable());
+      const held = await disk.lockDirectory(directory);
+      expect(readdirSync(directory)).toEqual([]);
+      held?.release();
+      const theirs = await lockInFolder(directory, inodeOf(directory));
+      expect(await disk.lockDirectory(directory)).toBeUndefined();
+      if (typeof theirs === "object") theirs.release();
+    },
+  );
 
   test("a lock without flock is reported once, and its socket is removed, also after a rename", async () => {
     vi.stubEnv("PATH", directory);
@@ -65,7 +69,7 @@ describe.runIf(process.platform === "linux")("locks on Linux", () => {
     expect([readdirSync(join(directory, "b")), onNoFlock.mock.calls.length]).toEqual([[], 1]);
   });
 
-  test("the socket of a killed process locks nothing, and is removed", async () => {
+  test.runIf(hasFlock)("the socket of a killed process locks nothing, and is removed", async () => {
     const name = `quorate-lock-${inodeOf(directory)}-00000000.tmp`;
     const dies = `require("net").createServer().listen("${name}", () => process.kill(process.pid, "SIGKILL"))`;
     spawnSync(process.execPath, ["-e", dies], { cwd: directory, timeout: 30_000 });
@@ -102,7 +106,7 @@ describe.runIf(process.platform === "linux")("locks on a simulated macOS", () =>
   const isFlocked = () => spawnSync("flock", ["-n", directory, "true"]).status === 1;
   beforeEach(() => void vi.spyOn(process, "platform", "get").mockReturnValue("darwin"));
 
-  test("on macOS, opening with O_EXLOCK takes the lock that keeps out etcd", async () => {
+  test.runIf(hasFlock)("on macOS, opening with O_EXLOCK takes the lock that keeps out etcd", async () => {
     const { openSync } = fs;
     vi.spyOn(fs, "openSync").mockImplementation((path, flags, mode) => {
       const descriptor = openSync(path, flags, mode);

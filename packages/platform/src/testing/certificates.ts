@@ -1,19 +1,30 @@
-import { execFileSync } from "node:child_process";
+import "reflect-metadata";
+import { createPrivateKey, generateKeyPairSync, X509Certificate } from "node:crypto";
 import { copyFileSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { X509Certificate } from "node:crypto";
+import * as x509 from "@peculiar/x509";
 import { TlsFiles } from "../tls/files.ts";
 import type { TlsPolicy } from "../tls/policy.ts";
+import { hostExtensions } from "../tls/self-signed.ts";
+import { signCertificate, type Signer, signRevocationList } from "./signing.ts";
 
-const newKey = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"];
+const dayMs = 86_400_000;
+
+const newKeyPair = {
+  ec: () => generateKeyPairSync("ec", { namedCurve: "P-256" }),
+  rsa: () => generateKeyPairSync("rsa", { modulusLength: 2048 }),
+  ed25519: () => generateKeyPairSync("ed25519"),
+};
+
+const listOf = (text: string): string[] => (text === "" ? [] : text.split(","));
 
 /** Content of a certificate. By default it is valid for clients and servers, for 127.0.0.1, and for two days. */
 export interface CertificateOptions {
   /** The certificate authority that signs it. Default: `ca`. */
   readonly ca?: string;
   readonly commonName?: string;
-  /** Replaces the common name. */
+  /** Replaces the common name, for example `/O=tests`. */
   readonly subject?: string;
   /** Subject alternative names in OpenSSL's form. Empty means none. */
   readonly names?: string;
@@ -23,8 +34,8 @@ export interface CertificateOptions {
   readonly days?: number;
   /** The certificate can sign others. */
   readonly isAuthority?: boolean;
-  /** The key is RSA, not ECDSA. */
-  readonly isRsa?: boolean;
+  /** Default: `ec`. */
+  readonly keyType?: "ec" | "rsa" | "ed25519";
 }
 
 /** Optional files of a policy in addition to its own certificate. */
@@ -34,14 +45,13 @@ interface PolicyFiles {
   readonly crl?: string;
 }
 
-/** Creates certificates with `openssl` in a temporary directory: `NAME.pem` and `NAME.key`. */
+/** Creates certificates in a temporary directory: `NAME.pem` and `NAME.key`. */
 export class Certificates {
   readonly folder: string = mkdtempSync(join(tmpdir(), "quorate-tls-"));
 
   /** Creates a certificate authority. */
-  authority(name: string, days = 2): void {
-    const files = ["-keyout", `${name}.key`, "-out", `${name}.pem`];
-    this.#openssl("req", "-x509", ...newKey, "-days", String(days), "-subj", `/CN=${name}`, ...files);
+  authority(name: string, days = 2, keyType: CertificateOptions["keyType"] = "ec"): void {
+    this.certificate(name, { ca: name, isAuthority: true, names: "", purposes: "", days, keyType });
   }
 
   /** Creates a certificate signed by an authority. */
@@ -54,18 +64,20 @@ export class Certificates {
       purposes = "serverAuth,clientAuth",
       days = 2,
       isAuthority = false,
+      keyType = "ec",
     } = options;
+    const usages = listOf(purposes).map((purpose) => x509.ExtendedKeyUsage[purpose as "serverAuth" | "clientAuth"]);
     const extensions = [
-      names && `subjectAltName=${names}`,
-      purposes && `extendedKeyUsage=${purposes}`,
-      isAuthority && "basicConstraints=critical,CA:TRUE",
-    ].filter(Boolean);
-    writeFileSync(this.path(`${name}.ext`), `${extensions.join("\n")}\n`);
-    const key = options.isRsa === true ? ["-newkey", "rsa:2048", "-nodes"] : newKey;
-    this.#openssl("req", ...key, "-subj", subject, "-keyout", `${name}.key`, "-out", `${name}.csr`);
-    const signer = ["-CA", `${ca}.pem`, "-CAkey", `${ca}.key`, "-CAcreateserial", "-days", String(days)];
-    const files = ["-in", `${name}.csr`, "-extfile", `${name}.ext`, "-out", `${name}.pem`];
-    this.#openssl("x509", "-req", ...signer, ...files);
+      ...hostExtensions(listOf(names).map((host) => host.replace(/^(IP|DNS):/, ""))),
+      ...(usages.length > 0 ? [new x509.ExtendedKeyUsageExtension(usages)] : []),
+      ...(isAuthority ? [new x509.BasicConstraintsExtension(true, undefined, true)] : []),
+    ];
+    const own = { name: new x509.Name(subject.slice(1).replaceAll("/", ", ")), key: newKeyPair[keyType]().privateKey };
+    const notAfter = new Date(Date.now() + days * dayMs);
+    const notBefore = new Date(notAfter.getTime() - Math.abs(days) * dayMs);
+    const pem = signCertificate(own, ca === name ? own : this.#signer(ca), { notBefore, notAfter }, extensions);
+    writeFileSync(this.path(`${name}.key`), own.key.export({ type: "pkcs8", format: "pem" }), { mode: 0o600 });
+    writeFileSync(this.path(`${name}.pem`), pem);
   }
 
   /**
@@ -75,15 +87,9 @@ export class Certificates {
    */
   revocationList(name: string, revoked: readonly string[], ca = "ca"): void {
     const serials = revoked.map((one) => new X509Certificate(this.read(`${one}.pem`)).serialNumber);
-    const rows = serials.map((serial) => `R\t400101000000Z\t200101000000Z\t${serial}\tunknown\t/CN=revoked\n`);
-    writeFileSync(this.path(`${name}.txt`), rows.join(""));
-    const list = `database=${name}.txt\ndefault_md=sha256\ncrl_extensions=extensions`;
-    const extensions = "authorityKeyIdentifier=keyid:always"; // Go requires at least one extension.
-    writeFileSync(this.path(`${name}.cnf`), `[ca]\ndefault_ca=list\n[list]\n${list}\n[extensions]\n${extensions}\n`);
-    const times = ["-crl_lastupdate", "20200101000000Z", "-crl_nextupdate", "20200102000000Z"];
-    const signer = ["-keyfile", `${ca}.key`, "-cert", `${ca}.pem`];
-    this.#openssl("ca", "-config", `${name}.cnf`, "-gencrl", ...signer, ...times, "-out", `${name}.pem`);
-    this.#openssl("crl", "-in", `${name}.pem`, "-outform", "DER", "-out", `${name}.der`);
+    const list = signRevocationList(this.#signer(ca), serials);
+    writeFileSync(this.path(`${name}.der`), list);
+    writeFileSync(this.path(`${name}.pem`), `${x509.PemConverter.encode(list, "X509 CRL")}\n`);
   }
 
   path(file: string): string {
@@ -132,7 +138,8 @@ export class Certificates {
     rmSync(this.folder, { recursive: true, force: true });
   }
 
-  #openssl(...args: string[]): void {
-    execFileSync("openssl", args, { cwd: this.folder, stdio: ["ignore", "ignore", "pipe"], timeout: 20_000 });
+  #signer(ca: string): Signer {
+    const { subjectName } = new x509.X509Certificate(this.read(`${ca}.pem`));
+    return { name: subjectName, key: createPrivateKey(this.read(`${ca}.key`)) };
   }
 }

@@ -22,7 +22,7 @@ beforeAll(() => {
   certificates.certificate("server", { names: "IP:127.0.0.1,DNS:localhost" });
   certificates.certificate("good", { names: "DNS:client.test,DNS:*.wild.test" });
   certificates.certificate("second");
-  certificates.certificate("rsa", { isRsa: true });
+  certificates.certificate("rsa", { keyType: "rsa" });
   certificates.certificate("stranger", { ca: "other-ca" });
   certificates.certificate("expired", { days: -1 });
   certificates.certificate("for-servers", { purposes: "serverAuth" });
@@ -416,7 +416,7 @@ test("the error for an unusable certificate or key names the file and the cause"
     [cert, "", /odd\.key: .* it is empty/],
     [cert, cert, /odd\.key: .* it contains a block "CERTIFICATE"/],
     [key, cert, /odd\.pem: .* it contains a block "PRIVATE KEY"/],
-    [certificates.read("rsa.csr"), key, /odd\.pem: .* "CERTIFICATE REQUEST"/],
+    [cert.replaceAll("CERTIFICATE", "CERTIFICATE REQUEST"), key, /odd\.pem: .* "CERTIFICATE REQUEST"/],
     [new X509Certificate(cert).raw, key, /odd\.pem: .* it is binary \(DER/],
     [Buffer.from(cert).toString("base64"), key, /odd\.pem: .* encoded with base64/],
     [certificates.read("ca.pem") + cert, key, /belongs to a later certificate in the file/],

@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { gunzipSync } from "node:zlib";
 import { MemoryDisk } from "@quorate/base/testing";
+import { filesOfArchive } from "../../../../tests/support/archive.ts";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "../../../../tests/golden");
 
@@ -20,7 +20,9 @@ export function goldenJson(path: string): unknown {
 
 /** Unpacks an archive to a disk in memory. */
 export function goldenDisk(archive: string): MemoryDisk {
-  return unpack(gunzipSync(readFileSync(join(root, archive))));
+  const disk = new MemoryDisk();
+  for (const [path, content] of filesOfArchive(join(root, archive))) putFile(disk, `/${path}`, content);
+  return disk;
 }
 
 const fixtures = join(dirname(fileURLToPath(import.meta.url)), "../../fixtures");
@@ -31,20 +33,6 @@ const fixtures = join(dirname(fileURLToPath(import.meta.url)), "../../fixtures")
  */
 export function fixtureFile(name: string): Buffer {
   return readFileSync(join(fixtures, name));
-}
-
-function unpack(tar: Buffer): MemoryDisk {
-  const disk = new MemoryDisk();
-  for (let at = 0; at + 512 <= tar.length && tar[at] !== 0; ) {
-    const text = (from: number, length: number): string =>
-      tar.toString("latin1", at + from, at + from + length).replace(/\0.*$/s, "");
-    const path = `/${text(0, 100)}`;
-    const size = Number.parseInt(text(124, 12), 8);
-    if (text(156, 1) === "5") disk.makeDirectory(path);
-    else putFile(disk, path, tar.subarray(at + 512, at + 512 + size));
-    at += 512 + Math.ceil(size / 512) * 512;
-  }
-  return disk;
 }
 
 /** Creates a file and its directory. Long runs of zeros need no memory. */
