@@ -3,10 +3,13 @@ import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { requireNode } from "../../packages/cli/bin/launch.mjs";
 
 // Each script imports this file.
-requireNode(20, 19);
+const [major, minor] = process.versions.node.split(".").map(Number);
+if (major < 20 || (major === 20 && minor < 19)) {
+  console.error(`Quorate needs Node 20.19 or later, but this is Node ${process.versions.node}.`);
+  process.exit(1);
+}
 
 /** The root of the repository. */
 export const root = join(dirname(fileURLToPath(import.meta.url)), "../..");

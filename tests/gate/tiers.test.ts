@@ -7,10 +7,12 @@ import { filesOf } from "../../scripts/lib/files.mjs";
 import config from "../../vitest.config.ts";
 import { repositoryRoot } from "../support/index.ts";
 
-const tests = (await filesOf(repositoryRoot)).filter((file) => /\.test\.\w+$/.test(file)).toSorted();
+const tests = (await filesOf(repositoryRoot)).filter((file) => /\.test\.\w+$/.test(file));
 
 test("each test file of the repository belongs to exactly one project", () => {
-  expect(config.test.projects.flatMap((project) => project.test.include).toSorted()).toEqual(tests);
+  const included = config.test.projects.flatMap((project) => project.test.include);
+  expect(new Set(included)).toEqual(new Set(tests));
+  expect(included).toHaveLength(tests.length);
 });
 
 test.each(Object.entries(tiers))("each path of the tier %s gives it a test file", (tier, paths) => {

@@ -3,14 +3,6 @@ import { existsSync } from "node:fs";
 import * as nodeModule from "node:module";
 import { fileURLToPath } from "node:url";
 
-/** Ends the process with a sentence if Node is older than this version. @param {number} major @param {number} minor */
-export function requireNode(major, minor) {
-  const [ownMajor, ownMinor] = process.versions.node.split(".").map(Number);
-  if (ownMajor > major || (ownMajor === major && ownMinor >= minor)) return;
-  process.stderr.write(`Quorate needs Node 20.19 or later, but this is Node ${process.versions.node}.\n`);
-  process.exit(1);
-}
-
 /**
  * Runs `dist/<name>.mjs`. Ends the process with 1 if the bundle does not exist.
  *
@@ -20,7 +12,11 @@ export function requireNode(major, minor) {
  * @param {"quorate" | "quoratectl" | "quorateutl"} name
  */
 export async function launch(name) {
-  requireNode(20, 0); // An upgrade must not stop a member that runs on an earlier Node 20.
+  // Only the major version counts, because an upgrade must not stop a member that runs on an earlier Node 20.
+  if (Number.parseInt(process.versions.node, 10) < 20) {
+    process.stderr.write(`Quorate needs Node 20.19 or later, but this is Node ${process.versions.node}.\n`);
+    process.exit(1);
+  }
   const bundle = new URL(`../dist/${name}.mjs`, import.meta.url);
   if (!existsSync(bundle)) {
     process.stderr.write(`${name} is not built; run "npm run setup" in the repository\n`);
