@@ -163,6 +163,14 @@ describe("an election", () => {
     expect(served.member.watches.channelCount).toBe(0);
   });
 
+  test("a leader that campaigns again after a proclaim stays the leader, with its first revision", async () => {
+    const served = await start();
+    const leader = leaderIn(await served.answerTo(campaign(served, 1n, "a")));
+    await served.call(ElectionMethods.proclaim, encodeProclaimRequest({ leader, value: utf8Encode("b") }));
+    expect(leaderIn(await served.answerTo(campaign(served, 1n, "c")))).toEqual(leader);
+    expect(valueIn(await served.call(ElectionMethods.leader, encodeLeaderRequest({ name })))).toBe("c");
+  });
+
   test("observers get the first value of a new leader even if its second value follows at once", async () => {
     const served = await start();
     const observer = served.stream(ElectionMethods.observe);

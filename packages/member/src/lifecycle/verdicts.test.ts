@@ -156,6 +156,7 @@ test.each([
     "former-cluster",
   ],
   ["a damaged machine", [waiting(2), waiting(3, { condition: "damaged" })], "not-empty"],
+  ["a machine with the files of a former member", [waiting(2), waiting(3, { condition: "ended" })], "not-empty"],
   ["a member that only a contact knows", [waiting(2), waiting(3), member(1)], "exists"],
   ["etcd", [etcd(2), silent(3)], "exists"],
   ["two clusters", [member(2), member(3, { clusterId: 8n })], "two-clusters"],
