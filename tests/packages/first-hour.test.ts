@@ -69,13 +69,17 @@ describe.runIf(canHaveOwnNetwork)("the first hour", { timeout: 300_000 }, () => 
 
   const variables = "QUORATE_PEERS=a,b,c QUORATE_CLUSTER_KEY=cluster.pem ETCDCTL_COMMAND_TIMEOUT=1m";
 
-  test("the variables of a member serve quoratectl, but a member that it reaches without them stays its choice", async () => {
+  test("the variables of a member serve quoratectl, which refuses another cluster on its own machine", async () => {
     expect(await said("a", "quoratectl get greeting", 1)).toContain("set QUORATE_CLUSTER_KEY");
     for (const name of ["a", "desk"])
       expect(await said(name, `${variables} quoratectl get greeting`)).toBe("greeting\nhello\n");
     const local = spawn("desk", "quorate --data-dir /local");
     await local.waitForOutput(/ready to serve/, patient.timeoutMs);
-    expect(await said("desk", `${variables} quoratectl get greeting`)).toBe("");
+    const refusal = await said("desk", `${variables} quoratectl del greeting`, 1);
+    const [, named, near] = /with (--peers \S+), or with (--endpoints \S+)\./.exec(refusal);
+    expect(await said("desk", `${variables} quoratectl get greeting ${named}`)).toBe("greeting\nhello\n");
+    expect(await said("desk", `${variables} quoratectl get greeting ${near}`)).toBe("");
+    await said("desk", `${variables} quoratectl version`);
     await local.stop();
     const drop = (verb: string) =>
       machines["desk"].run("sh", "-c", `iptables ${verb} INPUT -p tcp --dport 2379 -j DROP`);

@@ -50,3 +50,4 @@ export * from "./integer-map.ts";
 export * from "./id-map.ts";
 export * from "./secrets.ts";
 export { MemoryDisk } from "./memory-disk.ts";
+export { isLoopbackUrl } from "./loopback.ts";

@@ -18,7 +18,7 @@ export interface Command<C> extends CommandShape {
 
 export interface Tool<C> extends ToolShape<Command<C>> {
   /** Creates the context of a command after the flags were parsed. */
-  prepare(io: Io, options: Options, words: readonly string[]): C | Promise<C>;
+  prepare(io: Io, options: Options, words: readonly string[], command: CommandShape): C | Promise<C>;
   /** Changes the explanation of an error before it is printed. */
   adapt?(context: C, explanation: string): string;
   /** Closes everything that `prepare` and the command opened. */
@@ -66,7 +66,7 @@ async function runCommand<C>(tool: Tool<C>, command: Command<C>, args: readonly 
     io.err(`Error: required flag(s) ${names} not set\n\n`);
     return Exit.error;
   }
-  const context = await tool.prepare(io, options, words);
+  const context = await tool.prepare(io, options, words, command);
   for (const { name, kind } of options.list.filter(({ isExact }) => isExact === true)) {
     for (const value of kind === "list" ? options.strings(name) : [options.string(name)])
       warnOfStrayCharacters(`the value of --${name}`, value, (text) => io.err(text));

@@ -36,6 +36,9 @@ export function adaptAdvice(explanation: string, options: Options, variables: Io
       if (isSet(flag)) before.push(`${variableOf(flag)}=${value}`);
       else after.push(`--${flag} ${value}`);
     }
+    // The variables may name another cluster.
+    if (options.given("peers") && !options.given("endpoints") && !advised.includes("--endpoints"))
+      after.push(`--peers ${shellWord(options.strings("peers").join())}`);
     return `\`${[...before, "quoratectl", ...after, ...tls].join(" ")}`;
   });
 }

@@ -33,8 +33,8 @@ export class Context {
   readonly io: Io;
   readonly options: Options;
   readonly args: readonly string[];
-  /** From the command line or from DNS. */
-  readonly endpoints: readonly string[];
+  /** From the command line, from DNS or from the peers. They are final when the command runs. */
+  endpoints: readonly string[];
   readonly #open: { close(): Promise<void> }[] = [];
   /** A password is asked for only once. */
   readonly #users: Partial<Record<Side, Promise<User | undefined>>> = {};

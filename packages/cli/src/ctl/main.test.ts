@@ -126,3 +126,15 @@ test("txn refuses an operation with an unknown flag, in one line", async () => {
   const { code, err } = await run(["txn"], { stdin: "\nget k --bogus\n\n\n" });
   expect([code, err]).toEqual([3, "Error: invalid txn request: get k --bogus\n"]);
 });
+
+test.each(["ETCDCTL_ENDPOINTS", "ETCDCTL_DISCOVERY_SRV"])(
+  "a typed --peers outranks %s, also in advice",
+  async (name) => {
+    const connect = fakeConnect({ unary: () => failed(Status.unavailable, "see `quoratectl doctor`", true) });
+    const { err } = await run(["put", "a", "b", "--peers=https://127.0.0.1:7001"], {
+      connect,
+      variables: { [name]: "other.invalid" },
+    });
+    expect(err).toContain("from https://127.0.0.1:7000: see `quoratectl --peers https://127.0.0.1:7001 doctor`");
+  },
+);

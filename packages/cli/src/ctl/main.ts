@@ -5,6 +5,7 @@ import { completionCommand } from "../completion.ts";
 import { Exit, type Io } from "../io.ts";
 import { type Option, Options, takeVariables } from "../pflag.ts";
 import { runTool, type Tool, warnOfSplitList } from "../tool.ts";
+import type { CommandShape } from "../tool-shape.ts";
 import { etcdVersion, etcdVersionLine, quorateVersion } from "../version.ts";
 import { authCommands } from "./auth.ts";
 import { checkPerf } from "./check-perf.ts";
@@ -154,18 +155,30 @@ class GlobalOptions extends Options {
   }
 }
 
+/** These commands call no member, so they need not know which cluster is meant. */
+const offlineCommands = ["version", "completion", "backup list", "backup export"];
+
 /** Reads the variables, and finds the endpoints. */
-export async function prepare(io: Io, options: Options, words: readonly string[]): Promise<Context> {
-  takeVariables("ETCDCTL_", new GlobalOptions(options), io.variables, (text) => io.err(text));
+export async function prepare(
+  io: Io,
+  options: Options,
+  words: readonly string[],
+  command?: CommandShape,
+): Promise<Context> {
+  const isOutranked = (name: string): boolean =>
+    options.given("peers") && /^ETCDCTL_(ENDPOINTS|DISCOVERY_SRV)$/i.test(name.trim());
+  const variables = Object.fromEntries(Object.entries(io.variables).filter(([name]) => !isOutranked(name)));
+  takeVariables("ETCDCTL_", new GlobalOptions(options), variables, (text) => io.err(text));
   if (options.bool("debug")) printOptions(io, options);
+  if (offlineCommands.includes(command?.path.join(" ") ?? "")) return new Context(io, options, words);
   const winner = ["discovery-srv", "endpoints"].find((name) => options.given(name));
   if (winner !== undefined && options.given("peers"))
-    io.err(`Warning: --peers has no effect, because --${winner} or its variable is set.\n`);
+    io.err(`Warning: --peers has no effect, because --${winner} is given.\n`);
   if (options.string("discovery-srv") !== "")
     return new Context(io, options, words, await (await import("./discovery.ts")).discoverEndpoints(io, options));
   if (!options.given("peers") && !Object.keys(io.variables).some((name) => /QUORATE_(PEERS|CLUSTER_KEY)/i.test(name)))
     return new Context(io, options, words);
-  return new Context(io, options, words, await (await import("./member-settings.ts")).takeMemberSettings(io, options));
+  return await (await import("./member-settings.ts")).contextWithMemberSettings(io, options, words);
 }
 
 const quoratectl: Tool<Context> = {

@@ -1,0 +1,82 @@
+/** Asks the machines of `--peers` or `QUORATE_PEERS` for their members. */
+import type { IncomingMessage } from "node:http";
+import { text as readText } from "node:stream/consumers";
+import type { SecureContext } from "node:tls";
+import { isLoopbackUrl } from "@quorate/base";
+import { isOnThisMachine, parseContacts, resolveContacts } from "@quorate/server/contacts";
+import type { MemberList } from "./local-verdict.ts";
+
+export interface NamedPeers {
+  readonly urls: readonly string[];
+  /** Returns the answers when `isEnough` holds for them, or when no further one can come in time. */
+  ask(isEnough: (answers: readonly MemberList[]) => boolean): Promise<MemberList[]>;
+}
+
+async function membersAt(
+  url: string,
+  secureContext: SecureContext | undefined,
+  signal: AbortSignal,
+): Promise<MemberList> {
+  const { get } = url.startsWith("https:") ? await import("node:https") : await import("node:http");
+  // The members of one key trust each other at any address.
+  const options = {
+    signal,
+    agent: false,
+    ...(secureContext && { secureContext, checkServerIdentity: () => undefined }),
+  };
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    get(`${url}/members`, options, resolve).on("error", reject);
+  });
+  const listed = JSON.parse(await readText(response)) as { peerURLs?: string[]; clientURLs?: string[] }[];
+  return {
+    clusterId: String(response.headers["x-etcd-cluster-id"]),
+    members: listed.map((one) => ({ peerUrls: [...(one.peerURLs ?? [])], clientUrls: [...(one.clientURLs ?? [])] })),
+  };
+}
+
+async function peerContextOf(file: string): Promise<SecureContext> {
+  const { materialFor, readClusterKey } = await import("@quorate/platform/cluster-key");
+  const versions = { minVersion: "TLSv1.2", maxVersion: undefined, ciphers: undefined } as const;
+  return (await materialFor(readClusterKey(file), "members", { file, name: "operator", hosts: [], versions }))
+    .clientContext;
+}
+
+/** @param keyPath empty without a cluster key. @throws if the list or the key is invalid. */
+export async function namedPeers(
+  list: string,
+  isTls: boolean,
+  keyPath: string,
+  timeoutMs: number,
+): Promise<NamedPeers> {
+  const urls = await resolveContacts(parseContacts(list, isTls), timeoutMs);
+  const context = keyPath === "" ? undefined : await peerContextOf(keyPath);
+  // The credentials of a client do not open the peer port.
+  const asked = isTls && context === undefined ? [] : urls;
+  const ask: NamedPeers["ask"] = (isEnough) =>
+    new Promise((resolve, reject) => {
+      const answers: MemberList[] = [];
+      const questions = asked.map(async (url) => {
+        answers.push(await membersAt(url, context, AbortSignal.timeout(timeoutMs)));
+        if (isEnough(answers)) resolve([...answers]);
+      });
+      Promise.allSettled(questions).then(() => resolve(answers), reject);
+    });
+  return { urls, ask };
+}
+
+/** The default of `quorate start`: the port below the peer port. */
+export const defaultClientUrl = (peerUrl: string): string =>
+  peerUrl.replace(/\d+$/, (port) => String(Number(port) - 1));
+
+/** @param withLocal adds the members on this machine, so that a health check fails while one of them is down. */
+export async function clientUrlsOf(peers: NamedPeers, withLocal: boolean): Promise<string[]> {
+  const members = (await peers.ask(() => true))[0]?.members ?? [];
+  const local = withLocal ? members.filter(({ peerUrls }) => peerUrls.some(isOnThisMachine)) : [];
+  const listed = peers.urls.map((url) => {
+    const advertised = members.find(({ peerUrls }) => peerUrls.includes(url))?.clientUrls ?? [];
+    // The loopback URL of another machine would lead to whatever runs on this one.
+    const isHere = isLoopbackUrl(url) || isOnThisMachine(url);
+    return advertised.find((one) => isHere || !isLoopbackUrl(one)) ?? defaultClientUrl(url);
+  });
+  return [...new Set([...listed, ...local.flatMap(({ clientUrls }) => clientUrls[0] ?? [])])];
+}
