@@ -82,12 +82,16 @@ describe.runIf(canHaveOwnNetwork)("a late boot", { timeout: 180_000 }, () => {
     await expectSameCluster();
   });
 
-  test("members keep their data and their names under new host names, also in another working directory", async () => {
+  test("members keep their data and their names under new host names, and name it in another working directory", async () => {
     await kill("abc");
     await sh("ab", "hostname $NAME.lan");
     await sh("c", "hostname other");
     start("a");
     start("bc", ".");
+    await each("bc", async (name) => {
+      const [, path] = await running[name].waitForOutput(/with that data, add --data-dir ([^;]+)/, 60_000);
+      start(name, ".", "--data-dir", path);
+    });
     await until("abc", /ready to serve client requests|waits for its cluster/);
     for (const { output } of Object.values(running)) expect(output).not.toContain("quorate init");
     await expectSameCluster();

@@ -5,7 +5,7 @@ import { runServer } from "@quorate/server";
 import { joiningOf, type JoinWish } from "@quorate/server/join";
 import { warnOfStrayCharacters } from "./pflag.ts";
 
-const usage = `Usage: quorate join CLIENT_URL[,CLIENT_URL...] --name NAME [--replace OLD] [--learner] [--user NAME:PASSWORD] [flags]
+const usage = `Usage: quorate join CLIENT_URL[,CLIENT_URL...] --name NAME --data-dir DIR [--replace OLD] [--learner] [--user NAME:PASSWORD] [flags]
 
 Starts a new member of the running cluster at CLIENT_URL. It joins as a learner, and gets its vote when it has caught up.
 With data in its directory, the same line is an ordinary start.

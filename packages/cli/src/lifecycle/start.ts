@@ -2,7 +2,7 @@
 import { runServer } from "@quorate/server";
 import { startLine, withWholePeers } from "@quorate/server/start";
 
-const usage = `Usage: quorate start --peers HOST[,HOST...] (--cluster-key FILE | --insecure | etcd's TLS flags) [flags]
+const usage = `Usage: quorate start --peers HOST[,HOST...] --data-dir DIR (--cluster-key FILE | --insecure | etcd's TLS flags) [flags]
 
 Runs a member. The line is the same on each machine, for its whole life. With data, the member starts as usual. Without data,
 it joins the cluster of its contacts, or waits for 'quorate init'. It never founds a cluster by itself.
@@ -20,7 +20,7 @@ Behind NAT, set --initial-advertise-peer-urls to the URL at which the others rea
 The other flags of 'quorate --help' apply too, but not --initial-cluster. These have other defaults:
 
   --name                          the name in the data directory, or else the host name
-  --data-dir                      the directory of an earlier start, or else NAME.etcd
+  --data-dir                      NAME.etcd in the working directory
   --initial-advertise-peer-urls   --listen-peer-urls, the stored URL, the own entry of --peers, or the address towards them
   --listen-peer-urls              the advertised peer URLs
   --advertise-client-urls         --listen-client-urls, or the host of the peer URL, at the port below the peer port

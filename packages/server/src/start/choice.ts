@@ -11,6 +11,7 @@ import { AddressSearch } from "./address-search.ts";
 import { parseContacts } from "./contacts.ts";
 import { type DirectoryQuestion, DirectorySearch, hasFiles } from "./directory-search.ts";
 import type { Place } from "./own-address.ts";
+import { whyAmbiguous } from "./own-directory.ts";
 import { completeStartFlags } from "./start-flags.ts";
 
 export type ReadCommand = (completeFlags: CompleteFlags) => ServerCommand;
@@ -38,6 +39,8 @@ export class Choice {
   readonly disk: PinnedDisk;
   /** Other directories that may be meant. */
   unused: readonly string[] = [];
+  /** Only a note of release 0.3.0 leads to the directory. */
+  followsLegacyNote = false;
   /** Other files of the member that ran in this process have taken the place of its own. */
   isSwapped = false;
   onNoFlock: (() => void) | undefined;
@@ -79,12 +82,11 @@ export class Choice {
     const usual = draft.config.dataDir;
     const isUsual = hasFiles(usual);
     const found = line.isDirectoryDefault ? await directories.find(line, isUsual) : [];
-    if (!isUsual && found.length > 1) {
-      const message = `${found.join(" and ")} each hold a member that may be this one; set --data-dir to the right one, or to a new directory for a new member`;
-      return { command: read(() => ({ flag: "--data-dir", message })) };
-    }
-    const choice = new Choice(line, isUsual ? usual : (found[0] ?? usual), directories);
-    if (isUsual) choice.unused = found.filter((path) => path !== resolve(usual));
+    const message = isUsual ? undefined : whyAmbiguous(found, resolve(usual));
+    if (message !== undefined) return { command: read(() => ({ flag: "--data-dir", message })) };
+    const choice = new Choice(line, isUsual ? usual : (found[0]?.path ?? usual), directories);
+    if (isUsual) choice.unused = found.map(({ path }) => path).filter((path) => path !== resolve(usual));
+    else choice.followsLegacyNote = found[0]?.source === "legacy-note";
     return { choice, command: await choice.#complete(read) };
   }
 
@@ -161,7 +163,7 @@ export class Choice {
     if (this.#isBound) return undefined;
     if (line.isNameDefault && hostName() !== line.name) return `the host name is now ${hostName()}`;
     const [found] = line.isDirectoryDefault ? await this.#directories.find(line) : [];
-    return found && `${found} holds a member`;
+    return found && `${found.path} holds a member`;
   }
 
   async #addressChange(): Promise<string | undefined> {

@@ -1,46 +1,93 @@
 /**
- * A start without `--data-dir` notes its directory, so that a start in another working directory finds it:
+ * A member without `--data-dir` notes its directory, so that a start in another working directory can stop and name it:
  *
  * ```
- * ~/.local/state/quorate/<hash of the path>    a line with its --peers, and then the absolute path
+ * ~/.local/state/quorate/<hash>    three lines: its --peers, the absolute path, and the name of the member
  * ```
+ *
+ * Release 0.3.0 wrote no name, kept a note for each directory, and started from the noted one.
  */
 import { createHash } from "node:crypto";
-import { join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { errorText, type Logger, utf8Decode, utf8Encode } from "@quorate/base";
 import { NodeDisk, readBytes, stateHome } from "@quorate/platform";
-import type { Place } from "./own-address.ts";
+import { isSameHost, type Place } from "./own-address.ts";
 
+export interface Note {
+  readonly file: string;
+  readonly path: string;
+  readonly name: string;
+  /** Release 0.3.0 has written it. */
+  readonly isLegacy: boolean;
+  readonly modifiedMs: number;
+}
+
+interface Line {
+  readonly contacts: readonly Place[];
+  readonly isNameDefault: boolean;
+}
+
+const disk = new NodeDisk();
 const folder = (): string => join(stateHome(), "quorate");
 const wordOf = ({ host, port }: Place): string => `${host}:${port}`;
 
-/** Returns the directories of starts that had one of these contacts. Other lines belong to other clusters. */
-export function notedDirectories(contacts: readonly Place[]): string[] {
+export const isSameName = ({ isNameDefault }: Line, a: string, b: string): boolean =>
+  isNameDefault ? isSameHost(a, b) : a === b;
+
+/** `noteDirectory` warns of a home that cannot be used. */
+function orNone<T>(read: () => T[]): T[] {
   try {
-    return new NodeDisk().list(folder()).flatMap((name) => {
-      const [words = "", path = ""] = utf8Decode(readBytes(join(folder(), name))).split("\n");
-      return path !== "" && contacts.some((one) => words.split(",").includes(wordOf(one))) ? path : [];
-    });
+    return read();
   } catch {
-    // `noteDirectory` warns of a home that cannot be used.
     return [];
   }
 }
 
-/** Never rejects, because a member runs without its note. */
-export async function noteDirectory(dataDir: string, contacts: readonly Place[], logger: Logger): Promise<void> {
-  const [disk, path] = [new NodeDisk(), resolve(dataDir)];
+/** Returns the notes of starts that had one of these contacts, newest first. Other lines belong to other clusters. */
+function readNotes({ contacts }: Line): Note[] {
+  const read = (file: string): Note[] => {
+    const [words = "", path = "", name = ""] = utf8Decode(readBytes(file)).split("\n");
+    if (path === "" || !contacts.some((one) => words.split(",").includes(wordOf(one)))) return [];
+    const modifiedMs = disk.info(file)?.modifiedMs ?? 0;
+    return [{ file, path, name: name || basename(path, ".etcd"), isLegacy: name === "", modifiedMs }];
+  };
+  return orNone(() => disk.list(folder()))
+    .flatMap((name) => orNone(() => read(join(folder(), name))))
+    .sort((a, b) => b.modifiedMs - a.modifiedMs);
+}
+
+/** Returns the note of the last start of each member, newest first. */
+export const lastNotes = (line: Line): Note[] =>
+  readNotes(line).filter((note, _, all) => all.find(({ name }) => isSameName(line, name, note.name)) === note);
+
+async function overwrite(path: string, bytes: Uint8Array): Promise<void> {
+  const file = disk.open(path, "create");
+  try {
+    file.writeAt(bytes, 0);
+    file.truncate(bytes.length);
+    await file.sync();
+  } finally {
+    file.close();
+  }
+}
+
+/**
+ * Replaces the earlier notes of a member. With `--data-dir`, it writes nothing unless there are some.
+ * Never rejects, because a member runs without its note.
+ */
+export async function noteDirectory(
+  { dataDir, name }: { readonly dataDir: string; readonly name: string },
+  line: Line & { readonly isDirectoryDefault: boolean },
+  logger: Logger,
+): Promise<void> {
+  const path = resolve(dataDir);
+  const earlier = readNotes(line).filter((note) => isSameName(line, note.name, name));
+  if (earlier.length === 0 && !line.isDirectoryDefault) return;
   try {
     disk.makeDirectory(folder());
-    const file = disk.open(join(folder(), createHash("sha256").update(path).digest("hex").slice(0, 16)), "create");
-    try {
-      const bytes = utf8Encode(`${contacts.map(wordOf).join()}\n${path}\n`);
-      file.writeAt(bytes, 0);
-      file.truncate(bytes.length);
-      await file.sync();
-    } finally {
-      file.close();
-    }
+    const bytes = utf8Encode(`${line.contacts.map(wordOf).join()}\n${path}\n${name}\n`);
+    const own = join(folder(), createHash("sha256").update(bytes).digest("hex").slice(0, 16));
+    for (const target of earlier.length > 0 ? earlier.map(({ file }) => file) : [own]) await overwrite(target, bytes);
   } catch (error) {
     const advice = "set --data-dir, or always start in this working directory";
     logger.log("warn", "cannot note where the data directory is", {

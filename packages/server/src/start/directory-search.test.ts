@@ -1,8 +1,11 @@
+import { mkdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { silentLogger } from "@quorate/base";
-import { NodeDisk } from "@quorate/platform";
+import { NodeDisk, stateHome } from "@quorate/platform";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { goldenManifest, Scope, unpackGolden } from "../../../../tests/support/index.ts";
 import { placesOf } from "../join/addresses.ts";
+import { readCommand } from "../read-command.ts";
+import { Choice } from "./choice.ts";
 import { noteDirectory } from "./directory-notes.ts";
 import { DirectorySearch } from "./directory-search.ts";
 
@@ -12,11 +15,13 @@ const question = { name: "renamed", isNameDefault: true, walDir: undefined, cont
 /** Two entries of `--peers` lead to this machine, so a second member could run on it. */
 const twoPlaces = { ...question, contacts: [...contacts, { host: "127.0.0.1", port: 1 }] };
 let dataDir = "";
+const note = (path: string, isDirectoryDefault = true, name = "a") =>
+  noteDirectory({ dataDir: path, name }, { ...question, isDirectoryDefault }, silentLogger);
 
 beforeEach(async () => {
   vi.stubEnv("XDG_STATE_HOME", scope.dir());
   dataDir = await unpackGolden(scope, "etcd-3.6", "single");
-  await noteDirectory(dataDir, contacts, silentLogger);
+  await note(dataDir);
 });
 
 afterEach(async () => {
@@ -27,7 +32,7 @@ afterEach(async () => {
 
 test("the search finds the own directory although another reader has its lock for a moment", async () => {
   vi.spyOn(NodeDisk.prototype, "lock").mockResolvedValueOnce(undefined);
-  expect(await new DirectorySearch().find(twoPlaces)).toEqual([dataDir]);
+  expect(await new DirectorySearch().find(twoPlaces)).toMatchObject([{ path: dataDir }]);
 });
 
 test.each([
@@ -35,7 +40,7 @@ test.each([
   ["its peer URL", { ...twoPlaces, typedPlaces: contacts }],
 ])("a machine whose stored place is %s finds its directory although a process keeps the lock", async (_, line) => {
   vi.spyOn(NodeDisk.prototype, "lock").mockResolvedValue(undefined);
-  expect(await new DirectorySearch().find({ ...question, ...line })).toEqual([dataDir]);
+  expect(await new DirectorySearch().find({ ...question, ...line })).toMatchObject([{ path: dataDir }]);
 });
 
 test("the search takes no lock on the directory of a member that runs elsewhere", async () => {
@@ -52,5 +57,44 @@ test("the search leaves the directory of a running member alone, also while that
   lock.release();
   file.close();
   expect(await search.find(twoPlaces)).toEqual([]);
-  expect(await new DirectorySearch().find(twoPlaces)).toEqual([dataDir]);
+  expect(await new DirectorySearch().find(twoPlaces)).toMatchObject([{ path: dataDir }]);
+});
+
+const peer = `${contacts[0].host}:${contacts[0].port}`;
+
+function start(...flags: string[]) {
+  const args = ["--name=a", "--insecure", `--peers=${peer}`, `--listen-peer-urls=http://${peer}`, ...flags];
+  return Choice.make((completeFlags) => readCommand(args, { completeFlags }));
+}
+
+test("a note stops a start in another working directory, and the advised flag leads to the data", async () => {
+  await note(scope.dir(), true, "b");
+  const [advised] = /--data-dir [^;]+/.exec((await start()).command.problems[0].message);
+  expect((await start(...advised.split(" "))).command.config.dataDir).toBe(dataDir);
+});
+
+test.each([true, false])(
+  "a later start ends the note of an abandoned directory (default directory: %s)",
+  async (isDefault) => {
+    await note(scope.dir(), isDefault);
+    expect((await start()).command.config.dataDir).toBe("a.etcd");
+  },
+);
+
+test("a start follows the newest note of 0.3.0, and no older one after that directory is gone", async () => {
+  vi.stubEnv("XDG_STATE_HOME", scope.dir());
+  mkdirSync(`${stateHome()}/quorate`);
+  const [, newest] = [1, 3, 2].map((seconds) => {
+    const path = `${scope.dir()}/a.etcd`;
+    mkdirSync(`${path}/member/snap/db`, { recursive: true });
+    writeFileSync(`${stateHome()}/quorate/${seconds}`, `${peer}\n${path}\n`);
+    utimesSync(`${stateHome()}/quorate/${seconds}`, seconds, seconds);
+    return path;
+  });
+  expect(await start()).toMatchObject({
+    command: { config: { dataDir: newest } },
+    choice: { followsLegacyNote: true },
+  });
+  rmSync(newest, { recursive: true });
+  expect((await start()).command.config.dataDir).toBe("a.etcd");
 });

@@ -6,8 +6,8 @@ import { storedMember } from "@quorate/member";
 import { localAddresses, NodeClock, NodeDisk, realPath } from "@quorate/platform";
 import { placesOf } from "../join/addresses.ts";
 import { resolved } from "./address-search.ts";
-import { notedDirectories } from "./directory-notes.ts";
-import { isLoopback, isSameHost, type Place, type ResolvedPlace } from "./own-address.ts";
+import { isSameName, lastNotes } from "./directory-notes.ts";
+import { isLoopback, type Place, type ResolvedPlace } from "./own-address.ts";
 import { type Candidate, ownDirectories } from "./own-directory.ts";
 
 const suffix = ".etcd";
@@ -83,15 +83,20 @@ export class DirectorySearch {
   /** The stored peer URL of each directory. One that was in use stays excluded, also while its member restarts. */
   readonly #places: Map<string, Place | undefined> = new Map();
 
-  /** Returns the absolute paths that may be meant. @param isByName opens no files of other members. */
-  async find(question: DirectoryQuestion, isByName = false): Promise<string[]> {
-    const { name, isNameDefault, contacts } = question;
-    const near = namesIn(resolve()).flatMap((one) => (one.endsWith(suffix) ? resolve(one) : []));
+  /** Returns the directories that may be meant. @param isByName opens no files of other members. */
+  async find(question: DirectoryQuestion, isByName = false): Promise<Candidate[]> {
+    const { isNameDefault } = question;
+    const near = namesIn(resolve())
+      .filter((one) => one.endsWith(suffix))
+      .map((one) => ({ path: resolve(one), name: basename(one, suffix), source: "working-directory" }) as const);
+    const noted = lastNotes(question).map(
+      (one) => ({ ...one, source: one.isLegacy ? "legacy-note" : "note" }) as const,
+    );
     const candidates = new Map<string, Candidate>();
-    for (const path of [...near, ...notedDirectories(contacts)].filter(hasFiles)) {
-      const hasOwnName = isNameDefault ? isSameHost(name, basename(path, suffix)) : name === basename(path, suffix);
+    for (const { path, name, source } of [...near, ...noted].filter((one) => hasFiles(one.path))) {
+      const hasOwnName = isSameName(question, question.name, name);
       if (candidates.has(realPath(path)) || (!hasOwnName && (isByName || !isNameDefault))) continue;
-      const found = { path, hasOwnName, isInWorkingDirectory: near.includes(path) };
+      const found = { path, hasOwnName, source };
       candidates.set(realPath(path), { ...found, ran: hasOwnName ? "unknown" : await this.#locate(found, question) });
     }
     return ownDirectories([...candidates.values()]);

@@ -1,5 +1,6 @@
 /** Looks at the machine in each round, and starts the server again when its `Choice` no longer holds. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { shellWord } from "@quorate/api";
 import { errorText, InvariantError, type Logger, type MemberId } from "@quorate/base";
 import { BootError, DirectoryChanged, type MemberPorts, type StopReason } from "@quorate/member";
 import type { ServerConfig } from "../flags/index.ts";
@@ -48,10 +49,12 @@ export class Restarts {
     for (let isChanged = this.isOutdated; ; isChanged = true) {
       this.#onChange = undefined;
       if (isChanged) await this.#chooseAgain(logger);
-      if (this.#watched !== this.#choice) await this.#begin(logger);
+      if (this.#watched !== this.#choice) this.#begin(logger);
       try {
         const hold: Attempt["hold"] = (ports) => this.#hold(ports);
         const server = await attempt({ config: this.#config, disk: this.#choice.disk, onStop: stop, hold, isChanged });
+        // A start that fails or only waits must not hide where the data is.
+        if (!this.#choice.followsLegacyNote) await noteDirectory(this.#config, this.#choice.line, logger);
         this.#memberId = await this.#choice.memberId();
         this.#onChange = () => void (server.isClosing || stop({ kind: "rejoin" }));
         return server;
@@ -76,11 +79,14 @@ export class Restarts {
     logger.log("warn", "this machine starts again", fields);
   }
 
-  async #begin(logger: Logger): Promise<void> {
+  #begin(logger: Logger): void {
     const [choice, { dataDir }] = [this.#choice, this.#config];
     this.#watched = choice;
     choice.onNoFlock = () => warnOfNoFlock(logger);
-    if (choice.line.isDirectoryDefault) await noteDirectory(dataDir, choice.line.contacts, logger);
+    if (choice.followsLegacyNote) {
+      const fields = { "data-dir": dataDir, advice: `keep that folder, and add --data-dir ${shellWord(dataDir)}` };
+      logger.log("warn", "a note of release 0.3.0 has chosen a data directory outside the working directory", fields);
+    }
     if (choice.unused.length > 0) {
       const fields = { "data-dir": dataDir, unused: choice.unused, advice: "set --data-dir to the right one" };
       logger.log("warn", "several directories hold a member of this machine", fields);

@@ -149,21 +149,26 @@ test.each([
   expect(ownAddress({ ...usual, ...facts })?.host).toBe(expected);
 });
 
-const folderOf = (path, more) => ({ path, hasOwnName: false, isInWorkingDirectory: true, ran: "unknown", ...more });
+const folderOf = (path, more) => ({ path, hasOwnName: false, source: "working-directory", ran: "unknown", ...more });
 
 test.each([
   ["one has its name", [folderOf("a", { hasOwnName: true }), folderOf("b")], "a"],
-  ["a noted one has its address", [folderOf("a", { ran: "here", isInWorkingDirectory: false }), folderOf("b")], "a"],
+  ["a noted one has its address", [folderOf("a", { ran: "here", source: "note" }), folderOf("b")], "a"],
   [
     "one has its name, and one its address",
     [folderOf("a", { hasOwnName: true }), folderOf("b", { ran: "here" })],
     "a,b",
   ],
   ["only the working directory speaks for them", [folderOf("a"), folderOf("b")], "a,b"],
-  ["only a note speaks for one", [folderOf("a", { isInWorkingDirectory: false })], ""],
+  ["only a note speaks for one", [folderOf("a", { source: "note" })], ""],
+  ["two noted ones have its address", ["a", "b"].map((path) => folderOf(path, { ran: "here", source: "note" })), "a"],
   ["one belongs to another machine", [folderOf("a", { ran: "elsewhere" })], ""],
 ])("a machine tells which directories may be its own if %s", (_, candidates, expected) => {
-  expect(ownDirectories(candidates).join()).toBe(expected);
+  expect(
+    ownDirectories(candidates)
+      .map(({ path }) => path)
+      .join(),
+  ).toBe(expected);
 });
 
 test("--auto-defrag is on only with quorate start, and --standby needs that line", () => {
