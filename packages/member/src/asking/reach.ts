@@ -1,6 +1,6 @@
 /** Calls a machine that runs no member yet. */
 import { KvError } from "@quorate/api";
-import { whyUnanswered } from "@quorate/base";
+import { isLoopbackUrl, whyUnanswered } from "@quorate/base";
 import type { Machines } from "./machines.ts";
 import type { Reach } from "./questions.ts";
 
@@ -28,3 +28,10 @@ export function unreachable(failures: readonly Reach[]): KvError {
     details: { late: String(failures.every(({ isLate }) => isLate)) },
   });
 }
+
+/** True for a peer URL that the machines in `peers` cannot use, such as etcd's default, `http://localhost:2380`. */
+export const isUnlistedLoopback = (url: string, peers: readonly string[]): boolean =>
+  isLoopbackUrl(url) && !peers.includes(url) && (url.endsWith("//localhost:2380") || !peers.some(isLoopbackUrl));
+
+export const loopbackAdvice = (url: string): string =>
+  `A member runs with the peer URL ${url}, which other machines cannot reach. Restart it with --initial-advertise-peer-urls set to the URL of its entry in --peers. If it has --listen-peer-urls, change that too.`;

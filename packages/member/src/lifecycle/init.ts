@@ -73,7 +73,7 @@ function refusalOf(verdict: Exclude<InitVerdict, { kind: "found" | "exists" }>):
     case "silent":
       return refusal(
         `no answer from ${silenceText(verdict.reports)}`,
-        "Every contact must answer, because a silent one may have the data of a cluster. Run `quorate start` there, with the same cluster key or authority, or correct --peers. The contacts of the waiting machines count too. If a machine is gone for good, name it in --without.",
+        "Every contact must answer, because a silent one may have the data of a cluster. Run `quorate start` there, with the same cluster key or authority, or correct --peers. If a member runs there, check its --initial-advertise-peer-urls. The contacts of the waiting machines count too. If a machine is gone for good, name it in --without.",
       );
     case "former-cluster":
       return refusal(

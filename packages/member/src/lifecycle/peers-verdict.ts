@@ -1,7 +1,8 @@
 /** The rows of `decideStart` for `quorate start`. None of them founds a cluster that `quorate init` has not decided. */
-import type { MemberId } from "@quorate/base";
+import { isLoopbackUrl, type MemberId } from "@quorate/base";
 import type { Card } from "../asking/card.ts";
 import { clusterOf, type Pledge } from "../asking/founding.ts";
+import { isUnlistedLoopback } from "../asking/reach.ts";
 import { type At, clustersIn, type Condition, isLed, ofKind, type SeenCluster } from "../asking/reports.ts";
 import type { KeyTrust, RemoteCluster } from "../options.ts";
 import { areOpposed, fateOf, hasStake } from "../running/identity/sides-verdict.ts";
@@ -16,6 +17,8 @@ export interface PeersFacts {
   readonly peerUrls: readonly string[];
   /** Its `--peers`, as peer URLs. */
   readonly peers: readonly string[];
+  /** The peer URLs of the members that have called it. */
+  readonly callers?: readonly string[];
   /** The last card of its member, if that has stopped to join another side. */
   readonly leaving: Card | undefined;
   /** The last card of its member, if that was removed. */
@@ -37,6 +40,7 @@ export type Need =
   | OutdatedKey
   | { readonly kind: "own-member"; readonly members: RemoteCluster["members"] }
   | { readonly kind: "init" | "quorum" | "operator" | "answer" | "salvage" }
+  | { readonly kind: "peer-url"; readonly url: string }
   | { readonly kind: "one-cluster"; readonly clusters: readonly SeenCluster[] };
 
 export type PeersAction =
@@ -101,6 +105,8 @@ export function decideWithPeers(facts: PeersFacts): PeersAction {
   }
   const clusters = clustersIn(reports);
   if (clusters.length > 1) return awaiting({ kind: "one-cluster", clusters });
+  const hidden = facts.callers?.find((url) => isUnlistedLoopback(url, facts.peers));
+  if (clusters.length === 0 && hidden !== undefined) return awaiting({ kind: "peer-url", url: hidden });
   if (clusters.length === 0 || (isInitActive && !isFounded))
     return awaiting({ kind: condition === "empty" ? "init" : "quorum" });
   const members = ofKind(reports, "member");
@@ -114,6 +120,9 @@ export function decideWithPeers(facts: PeersFacts): PeersAction {
   if (decider === undefined) return awaiting({ kind: "quorum" });
   if (decider.finding?.state === "removed") return awaiting({ kind: "operator" });
   const [{ removed }, { card }] = [facts, decider];
+  // It listens at all addresses, but a new member would call it at the advertised one.
+  if (!isLoopbackUrl(decider.url) && card.peerUrls.every((url) => isUnlistedLoopback(url, facts.peers)))
+    return awaiting({ kind: "peer-url", url: card.peerUrls.join() });
   // The cluster was recovered or rolled back since the removal.
   if (removed?.clusterId === card.clusterId && areOpposed(removed, card) && hasStake(removed, card))
     return awaiting({ kind: "salvage" });

@@ -1,6 +1,7 @@
 /** Tells an operator what a machine with `quorate start` waits for. */
 import { podAt, shellCommand } from "@quorate/api";
 import { hexId } from "@quorate/base";
+import { loopbackAdvice } from "../asking/reach.ts";
 import type { MemberOptions } from "../options.ts";
 import { formerCluster } from "./belonging.ts";
 import { outdatedKeyText } from "./outdated-key.ts";
@@ -24,7 +25,7 @@ function noClusterText(peerUrls: readonly string[], reports: readonly At[]): str
     return `No contact knows a cluster, but one has this machine in its --peers. ${formerClusterAdvice(caller.url)}`;
   if (podAt(peerUrls) !== undefined)
     return "No contact knows a cluster. Pods that do not run yet may have its data, so start all pods first. With the Helm chart, only its job founds or restores a cluster; read the log of that job. Without the chart, run `quorate init` once, with the name of each pod in --peers.";
-  return "No contact knows a cluster. If this machine has data on a volume, mount it. If its cluster runs elsewhere, add a member to --peers. To found a new cluster, run `quorate init` once, with the same --peers.";
+  return "No contact knows a cluster. If this machine has data on a volume, mount it. If its cluster runs elsewhere, add a member to --peers. If a member runs at a contact that does not answer, check its --initial-advertise-peer-urls. To found a new cluster, run `quorate init` once, with the same --peers.";
 }
 
 function needText(options: MemberOptions, need: Need, reports: readonly At[]): string {
@@ -37,6 +38,8 @@ function needText(options: MemberOptions, need: Need, reports: readonly At[]): s
       return "No contact has a quorum. Start the missing members. If they are lost for good, run `quorate recover` with the same --peers.";
     case "newer-key":
       return outdatedKeyText(options, need);
+    case "peer-url":
+      return loopbackAdvice(need.url);
     case "answer":
       return "It asks the other side of its cluster for a place.";
     case "salvage":
@@ -46,7 +49,7 @@ function needText(options: MemberOptions, need: Need, reports: readonly At[]): s
     case "own-member":
       return `All members that answer run etcd or an earlier release, which add no machine by themselves. Upgrade one of them, or run \`${shellCommand("quoratectl", "member", "add", name, `--peer-urls=${urls}`)}\` for an empty directory.`;
     case "operator":
-      return `This member was removed, and stays out. To add it again, run \`${shellCommand("quoratectl", "member", "apply", "--add", `${name}=${urls}`)}\`.`;
+      return `This member was removed, and stays out. To add it again, run \`${shellCommand("quoratectl", "member", "apply", "--add", `${name}=${urls}`)}\`. Otherwise disable its service, because a new process with an empty directory joins.`;
   }
 }
 

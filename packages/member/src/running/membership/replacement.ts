@@ -2,11 +2,12 @@
  * The cluster's side of `--rejoin` and `quorate start`: gives a machine its place, and replaces a member whose disk is
  * lost. `lifecycle/first-start.ts` calls it.
  */
-import { memberText } from "@quorate/api";
+import { memberText, shellWord } from "@quorate/api";
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { Applicant, Decision, Finding } from "../../asking/rejoin-messages.ts";
 import type { PeerCaller } from "../../options.ts";
+import { runningOperation } from "../../records/operation-store.ts";
 import { isPendingVoter } from "../../records/pending-voters.ts";
 import { forcedKey, replacedKey, replacingKey } from "../../records/row-keys.ts";
 import { settingsOf } from "../../records/settings.ts";
@@ -18,6 +19,7 @@ import type { Requests } from "../requests/requests.ts";
 import { allKnowSpares } from "./additions.ts";
 import { announcementAdvice, type Place, termsOf, whyNotAdmitted } from "./admission.ts";
 import { command } from "./advice.ts";
+import { missedAnnouncement } from "./announcement.ts";
 import type { MembershipChanges } from "./changes.ts";
 import { decideJoiningRole, type FormerRole } from "./joining-role.ts";
 import { checkPeer } from "./peer-check.ts";
@@ -97,7 +99,9 @@ export class Replacement {
       const { start, peerUrls } = applicant;
       if (state === "removed" || (state === "absent" && start === undefined)) return { kind: "absent" };
       const old = this.#memberOf(applicant);
-      const reason = (start && this.#whyNotYet(applicant, old)) ?? this.#whyNotAdmitted(applicant, old, caller);
+      const reason =
+        (start && (this.#whyOtherUrls(applicant) ?? this.#whyNotYet(applicant, old))) ??
+        this.#whyNotAdmitted(applicant, old, caller);
       if (reason !== undefined) return { kind: "wait", reason };
       if (start !== undefined) await checkPeer(this.#context, peerUrls, start.token);
       if (state === "lost" && old !== undefined) {
@@ -127,6 +131,15 @@ export class Replacement {
     if (why === undefined) return undefined;
     const view = viewOf(this.#context);
     return `${why}. ${announcementAdvice(view, applicant, old && command(view, "remove", old))}`;
+  }
+
+  /** As a further member, the machine would leave its announced place empty, and so fail the operation. */
+  #whyOtherUrls(applicant: Applicant): string | undefined {
+    const { membership, storage } = this.#context;
+    const edits = runningOperation(storage.machine.own)?.plan?.edits ?? [];
+    const urls = missedAnnouncement(applicant, edits, membership.list())?.join();
+    if (urls === undefined) return undefined;
+    return `${applicant.name} was announced at ${urls}, but this machine has the peer URL ${applicant.peerUrls.join()}. Restart it with --initial-advertise-peer-urls ${shellWord(urls)}, or undo the addition, and announce the URL that it has`;
   }
 
   /** Addresses pass from machine to machine, so with `quorate start` only the name says who a machine is. */
