@@ -7,7 +7,7 @@ import { foundCluster, ServerCluster } from "../support/index.ts";
 const keysAt = ({ clientUrl }) =>
   clientOfTest({ endpoints: clientUrl, followMembers: false, timeoutMs: 30_000 }).keyspace("");
 
-test("the copy of an only voter that gives way keeps its writes, and serves them when it runs alone", {
+test("the copy of an only voter that gives way keeps its writes, and serves them only with --trust-copy", {
   timeout: 180_000,
 }, async () => {
   const [original, copy] = (await ServerCluster.create(scopeOfTest(), { program: "quorate", members: 2 })).members;
@@ -26,6 +26,8 @@ test("the copy of an only voter that gives way keeps its writes, and serves them
   expect((await copy.process.waitForExit(60_000)).code).toBe(81);
   expect(copy.process.output).toContain("keep both directories");
   await original.stop();
+  expect((await copy.start().waitForExit(60_000)).code).toBe(1);
+  copy.flags.push(/once with (--[\w-]+)/.exec(copy.process.output)[1]);
   copy.start();
   expect((await keysAt(copy).get("k")).value).toBe("of the copy");
 });

@@ -81,6 +81,8 @@ export interface DiskRecord {
   readonly peers: Readonly<Record<string, Incarnation>>;
   /** Why this directory may be an older copy, until it is safe. */
   readonly copy?: string | undefined;
+  /** The peer URL at which another process has run as this member. This directory starts only with `--trust-copy`. */
+  readonly refusedFor?: string | undefined;
   readonly floor?: Floor | undefined;
   readonly loss?: Loss | undefined;
   /** The member has given way to another side. It takes no part in Raft until its own side goes on. */

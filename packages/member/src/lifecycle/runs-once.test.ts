@@ -1,6 +1,7 @@
 import { answered, brokenOff, silentLogger, sleep, timedOut } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
+import { TestCluster } from "../testing/cluster.ts";
 import { asksAgain, checkRunsOnce } from "./runs-once.ts";
 
 const [paused, off, noRoute] = [timedOut(1000, true), timedOut(1000, false), brokenOff("no route", false)];
@@ -31,10 +32,31 @@ test.each([
   const runsAs = (_urls, _who, ms) =>
     sleep(clock, Math.min(ms, 3000)).then(() => (ms < 3000 ? paused : answered(true)));
   const ports = { clock, logger: silentLogger, peers, directory: { members: closed, identity: closed, runsAs } };
-  const storage = { memberId: 1n, machine: { membership: { get: () => members[0], list: () => members } } };
+  const storage = {
+    memberId: 1n,
+    identity: { record: {}, save: async () => undefined },
+    machine: { membership: { get: () => members[0], list: () => members } },
+  };
   const startedMs = clock.nowMs();
   const check = checkRunsOnce({ advertisePeerUrls: [url], contacts: peers && "m2" }, ports, storage);
   expect(await clock.finish(check.then(() => `started after ${clock.nowMs() - startedMs} ms`, String))).toMatch(
     outcome,
   );
+});
+
+test("a refused copy stays out while its original is down, until it starts with --trust-copy", async () => {
+  const cluster = await TestCluster.start(3);
+  await cluster.clock.advance(2000);
+  async function restart(doesOriginalRun: boolean, trustCopy = false): Promise<void> {
+    cluster.kill("m1");
+    const { options, storage } = await cluster.boot("m1");
+    const closed = async () => ({ kind: "closed" });
+    const directory = { members: closed, runsAs: doesOriginalRun ? async () => answered(true) : closed };
+    await cluster.settle(checkRunsOnce({ ...options, trustCopy }, { clock: cluster.clock, directory }, storage));
+  }
+  await expect(restart(true)).rejects.toThrow("already runs at");
+  await expect(restart(true, true)).rejects.toThrow("already runs at");
+  await expect(restart(false)).rejects.toThrow(/ran at http:..m1.*once with --trust-copy/);
+  await restart(false, true);
+  await expect(restart(false)).resolves.toBeUndefined();
 });

@@ -1,9 +1,10 @@
 /**
  * Refuses to start with a copy of a data directory if the original member runs. Otherwise both would vote with the same
- * identity, and each would get messages for the other.
+ * identity, and each would get messages for the other. The refusal is stored, because a supervisor retries the copy
+ * until the original reboots.
  */
 import { clauseFor } from "@quorate/api";
-import { findFastest, hexId, sleep, type Unknown } from "@quorate/base";
+import { findFastest, hexId, type MemberId, sleep, type Unknown } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import { BootError } from "../data-dir/boot-error.ts";
 import type { Storage } from "../data-dir/storage.ts";
@@ -31,6 +32,22 @@ export function asksAgain({ result, isHeardByLeader, round }: SilenceFacts): boo
   return isHeardByLeader ?? (result.isLate && round < roundsMax);
 }
 
+function refusal(options: MemberOptions, id: MemberId, finding: string): BootError {
+  const machine = { ...ownMachine(options), id };
+  const move = [
+    { clause: "stop the other process" },
+    { clause: "copy its directory again" },
+    "start",
+    "update-url",
+  ] as const;
+  return new BootError(
+    `member ${hexId(id)} ${finding}, and --data-dir ${options.dataDir} is a copy of its data; ` +
+      `if the other directory is lost for good, ${clauseFor(machine, "trust-copy")}, which can lose the writes since the copy; ` +
+      `to add a member, choose another --name, ${clauseFor({ ...machine, name: "NAME" }, "move-away", "add")}; ` +
+      `to move this member, ${clauseFor(machine, ...move)}`,
+  );
+}
+
 /** Returns the first value that `ask` gets of one of `others`. */
 async function firstOf<T>(
   others: readonly MemberRecord[],
@@ -46,10 +63,10 @@ async function firstOf<T>(
  *
  * @throws BootError that names the URL of the running member.
  */
-export async function checkRunsOnce(
+async function refuseIfRunning(
   options: MemberOptions,
   ports: MemberPorts,
-  { memberId, clusterId, machine: { membership } }: Storage,
+  { memberId, clusterId, identity, machine: { membership } }: Storage,
 ): Promise<void> {
   const { clock, logger, machines, peers } = startPortsOf(options, ports);
   const recorded = membership.get(memberId)?.peerUrls;
@@ -60,12 +77,8 @@ export async function checkRunsOnce(
     for (let round = 1; ; round++) {
       const result = await machines.runsAs([url], { clusterId, memberId });
       if (result.kind === "answer" && result.value) {
-        const machine = { ...ownMachine(options), id: memberId };
-        throw new BootError(
-          `member ${hexId(memberId)} already runs at ${url}, and --data-dir ${options.dataDir} is a copy of its data; ` +
-            `to add a member, choose another --name, ${clauseFor({ ...machine, name: "NAME" }, "move-away", "add")}; ` +
-            `to move this member, ${clauseFor(machine, { clause: "stop the other process" }, "start", "update-url")}`,
-        );
+        await identity.save({ refusedFor: url });
+        throw refusal(options, memberId, `already runs at ${url}`);
       }
       if (result.kind !== "unknown" || peers === undefined || options.advertisePeerUrls.includes(url)) return;
       const isHeardByLeader = await firstOf(others, async (urls) => {
@@ -90,4 +103,14 @@ export async function checkRunsOnce(
   });
   await Promise.all(recorded.map(checkAt));
   await Promise.all(((await told) ?? []).filter((url) => !recorded.includes(url)).map(checkAt));
+}
+
+/** @throws BootError if this member runs elsewhere, or has done so at an earlier start of this directory. */
+export async function checkRunsOnce(options: MemberOptions, ports: MemberPorts, storage: Storage): Promise<void> {
+  await refuseIfRunning(options, ports, storage);
+  const { refusedFor } = storage.identity.record;
+  if (refusedFor === undefined) return;
+  if (options.trustCopy !== true && options.forceNewCluster !== true)
+    throw refusal(options, storage.memberId, `ran at ${refusedFor} during an earlier start`);
+  await storage.identity.save({ refusedFor: undefined });
 }

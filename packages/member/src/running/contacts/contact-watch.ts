@@ -2,7 +2,8 @@
  * A member with `quorate start` keeps asking its contacts, because its stored members may be out of date.
  * It learns where they have moved, or that the cluster has gone on without it.
  */
-import { hexId, type MemberId, noMember, RepeatFilter } from "@quorate/base";
+import { hexId, isLoopbackUrl, type MemberId, noMember, RepeatFilter } from "@quorate/base";
+import { isUnlistedLoopback, loopbackAdvice } from "../../asking/reach.ts";
 import { type At, callersMax } from "../../asking/reports.ts";
 import { askReport } from "../../asking/survey.ts";
 import type { PeersPort } from "../../options.ts";
@@ -79,6 +80,7 @@ export class ContactWatch {
     await Promise.all(urls.map(async (url) => this.#take(await askReport(machines, url, questionFor(url)))));
     this.#sinceMs = clock.nowMs();
     this.#warnOfLeftUrls();
+    this.#warnOfLoopback(listed);
   }
 
   #publishContacts(): void {
@@ -96,6 +98,14 @@ export class ContactWatch {
         advice: "if this member has moved, add a member of its cluster to --peers",
       },
     );
+  }
+
+  #warnOfLoopback(listed: readonly string[]): void {
+    const { logger, options } = this.#context;
+    const urls = options.advertisePeerUrls;
+    const isFound = [...this.#answering.values()].some((at) => at.length > 0) && listed.every(isLoopbackUrl);
+    if (isFound || !urls.every((url) => isUnlistedLoopback(url, listed)) || !this.#repeats.passes("loopback")) return;
+    logger.log("warn", "other machines cannot join this member", { advice: loopbackAdvice(urls.join()) });
   }
 
   /** The card of a member tells where it is now. */
@@ -140,7 +150,8 @@ export class ContactWatch {
           isFinal: true,
         });
       case "twin": {
-        const message = `This member also runs at ${url}, with a copy of this data directory. Stop one of the two for good. If both have served, each may have writes that the other lacks, so keep both directories.`;
+        const message = `This member also runs at ${url}, with a copy of this data directory. This directory stays out from now on. To go on with it instead, stop the other process for good, and start this one once with --trust-copy. If both have served, each may have writes that the other lacks, so keep both directories.`;
+        await this.#context.storage.identity.save({ refusedFor: url });
         return this.#onStop({ kind: "conflict", message, isFinal: false });
       }
       case "warn":
