@@ -175,6 +175,8 @@ export interface Sha256 {
 export interface PeersPort {
   /** A removed member applies like a new machine, instead of staying out. */
   readonly rejoinsRemoved?: boolean;
+  /** Lasts as long as the process. It keeps a removed member out, also after its files were deleted. */
+  readonly memory?: { removed?: { readonly clusterId: bigint; readonly id: MemberId } | undefined };
   /** Tells whether the caller must choose the options again. With it, each change ends `openMember` with `DirectoryChanged`. */
   isOutdated?(): boolean;
   /** The hosts in `--peers`, as they were written. */

@@ -6,7 +6,6 @@ import {
   outcomeText,
   type Plan,
   stateOfOperation,
-  usesClusterKey,
 } from "@quorate/api";
 import { AbortError } from "@quorate/base";
 import { type ChangeRequest, type Client, type Edit, isUnsupported } from "@quorate/client";
@@ -16,7 +15,7 @@ import type { Option } from "../pflag.ts";
 import { historyText, operationJson, planJson, planText } from "../print/operations.ts";
 import type { CtlCommand } from "./command.ts";
 import { type Context, toCommandError } from "./context.ts";
-import { keptKeyWarning } from "./kept-key.ts";
+import { removalWarnings } from "./removal-warnings.ts";
 import { editOptions, editsOf, replacementOf } from "./member-edits.ts";
 import { joinLine, OperationView } from "./operation-view.ts";
 
@@ -146,7 +145,7 @@ async function applyEdits(c: Context, edits: readonly Edit[]): Promise<number> {
   const state = stateOfOperation(operation);
   if (state !== "running" && state !== "succeeded") throw new CommandError(Exit.error, outcomeText(operation));
   if (!isJson) print(`${outcomeText(operation)}\n`);
-  if (usesClusterKey(members) && edits.some(({ action }) => action === "remove")) c.io.err(keptKeyWarning);
+  if (edits.some(({ action }) => action === "remove")) c.io.err(removalWarnings(members));
   return Exit.success;
 }
 

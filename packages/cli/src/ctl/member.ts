@@ -13,7 +13,7 @@ import type { Option } from "../pflag.ts";
 import { assignment } from "../print/assignment.ts";
 import type { CtlCommand } from "./command.ts";
 import type { Context } from "./context.ts";
-import { hasClusterKey, keptKeyWarning } from "./kept-key.ts";
+import { membersBeforeRemoval, removalWarnings } from "./removal-warnings.ts";
 import { isSerializable } from "./kv-requests.ts";
 import { memberChangeCommands } from "./member-change.ts";
 import { findMemberId } from "./member-name.ts";
@@ -91,10 +91,10 @@ const remove: CtlCommand = {
   async run(c) {
     const printer = c.printer();
     const id = await memberArgument(c);
-    const hasKey = await hasClusterKey(c);
+    const before = await membersBeforeRemoval(c);
     const response = await c.ask((await c.client()).memberRemove(id));
     printer.memberChange({ kind: "remove", id, response, encoded: encodeMemberRemoveResponse(response) });
-    if (hasKey) c.io.err(keptKeyWarning);
+    c.io.err(removalWarnings(before, c.options.given("cluster-key")));
     return Exit.success;
   },
 };

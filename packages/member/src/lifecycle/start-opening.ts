@@ -176,6 +176,7 @@ async function openOrWait(options: MemberOptions, ports: StartPorts): Promise<St
     const found = await (hasPeers ? judgeWithPeers : judgeWithFlags)(options, ports);
     if (found instanceof Storage) return found;
     const place = await awaitPlace(options, ports, found);
+    if (ports.peers?.memory !== undefined) ports.peers.memory.removed = undefined;
     await forgetPledge(options, ports.disk);
     // These flags were about the files that are set aside now.
     const fresh = found.condition === "empty" ? options : { ...options, restored: false, trustCopy: false };

@@ -1,12 +1,12 @@
 /** A machine that runs no member yet. It answers on its ports, and with `quorate start` it obeys `quorate init`. */
 import { hexId, sleep } from "@quorate/base";
 import { type Card, readCard } from "../asking/card.ts";
-import { readPledge } from "../asking/founding.ts";
+import { clusterOf, readPledge } from "../asking/founding.ts";
 import type { Reply } from "../asking/orders.ts";
 import { isOfOtherService } from "../asking/other-pods.ts";
 import { reach, unreachable } from "../asking/reach.ts";
 import type { Applicant } from "../asking/rejoin-messages.ts";
-import { type At, callersMax, type Condition, type WaitingReport } from "../asking/reports.ts";
+import { type At, callersMax, clustersIn, type Condition, type WaitingReport } from "../asking/reports.ts";
 import { survey } from "../asking/survey.ts";
 import type { EndedMark } from "../data-dir/ended-mark.ts";
 import { whyNotAside } from "../data-dir/removing.ts";
@@ -64,6 +64,8 @@ export class WaitingMachine implements WaitingHost {
     this.#ports = ports;
     this.#callers = directory.contacts ?? [];
     this.directory = directory;
+    if (ports.peers?.memory !== undefined && directory.leaving === undefined)
+      ports.peers.memory.removed = directory.former ?? ports.peers.memory.removed;
     this.pledges = ports.peers && new Pledges(options, ports, ports.peers);
   }
 
@@ -77,7 +79,7 @@ export class WaitingMachine implements WaitingHost {
     const [{ name, advertisePeerUrls: peerUrls, reserve }, { peers }] = [this.#options, this.#ports];
     const start = peers && {
       token: this.token,
-      former: this.directory.former,
+      former: this.directory.former ?? peers.memory?.removed,
       rejoinsRemoved: peers.rejoinsRemoved,
       obstacle: this.directory.condition === "empty" ? undefined : whyNotAside(this.#ports.disk, this.#options.dataDir),
       isLeaving: this.directory.leaving !== undefined,
@@ -137,12 +139,17 @@ export class WaitingMachine implements WaitingHost {
 
   async facts(peers: PeersPort): Promise<PeersFacts> {
     const reports = (await this.#unlessDecided(() => this.#askContacts(peers))) ?? [];
+    const pledged = this.pledges?.pledge && clusterOf(this.pledges.pledge).clusterId;
+    // With `quorate init`, an operator has named this machine for the new cluster.
+    if (peers.memory !== undefined && clustersIn(reports).some(({ clusterId }) => clusterId === pledged))
+      peers.memory.removed = undefined;
     return {
       line: "start",
       condition: this.directory.condition,
       name: this.#options.name,
       peerUrls: this.#options.advertisePeerUrls,
       peers: this.#contacts,
+      callers: this.#callers,
       removed: this.directory.card === undefined ? undefined : Fields.parse(this.directory.card, readCard),
       rounds: ++this.#rounds,
       leaving: this.directory.leaving,

@@ -1,3 +1,4 @@
+import { DiskError } from "@quorate/base";
 import type { Card } from "../asking/card.ts";
 import { writeEndedMark } from "../data-dir/ended-mark.ts";
 import type { Storage } from "../data-dir/index.ts";
@@ -14,30 +15,38 @@ export type StopReason =
 
 type OnStop = (reason: StopReason) => void;
 
+const isDeleted = (error: unknown): boolean => error instanceof DiskError && ["ENOENT", "ESTALE"].includes(error.code);
+
 /** With `quorate start`, the process outlives a member that was removed. It then waits for a new place. */
 export function stayingUp(
-  { disk, logger }: MemberPorts,
+  { disk, logger, peers }: MemberPorts,
   storage: Storage,
   lastCard: () => Card,
   onStop: OnStop,
 ): OnStop {
   const { dataDir, name, advertisePeerUrls } = storage.options;
   return (reason) => {
+    const isEnded = reason.kind === "conflict" ? reason.isFinal : reason.kind === "removed";
+    // A script may delete the files while the removed member is still stopping.
+    const isCleared =
+      reason.kind === "fatal" && isDeleted(reason.error) && storage.machine.membership.isRemoved(storage.memberId);
+    if (!isEnded && !isCleared) return onStop(reason);
+    const former = { clusterId: storage.clusterId, id: storage.memberId };
+    if (peers?.memory !== undefined) peers.memory.removed = former;
     // The others may still need the vote of this member.
     if (reason.kind === "removed" && !reason.known) return onStop({ kind: "rejoin" });
-    const isEnded = reason.kind === "conflict" ? reason.isFinal : reason.kind === "removed";
-    if (!isEnded) return onStop(reason);
     logger.log("warn", "the cluster has gone on without this member; its files are kept", { "data-dir": dataDir });
-    const { clusterId, memberId: id, machine, remotes } = storage;
+    const { machine, remotes } = storage;
     const contacts = [...machine.membership.list(), ...remotes].flatMap(({ peerUrls }) => peerUrls);
     writeEndedMark(disk, dataDir, {
-      former: { clusterId, id },
+      former,
       contacts,
       card: toJson(lastCard()),
       own: { name, peerUrls: advertisePeerUrls },
     }).then(
       () => onStop({ kind: "rejoin" }),
-      (error: unknown) => onStop({ kind: "fatal", error }),
+      // After an exit, a supervisor would start a process that knows of no removal.
+      (error: unknown) => onStop(isDeleted(error) ? { kind: "rejoin" } : { kind: "fatal", error }),
     );
   };
 }

@@ -12,6 +12,7 @@ export function startLine(onWaiting?: () => void): Joining {
   let policies: TlsPolicies | undefined;
   let restarts: Restarts | undefined;
   let hasServed = false;
+  const memory = {};
   return {
     onWaiting,
     onServing: () => {
@@ -33,6 +34,7 @@ export function startLine(onWaiting?: () => void): Joining {
     peers: ({ peers, isInsecure, rejoinsRemoved }) => ({
       // A member that is removed while it runs is about to be stopped, and must not undo its removal.
       rejoinsRemoved: rejoinsRemoved && !hasServed,
+      memory,
       isOutdated: () => restarts?.isOutdated === true,
       hosts: parseContacts(peers, !isInsecure).map(({ host }) => host),
       contacts: () => resolveContacts(parseContacts(peers, !isInsecure)),

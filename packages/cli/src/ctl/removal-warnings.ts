@@ -1,0 +1,26 @@
+/** Tells what the removal of a member leaves on its machine. */
+import { type MemberHealth, podAt, usesClusterKey, usesStartLine } from "@quorate/api";
+import type { Context } from "./context.ts";
+
+const keptService =
+  "Disable the service on each removed machine before you delete its data, for example with `systemctl disable --now quorate`.\n" +
+  "A process that starts there with an empty directory joins as a new member.\n";
+
+const keptKey =
+  "Warning: a removed machine still has the cluster key, which is root access to the cluster. Delete the file there.\n" +
+  "If you no longer trust the machine, rotate the key. Begin with `quorateutl cluster-key rotate FILE --step trust`.\n";
+
+/** @param members those before the removal. @param hasKey the caller has used a cluster key. */
+export function removalWarnings(members: readonly MemberHealth[], hasKey = false): string {
+  const isService =
+    (hasKey || usesStartLine(members)) && members.every(({ peerUrls }) => podAt(peerUrls) === undefined);
+  return (isService ? keptService : "") + (hasKey || usesClusterKey(members) ? keptKey : "");
+}
+
+/** The removal may end the only endpoint. A plain line of etcdctl sends only the requests of etcdctl, and gets none. */
+export async function membersBeforeRemoval(c: Context): Promise<readonly MemberHealth[]> {
+  const hasFlag = ["cluster-key", "cert", "credentials", "peers"].some((name) => c.options.given(name));
+  if (!hasFlag && c.io.variables["QUORATE_PEERS"] === undefined) return [];
+  // The removal itself reports a cluster that does not answer.
+  return (await (await c.client()).clusterStatus().catch(() => undefined))?.members ?? [];
+}
