@@ -114,6 +114,37 @@ test("doctor's steps for the last directory of quorate start need only the usual
   expect(await valueAt(m2)).toBe("kept");
 });
 
+test(
+  "removed machines stay out without their files, and doctor rescues the last member without its own",
+  long,
+  async () => {
+    const { members } = await waitingMachines(3);
+    const [m1, m2, m3] = members;
+    await succeed("init", members);
+    await clientOf(m1).keyspace("").put("k", "kept");
+    const shrink = ["member", "apply", "--remove=m2", "--remove=m3", "--allow-lower-tolerance", "--yes"];
+    const { stderr } = await runProgram(ownBinary("quoratectl"), [`--endpoints=${m1.clientUrl}`, ...shrink]);
+    expect(stderr).toContain("Disable the service");
+    for (const { process, dataDir } of [m2, m3]) {
+      await process.waitForOutput(/stays out/, 60_000);
+      rmSync(dataDir, { recursive: true });
+      await process.waitForOutput(/stays out.*it is empty/, 60_000);
+    }
+    expect(Object.keys(await idsAt(m1))).toEqual(["m1"]);
+
+    rmSync(m1.dataDir, { recursive: true });
+    const { steps } = (await doctor([m1.clientUrl])).find("files-deleted");
+    const file = join(scopeOfTest().dir(), "rescue.db");
+    const wordsOf = (step) => step.command.replace("rescue.db", file).split(" ");
+    expect(await runProgram(ownBinary("quoratectl"), wordsOf(steps[0]).slice(1))).toMatchObject({ code: 0 });
+    await m1.kill();
+    m1.start();
+    await waits(m1);
+    await succeed("init", members, ...wordsOf(steps.at(-1)).slice(2));
+    expect(await valueAt(m3)).toBe("kept");
+  },
+);
+
 test("one line serves a member after damage and a removal, until two folders lie aside", long, async () => {
   const { members } = await waitingMachines(3);
   const [m1, , m3] = members;

@@ -9,7 +9,7 @@ import { withChoice } from "./choice-rules.ts";
 import { clockFindings } from "./clock-rules.ts";
 import { connectionFindings } from "./connection-rules.ts";
 import { revocationFindings, rightsFindings, rightsNotes, withUnknownRevocations } from "./credential-rules.ts";
-import { blockedFindings } from "./disk-rules.ts";
+import { blockedFindings, deletedFileFindings } from "./disk-rules.ts";
 import { bySeverity, counted, type Finding, type Report, warning } from "./finding.ts";
 import { keyFindings } from "./key-rules.ts";
 import { type Look, lookAt } from "./look.ts";
@@ -154,6 +154,8 @@ export class Diagnosis {
     const c = new Case(look, [...this.#looks], this.#start);
     const { findings: agreement, isOneCluster } = agreementFindings(c);
     const all = withChoice(look, [
+      // The steps of other findings may restart a member.
+      ...deletedFileFindings(c),
       // Causes come before their effects.
       ...(isOneCluster ? [...clockFindings(c), ...connectionFindings(c), ...blockedFindings(c)] : []),
       ...agreement,

@@ -55,7 +55,11 @@ export function machineOf(one: Held, guide: Held = one): Machine {
   return { id, name: name || nameOf(one), line, peerUrls, dataDir: directory.path, walDir, ctl: ctlOf(guide) };
 }
 
-const forEach = (all: readonly Held[], act: Action): Step[] => all.flatMap((one) => actionSteps(machineOf(one), [act]));
+const forEach = (all: readonly Held[], act: Action): Step[] =>
+  all.flatMap((one) => {
+    const isRefused = act === "start" && one.directory.identity?.refusedFor !== undefined;
+    return actionSteps(machineOf(one), [isRefused ? "trust-copy" : act]);
+  });
 const giveUp = "Keep the other machines off. Writes that only they had are lost.";
 
 /** Returns the machines of the voters that have ever started. */
@@ -123,7 +127,7 @@ function salvageCommand(databasePath: string | undefined, walDir: string | undef
   return shellCommand("quorateutl", "salvage", salvaged, ...sources);
 }
 
-function restoreSteps(backup: string, machines: readonly Machine[]): Step[] {
+export function restoreSteps(backup: string, machines: readonly Machine[]): Step[] {
   const cluster = machines.flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`)).join();
   const text = "Move all data directories away, and start the machines. Then run this with their --peers and key";
   const command = `quorate init --from ${backup}`;

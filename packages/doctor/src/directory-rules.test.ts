@@ -427,3 +427,11 @@ test.each([
   expectFindings(findings, [finding]);
   expect(recovery).toBeUndefined();
 });
+
+test("a refused copy gets a finding that names --trust-copy", () => {
+  const identity = { disk: { name: "d" }, peers: {}, refusedFor: "http://m1:2380" };
+  expect(reportOf([dir(1, { identity })]).recovery.steps[1].text).toContain("--trust-copy");
+  expect(reportOf([dir(1, { identity }), dir(2), dir(3)]).findings).toMatchObject([
+    { code: "copy-refused", steps: [{ text: expect.stringContaining("--trust-copy") }] },
+  ]);
+});

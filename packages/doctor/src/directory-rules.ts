@@ -200,6 +200,17 @@ function twinFindings(holders: readonly Held[]): Finding[] {
     );
 }
 
+function refusalFindings({ path, identity }: Directory, machine: Machine): Finding[] {
+  if (identity?.refusedFor === undefined) return [];
+  return [
+    warning("copy-refused", path, {
+      title: `${path} does not start, because its member has also run with another directory`,
+      evidence: [`the other process ran at ${identity.refusedFor}, and may have later writes`],
+      steps: actionSteps(machine, ["trust-copy"], "the other directory is lost for good"),
+    }),
+  ];
+}
+
 /** A member that cannot start returns as a new one only if others hold the data, or may do so. */
 function wayBackIn({ kind }: Remedy<Held>, machine: Machine): Step[] {
   const rejoin = returnStep(machine);
@@ -235,6 +246,7 @@ export function directoryReport(directories: readonly Directory[], hashes: Hashe
     ...directories.filter((one) => !isWhole(one)).map((one) => damageOf(one, machineAt(one), remedy)),
     ...(comparisons.length > 0 ? comparisons : twinFindings(holders)),
     ...holders.flatMap((one) => (isWhole(one.directory) ? stateFindings(one, one.directory, remedy) : [])),
+    ...directories.flatMap((one) => refusalFindings(one, machineAt(one))),
     ...directories.flatMap(({ path, aside = [] }) => asideFindings(path, aside)),
   ];
   const isDecided = data.length === 0 && (remedy.kind === "start" || !directories.some(isUnseen));

@@ -1,7 +1,8 @@
-/** Finds disks that are full or slow, and files that lie aside. */
+/** Finds disks that are full or slow, and files that lie aside or were deleted. */
 import { fullDiskAdvice, shellWord } from "@quorate/api";
 import type { FreeSpace } from "@quorate/base";
 import type { Case } from "./case.ts";
+import { restoreSteps } from "./directory-recovery.ts";
 import { counted, critical, type Finding, sizeText, type Step, warning } from "./finding.ts";
 import type { Patient } from "./look.ts";
 import { type Buckets, countOf, quantileOf } from "./metrics.ts";
@@ -100,6 +101,45 @@ function slowDiskFindings(c: Case, member: Patient): Finding[] {
       title: `the disk of ${label} is slow, which delays writes and can cost the leadership`,
       evidence: [evidence],
       steps,
+    }),
+  ];
+}
+
+const missingFolders = ({ view }: Patient): string[] =>
+  (view?.metrics?.samples("quorate_disk_files_missing") ?? []).map(({ labels }) => labels["path"] ?? "");
+
+/** One finding for all members, because the remedy depends on how many still have their files. */
+export function deletedFileFindings(c: Case): Finding[] {
+  const { members } = c.look;
+  const affected = members.filter((one) => missingFolders(one).length > 0);
+  const newestFirst = members.flatMap(({ view, role }) => (role === "voter" && view?.status ? view : []));
+  newestFirst.sort((a, b) => (b.status?.raftAppliedIndex ?? 0) - (a.status?.raftAppliedIndex ?? 0));
+  const source = newestFirst[0] ?? affected[0]?.view;
+  if (affected.length === 0 || source === undefined) return [];
+  const voters = members.filter(({ role }) => role === "voter");
+  const intact = voters.filter((one) => one.state === "healthy" && !affected.includes(one));
+  const save = {
+    text: "Save a snapshot now, before any member stops or restarts.",
+    command: c.ctlAt(source.endpoint.text, "snapshot", "save", "rescue.db"),
+  };
+  const repair =
+    intact.length * 2 > voters.length
+      ? affected.flatMap((one) => c.replacement(one))
+      : [
+          { ...save, text: "Stop the clients that write, and save it again, because a restore loses later writes." },
+          ...members.flatMap((one) => c.steps(one, "stop")),
+          ...restoreSteps(
+            "rescue.db",
+            voters.map((one) => c.machine(one)),
+          ),
+        ];
+  return [
+    critical("files-deleted", "", {
+      title: `the files of ${affected.map(({ label }) => label).join(", ")} were deleted or moved, so a restart loses their data`,
+      evidence: affected.map(
+        (one) => `${one.label} has open files that are no longer in ${missingFolders(one).join(" and ")}`,
+      ),
+      steps: [save, ...repair],
     }),
   ];
 }

@@ -228,6 +228,13 @@ test.each([
   ],
 ])("the disk: %s", check);
 
+const deleted = { metrics: { 'quorate_disk_files_missing{path="/d/member/snap"}': 1 } };
+
+test.each([
+  ["those of one member are critical", { m2: deleted }, ["critical files-deleted"]],
+  ["those of all members are one finding", { m1: deleted, m2: deleted, m3: deleted }, ["critical files-deleted"]],
+])("deleted files: %s", check);
+
 const withFree = (bytes) => ({ m2: { metrics: { 'quorate_disk_free_bytes{path="/my data"}': bytes } } });
 
 test.each([

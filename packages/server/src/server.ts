@@ -154,7 +154,7 @@ export class QuorateServer {
       around.startPasswordThread ?? startPasswordThread,
     );
     const detector = new StallDetector(options);
-    this.#diskMetrics = new DiskMetrics(ports.disk, detector, config);
+    this.#diskMetrics = new DiskMetrics(ports.disk, detector, config, storage);
     this.#status = new StatusMonitor(this.member, {
       logger,
       post: statusCaller(dial),

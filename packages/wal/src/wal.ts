@@ -272,6 +272,11 @@ export class Wal {
     return removed;
   }
 
+  /** The paths of the open segments that have their final names. */
+  get openPaths(): string[] {
+    return this.#segments.flatMap((one) => (this.#unnamed.includes(one) ? [] : `${this.#directory}/${one.name}`));
+  }
+
   /** Syncs and closes all files. The log cannot be used afterwards. Idempotent. Rejects if the sync fails. */
   close(): Promise<void> {
     if (this.#closing === undefined) this.#closing = this.#close();

@@ -1,19 +1,23 @@
 import { resolve } from "node:path";
 import { type Disk, type FreeSpace, freeSpaceOf } from "@quorate/base";
-import { asideIn } from "@quorate/member";
+import { asideIn, type Storage } from "@quorate/member";
+import { MissingFiles } from "../disk/missing-files.ts";
 import type { StallDetector } from "../disk/stall-detector.ts";
 import type { ServerConfig } from "../flags/index.ts";
 import { flag, type MetricsWriter, type Sample } from "./exposition.ts";
 
-/** The free space of the member's disks, what lies aside there, and whether they hang. */
+/** The free space of the member's disks, what lies aside or is missing there, and whether they hang. */
 export class DiskMetrics {
   readonly #disk: Disk;
   readonly #detector: StallDetector;
   readonly #paths: readonly [data: string, wal: string];
+  readonly #files: MissingFiles;
+  #missing: readonly string[] = [];
   #aside: readonly string[] = [];
   #free: readonly FreeSpace[] = [];
 
-  constructor(disk: Disk, detector: StallDetector, { dataDir, walDir }: ServerConfig) {
+  constructor(disk: Disk, detector: StallDetector, { dataDir, walDir }: ServerConfig, { wal }: Storage) {
+    this.#files = new MissingFiles(disk, () => [`${dataDir}/member/snap/db`, ...wal.openPaths]);
     this.#disk = disk;
     this.#detector = detector;
     this.#paths = [resolve(dataDir), resolve(walDir || dataDir)];
@@ -24,6 +28,7 @@ export class DiskMetrics {
     // The question blocks the event loop, and a file system that hangs may not answer it.
     if (state.kind === "working") {
       this.#free = freeSpaceOf(this.#disk, this.#paths);
+      this.#missing = this.#files.folders();
       this.#aside = asideIn(this.#disk, this.#paths[0]);
     }
     w.own(
@@ -33,6 +38,10 @@ export class DiskMetrics {
     w.own(
       "quorate_disk_free_bytes",
       this.#free.map(({ path, bytes }): Sample => [{ path }, bytes]),
+    );
+    w.own(
+      "quorate_disk_files_missing",
+      this.#missing.map((path): Sample => [{ path }, 1]),
     );
     w.own("quorate_disk_stalled", flag(state.kind === "stalled"));
   }

@@ -46,6 +46,11 @@ const table = {
     help: "1 for each folder in the data directory with the files of a former member.",
     labels: ["path"],
   },
+  quorate_disk_files_missing: {
+    type: "gauge",
+    help: "1 for each folder from which files of this running member were deleted or moved.",
+    labels: ["path"],
+  },
   quorate_disk_free_bytes: {
     type: "gauge",
     help: "The free space on the file systems of --data-dir and --wal-dir.",
