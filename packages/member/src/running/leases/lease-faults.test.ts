@@ -1,8 +1,9 @@
 import { encodeLeaseGrantRequest, encodeLeaseRevokeRequest } from "@quorate/api";
 import { type LeaseId, toLeaseId } from "@quorate/base";
 import { anonymous, type Outcome, RequestKind } from "@quorate/state";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { Member } from "../member.ts";
+import { Requests } from "../requests/requests.ts";
 import { TestCluster } from "../../testing/cluster.ts";
 
 const propose = (member: Member, kind: number, body: Uint8Array): Promise<Outcome> =>
@@ -50,4 +51,67 @@ test("renewals through any member find a lease that was just granted, and do not
   await cluster.settle(Promise.all(leaseIds(30).map((id, i) => live(id, members[i % 3] as Member))));
   await cluster.clock.advance(1000);
   expect(members.map(({ machine }) => machine.leases.size)).toEqual([0, 0, 0]);
+});
+
+const lease = toLeaseId(7n);
+
+/** Starts three members with a lease of 3 s that was just renewed. */
+async function startWithLease(): Promise<{ cluster: TestCluster; leader: Member; followers: Member[] }> {
+  const cluster = await TestCluster.start(3);
+  const leader = leaderOf(cluster);
+  await cluster.settle(grant(leader, lease, 3));
+  await cluster.settle(leader.leases.keepAlive(lease));
+  return { cluster, leader, followers: cluster.up().filter((member) => member !== leader) };
+}
+
+test.each([
+  ["is asked again and again to hand over", false],
+  ["has just handed over", true],
+])("a lease lasts as long as promised by an isolated leader that %s", async (_, isHandedOver) => {
+  const { cluster, leader, followers } = await startWithLease();
+  const { clock } = cluster;
+  const handOver = (round: number): void =>
+    void leader.leadership.moveTo((followers[round % 2] as Member).id).catch(() => undefined);
+  await clock.advance(150);
+  if (isHandedOver) {
+    for (const follower of followers) cluster.cut(cluster.nameOf(follower), cluster.nameOf(leader));
+    handOver(0);
+    await clock.until(() => cluster.leader() !== leader);
+  }
+  cluster.isolate(cluster.nameOf(leader));
+  const promisedMs: number[] = [];
+  for (let round = 0; round < 100 && followers.every(({ machine }) => machine.leases.has(lease)); round++) {
+    if (!isHandedOver) handOver(round);
+    const askedMs = clock.nowMs();
+    leader.leases.keepAlive(lease).then(
+      (ttl) => promisedMs.push(askedMs + ttl * 1000),
+      () => undefined,
+    );
+    await clock.advance(100);
+  }
+  expect(leaderOf(cluster).machine.leases.has(lease)).toBe(false);
+  expect(promisedMs).not.toEqual([]);
+  expect(Math.max(...promisedMs)).toBeLessThan(clock.nowMs() - 100);
+});
+
+test("a lease does not expire while its renewal waits for a majority", async () => {
+  const { cluster, leader } = await startWithLease();
+  await cluster.clock.advance(2800);
+  cluster.isolate(cluster.nameOf(leader));
+  const renewed = leader.leases.keepAlive(lease);
+  await cluster.clock.advance(600);
+  cluster.heal();
+  expect(await cluster.settle(renewed)).toBe(3);
+});
+
+test("renewals share one confirmation by a majority for half an election timeout", async () => {
+  const { cluster, leader } = await startWithLease();
+  const confirmations = vi.spyOn(Requests.prototype, "confirmLeader");
+  onTestFinished(() => confirmations.mockRestore());
+  const endMs = cluster.clock.nowMs() + 1200;
+  while (cluster.clock.nowMs() < endMs) {
+    await cluster.settle(leader.leases.keepAlive(lease));
+    await cluster.clock.advance(10);
+  }
+  expect(confirmations).toHaveBeenCalledTimes(2);
 });

@@ -3,6 +3,7 @@ import { IdMap, type LeaseId, type Steps, type Term } from "@quorate/base";
 import { SortedRuns } from "@quorate/mvcc";
 import { anonymous, type LeaseListener, type Leases, type LeaseState, type Outcome, RequestKind } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
+import { LeadConfirmation } from "./lead-confirmation.ts";
 import { LeaseCheckpoints } from "./lease-checkpoints.ts";
 import { LeaseClock } from "./lease-clock.ts";
 import type { Waiter } from "../requests/pending-proposals.ts";
@@ -21,6 +22,8 @@ const leasesPerTurn = 1000;
 const idsPerPart = 1000;
 /** After this number of missed heartbeats, the process counts as stopped in between. */
 const stallHeartbeats = 3;
+
+type LessorRequests = Pick<Requests, "confirmLeader" | "propose" | "proposeExpiry" | "whenLinearizable">;
 
 /** The end of a lease. All times are those of the lease clock. */
 interface Deadline {
@@ -51,7 +54,7 @@ interface Deadline {
  */
 export class Lessor implements LeaseListener {
   readonly #context: MemberContext;
-  readonly #requests: Pick<Requests, "propose" | "proposeExpiry" | "whenLinearizable">;
+  readonly #requests: LessorRequests;
   readonly #time: LeaseClock;
   /** The term in which this member is the leader, or 0 if it is not. */
   #term: Term = 0;
@@ -69,22 +72,16 @@ export class Lessor implements LeaseListener {
   /** Revocations that may start before the next heartbeat. */
   #revokesLeft = 0;
   readonly #checkpoints: LeaseCheckpoints;
-  /**
-   * Number of times that the process was stopped, and this number at the last confirmation by a majority that this
-   * member is still the leader.
-   */
-  #stalls = 0;
-  #confirmedStalls = 0;
-  /** The renewals that wait for this confirmation. */
-  readonly #confirming: ((error: KvError | undefined) => void)[] = [];
+  readonly #confirmation: LeadConfirmation;
   /** Counters of expired leases and of renewals. */
   expired = 0;
   renewed = 0;
 
-  constructor(context: MemberContext, requests: Pick<Requests, "propose" | "proposeExpiry" | "whenLinearizable">) {
+  constructor(context: MemberContext, requests: LessorRequests) {
     this.#context = context;
     this.#requests = requests;
     this.#time = new LeaseClock(context.clock, stallHeartbeats * context.options.heartbeatMs);
+    this.#confirmation = new LeadConfirmation(context, requests);
     this.#checkpoints = new LeaseCheckpoints(context.options, (body, waiter) =>
       requests.propose(RequestKind.leaseCheckpoint, body, waiter, anonymous, this.#term),
     );
@@ -110,9 +107,7 @@ export class Lessor implements LeaseListener {
     this.demote();
     this.#time.tick();
     this.#term = term;
-    // The acknowledgements that committed the entry may be old, if the machine was suspended after they had arrived. So
-    // the first renewal asks a majority.
-    this.#confirmedStalls = this.#stalls - 1;
+    this.#confirmation.reset();
     this.#promotedMs = this.#time.nowMs;
     this.#nextBucket = Math.floor(this.#promotedMs / bucketMs);
     this.#leases = this.#context.storage.machine.leases;
@@ -209,7 +204,7 @@ export class Lessor implements LeaseListener {
 
   /** Call this at each heartbeat, on all members. */
   tick(): void {
-    if (!this.#time.tick()) this.#stalls += 1;
+    if (!this.#time.tick()) this.#confirmation.reset();
     if (this.#term === 0) return;
     const endBucket = Math.floor(this.#time.nowMs / bucketMs);
     for (; this.#nextBucket < endBucket; this.#nextBucket++) {
@@ -306,7 +301,7 @@ export class Lessor implements LeaseListener {
    *   the leader.
    */
   async renew(id: LeaseId): Promise<number> {
-    await this.#confirmLeadership();
+    await this.#confirmLeadership(id);
     await this.#whenApplied(id);
     this.#deadlineOf(this.#leaseOf(id));
     await this.#checkpoints.clearCheckpoint(() => this.#leaseOf(id));
@@ -339,27 +334,21 @@ export class Lessor implements LeaseListener {
     });
   }
 
-  /** If the process was stopped, checks with a majority that it has not elected another leader meanwhile. */
-  async #confirmLeadership(): Promise<void> {
-    while (this.#time.isStalled || this.#confirmedStalls < this.#stalls) {
-      if (this.#time.isStalled && !this.#time.tick()) this.#stalls += 1;
-      const error = await new Promise<KvError | undefined>((resolve) => {
-        if (this.#confirming.push(resolve) === 1) this.#confirm().catch((cause: unknown) => this.#context.fail(cause));
-      });
-      if (error !== undefined) throw error;
+  /** Waits until a renewal that arrives now may be acknowledged. */
+  async #confirmLeadership(id: LeaseId): Promise<void> {
+    const arrivedMs = this.#context.clock.nowMs();
+    for (;;) {
+      if (!this.isPrimary) throw new KvError("notPrimaryLessor");
+      if (this.#time.isStalled && !this.#time.tick()) this.#confirmation.reset();
+      if (this.#confirmation.covers(arrivedMs)) return;
+      // The wait must not end a lease whose renewal has arrived in time.
+      const deadline = this.#deadlines.get(id);
+      const { nowMs } = this.#time;
+      if (deadline !== undefined && deadline.endMs > nowMs) {
+        deadline.endMs = Math.max(deadline.endMs, nowMs + deadline.ttlMs);
+      }
+      await this.#confirmation.next();
     }
-  }
-
-  async #confirm(): Promise<void> {
-    const stalls = this.#stalls;
-    let error: KvError | undefined;
-    try {
-      await this.#requests.whenLinearizable();
-      this.#confirmedStalls = Math.max(this.#confirmedStalls, stalls);
-    } catch (cause) {
-      error = new KvError("notPrimaryLessor", { cause });
-    }
-    for (const resume of this.#confirming.splice(0)) this.#context.scheduler.waiters.start(() => resume(error));
   }
 
   /**

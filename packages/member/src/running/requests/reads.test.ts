@@ -34,15 +34,26 @@ function slowReads() {
       reads.add(waiter);
     }
   };
-  const confirm = (): void => {
+  const confirm = (applied = 5): void => {
     let context: Uint8Array = new Uint8Array(0);
     reads.ask(leader, (passed) => {
       context = passed;
     });
-    reads.onConfirmed([{ index: 5, context }], 5);
+    reads.onConfirmed([{ index: 5, context }], applied);
   };
   return { reads, clock, answered, failed, add, confirm };
 }
+
+test("a waiter learns that the leader is confirmed before the read index is applied", () => {
+  const { reads, confirm } = slowReads();
+  const events: string[] = [];
+  const note = (event: string) => (): void => void events.push(event);
+  reads.add({ confirmed: note("confirmed"), ready: note("ready"), fail: note("failed") });
+  confirm(4);
+  expect(events).toEqual(["confirmed"]);
+  reads.onApplied(5);
+  expect(events).toEqual(["confirmed", "ready"]);
+});
 
 test("many reads with the same read index are answered in order over several turns", () => {
   const { clock, answered, add, confirm } = slowReads();

@@ -13,6 +13,8 @@ import type { RequestIds } from "../../records/ids.ts";
 
 /** A read that waits until this member has applied all entries that were committed at the start of the read. */
 export interface ReadWaiter {
+  /** A majority has confirmed the leader. The entries may not be applied yet. */
+  confirmed?(): void;
   ready(): void;
   fail(error: KvError): void;
 }
@@ -126,6 +128,7 @@ export class Reads {
         continue;
       }
       this.#requested = undefined;
+      for (const waiter of batch.waiters) waiter.confirmed?.();
       if (state.index <= applied) this.#answer(batch.waiters);
       else this.#confirmed.push({ index: state.index, waiters: batch.waiters, startedMs: batch.startedMs });
     }

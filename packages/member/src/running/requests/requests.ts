@@ -154,6 +154,15 @@ export class Requests {
     return new Promise((ready, fail) => this.linearizable({ ready, fail }));
   }
 
+  /** Waits until a majority has confirmed the leader. It waits for no disk, and the limit of reads does not apply. */
+  confirmLeader(): Promise<void> {
+    if (!this.isServing) return Promise.reject(new KvError("stopped"));
+    return new Promise((confirmed, fail) => {
+      this.reads.add({ confirmed, ready: confirmed, fail });
+      this.#context.schedule();
+    });
+  }
+
   /**
    * Called after the first entry of the leader of `term` is applied here. Earlier proposals that are still missing were
    * probably lost with the old leader, but their outcome is unknown. If the old leader has handed over, it passes them
