@@ -53,6 +53,8 @@ export class Histories implements LossWorld {
   readonly #owners: { readonly id: MemberId; readonly key: string; readonly origin: Origin | undefined }[] = [];
   /** Entries with data by their hash. No two leaders create the same one. */
   readonly #written: Map<number, Step> = new Map();
+  /** Steps that a start has found or written. Two forced starts can write the same entry after different ones. */
+  readonly #atStart: Set<Step> = new Set();
 
   constructor(network: Network, nodes: readonly SimNode[], turnUs: number, note: (text: string) => void) {
     this.nodes = nodes;
@@ -109,6 +111,8 @@ export class Histories implements LossWorld {
     let last = snapshotIndex > 0 ? data.last?.at(snapshotIndex) : undefined;
     for (const { type, term, data: bytes } of entries) {
       last = (last ?? this.originOf(node).root).next(term, entryHash(type, bytes));
+      this.#atStart.add(last);
+      if (!this.#written.has(last.hash)) this.#written.set(last.hash, last);
     }
     data.last = last;
     data.applied = undefined;
@@ -140,7 +144,7 @@ export class Histories implements LossWorld {
     const { data, name } = node;
     const step = (data.last ?? this.originOf(node).root).at(index - 1).next(term, hash);
     this.#moveLog(node, step);
-    if (hash === emptyHash || term === 1) return;
+    if (hash === emptyHash || term === 1 || this.#atStart.has(step)) return;
     const first = this.#written.get(hash);
     if (first?.index !== index || first.term !== term) this.#written.set(hash, step);
     else check(first === step, "I20", () => `${name} appends entry ${index} of term ${term} to another history`);
