@@ -1,8 +1,9 @@
 import type { LogLevel } from "@quorate/base";
 import type { Member, MemberOptions } from "@quorate/member";
 import type { Message } from "@quorate/raft";
-import { checkDiscard, checkMeeting, checkStop } from "./histories/giving-way.ts";
+import { checkDiscard, checkStop } from "./histories/giving-way.ts";
 import { Histories } from "./histories/histories.ts";
+import { Meetings } from "./histories/meetings.ts";
 import { InvariantChecks } from "./invariants/invariant-checks.ts";
 import { RandomStream } from "./time/random-stream.ts";
 import { type CrashMode, DeadProcessError } from "./disk/disk.ts";
@@ -81,7 +82,8 @@ export class World implements NodeWorld, NodeWatcher {
     this.#supervisor = new RandomStream(plan.seed, "supervisor");
     this.histories = new Histories(this.network, this.nodes, plan.turnUs, (text) => this.note(text));
     if (plan.hasDisasters) {
-      this.histories.contacts.start((node, other) => this.guard(() => checkMeeting(node, other, this.network)));
+      const meetings = new Meetings(this.network, this.nodes);
+      this.histories.contacts.start((node, other) => this.guard(() => meetings.check(node, other)));
     }
     this.network.watcher = {
       onSend: (from, message, to) => this.#onSend(from as SimNode, message, to as SimNode | undefined),

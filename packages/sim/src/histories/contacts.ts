@@ -6,7 +6,7 @@ import { type DataFacts, isLaterDisk } from "./data-facts.ts";
 import { areOneHistory } from "./history-tree.ts";
 
 /** No fault of a link is shorter. */
-const sampleUs = 100_000;
+export const sampleUs = 100_000;
 /** Two members have met when they could reach each other for this time. */
 export const meetingUs = 3_000_000;
 

@@ -1,9 +1,9 @@
-/** I22: no member is fenced or stopped by mistake, and a member that must give way to another history stops. */
+/** I22: no member is fenced or stopped by mistake. */
 import type { Member } from "@quorate/member";
 import { check } from "../invariants/violation.ts";
 import type { SimNode } from "../machine/node.ts";
 import type { Network } from "../network/network.ts";
-import { type DataFacts, isLaterDisk, ownerKey } from "./data-facts.ts";
+import { type DataFacts, isLaterDisk } from "./data-facts.ts";
 import { areOneHistory } from "./history-tree.ts";
 
 /** No card or message travels longer. */
@@ -41,9 +41,20 @@ function mayGiveWay(node: SimNode, member: Member, nodes: readonly SimNode[], ne
   return lost.length > voters.length / 2 || (data.applied?.term ?? 0) <= 1;
 }
 
+/** Whether another copy of the directory has run, and the cluster lists the member at URLs that this one does not know. */
+function hasMoved({ data, formerData }: SimNode, member: Member, nodes: readonly SimNode[]): boolean {
+  const hasSuccessor = formerData.some(
+    ({ data: { owner, rollback, isNewCopy } }) => owner === data.owner && rollback !== undefined && !isNewCopy,
+  );
+  const urlsAt = (one: Member | undefined): readonly string[] =>
+    one?.clusterId === member.clusterId ? (one.machine.membership.get(member.id)?.peerUrls ?? []) : [];
+  const known = new Set([...member.options.advertisePeerUrls, ...urlsAt(member)]);
+  return hasSuccessor && nodes.some((other) => urlsAt(other.member).some((url) => !known.has(url)));
+}
+
 /** A member has stopped because of another disk or history. */
 export function checkStop(node: SimNode, member: Member, nodes: readonly SimNode[], network: Network): void {
-  const hasReason = mayGiveWay(node, member, nodes, network);
+  const hasReason = mayGiveWay(node, member, nodes, network) || hasMoved(node, member, nodes);
   check(hasReason, "I22", () => `${node.name} stops, although it has its own disk and no history outweighs its own`);
   node.data.hasGivenWay = true;
 }
@@ -66,28 +77,4 @@ export function checkFence(node: SimNode, member: Member, nodes: readonly SimNod
   const hasReason = mayGiveWay(node, member, nodes, network);
   check(hasReason, "I22", () => `${node.name} is fenced, although it has all its data: ${member.identity.fence}`);
   node.data.hasGivenWay = true;
-}
-
-/** Checks that a member has stopped after it has met a cluster to which it must give way. */
-export function checkMeeting(node: SimNode, other: SimNode, network: Network): void {
-  const { member, name } = node;
-  const theirs = other.member;
-  if (member === undefined || theirs === undefined) return;
-  const calls = (from: Member, to: Member, host: SimNode): boolean =>
-    network.hostAt(from.machine.membership.get(to.id)?.peerUrls ?? []) === host;
-  if (theirs.clusterId === member.clusterId) {
-    // With `--rejoin` it may first look for a successor. Of two forced members, one is enough.
-    const isExempt = member.options.rejoin === true || node.data.forcedOut.length > 0;
-    const isForcedOut = other.data.forcedOut.includes(member.id) && other.data.last?.origin === node.data.last?.origin;
-    const goesOn = isForcedOut && !isExempt && calls(member, theirs, other);
-    check(!goesOn, "I22", () => `${name} goes on after ${other.name} has forced it out`);
-    return;
-  }
-  const { membership } = member.machine;
-  const isStranger = membership.get(theirs.id) === undefined && !membership.isRemoved(theirs.id);
-  const knewIt = other.data.met.has(ownerKey(theirs.clusterId, member.id));
-  const hasPublished = (theirs.machine.membership.get(member.id)?.clientUrls.length ?? 0) > 0;
-  const waitsToRejoin = member.options.rejoin === true && member.machine.store.revision === 1;
-  const isLost = isStranger && knewIt && hasPublished && !waitsToRejoin && calls(theirs, member, node);
-  check(!isLost, "I22", () => `${name} goes on, although ${other.name} knows another disk for it`);
 }

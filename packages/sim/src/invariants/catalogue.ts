@@ -155,7 +155,7 @@ export const invariants: Readonly<Record<InvariantId, Invariant>> = {
   I22: {
     statement: "No member is fenced or stopped by mistake. A member that must give way stops.",
     source: "this project",
-    files: ["histories/giving-way.ts"],
+    files: ["histories/giving-way.ts", "histories/meetings.ts"],
   },
   I23: {
     statement: "One operation runs at a time. Each has one start and one outcome, and this outcome is true.",

@@ -1,0 +1,76 @@
+/** I22 for two members that have met: the one that must give way stops, and otherwise each fences the other. */
+import { noMember } from "@quorate/base";
+import type { Member } from "@quorate/member";
+import { check } from "../invariants/violation.ts";
+import type { SimNode } from "../machine/node.ts";
+import type { Network } from "../network/network.ts";
+import { meetingUs, sampleUs } from "./contacts.ts";
+import { ownerKey } from "./data-facts.ts";
+
+const hasWrites = ({ machine }: Member): boolean => machine.store.revision > 1 || machine.leases.size > 0;
+/** A learner never forgets its leader, so only a voter shows a quorum. */
+const hasQuorum = ({ lead, isLearner }: Member): boolean => lead !== noMember && !isLearner;
+
+export class Meetings {
+  readonly #network: Network;
+  readonly #nodes: readonly SimNode[];
+  /** By the names of two machines: the last unbroken time in which both of their clusters had a quorum. */
+  readonly #splitBrains: Map<string, { readonly fromUs: number; readonly untilUs: number }> = new Map();
+
+  constructor(network: Network, nodes: readonly SimNode[]) {
+    this.#network = network;
+    this.#nodes = nodes;
+  }
+
+  check(node: SimNode, other: SimNode): void {
+    const { member, name } = node;
+    const theirs = other.member;
+    if (member === undefined || theirs === undefined) return;
+    if (theirs.clusterId === member.clusterId) {
+      // With `--rejoin` it may first look for a successor. Of two forced members, one is enough.
+      const isExempt = member.options.rejoin === true || node.data.forcedOut.length > 0;
+      const isForcedOut =
+        other.data.forcedOut.includes(member.id) && other.data.last?.origin === node.data.last?.origin;
+      const goesOn = isForcedOut && !isExempt && this.#calls(member, theirs, other);
+      check(!goesOn, "I22", () => `${name} goes on after ${other.name} has forced it out`);
+      return;
+    }
+    const { membership } = member.machine;
+    const isStranger = membership.get(theirs.id) === undefined && !membership.isRemoved(theirs.id);
+    const knewIt = other.data.met.has(ownerKey(theirs.clusterId, member.id));
+    const hasPublished = (theirs.machine.membership.get(member.id)?.clientUrls.length ?? 0) > 0;
+    const waitsToRejoin = member.options.rejoin === true && member.machine.store.revision === 1;
+    if (isStranger && knewIt && hasPublished && !waitsToRejoin && this.#calls(theirs, member, node)) {
+      this.#checkClaimed(node, member, other, theirs);
+    }
+  }
+
+  #calls(from: Member, to: Member, host: SimNode): boolean {
+    return this.#network.hostAt(from.machine.membership.get(to.id)?.peerUrls ?? []) === host;
+  }
+
+  /** A member of another cluster knows another disk for `member`. "Two histories meet" in `docs/giving-way.md` applies. */
+  #checkClaimed(node: SimNode, member: Member, other: SimNode, theirs: Member): void {
+    const isEmpty = !this.#nodes.some(({ member: one }) => one?.clusterId === member.clusterId && hasWrites(one));
+    const isAlone = member.machine.membership.confState().voters.length === 1 && !member.isLearner;
+    const origin = node.data.last?.origin;
+    const isAccident = origin?.root.index === 0 && !origin.wasForced;
+    const isOutranked = isAccident && member.machine.store.revision < theirs.machine.store.revision;
+    const isSplitBrain = hasQuorum(member) && hasQuorum(theirs) && this.#hasLasted(`${node.name} ${other.name}`);
+    const mustStop = isEmpty || (isAlone && isOutranked) || isSplitBrain;
+    check(!mustStop, "I22", () => `${node.name} goes on, although ${other.name} knows another disk for it`);
+    const isFenced = member.identity.peer(theirs.id).hasConflict && theirs.identity.peer(member.id).hasConflict;
+    check(isFenced, "I22", () => `${node.name} goes on, and its old peer ${other.name} is not fenced`);
+    const hasFiles = ["snap/db", "wal"].every((path) => other.disk.names.find(`/data/member/${path}`) !== undefined);
+    check(hasFiles, "I22", () => `${other.name} is fenced, and has not kept its files`);
+  }
+
+  /** Notes that both have a quorum now. Tells whether they have had the time to notice it. */
+  #hasLasted(pair: string): boolean {
+    const { nowUs } = this.#network.scheduler;
+    const last = this.#splitBrains.get(pair);
+    const fromUs = last !== undefined && nowUs - last.untilUs <= sampleUs ? last.fromUs : nowUs;
+    this.#splitBrains.set(pair, { fromUs, untilUs: nowUs });
+    return nowUs - fromUs >= meetingUs;
+  }
+}
