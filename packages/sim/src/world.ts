@@ -1,4 +1,4 @@
-import type { LogLevel } from "@quorate/base";
+import { hexId, type LogLevel } from "@quorate/base";
 import type { Member, MemberOptions } from "@quorate/member";
 import type { Message } from "@quorate/raft";
 import { checkDiscard, checkStop } from "./histories/giving-way.ts";
@@ -138,15 +138,16 @@ export class World implements NodeWorld, NodeWatcher {
     return this.nodes.flatMap(({ member }) => (member === undefined ? [] : [member]));
   }
 
-  /** Returns the initial cluster for a new node, from the list of members that `member` has. */
+  /** Returns the initial cluster for a new node. Like the output of `member add`, it has all members of `member`. */
   clusterAsSeenBy(member: Member): Map<string, readonly string[]> {
     const cluster = new Map<string, readonly string[]>();
-    for (const { peerUrls } of member.machine.membership.list()) {
-      const host = this.network.hostAt(peerUrls);
-      const node = this.nodes[host?.number ?? -1];
+    const records = member.machine.membership.list();
+    for (const { id, peerUrls } of records) {
+      const node = this.nodes[this.network.hostAt(peerUrls)?.number ?? -1];
       // The mistyped URL of another member can lead to this machine too.
-      if (node !== undefined && (!cluster.has(node.name) || peerUrls.includes(node.url)))
-        cluster.set(node.name, peerUrls);
+      const owner = node && records.find((record) => record.peerUrls.includes(node.url));
+      const isOwn = node !== undefined && !cluster.has(node.name) && (owner?.id ?? id) === id;
+      cluster.set(isOwn ? node.name : hexId(id), peerUrls);
     }
     return cluster;
   }

@@ -31,6 +31,7 @@ const slowElectionsUs = 65_000_000;
  * | several clusters | keeps the largest, and turns off the machines that it does not list |
  * | a member with a lost disk or another history | moves its directory away and starts it with `--rejoin`, or `member remove` |
  * | a wrong URL | `member update`, or `member remove` if the member never started |
+ * | a machine with `--rejoin` waits, because `--max-learners` is reached | `member promote` |
  *
  * The operator never touches a member that only has an older copy. It must catch up by itself.
  */
@@ -173,7 +174,7 @@ export class Recovery {
       if (!mayAct) continue;
       if (own === undefined) this.#replace(member, record, node);
       else if (hasRightUrl) this.#boot(own);
-      else this.#request(`update ${own.name} to ${own.url}`, () => member.changes.update(record.id, [own.url]));
+      else this.#correctUrl(member, record.id, own);
     }
     for (const node of this.#world.nodes) {
       if (listed.has(node) || node.isRetired) continue;
@@ -187,11 +188,26 @@ export class Recovery {
           plan?.edits.some((edit) => isOwn(edit) && member.machine.membership.isRemoved(edit.id)),
       );
       if (isUndone) this.#rejoining.delete(node);
-      if (this.#rejoining.has(node)) open.push(`${node.name} has not rejoined (${node.startError})`);
-      else if (mayAct || isAway) this.#retire(node);
+      if (this.#rejoining.has(node)) {
+        open.push(`${node.name} has not rejoined (${node.startError})`);
+        this.#makeRoomForLearner(member);
+      } else if (mayAct || isAway) this.#retire(node);
       else open.push(`${node.name} is no member`);
     }
     return open;
+  }
+
+  #correctUrl(member: Member, id: MemberId, { name, url }: SimNode): void {
+    // A follower with a wrong URL of its leader gets the correction only by answering over the leader's own streams.
+    this.#world.network.reachesCallers = true;
+    this.#request(`update ${name} to ${url}`, () => member.changes.update(id, [url]));
+  }
+
+  #makeRoomForLearner({ changes, machine: { membership } }: Member): void {
+    const learners = membership.list().filter(({ isLearner }) => isLearner);
+    if (learners.length < membership.learnersMax) return;
+    const { id } = this.#random.pick(learners);
+    this.#request(`promote ${hexId(id)}`, () => changes.promote(id));
   }
 
   /** Whether the machine has the data of this member of the leader's cluster. */
@@ -212,9 +228,12 @@ export class Recovery {
 
   #replace(member: Member, { id, name }: MemberRecord, node: SimNode | undefined): void {
     if (node !== undefined && this.#rejoining.has(node)) {
-      // The list had no other member, because all their URLs were wrong.
-      if (node.initialCluster.cluster.size === 1)
-        node.initialCluster = { state: "existing", cluster: this.#world.clusterAsSeenBy(member) };
+      // The list may have had only wrong URLs of the running members.
+      const { network } = this.#world;
+      const hasPeer = [...node.initialCluster.cluster.values()].some(
+        (urls) => network.hostAt(urls)?.member !== undefined,
+      );
+      if (!hasPeer) node.initialCluster = { state: "existing", cluster: this.#world.clusterAsSeenBy(member) };
       return;
     }
     if (node === undefined || node.isRetired || this.#random.chance(250)) this.#unwanted.add(id);
