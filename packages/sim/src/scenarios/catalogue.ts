@@ -11,6 +11,7 @@ import { pendingChangeScenarios } from "./pending-changes.ts";
 import { readScenarios } from "./reads.ts";
 import { rivalChangeScenarios } from "./rival-changes.ts";
 import { snapshotScenarios } from "./snapshots.ts";
+import { timelineScenarios } from "./timelines.ts";
 import type { Scenario } from "./scenario-cluster.ts";
 
 /** All scenarios of the fault catalogue that the simulator plays. */
@@ -21,6 +22,7 @@ export const catalogue: readonly Scenario[] = [
   ...learnerScenarios,
   ...jointScenarios,
   ...identityScenarios,
+  ...timelineScenarios,
   ...partitionScenarios,
   ...badLineScenarios,
   ...readScenarios,
