@@ -50,5 +50,6 @@ export function runSimulator({
   const lines = stdout.trim().split("\n");
   if (status === 0) return lines;
   const reason = error?.message ?? `ended with ${status}`;
-  throw new Error([`simulator ${args.join(" ")}: ${reason}`, ...lines.slice(-linesMax), stderr].join("\n"));
+  const failures = lines.filter((line) => !/^seed \d+: held/.test(line));
+  throw new Error([`simulator ${args.join(" ")}: ${reason}`, ...failures.slice(-linesMax), stderr].join("\n"));
 }

@@ -1,30 +1,35 @@
+/** Runs random seeds of the simulator, and those that have once failed. TEST_SLICE=3/20 runs only that share of them. */
 import { expect, test } from "vitest";
-import { scaled, testSeed } from "../support/index.ts";
+import { seeds } from "../support/index.ts";
 import corpus from "./corpus.json" with { type: "json" };
 import { runSimulator } from "./run-simulator.ts";
 
-const first = testSeed;
-const count = scaled(10, 300);
-const policyCount = scaled(3, 60);
-const timeout = scaled(10, 40) * 60_000;
+const sliceText = process.env["TEST_SLICE"] ?? "1/1";
+const [, slice = 0, slices = 0] = (/^(\d+)\/(\d+)$/.exec(sliceText) ?? []).map(Number);
+if (slice < 1 || slice > slices) throw new Error(`TEST_SLICE must be K/N with K from 1 to N, not "${sliceText}"`);
 
-test(`${count} seeds of the simulator, from ${first} on, break no invariant`, { timeout }, () => {
-  const lines = runSimulator({ args: ["--seeds", `${count}`, "--from", `${first}`], timeoutMs: timeout });
-  const [, events = "0"] =
-    new RegExp(`^${count} seeds: held, (\\d+) events, \\d+ events/s$`).exec(lines.at(-1) ?? "") ?? [];
-  expect(Number(events)).toBeGreaterThan(count * 10_000);
-});
+const shareOf = <T>(all: readonly T[]): T[] =>
+  all.slice(Math.ceil((all.length * (slice - 1)) / slices), Math.ceil((all.length * slice) / slices));
 
-test(`${policyCount} seeds with spares, flapping members and rolling reboots break no invariant`, { timeout }, () => {
-  const lines = runSimulator({
-    args: ["--policy", "--each", "--seeds", `${policyCount}`, "--from", `${first}`],
-    timeoutMs: timeout,
+const draws = [
+  { what: "of the simulator", hasPolicy: false, share: shareOf(seeds(10, 10_000)) },
+  { what: "with spares, flapping members and rolling reboots", hasPolicy: true, share: shareOf(seeds(3, 1000)) },
+];
+
+for (const { what, hasPolicy, share } of draws.filter((draw) => draw.share.length > 0)) {
+  const count = share.length;
+  const timeout = 10 * 60_000 + count * 5000;
+  test(`${count} seeds ${what}, from ${share[0]} on, break no invariant`, { timeout }, () => {
+    const args = ["--quick", "--each", `--seeds=${count}`, `--from=${share[0]}`, ...(hasPolicy ? ["--policy"] : [])];
+    const lines = runSimulator({ args, timeoutMs: timeout });
+    const [, events = "0"] =
+      new RegExp(`^${count} seeds: held, (\\d+) events, \\d+ events/s$`).exec(lines.at(-1) ?? "") ?? [];
+    expect(Number(events)).toBeGreaterThan(count * 10_000);
+    expect(lines.join().includes("policy: ")).toBe(hasPolicy);
   });
-  expect(lines.at(-1)).toMatch(new RegExp(`^${policyCount} seeds: held`));
-  expect(lines.join()).toContain("policy: ");
-});
+}
 
-test.each(corpus)(
+test.each(shareOf(corpus))(
   "seed $seed, which once broke $broke, breaks no invariant",
   { timeout: 60_000 },
   ({ seed, flags = [] }) => {
