@@ -57,6 +57,9 @@ test.skipIf(!canPlayMachines)(
     await operator.shipped(await write("put other 3"));
     const [check] = blocksOf(page, "Check the backup");
     expect(await machines.run(check)).toMatch(/can be restored.*the cluster had the same keys/s);
+    const manual = readFileSync(join(repositoryRoot, "docs/operations", page), "utf8");
+    const cron = `env -i PATH="$PATH" ${/\* quorate (.*)/.exec(manual)[1]}`;
+    expect(await machines.run(cron)).toContain("the cluster had the same keys");
     await machines.run(
       "quorateutl cluster-key new other.pem; quorateutl cluster-key issue other.pem --user root --out other",
     );
@@ -76,7 +79,11 @@ test.skipIf(!canPlayMachines)(
     await machines.run(`${exportFile}quorateutl snapshot status state.db`);
     await machines.onEach(blocksOf("backup-and-restore.md", "Restore a cluster")[0]);
     for (const name of names) await machines.process(name).waitForOutput(/waits for its cluster/, patient.timeoutMs);
-    expect(await machines.run(check)).toMatch(/^warning +not compared/m);
+    for (const line of [check, cron])
+      expect(await machines.attempt(line)).toMatchObject({
+        code: 7,
+        stdout: expect.stringMatching(/^warning +not compared/m),
+      });
     const [accept] = /--accept-cluster \w+/.exec(await machines.run(`${init.trim()} --to-time ${time}`)) ?? [];
     await expectKeys();
     await machines.expectValue("other", "1", ["m3"]);

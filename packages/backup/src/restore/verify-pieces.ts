@@ -9,6 +9,8 @@ import { identityAdvice, readsMax } from "./rebuild.ts";
 export interface Check {
   readonly level: "ok" | "warning" | "error";
   readonly text: string;
+  /** The text says why the keys were not compared with the cluster. */
+  readonly isUncompared?: true;
 }
 
 async function damageOf(target: Target, piece: Piece, { signal }: Work): Promise<[Piece, PieceError] | undefined> {

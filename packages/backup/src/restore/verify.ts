@@ -58,6 +58,7 @@ function notCompared(client: Client, error: unknown): Check {
   const isExcused =
     !isShutOut && (error.status === Status.deadlineExceeded || isCompactedError(error) || isTemporary(error));
   return {
+    isUncompared: true,
     level: isExcused ? "warning" : "error",
     text: `not compared with the cluster, so later writes may be missing: ${why}`,
   };

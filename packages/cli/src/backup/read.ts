@@ -9,10 +9,10 @@ import {
   timeText,
   verifyTarget,
 } from "@quorate/backup";
-import { escapeControls } from "@quorate/base";
+import { cleanSetting, escapeControls, typedVariableName } from "@quorate/base";
 import { hasOtherBytes } from "../byte-text.ts";
 import type { Context } from "../ctl/context.ts";
-import { Exit } from "../io.ts";
+import { CommandError, Exit } from "../io.ts";
 import { warnOfStrayCharacters } from "../pflag.ts";
 import { asciiTable, columns } from "../print/table.ts";
 import { badArgs, expectArguments, formOf, printRebuilt, wishOf, withTarget } from "./invocation.ts";
@@ -52,14 +52,30 @@ export async function list(c: Context): Promise<number> {
   return Exit.success;
 }
 
+const namesCluster = ({ options, io: { variables } }: Context): boolean =>
+  ["endpoints", "peers", "discovery-srv", "cluster-key", "credentials"].some((name) => options.given(name)) ||
+  ["QUORATE_PEERS", "QUORATE_CLUSTER_KEY"].some(
+    (name) => cleanSetting(variables[typedVariableName(variables, name)] ?? "") !== "",
+  );
+
 export async function verify(c: Context): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
   const form = formOf(c, "json");
   const client = await c.statusClient();
   const checks = await withTarget(c, name, (target, work) => verifyTarget(target, client, work));
+  const isUncompared = checks.some((check) => check.isUncompared);
+  if (isUncompared)
+    checks.push({
+      level: "warning",
+      text: "only the files were checked, and not whether they have the writes of a cluster",
+    });
   if (form === "json") c.io.out(`${JSON.stringify({ checks })}\n`);
   else for (const { level, text } of checks) c.io.out(`${level.padEnd(8)} ${escapeControls(text)}\n`);
-  return checks.some(({ level }) => level === "error") ? Exit.error : Exit.success;
+  if (checks.some(({ level }) => level === "error")) return Exit.error;
+  if (!isUncompared || !namesCluster(c)) return Exit.success;
+  const advice =
+    "Repeat the command when the cluster answers. If it is lost, the lines above tell what the backup has.";
+  throw new CommandError(Exit.incomplete, "the backup was not compared with the named cluster", advice);
 }
 
 export async function exportFile(c: Context): Promise<number> {
