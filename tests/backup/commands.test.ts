@@ -68,11 +68,11 @@ test("undo skips ended leases and a newer change, finishes the rest, and a secon
   expect((await applyUndo(client, plan)).map(({ key, why }) => `${Buffer.from(key).toString()} ${why}`)).toEqual([
     "u/299 changed",
   ]);
-  const second = await operator.ctl(`${line} --yes`);
+  const second = await operator.ctl(`${line} --yes`, 7);
   expect(second).toMatch(/"u\/299" = "v", now "newer".*Keys: 1 to put, 0 to delete/s);
   expect((await client.range({ ...range, rangeEnd: Buffer.from("u1") })).count).toBe(202);
   expect((await client.leaseTimeToLive(kept, true)).keys).toHaveLength(1);
-  expect(await operator.ctl(line)).toContain("Nothing to undo");
+  expect(await operator.ctl(line, 7)).toContain("Nothing was undone");
   await operator.ctl(`undo --yes --to-revision=${/this undo is revision (\d+)/.exec(second)?.[1]} -- u/299`);
   expect(await operator.ctl("get u/298 u/3")).toBe("u/298\nv\nu/299\nnewer\n");
 });

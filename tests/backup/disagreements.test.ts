@@ -1,6 +1,7 @@
 /** The cluster and its backup disagree. Each test follows the printed advice. */
 import { cpSync, mkdirSync, renameSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { openTarget } from "@quorate/backup";
 import { generateIdentity, identityToRecipient } from "@quorate/backup/testing";
 import { afterEach, expect, test, vi } from "vitest";
 import { clientOf, quickElections } from "../e2e/support/operations.ts";
@@ -125,7 +126,50 @@ test(
     expect(await operator.ctl("backup verify TARGET", 1)).toContain("lacks the latest change of users");
     await member.kill();
     operator.env["ETCDCTL_COMMAND_TIMEOUT"] = "1s";
-    expect(await operator.ctl("backup verify TARGET")).toMatch(/^warning +not compared with the cluster/m);
+    expect(await operator.ctl("backup verify TARGET", 7)).toMatch(/^warning +not compared with the cluster/m);
+  },
+);
+
+test(
+  "an encrypting agent takes a compaction for a gap, catches a wiped cluster, and undo revives no key",
+  slow,
+  async () => {
+    const { member, client, operator } = await setUp();
+    const identity = await generateIdentity();
+    const keyFile = join(scope.dir(), "key");
+    writeFileSync(keyFile, identity);
+    const target = await openTarget(operator.target, {}, { recipients: [await identityToRecipient(identity)] });
+    const fill = async (value: string) => {
+      for (let at = 0; at < 20; at++) await put(client, `k${at}`, value);
+    };
+    const deleteAndCompact = async (key: string) => {
+      await client.deleteRange({ key: Buffer.from(key) });
+      await client.compact({ revision: await put(client, "heartbeat"), physical: true });
+    };
+    /** Records one piece, which ends with the heartbeat. Returns the number of histories. */
+    const record = async (write?: () => Promise<void>) => {
+      const agent = await runAgentHere(scope, client, target, { intervalMs: 60_000 });
+      await waitFor("a backup", () => agent.metrics.complete_timestamp_seconds > 0, patient);
+      await write?.();
+      await put(client, "heartbeat", "x".repeat(100_000));
+      await waitFor("the heartbeat", () => agent.metrics.waiting_bytes > 100_000, patient);
+      await agent.stop();
+      return (await operator.spans()).length;
+    };
+    await record(() => fill("old"));
+    for (const key of ["k0", "k1"]) {
+      await deleteAndCompact(key);
+      expect(await record()).toBe(1);
+    }
+    await operator.ctl(`backup export TARGET ${join(scope.dir(), "db")} --identity ${keyFile}`);
+
+    await restart(member, client, () => rmSync(member.dataDir, { recursive: true }));
+    await fill("new");
+    for (let beat = 0; beat < 20; beat++) await put(client, "heartbeat");
+    await deleteAndCompact("k5");
+    expect(await record()).toBe(2);
+    const undo = commandsIn(await operator.ctl("backup list TARGET"))[0].replace("KEY-FILE", keyFile);
+    expect(await operator.ctl(`${undo} --yes`, 7)).toContain('skip   "k5": a client may have deleted it since');
   },
 );
 

@@ -48,6 +48,8 @@ class Story {
   readonly ledger: Write[] = [];
   agent: Awaited<ReturnType<typeof runAgentHere>> | undefined;
   refusesSnapshots = false;
+  /** The cluster has compacted revisions since its last loss, so an undo cannot know its deletions. */
+  isLossCompacted = false;
 
   constructor(cluster: ServerCluster, target: Target, seed: number) {
     [this.member] = cluster.members;
@@ -132,7 +134,11 @@ class Story {
       const undos = [...errors.join().matchAll(/`quoratectl (undo .*?)`/g)];
       if (undos.length === 0) continue;
       this.ledger.at(-1).endedMs ??= Date.now();
-      for (const [, line] of undos) await this.operator.ctl(`${line} --yes`);
+      for (const [, line] of undos) {
+        const said = await this.operator.ctl(`${line} --yes`, this.isLossCompacted ? 7 : 0);
+        if (this.isLossCompacted)
+          await this.operator.ctl(`${line.replace(/--lost-after \d+/, /`(--to-revision.*?)`/.exec(said)[1])} --yes`);
+      }
       for (const write of this.ledger) write.isLastCopy = false;
       await this.operator.ctl("backup accept TARGET --yes");
     }
@@ -148,6 +154,7 @@ class Story {
     await this.judgePruning();
     Object.assign(this.ledger.at(-1), { isLastCopy: true, endedMs: Date.now() });
     const isUnwatched = random.below(2) === 0;
+    this.isLossCompacted = isUnwatched;
     if (isUnwatched) await this.stopAgent();
     const usual = member.flags;
     member.flags = [...usual, ...flags];
@@ -177,6 +184,7 @@ const faults: readonly ((story: Story) => unknown)[] = [
     await story.stopAgent();
     await story.write();
     await story.client.compact({ revision: await revisionOf(story.client), physical: true });
+    story.isLossCompacted = true;
     await story.startAgent();
   },
   ...[20, -20].map((days) => async (story: Story) => {

@@ -37,10 +37,15 @@ export async function readHead(client: Client, signal?: AbortSignal, key: Uint8A
 
 export const isCompactedError = (error: unknown): boolean => error instanceof KvError && error.code === "compacted";
 
-/** Tells whether the cluster has compacted at a higher revision. */
-export async function isCompacted(client: Client, revision: number, signal: AbortSignal): Promise<boolean> {
+/** Tells whether the cluster has compacted at a higher revision. @param key one that the user may read. */
+export async function isCompacted(
+  client: Client,
+  revision: number,
+  signal?: AbortSignal,
+  key: Uint8Array = zero,
+): Promise<boolean> {
   try {
-    await client.range({ key: zero, countOnly: true, revision }, { signal });
+    await client.range({ key, countOnly: true, revision }, { signal });
     return false;
   } catch (error) {
     if (isCompactedError(error)) return true;

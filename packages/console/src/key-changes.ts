@@ -140,7 +140,8 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
         };
       },
       run: async (basis) => {
-        const skipped = await applyUndo(client, await planAt(counterOf(Number(basis))));
+        const plan = await planAt(counterOf(Number(basis)));
+        const skipped = [...plan.skipped, ...(await applyUndo(client, plan))];
         if (skipped.length === 0) return;
         const summary = `The undo has skipped ${counted(skipped.length, "key")}, and has finished the rest.`;
         throw new Refusal([summary, ...skipped.slice(0, rowsPerPage).map(skipLine)].join("\n"));

@@ -10,6 +10,7 @@ import { withScratchFile } from "../scratch.ts";
 import type { AgentContext } from "./context.ts";
 import { type Lineage, lineageByMarks, lineageByRows } from "./lineage.ts";
 import type { Position } from "./recording.ts";
+import { readSample } from "./row-sample.ts";
 import { type Place, saveSnapshot } from "./snapshots.ts";
 
 export interface FreshStart {
@@ -30,17 +31,18 @@ async function findLineage(context: AgentContext, outline: History, path: string
   const history = outline.isFolded ? await target.history(outline) : outline;
   return await withDatabase(path, "read", async (snapshot) => {
     // Another agent may have written more since the snapshot.
-    const byMarks = (): Lineage =>
+    const byMarks = async (): Promise<Lineage> =>
       lineageByMarks(
         snapshot,
         history.pieces.filter(({ last }) => last <= revision),
+        await readSample(target, history.name),
       );
-    if (history.pieces.some(({ isEncrypted }) => isEncrypted)) return byMarks();
+    if (history.pieces.some(({ isEncrypted }) => isEncrypted)) return await byMarks();
     return await withScratchFile(async (copy) => {
       try {
         await rebuild(target, history, { revision }, copy, context);
       } catch (error) {
-        if (error instanceof UnrestorableError || error instanceof DiskError) return byMarks();
+        if (error instanceof UnrestorableError || error instanceof DiskError) return await byMarks();
         throw error;
       }
       return await withDatabase(copy, "read", (backup) => lineageByRows(snapshot, backup, revision));
@@ -57,12 +59,14 @@ export async function startWithSnapshot(context: AgentContext, start: FreshStart
       throw new ClientError(Status.unavailable, "the snapshot has come from a member that is not current", "");
     if (newest !== undefined) {
       const lineage = await findLineage(context, newest, path);
-      hasOnlyJumped = lineage.hasOnlyJumped;
+      hasOnlyJumped = lineage.jumpedTo !== undefined;
       if (start.mayContinue && !lineage.hasParted && (lineage.isRelated || start.wasFollowing)) {
         const lostFrom = (newest.pieces.at(-1)?.last ?? 0) + 1;
         return { history: newest.name, lostFrom, reason: "the cluster has not sent the last shipped revision" };
       }
       await target.writeNote(newest.name, { kind: "parted", value: lineage.shared });
+      if (lineage.jumpedTo !== undefined)
+        await target.writeNote(newest.name, { kind: "jumped", value: lineage.jumpedTo });
     }
     await target.begin(next);
     return { history: next, lostFrom: 1, reason: "a history begins" };

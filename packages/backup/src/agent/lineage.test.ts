@@ -5,7 +5,9 @@ import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { revisionKey } from "@quorate/mvcc";
 import { expect, test } from "vitest";
 import { keyBucket, markAt, tailOf } from "../format/database.ts";
+import { encodeChanges } from "../format/events.ts";
 import { type Lineage, lineageByMarks, lineageByRows } from "./lineage.ts";
+import { extendSample, noSample, sampleOf } from "./row-sample.ts";
 
 /** From revision 2 on, `a` puts that key, and `-a` deletes it. `|` compacts, and `^` is the jump of a recovery. */
 async function databaseOf(words: string): Promise<Backend> {
@@ -43,10 +45,10 @@ async function databaseOf(words: string): Promise<Backend> {
   return database;
 }
 
-function textOf({ shared, isRelated, hasParted, hasOnlyJumped }: Lineage): string {
+function textOf({ shared, isRelated, hasParted, jumpedTo }: Lineage): string {
   if (hasParted) return `parted ${shared}`;
   if (!isRelated) return "unproven";
-  return hasOnlyJumped ? "jumped" : "continues";
+  return jumpedTo === undefined ? "continues" : "jumped";
 }
 
 test.each([
@@ -78,3 +80,33 @@ test.each([
     expect([lineageByRows(snapshot, backup, last), lineageByMarks(snapshot, tails)].map(textOf)).toEqual([rows, marks]);
   },
 );
+
+test.each([
+  ["a b h h", "a b h h -a h |", "continues", "continues"],
+  ["a b h h |", "a b h h -b h |", "continues", "continues"],
+  ["a b h h", "x y h h h h |", "parted 1", "continues"],
+  ["a b h h", "a y h h h h |", "parted 2", "continues"],
+  ["h h a h |", "x h h h h h |", "parted 1", "continues"],
+  ["a b h h", "u v w x y z |", "parted 1", "unproven"],
+  ["a b h h", "h h h h h h |", "unproven", "unproven"],
+])(
+  "with %s in one encrypted piece and %s in the cluster, the sample says %s, and the mark alone %s",
+  async (saved, live, ...expected) => {
+    const backup = await databaseOf(saved);
+    const snapshot = await databaseOf(live);
+    const tail = { ...tailOf(backup), lastMs: 0 };
+    const samples = [sampleOf(backup, tail.last), noSample];
+    expect(samples.map((sample) => textOf(lineageByMarks(snapshot, [tail], sample)))).toEqual(expected);
+  },
+);
+
+test("events give the same sample as a snapshot, and it ends after 1,000 rows", async () => {
+  const database = await databaseOf(`a${" a".repeat(1010)}`);
+  const revisions = Array.from({ length: 1011 }, (_, at) => ({
+    revision: at + 2,
+    changes: encodeChanges([{ isDeletion: false, row: database.batch.get(keyBucket, revisionKey(at + 2, 0, false)) }]),
+  }));
+  const sample = [revisions.slice(0, 5), revisions.slice(5)].reduce(extendSample, { last: 1, sums: {} });
+  expect([sample.last, sample]).toEqual([1001, sampleOf(database, 1012)]);
+  expect(extendSample(sample, revisions.slice(-1))).toBe(sample);
+});

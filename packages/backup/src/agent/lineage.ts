@@ -7,42 +7,73 @@ import { emptyBytes, equalBytes, textOfBytes } from "@quorate/base";
 import { decodeKeyValue, isTombstoneKey, mainOf, revisionBound } from "@quorate/mvcc";
 import { compactedAt, keyBucket, markAt } from "../format/database.ts";
 import { noMark, type Tail } from "../format/names.ts";
+import { noSample, positionOf, type RowSample, sumOf } from "./row-sample.ts";
 
 export interface Lineage {
   /** The highest revision that both are known to have. 1 if there is none. */
   readonly shared: number;
-  /** Some key or revision is the same in both. */
+  /** Some key or revision is the same in both. Where that cannot be checked, a key from that time is enough. */
   readonly isRelated: boolean;
   /** The cluster lacks a write of the history, or has another one in its place. */
   readonly hasParted: boolean;
-  /** A recovery or a restore has raised the revision, and nothing was written between the history's end and that. */
-  readonly hasOnlyJumped: boolean;
+  /** The revision that a recovery or a restore has set, if nothing was written between the history's end and that. */
+  readonly jumpedTo: number | undefined;
 }
 
-/** Returns the last revision with a row before the first jump after `last`. A jump leaves a row without content. */
-function revisionBeforeJump({ batch }: Backend, last: number): number | undefined {
+/** Returns the first jump after `last`, and the last revision with a row before it. A jump leaves a row without content. */
+function findJump({ batch }: Backend, last: number): { before: number; to: number } | undefined {
   const cursor = batch.cursor(keyBucket);
   let before = 1;
   for (let has = cursor.first(); has; has = cursor.next()) {
-    if (mainOf(cursor.key) > last && cursor.value.length === 0) return before;
+    if (mainOf(cursor.key) > last && cursor.value.length === 0) return { before, to: mainOf(cursor.key) };
     before = mainOf(cursor.key);
   }
   return undefined;
 }
 
+/** Returns the revisions of the oldest row, of the last one that fits the sample, and of the first one that contradicts it. */
+function compareSample(
+  { batch }: Backend,
+  { last, sums }: RowSample,
+): Record<"oldest" | "shared" | "differing", number> {
+  const cursor = batch.cursor(keyBucket);
+  let oldest = Infinity;
+  let shared = 1;
+  for (let has = cursor.first(); has; has = cursor.next()) {
+    if (cursor.value.length === 0) continue;
+    const revision = mainOf(cursor.key);
+    const sum = sums[positionOf(cursor.key)];
+    oldest = Math.min(oldest, revision);
+    if (sum === sumOf(cursor.value)) shared = revision;
+    else if (sum !== undefined) return { oldest, shared: Math.min(shared, revision - 1), differing: revision };
+    else if (revision > last) break;
+  }
+  // A row that the sample lacks counts only if none fits, because a member may be late with a compaction.
+  return { oldest, shared, differing: shared === 1 && oldest <= last ? oldest : Infinity };
+}
+
 /** For a target that the agent cannot read. The names have the marks of some revisions. @param tails in order. */
-export function lineageByMarks(snapshot: Backend, tails: readonly Tail[]): Lineage {
+export function lineageByMarks(snapshot: Backend, tails: readonly Tail[], sample: RowSample = noSample): Lineage {
   const last = tails.at(-1)?.last ?? 1;
-  const [compacted, beforeJump] = [compactedAt(snapshot), revisionBeforeJump(snapshot, last)];
+  const compacted = compactedAt(snapshot);
+  const jump = findJump(snapshot, last);
+  const rows = compareSample(snapshot, sample);
   const marked = tails.filter(({ mark }) => mark !== noMark);
   const fits = (tail: Tail): boolean => markAt(snapshot, tail.last) === tail.mark;
-  const differing = marked.find((tail) => tail.last > compacted && !fits(tail))?.last ?? Infinity;
-  const proven = marked.findLast((tail) => tail.last < differing && fits(tail))?.last ?? 1;
+  const differing = Math.min(
+    rows.differing,
+    marked.find((tail) => tail.last > compacted && !fits(tail))?.last ?? Infinity,
+  );
+  const byMark = marked.findLast((tail) => tail.last < differing && fits(tail))?.last ?? 1;
+  const proven = Math.max(byMark, Math.min(rows.shared, differing - 1, last));
+  // Other rows at a compacted revision are no proof, because they may be the rest of a transaction.
+  const isInDoubt = (tail: Tail): boolean => ![noMark, tail.mark].includes(markAt(snapshot, tail.last));
   return {
-    shared: beforeJump === undefined ? proven : Math.min(beforeJump, last),
-    isRelated: proven > 1 || [1, compacted, beforeJump].includes(last),
-    hasParted: differing < Infinity || (beforeJump ?? last) < last,
-    hasOnlyJumped: beforeJump !== undefined && beforeJump <= last,
+    shared: jump === undefined ? proven : Math.min(jump.before, last),
+    isRelated:
+      proven > 1 || [1, compacted, jump?.before].includes(last) || (rows.oldest <= last && !marked.some(isInDoubt)),
+    hasParted: differing < Infinity || (jump?.before ?? last) < last,
+    jumpedTo: jump !== undefined && jump.before <= last ? jump.to : undefined,
   };
 }
 
@@ -111,13 +142,14 @@ export function lineageByRows(snapshot: Backend, backup: Backend, last: number):
   const later = newestKeys(backup, shared);
   const versions = compareVersions(snapshot, later, last);
   const hasLaterPuts = [...later.values()].some((one) => one !== undefined);
-  const hasOnlyJumped = (revisionBeforeJump(snapshot, last) ?? Infinity) <= last;
+  const jump = findJump(snapshot, last);
+  const jumpedTo = jump !== undefined && jump.before <= last ? jump.to : undefined;
   // A put can lose its row only through a later write that was compacted too.
-  const lacksPuts = hasLaterPuts && (hasOnlyJumped || compactedAt(snapshot) <= last);
+  const lacksPuts = hasLaterPuts && (jumpedTo !== undefined || compactedAt(snapshot) <= last);
   return {
     shared,
     isRelated: shared > 1 || versions.has("fits") || !hasLaterPuts,
     hasParted: differs || lacksPuts || versions.has("differs") || hasOlderState(snapshot, later, last),
-    hasOnlyJumped,
+    jumpedTo,
   };
 }

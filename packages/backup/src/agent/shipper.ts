@@ -5,6 +5,7 @@ import { pause } from "../work.ts";
 import { type AgentContext, Failures } from "./context.ts";
 import type { LeaseTimes } from "./lease-times.ts";
 import { memoryOf, Merger, pieceBytesMax } from "./merger.ts";
+import { extendSample, noSample, readSample, type RowSample, storeSample } from "./row-sample.ts";
 
 const pauseMsMax = 1000;
 /** Above this, the agent stops reading. The cluster's history keeps the further revisions. */
@@ -23,6 +24,7 @@ export class Shipper {
   readonly #leases: LeaseTimes;
   readonly #merger: Merger;
   readonly #waiting: Recorded[] = [];
+  #sample: RowSample | undefined;
 
   constructor(context: AgentContext, history: string, tail: Tail, leases: LeaseTimes) {
     this.tail = tail;
@@ -69,6 +71,14 @@ export class Shipper {
     metrics.waiting_bytes -= bytes;
     metrics.revision = piece.last;
     this.#merger.add(events, piece.path);
+    if (piece.isEncrypted) await this.#extendSample(revisions);
+  }
+
+  async #extendSample(revisions: readonly Recorded[]): Promise<void> {
+    const { target } = this.#context;
+    const before = this.#sample ?? (await readSample(target, this.#history).catch(() => noSample));
+    this.#sample = extendSample(before, revisions);
+    if (this.#sample !== before) await storeSample(target, this.#history, this.#sample);
   }
 
   /** Waits for the next upload. It asks for the leases meanwhile, because the cluster may be gone by then. */

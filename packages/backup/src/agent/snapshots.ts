@@ -3,6 +3,7 @@ import { readDatabase, tailOf, withDatabase, writeDatabase } from "../format/dat
 import { digestOf, type SnapshotFacts } from "../format/names.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { AgentContext } from "./context.ts";
+import { sampleOf, storeSample } from "./row-sample.ts";
 
 /** etcd 3.4 has no revision of its users. Its lists show every change except a password, and `auth enable`. */
 async function listUsers({ auth }: Client, signal: AbortSignal): Promise<unknown[]> {
@@ -62,6 +63,8 @@ export async function saveSnapshot(
     const { history, lostFrom, reason } = await place(tail.last, path);
     const facts: SnapshotFacts = { kind: "snapshot", ...tail, lastMs, lostFrom, bytes, setup };
     await target.write(history, facts, readDatabase(path, "Storing the snapshot:", context), lastBlob);
+    if (target.recipients.length > 0)
+      await storeSample(target, history, await withDatabase(path, "read", (database) => sampleOf(database, tail.last)));
     context.metrics.snapshot_timestamp_seconds = lastMs / 1000;
     context.metrics.snapshot_overdue = 0;
     context.logger.log("info", "saved a snapshot", { revision: tail.last, bytes, reason });

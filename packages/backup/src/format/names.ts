@@ -2,7 +2,7 @@
  * The names in a target. They tell everything that an agent needs, because it cannot read encrypted pieces.
  *
  * ```
- * quorate-backup.json, agent.json, ages.json
+ * quorate-backup.json, agent.json, ages.json, rows.json
  * <number>-<cluster ID>.<kind>-<value>                                            a note about a history
  * <number>-<cluster ID>/                                                          one history
  *   snapshot-<revision>-<lost from>-<time>-<bytes>-<setup>-<mark>-<checksum>.gz[.age]
@@ -56,11 +56,12 @@ export interface HistoryName {
 
 /**
  * - `parted`: the cluster has left this history. It still had the revisions up to `value`.
+ * - `jumped`: after that, a recovery or a restore has raised the revision to `value`, without a write in between.
  * - `released`: an operator has agreed to that, when the history ended at the revision `value`.
  * - `overdue`: the snapshot with the time `value` needs a successor, and an agent has failed to save one.
  */
 export interface Note {
-  readonly kind: "parted" | "released" | "overdue";
+  readonly kind: "parted" | "jumped" | "released" | "overdue";
   readonly value: number;
 }
 
@@ -68,7 +69,7 @@ export const noteName = (history: string, { kind, value }: Note): string => `${h
 
 export const notesOf = (history: string, names: readonly string[]): Note[] =>
   names.flatMap((name) => {
-    const [, of, kind, value] = /^(.*)\.(parted|released|overdue)-(\d{1,16})$/.exec(name) ?? [];
+    const [, of, kind, value] = /^(.*)\.(parted|jumped|released|overdue)-(\d{1,16})$/.exec(name) ?? [];
     return of === history ? [{ kind: kind as Note["kind"], value: Number(value) }] : [];
   });
 

@@ -1,9 +1,10 @@
-/** The two files of a target that change. Each is a JSON object of numbers. */
+/** The files of a target that change. Each is a JSON object of numbers. */
 import { BackupError, isMissing } from "../errors.ts";
 import { joined, type Store } from "../stores/store.ts";
 
 export const settingsFile = "agent.json";
 export const agesFile = "ages.json";
+export const rowsFile = "rows.json";
 
 export type Numbers = Readonly<Record<string, number>>;
 

@@ -14,13 +14,19 @@ import { withScratchFile } from "../scratch.ts";
 import type { Target } from "../target.ts";
 import type { Selection } from "./plan.ts";
 
+export interface BackupKeys extends Rebuilt, Pick<Selection, "isInBackup"> {
+  readonly keys: readonly KeyValue[];
+  /** The cluster has skipped the revisions up to this one when it left the history, so they hide no deletion. Or 0. */
+  readonly jumpedTo: number;
+}
+
 /** Returns the keys of some ranges in a backup of the client's cluster, in order. @throws BackupError */
 export async function keysInBackup(
   client: Client,
   target: Target,
   wish: Wish & { readonly ranges: readonly KeyRange[]; readonly lostAfter?: number | undefined },
   work: Waiting,
-): Promise<Rebuilt & Pick<Selection, "isInBackup"> & { readonly keys: readonly KeyValue[] }> {
+): Promise<BackupKeys> {
   const head = await readHead(client, work.signal, wish.ranges[0]?.key);
   const { clusterId } = head;
   const { atMs } = wish;
@@ -55,6 +61,8 @@ export async function keysInBackup(
     }));
     const keys = [...rows.values()].map((row) => decodeKeyValue(row));
     const isInBackup = (state: KeyValue): boolean => later.has(digestOf(encodeKeyValue(state)));
-    return { ...rebuilt, isInBackup, keys: keys.sort((a, b) => compareBytes(a.key, b.key)) };
+    const jump = history.notes.find(({ kind, value }) => kind === "jumped" && value <= head.revision);
+    const jumpedTo = history === histories.at(-2) && history.clusterId === clusterId ? (jump?.value ?? 0) : 0;
+    return { ...rebuilt, jumpedTo, isInBackup, keys: keys.sort((a, b) => compareBytes(a.key, b.key)) };
   });
 }

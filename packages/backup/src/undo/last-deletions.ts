@@ -2,7 +2,7 @@
 import { decodeKeyValue } from "@quorate/api";
 import { copyBytes, textOfBytes } from "@quorate/base";
 import { type Client, CompactedError, FilterType, type WatchEvent } from "@quorate/client";
-import { isCompactedError, type KeyRange, readHead } from "../cluster.ts";
+import { isCompacted, isCompactedError, type KeyRange, readHead } from "../cluster.ts";
 import { mapAhead } from "../work.ts";
 import { type Burst, burstsOf, type Deletion } from "./bursts.ts";
 import { isMarkedForDeletion } from "./kubernetes.ts";
@@ -79,21 +79,23 @@ function withProgress<Result>(client: Client, searches: readonly Promise<Result>
   return Promise.all(searches).finally(() => clearInterval(asking));
 }
 
-/** Returns the keys that were deleted after a revision, by `textOfBytes`, as far as the cluster has not compacted that. */
+/** Returns the keys that were deleted after a revision, by `textOfBytes`. After a compaction, the result is not complete. */
 export async function keysDeletedAfter(
   client: Client,
   ranges: readonly KeyRange[],
   revision: number,
   silenceMs: number,
-): Promise<Pick<Search, "isComplete"> & { readonly keys: Set<string> }> {
+): Promise<Pick<Search, "isComplete"> & { readonly keys: Set<string>; readonly wasCompacted: boolean }> {
   const { revision: last } = await readHead(client, undefined, ranges[0]?.key);
-  if (last <= revision) return { keys: new Set(), isComplete: true };
+  if (last <= revision) return { keys: new Set(), isComplete: true, wasCompacted: false };
   const search = (range: KeyRange): Promise<Findings<string>> =>
     searchRange(client, range, { first: revision + 1, last }, silenceMs, ({ kv }) => textOfBytes(kv.key));
   const searches = await withProgress(client, ranges.map(search));
+  const wasCompacted = await isCompacted(client, revision, undefined, ranges[0]?.key);
   return {
     keys: new Set(searches.flatMap(({ found }) => found)),
-    isComplete: searches.every(({ isComplete }) => isComplete),
+    wasCompacted,
+    isComplete: !wasCompacted && searches.every(({ isComplete }) => isComplete),
   };
 }
 

@@ -14,7 +14,7 @@ export interface Skipped extends Difference {
    * - `leaseEnded`: without its lease, the key would stay for ever.
    * - `createdAgain`: it was deleted, but exists by now.
    * - `changed`: a client has written it since the preview, or since the loss.
-   * - `mayBeDeleted`: the search for deletions since the loss has not ended.
+   * - `mayBeDeleted`: the search for deletions since the loss has not ended, or the cluster has compacted these revisions.
    */
   readonly why: "leaseEnded" | "createdAgain" | "changed" | "mayBeDeleted";
 }

@@ -96,10 +96,16 @@ async function planOf(c: Context, client: Client): Promise<UndoPlan> {
     printRebuilt(c.io, wish, found);
     if ((lostAfter ?? 0) > found.revision) throw badArgs(`--lost-after is above revision ${found.revision}`);
     const deletedSince =
-      lostAfter === undefined ? undefined : await keysDeletedAfter(client, ranges, lostAfter, c.timeoutMs);
+      lostAfter === undefined
+        ? undefined
+        : await keysDeletedAfter(client, ranges, Math.max(lostAfter, found.jumpedTo), c.timeoutMs);
+    const doubt =
+      deletedSince?.wasCompacted === true
+        ? `The cluster has compacted revisions after ${lostAfter}, which may have had deletions. So missing keys are skipped.`
+        : `${unconfirmedText(c)} So missing keys are skipped. Repeat with a longer timeout.`;
     if (deletedSince?.isComplete === false)
       c.io.err(
-        `Warning: ${unconfirmedText(c)} So missing keys are skipped. Repeat with a longer timeout. ` +
+        `Warning: ${doubt} ` +
           `To put back all missing keys, also deleted ones, replace --lost-after with \`--to-revision ${found.revision} --deleted-only\`.\n`,
       );
     return await planUndo(client, {
@@ -127,9 +133,11 @@ export async function undo(c: Context): Promise<number> {
   const client = await c.client();
   const plan = await planOf(c, client);
   for (const line of planLines(plan)) c.io.out(`${line}\n`);
-  // A lease may have been lost together with its keys.
-  let left = plan.skipped.filter(({ why }) => why === "changed" || c.options.given("lost-after")).length;
-  if (plan.transactions.length === 0) {
+  // With --deleted-only, the user has asked to leave the keys that exist.
+  let left = plan.skipped.filter(({ why }) => why !== "createdAgain" || c.options.given("lost-after")).length;
+  if (plan.transactions.length === 0 && left > 0) {
+    c.io.out("Nothing was undone.\n");
+  } else if (plan.transactions.length === 0) {
     const state = c.options.bool("deleted-only") ? "of that state is missing" : "there differs from that state";
     c.io.out(
       `Nothing to undo: no ${plan.skipped.length > 0 ? "other " : ""}key ${c.options.given("lost-after") ? "lacks a write" : state}.\n`,
