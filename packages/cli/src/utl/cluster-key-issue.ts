@@ -8,7 +8,7 @@ import {
   isReadableByAll,
   memberCredentials,
   newest,
-  overwriteRefusal,
+  overwriteOf,
   saveCredentials,
 } from "@quorate/platform/cluster-key";
 import { CommandError, Exit } from "../io.ts";
@@ -25,6 +25,9 @@ function ctlCommand({ io }: UtlContext, ...words: readonly string[]): string {
 export const rootCommand = (c: UtlContext, path: string, words: readonly string[]): string =>
   ctlCommand(c, "--cluster-key", path, ...words);
 
+export const colonWarning =
+  "Warning: --user takes no password here, so the colon and the text after it are a part of the name.\n";
+
 /** @param holders the common names of the new certificates, by the prefix of their files. */
 function checkOut(c: UtlContext, path: string, key: ClusterKey, holders: Readonly<Record<string, string>>): void {
   const out = c.options.string("out");
@@ -32,9 +35,15 @@ function checkOut(c: UtlContext, path: string, key: ClusterKey, holders: Readonl
     const paths = credentialPaths(out, prefix);
     if (Object.values(paths).some((file) => c.disk.info(file) !== undefined && realPath(file) === realPath(path)))
       throw new CommandError(Exit.badArgs, `--out ${out} would overwrite the cluster key; name another folder`);
-    const refusal = overwriteRefusal(key, holder, paths);
-    if (refusal !== undefined)
-      throw new CommandError(Exit.error, refusal, "Nothing was changed. Name another folder, or move its files away.");
+    const overwrite = overwriteOf(key, holder, paths);
+    if (overwrite === undefined) continue;
+    if (overwrite.isForeign || c.options.given("member"))
+      throw new CommandError(
+        Exit.error,
+        overwrite.text,
+        "Nothing was changed. Name another folder, or move its files away.",
+      );
+    c.io.err(`Warning: ${overwrite.text}. The new credentials replace these, whose copies stay valid.\n`);
   }
   for (const file of Object.keys(holders)
     .map((prefix) => credentialPaths(out, prefix).key)
@@ -61,10 +70,7 @@ function rightsLines(c: UtlContext, path: string, user: string): string[] {
 export async function issueClient(c: UtlContext, path: string, key: ClusterKey): Promise<string> {
   const [user, out, validDays] = [c.options.string("user"), c.options.string("out"), c.options.number("days")];
   if (user === "" && c.options.given("user")) throw new CommandError(Exit.badArgs, "--user is empty");
-  if (user.includes(":")) {
-    const advice = "The certificate replaces the password. Give only the name, or no --user if the client logs in.";
-    throw new CommandError(Exit.badArgs, "--user has a colon, but takes no password", advice);
-  }
+  if (user.includes(":")) c.io.err(colonWarning);
   if (c.disk.info(credentialPaths(out, "peer-").cert) !== undefined)
     throw new CommandError(Exit.error, `${out} has the certificates of a member; name another folder`);
   checkOut(c, path, key, { "": user });

@@ -1,3 +1,4 @@
+import { X509Certificate } from "node:crypto";
 import {
   chmodSync,
   copyFileSync,
@@ -39,13 +40,11 @@ test.each([
   ["--out is missing", ["issue", path]],
   ["--user is empty", ["issue", path, "--user=", "--out", join(folder, "out")]],
   ["would overwrite the cluster key", ["issue", path, "--out", folder]],
-  ["takes no password", ["issue", path, "--user=app:secret", "--out", join(folder, "out")]],
   ["needs --member NAME and --hosts", ["issue", path, "--member=a", "--out", join(folder, "out")]],
   ["without ports", ["issue", path, "--member=a", "--hosts=a:2380", "--out", join(folder, "out")]],
   ["name either", ["revoke", path]],
   ["name either", ["revoke", path, "--user="]],
   ["name either", ["revoke", path, "--user=app", "--cert=cert.pem"]],
-  ["takes no password", ["revoke", path, "--user=app:secret"]],
   ["only authorities", ["revoke", path, "--cert", path]],
   ["--step trust", ["rotate", path]],
   ["drop is not the next step", ["rotate", path, "--step=drop"]],
@@ -61,12 +60,12 @@ const at = (...names) => join(folder, ...names);
 const issue = (out, ...args) => run("issue", path, "--out", at(out), ...args);
 const contents = (out) => readdirSync(at(out)).map((name) => readFileSync(at(out, name), "utf8"));
 
-test("issue overwrites no file of another program, cluster or holder", async () => {
+test("issue overwrites no file of another program, cluster or member", async () => {
   await run("new", at("other.pem"));
   await run("issue", at("other.pem"), "--user=app", "--out", at("other"));
   await issue("root", "--user=root");
   await issue("member", "--member=a", "--hosts=a");
-  const folders = ["other", "root", "member"];
+  const folders = ["other", "member"];
   for (const name of ["ca.pem", "cert.pem", "key.pem"]) {
     mkdirSync(at(`text-${name}`));
     writeFileSync(at(`text-${name}`, name), "precious");
@@ -80,6 +79,17 @@ test("issue overwrites no file of another program, cluster or holder", async () 
   }
   expect((await issue("member", "--member=b", "--hosts=b")).text).toContain('belongs to "a"');
   expect((await issue("member", "--member=a", "--hosts=b")).code).toBe(0);
+});
+
+test("issue only warns of a colon and of another user's files, and revoke takes the same name", async () => {
+  await issue("reused", "--user=app");
+  expect(await issue("reused", "--user=system:node:a")).toEqual({
+    code: 0,
+    text: expect.stringMatching(/^Warning: .*no password.*\nWarning: .*belongs to "app"/),
+  });
+  expect(new X509Certificate(readFileSync(at("reused", "cert.pem"))).subject).toContain("CN=system:node:a");
+  await run("revoke", path, "--user=system:node:a");
+  expect(readClusterKey(path)[0].revocations).toMatchObject([{ user: "system:node:a" }]);
 });
 
 test("revoke takes both certificates of a member, and none of another cluster", async () => {

@@ -23,7 +23,7 @@ import {
   withRevocation,
 } from "@quorate/platform/cluster-key";
 import { CommandError, Exit } from "../io.ts";
-import { issueClient, issueMember, rootCommand } from "./cluster-key-issue.ts";
+import { colonWarning, issueClient, issueMember, rootCommand } from "./cluster-key-issue.ts";
 import type { UtlContext } from "./context.ts";
 
 const rotateCommand = (path: string, step: RotationStep): string =>
@@ -87,11 +87,7 @@ function addRevocations(c: UtlContext, path: string): string {
       Exit.badArgs,
       "name either one certificate with --cert FILE, or all of a user with --user NAME",
     );
-  if (isByUser && texts.some((text) => text.includes(":"))) {
-    const advice =
-      "Nothing was changed. Give only the name. If the name itself has a colon, use --cert, or rotate the key.";
-    throw new CommandError(Exit.badArgs, "--user has a colon, but takes no password", advice);
-  }
+  if (isByUser && texts.some((text) => text.includes(":"))) c.io.err(colonWarning);
   const key = read(c, path);
   // A comma may separate two users, or be a part of one name. So the command revokes the parts and the whole.
   const usersIn = (text: string): string[] => (text.includes(",") ? [...settingItems(text), text] : [text]);

@@ -1,7 +1,7 @@
 // An entry of its own, because it loads a library. Import it only when a cluster key is in use.
 export { createGeneration } from "./certificates.ts";
 export { clientCredentials, keyPolicy, materialFor, memberCredentials, rootCredentials } from "./credentials.ts";
-export { overwriteRefusal, readIssued } from "./issued-files.ts";
+export { overwriteOf, readIssued } from "./issued-files.ts";
 export {
   type ClusterKey,
   clusterKeyText,

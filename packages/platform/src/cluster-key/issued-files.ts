@@ -27,31 +27,33 @@ function certificatesIn(text: string): X509Certificate[] {
 }
 
 /** @param found the texts of the files, which are empty for missing ones. */
-function foreignPart(key: ClusterKey, holder: string, found: Credentials): [keyof Credentials, string] | undefined {
-  const foreign = "is not from this cluster key";
+function foreignPart(key: ClusterKey, found: Credentials): keyof Credentials | undefined {
   const isOwn = (one: X509Certificate): boolean => isFrom(key, one) || mayBeDropped(key, one);
   const [[own], authorities] = [certificatesIn(found.cert), certificatesIn(found.ca)];
-  if (found.cert !== "") {
-    if (own === undefined || !isOwn(own) || !subjectValues(own, "O").includes(holderOrganization))
-      return ["cert", foreign];
-    const name = userOf(own);
-    if (name !== holder && !name.startsWith(`${holder}:`))
-      return [
-        "cert",
-        name === "" ? "is for a client without a user" : `belongs to ${JSON.stringify(withoutPassword(name))}`,
-      ];
-  }
-  if (found.key !== "" && keyPairProblem(found.cert, found.key) !== undefined) return ["key", foreign];
+  const isIssued = own !== undefined && isOwn(own) && subjectValues(own, "O").includes(holderOrganization);
+  if (found.cert !== "" && !isIssued) return "cert";
+  if (found.key !== "" && keyPairProblem(found.cert, found.key) !== undefined) return "key";
   const belongs = (one: X509Certificate): boolean =>
     isFrom(key, one) || (own !== undefined && authorities.length <= 2 && isOwn(one));
-  return found.ca === "" || (authorities.length > 0 && authorities.every(belongs)) ? undefined : ["ca", foreign];
+  return found.ca === "" || (authorities.length > 0 && authorities.every(belongs)) ? undefined : "ca";
 }
 
-/** Returns why these files must stay. Undefined if they are missing, empty, or earlier credentials of this holder. */
-export function overwriteRefusal(key: ClusterKey, holder: string, paths: CredentialPaths): string | undefined {
+export interface Overwrite {
+  /** False for the credentials of another holder, which this key can issue again. */
+  readonly isForeign: boolean;
+  readonly text: string;
+}
+
+/** Returns what new credentials would overwrite. Undefined if the files are missing, empty, or of the same holder. */
+export function overwriteOf(key: ClusterKey, holder: string, paths: CredentialPaths): Overwrite | undefined {
   const read = (path: string): string => (existsSync(path) ? parsed(path, pemText) : "");
-  const part = foreignPart(key, holder, { ca: read(paths.ca), cert: read(paths.cert), key: read(paths.key) });
-  return part && `${paths[part[0]]} ${part[1]}`;
+  const found = { ca: read(paths.ca), cert: read(paths.cert), key: read(paths.key) };
+  const part = foreignPart(key, found);
+  if (part !== undefined) return { isForeign: true, text: `${paths[part]} is not from this cluster key` };
+  const [name = holder] = certificatesIn(found.cert).map(userOf);
+  if (name === holder) return undefined;
+  const owner = name === "" ? "a client without a user" : JSON.stringify(withoutPassword(name));
+  return { isForeign: false, text: `${paths.cert} belongs to ${owner}` };
 }
 
 /**
