@@ -34,15 +34,17 @@ describe.skipIf(process.platform === "win32")("the cluster key", { timeout: 240_
   test("the commands that issue and doctor print limit a user to its keys", async () => {
     const printed = await key("issue", "--user app --out app-credentials");
     await key("issue", "--user job --out job");
-    await cluster.run("quoratectl --credentials job put other 1");
-    const [{ steps }] = await findings("users-unlimited");
+    await key("issue", "--user system:node:a --out node");
+    await cluster.run("quoratectl --credentials job put other 1; quoratectl --credentials node put other 1");
+    const [{ steps }] = JSON.parse(await cluster.run(`${root} doctor -w json`)).findings;
     expect(printed).toContain("all rights");
-    await cluster.run(steps[0].command);
+    await cluster.run(`${steps[0].command}; ${steps[1].command}`);
     await cluster.run(printed.match(/^ +quoratectl --cluster-key .*\n/gm).join(""));
-    expect(await cluster.run(`set +e; ${steps[1].command}`)).toContain("Authentication Enabled");
+    expect(await cluster.run(`set +e; ${steps[2].command}`)).toContain("Authentication Enabled");
     for (const [user, folder] of [
       ["app", "app-credentials"],
       ["job", "job"],
+      ["system:node:a", "node"],
     ]) {
       const put = `quoratectl --credentials ${folder} put`;
       expect(await cluster.attempt(`${put} ${user}/k first; ${put} other 2`)).toMatchObject({

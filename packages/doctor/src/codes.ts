@@ -75,7 +75,7 @@ export const findingCodes = {
     "tls-files-refused": "A member cannot use its changed certificates, authorities or revocation lists.",
     "tls-not-enforced": "A member has TLS flags that enforce nothing, so everyone can connect.",
     "users-unlimited":
-      "A user without the role root has connected with credentials of the cluster key, and has all rights because authentication is off.",
+      "A user without the role root has connected with credentials of the cluster key, and has all rights because authentication is off. This warning does not change the exit code.",
   },
 } as const;
 

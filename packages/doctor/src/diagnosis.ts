@@ -10,7 +10,7 @@ import { clockFindings } from "./clock-rules.ts";
 import { connectionFindings } from "./connection-rules.ts";
 import { revocationFindings, rightsFindings, rightsNotes, withUnknownRevocations } from "./credential-rules.ts";
 import { blockedFindings, deletedFileFindings } from "./disk-rules.ts";
-import { bySeverity, counted, type Finding, type Report, warning } from "./finding.ts";
+import { bySeverity, counted, type Finding, needsAction, type Report, warning } from "./finding.ts";
 import { keyFindings } from "./key-rules.ts";
 import { type Look, lookAt } from "./look.ts";
 import { memberFindings } from "./member-rules.ts";
@@ -201,7 +201,7 @@ export class Diagnosis {
       last = await this.next(hashTimeoutMs);
     }
     // A fault in the last look counts also if each look has seen another one.
-    const isUnconfirmed = last.report.findings.length === 0;
+    const isUnconfirmed = !last.report.findings.some(needsAction);
     return isUnconfirmed ? { ...last.report, findings: bySeverity([...last.suspected]) } : last.report;
   }
 }

@@ -87,6 +87,9 @@ export const warning = (code: CodeOf<"warning">, subject: string, details: Detai
   ...details,
 });
 
+/** A cluster may run without users on purpose, so this warning does not make it unhealthy. */
+export const needsAction = ({ code }: Finding): boolean => code !== "users-unlimited";
+
 export const bySeverity = (findings: readonly Finding[]): Finding[] =>
   findings.toSorted((a, b) => Number(b.severity === "critical") - Number(a.severity === "critical"));
 

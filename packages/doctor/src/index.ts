@@ -7,6 +7,7 @@ export {
   type Amounts,
   counted,
   type Finding,
+  needsAction,
   type Report,
   sizeText,
   type Top,

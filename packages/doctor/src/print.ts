@@ -1,6 +1,6 @@
 /** A report as text for people. */
 import { escapeControls } from "@quorate/base";
-import { counted, type Finding, type Report, type Step } from "./finding.ts";
+import { counted, type Finding, needsAction, type Report, type Step } from "./finding.ts";
 
 function stepLines({ text, command, on, onlyIf }: Step, at: number): string[] {
   const where = [onlyIf === undefined ? "" : `only if ${onlyIf}`, on === undefined ? "" : `on ${on}`].filter(
@@ -18,6 +18,7 @@ const detailLines = ({ evidence, steps }: Pick<Finding, "evidence" | "steps">): 
 ];
 
 export function reportText({ summary, policy = [], findings, unchecked, recovery }: Report): string {
+  const count = findings.filter(needsAction).length;
   const paragraphs = [
     [summary, ...policy],
     ...findings.map((finding) => [
@@ -26,11 +27,7 @@ export function reportText({ summary, policy = [], findings, unchecked, recovery
     ]),
     ...(recovery === undefined ? [] : [["If the members cannot form a quorum again:", ...detailLines(recovery)]]),
     ...(unchecked.length === 0 ? [] : [["Not checked:", ...unchecked.map((line) => `  - ${line}`)]]),
-    [
-      findings.length === 0
-        ? "Nothing needs action."
-        : `${counted(findings.length, "finding")} ${findings.length === 1 ? "needs" : "need"} action.`,
-    ],
+    [count === 0 ? "Nothing needs action." : `${counted(count, "finding")} ${count === 1 ? "needs" : "need"} action.`],
   ];
   // Names and errors come from other machines.
   return paragraphs.map((lines) => `${lines.map(escapeControls).join("\n")}\n`).join("\n");

@@ -1,5 +1,5 @@
 /** Prints the report of both doctors. */
-import { type Report, reportText } from "@quorate/doctor";
+import { needsAction, type Report, reportText } from "@quorate/doctor";
 import { CommandError, Exit, type Io } from "../io.ts";
 
 /** Returns a function that prints a report, and returns the exit code. @throws CommandError for an unknown form. */
@@ -7,7 +7,7 @@ export function reportPrinter(io: Io, form: string): (report: Report) => number 
   if (form !== "simple" && form !== "json")
     throw new CommandError(Exit.badFeature, "unsupported output format", "Use -w simple or json.");
   return (report) => {
-    const isHealthy = report.findings.length === 0;
+    const isHealthy = !report.findings.some(needsAction);
     io.out(form === "json" ? `${JSON.stringify({ isHealthy, ...report })}\n` : reportText(report));
     return isHealthy ? Exit.success : Exit.error;
   };
