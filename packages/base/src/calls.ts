@@ -57,6 +57,8 @@ export interface UnaryCall extends Call {
   readonly message: Uint8Array;
   /** The handler sets the number of keys that it has found or deleted, for the log. */
   keyCount?: number;
+  /** The memory budget for its response, if that is not the one of the gRPC server. */
+  readonly answers?: Answers;
   /** Returns the request in memory of its own. Use this instead of `message` if the call may take long. */
   ownMessage(): Uint8Array;
   /**
@@ -69,8 +71,9 @@ export interface UnaryCall extends Call {
    * Ends the call with OK.
    *
    * @param message the response, in one part or several. The caller must not change it afterwards.
+   * @param isReserved it has had an `AnswerReservation`, so it is not dropped for lack of memory.
    */
-  respond(message: Uint8Array | readonly Uint8Array[]): void;
+  respond(message: Uint8Array | readonly Uint8Array[], isReserved?: boolean): void;
 }
 
 export interface StreamCall extends Call {
@@ -107,6 +110,8 @@ export interface CallServer {
 
 /** Limits the memory for responses. */
 export interface Answers {
+  /** Tells whether a read must reserve memory before it sends a response of `bytes`. */
+  needsReservation(bytes: number): boolean;
   /** @param resume continues a response that had to wait. */
   open(resume: () => void, peer?: CallPeer): AnswerReservation;
 }

@@ -114,5 +114,18 @@ export function txnResponseBytesMax(totalBytes: number, requestBytesMax = 0): nu
   return Math.min(Math.max(remainingBytes(totalBytes), 2 * requestBytesMax), 1024 * mib);
 }
 
+/**
+ * Returns the unread responses up to which a member drops none. Those of writes cannot wait for the account `responses`.
+ * They exceed it only briefly, because clients that do not read are then disconnected.
+ */
+export const responseBurstBytes = (totalBytes: number): number =>
+  Math.min(Math.floor(remainingBytes(totalBytes) / 3), 512 * mib);
+
+/**
+ * Returns the memory budget of the key index, which has all keys and revisions. The accounts are rarely full together, so
+ * it overlaps with them. No write is refused at this size, but `compact-near-quota` keeps the index below it.
+ */
+export const indexBytesMax = (totalBytes: number): number => Math.floor(remainingBytes(totalBytes) / 2);
+
 /** The limits of a member with any amount of memory. They are the defaults of all parts. */
 export const largestLimits: MemorySizes = memoryLimits(Number.POSITIVE_INFINITY);

@@ -3,6 +3,7 @@ import { MaintenanceMethods } from "@quorate/api";
 import { type Call, copyBytes, type StreamCall, type UnaryCall } from "@quorate/base";
 import { failCall } from "@quorate/calls";
 import { type CallerRequest, type CallerStream, failureOf, type Repeat } from "@quorate/client";
+import { smallMessageBytes } from "@quorate/grpc";
 import type { Converted } from "./message-parts.ts";
 import { metadataOf, type ProxyContext } from "./context.ts";
 
@@ -37,16 +38,18 @@ export function requestOptions({ clock }: ProxyContext, call: Call, signal?: Abo
 /** Converts a response and answers a call with it, now or after several turns. The client gets an error of `convert`. */
 export function respond(context: ProxyContext, call: UnaryCall, response: Uint8Array, convert: ConvertAnswer): void {
   const fail = (error: unknown): void => failCall(context, call, error);
+  // A large response has waited for memory before the proxy received it.
+  const isReserved = response.length > smallMessageBytes;
   try {
     const converted = convert(response);
-    if (converted instanceof Uint8Array) call.respond(converted);
+    if (converted instanceof Uint8Array) call.respond(converted, isReserved);
     else {
       // It still needs memory while it waits. The limit for unread responses includes it.
       const memory = context.answers().open(() => undefined, call.peer);
       memory.grow(response.length);
       converted
         .finally(() => memory.close())
-        .then((parts) => call.respond(parts))
+        .then((parts) => call.respond(parts, isReserved))
         .catch(fail);
     }
   } catch (error) {

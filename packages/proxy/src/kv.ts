@@ -25,6 +25,7 @@ import {
 } from "@quorate/api";
 import { AbortError, concatBytes, emptyBytes, type UnaryCall } from "@quorate/base";
 import { failCall, signalOf, WriteTurns } from "@quorate/calls";
+import { smallMessageBytes } from "@quorate/grpc";
 import { credentialsOf, metadataOf, type ProxyContext, type ProxyRoutes } from "./context.ts";
 import { type Convert, type ConvertAnswer, forward, type ForwardOptions, requestOptions, respond } from "./forward.ts";
 import { type Converted, convertMessage } from "./message-parts.ts";
@@ -123,6 +124,9 @@ export class KvProxy {
 
   #answerFromMemory(call: UnaryCall, request: RangeRequest, answer: Uint8Array): void {
     const user = tokenOf(call);
+    // Only a forwarded read can wait for memory.
+    if (answer.length > smallMessageBytes && this.#context.answers().needsReservation(answer.length))
+      return this.#forwardRange(call, request, RangeCache.idOf(request, user));
     const permit = this.#permits.check(user && RangeCache.idOf(request, user), () => credentialsOf(call), request);
     if (permit === true) call.respond(answer);
     else permit.then(() => call.respond(answer)).catch((error: unknown) => failCall(this.#context, call, error));

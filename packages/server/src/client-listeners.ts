@@ -1,6 +1,6 @@
 import { createServer, type Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
-import { type Clock, type MemorySizes, RepeatFilter, type Scheduler } from "@quorate/base";
+import { type Clock, type MemorySizes, RepeatFilter, type Scheduler, responseBurstBytes } from "@quorate/base";
 import { GrpcServer, type GrpcServerObserver, refuseHttp } from "@quorate/grpc";
 import {
   ConnectionBudget,
@@ -94,6 +94,7 @@ export class ClientListeners {
       clock,
       scheduler,
       memory: parts.memory,
+      answerBurstBytes: responseBurstBytes(config.memoryLimitBytes),
       observer: parts.observer,
       ...(this.#isGrpcAlone ? {} : { http1: this.#http }),
       http2: (exchange) =>

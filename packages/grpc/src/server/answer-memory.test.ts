@@ -51,6 +51,7 @@ describe("answers that clients do not read", () => {
     expect(resets(peer)).toEqual([]);
     expect(setup.server.answers.unreadBytes).toBeGreaterThan(300 * kib);
     peer.socket.destroy();
+    setup.server.verify();
     expect(setup.server.answers.unreadBytes).toBe(0);
   });
 
@@ -121,16 +122,16 @@ describe("an answer that is made in pieces", () => {
     return { setup, memory, resumed, open };
   }
 
-  test("responses that are built in slices wait at the limit, except one, and then the newest continues first", () => {
+  test("responses that are built in slices wait at the limit, except one, and then the oldest continues first", () => {
     const { setup, resumed, open } = reservations(4);
     expect(open.map((reservation) => reservation.grow(40))).toEqual([true, true, true, false]);
     expect(open.slice(0, 3).map((reservation) => reservation.grow(40))).toEqual([false, false, true]);
     open[2]?.close();
     setup.clock.runTurns();
-    expect(resumed).toEqual([3]);
-    open[3]?.close();
+    expect(resumed).toEqual([0]);
+    open[0]?.close();
     setup.clock.runTurns();
-    expect(resumed).toEqual([3, 1]);
+    expect(resumed).toEqual([0, 1]);
   });
 
   test("a finished response frees its memory, so later responses do not wait longer", () => {
@@ -148,7 +149,7 @@ describe("an answer that is made in pieces", () => {
     expect(open.map((reservation) => reservation.grow(10))).toEqual([false, false]);
     memory.onUnread(-50);
     setup.clock.runTurns();
-    expect(resumed).toEqual([1, 0]);
+    expect(resumed).toEqual([0, 1]);
   });
 });
 
@@ -157,24 +158,58 @@ test("a connection that holds little gets its response while another one has fil
   const [greedy, quiet] = [{ address: "greedy" }, { address: "quiet" }];
   const grows = (peer: typeof quiet, bytes: number): boolean => memory.open(() => undefined, peer).grow(bytes);
   memory.onUnread(5000, greedy);
+  for (let i = 0; i < 5; i++) memory.addUnreserved({}, 1000);
   expect([memory.mustDrop(100, greedy), memory.mustDrop(100, quiet)]).toEqual([true, false]);
   expect([grows(greedy, 1), grows(quiet, 250), grows(quiet, 1)]).toEqual([false, true, false]);
   // A crowd cannot borrow more than the reserve.
   expect(Array.from({ length: 100 }, () => grows({ address: "" }, 100)).filter(Boolean)).toHaveLength(4);
 });
 
-test("of the responses that wait for memory, that of the connection that holds least continues first", () => {
+test.each([
+  ["in a round of their connections", false, "abcaa"],
+  ["newest first after a client has not read its response", true, "cbaaa"],
+])("responses that wait for memory continue %s", (_, hasStalled, order) => {
   const clock = new VirtualClock();
   const memory = new AnswerMemory(clock, 1000);
-  const [greedy, quiet] = [{ address: "greedy" }, { address: "quiet" }];
-  const resumed: string[] = [];
-  memory.onUnread(1000, greedy);
-  for (const peer of [greedy, quiet, greedy]) {
-    const reservation = memory.open(() => resumed.push(peer.address), peer);
-    reservation.grow(500);
+  const [a, b, c] = ["a", "b", "c"].map((address) => ({ address }));
+  let resumed = "";
+  memory.onUnread(1000);
+  for (const peer of [a, a, a, b, c]) {
+    const reservation = memory.open(() => {
+      resumed += peer.address;
+      clock.nextTurn(() => reservation.close());
+    }, peer);
+    reservation.grow(1000);
     reservation.wait();
   }
-  memory.onUnread(-400, greedy);
+  if (hasStalled) memory.preferNewest();
+  memory.onUnread(-1000);
   clock.runTurns();
-  expect(resumed).toEqual(["quiet"]);
+  expect(resumed).toBe(order);
+});
+
+test.each([
+  ["list", true],
+  ["response of a write", false],
+])("a huge %s displaces no other response of its connection", (_, isReserved) => {
+  const { setup } = largeSetup(200 * kib);
+  setup.server.unary("/test.Huge/Get", (call) => call.respond(new Uint8Array(1000 * kib), isReserved));
+  const peer = setup.open([Setting.initialWindowSize, 2 ** 24]);
+  for (const [at, path] of ["/test.Huge/Get", "/test.Echo/Say", greedy].entries())
+    peer.send(peer.unary(2 * at + 1, path, hello));
+  setup.server.verify();
+  peer.send(frame(FrameType.windowUpdate, 0, 0, uint32(2 ** 24)));
+  setup.clock.advanceSync(100);
+  expect(peer.receive().flatMap(({ fields }) => fields["grpc-status"] ?? [])).toEqual(["0", "0", "0"]);
+  setup.server.verify();
+});
+
+test("a burst of unreserved responses may exceed the limit up to its own size", () => {
+  const memory = new AnswerMemory(new VirtualClock(), 1000, 10_000);
+  const dropsAfter = (bytes: number): boolean => {
+    memory.onUnread(bytes);
+    memory.addUnreserved({}, bytes);
+    return memory.mustDrop(100 * kib);
+  };
+  expect([5000, 4999, 1].map(dropsAfter)).toEqual([false, false, true]);
 });

@@ -5,15 +5,14 @@
  * A small request can cause a large response, and an unread response occupies memory. So when unread responses reach
  * `bytesMax`:
  *
- * - a response that is built in slices waits before its next slice (`AnswerReservation`);
- * - streams and connections whose clients do not read are closed (`SlowReaders`);
- * - at twice the limit, large responses are dropped, and the client gets an error. At three times the limit, small ones
- *   are dropped too.
+ * - reads wait for memory (`AnswerReservation`), with fair queuing among the connections;
+ * - streams and connections whose clients do not read are closed (`SlowReaders`).
+ *
+ * The response of a write cannot wait, so it has no reservation. Only such *unreserved* responses are dropped, and only
+ * because of each other: large ones at twice the limit, and small ones at three times the limit, but none while less than
+ * `burstBytes` is unread.
  *
  * A connection that holds little neither waits nor loses its responses. It borrows from a reserve of another `bytesMax`.
- * Of the others, the one that holds least continues first.
- *
- * Responses that can be sent at once are never dropped. They are lost only if the connection is closed.
  */
 import {
   type AnswerReservation,
@@ -29,6 +28,11 @@ import type { Peer } from "./peer.ts";
 /** Larger responses are dropped first. */
 export const smallAnswerBytes: number = 64 * 1024;
 
+/** A read with a response of this size would need as much memory to wait. */
+const tinyAnswerBytes = 512;
+/** See `preferNewest`. */
+const newestFirstMs = 1000;
+
 /** One connection can borrow this part of what the others have left of the reserve. */
 const borrowedPart = 1 / 4;
 
@@ -38,6 +42,7 @@ class Reservation implements AnswerReservation {
   readonly peer: CallPeer | undefined;
   bytes = 0;
   waits = false;
+  hasWaited = false;
   /** What the response needs when it continues. It reserves nothing while it waits. */
   wantedBytes = 0;
 
@@ -76,7 +81,12 @@ export class AnswerMemory implements Answers {
   readonly #reserve: SharedAccount;
   readonly #clock: Clock;
   readonly #bytesMax: number;
-  readonly #reservations: Set<Reservation> = new Set();
+  readonly #burstBytes: number;
+  /** By connection, in the order in which they continue. */
+  readonly #reservations: Map<CallPeer | undefined, Set<Reservation>> = new Map();
+  readonly #unreserved: Map<object, number> = new Map();
+  #unreservedBytes = 0;
+  #newestFirstUntilMs = 0;
   /**
    * The one response that may exceed the limit until it is complete. Without it, all responses could wait for each
    * other.
@@ -87,7 +97,8 @@ export class AnswerMemory implements Answers {
   #waking = false;
   #dropped: DroppedAnswers | undefined = undefined;
 
-  constructor(clock: Clock, bytesMax: number) {
+  constructor(clock: Clock, bytesMax: number, burstBytes = 0) {
+    this.#burstBytes = burstBytes;
     this.#clock = clock;
     this.#bytesMax = bytesMax;
     this.shares = new SharedAccount(bytesMax);
@@ -111,9 +122,28 @@ export class AnswerMemory implements Answers {
     if (change < 0) this.#wakeLater();
   }
 
-  /** Tells whether a response of `bytes` that cannot be sent immediately must be dropped. If not, send it now. */
+  /** Reads may use a part of the room for unreserved responses, so that they need not wait for a large range. */
+  needsReservation(bytes: number): boolean {
+    return bytes > tinyAnswerBytes && this.#unreservedBytes + bytes > this.#bytesMax / 2;
+  }
+
+  /** Tells whether an unreserved response that cannot be sent immediately must be dropped. If not, send it now. */
   mustDrop(bytes: number, peer?: CallPeer): boolean {
-    return this.#unreadBytes >= (bytes > smallAnswerBytes ? 2 : 3) * this.#bytesMax && !this.#borrows(bytes, peer);
+    if (this.#unreadBytes < this.#burstBytes) return false;
+    return this.#unreservedBytes >= (bytes > smallAnswerBytes ? 2 : 3) * this.#bytesMax && !this.#borrows(bytes, peer);
+  }
+
+  /** Counts a response until its stream closes. A huge one counts only as `bytesMax`, so that it displaces no others. */
+  addUnreserved(stream: object, bytes: number): void {
+    const counted = Math.min(bytes, this.#bytesMax);
+    this.#unreserved.set(stream, counted);
+    this.#unreservedBytes += counted;
+  }
+
+  onStreamClosed(stream: object): void {
+    if (this.#unreservedBytes === 0) return;
+    this.#unreservedBytes -= this.#unreserved.get(stream) ?? 0;
+    this.#unreserved.delete(stream);
   }
 
   #count(change: number, peer: CallPeer | undefined): void {
@@ -137,9 +167,9 @@ export class AnswerMemory implements Answers {
   }
 
   /** @param resume continues a response that had to wait. */
-  open(resume: () => void, peer?: CallPeer): AnswerReservation {
+  open(resume: () => void, peer?: CallPeer): Reservation {
     const reservation = new Reservation(this, resume, peer);
-    this.#reservations.add(reservation);
+    this.#reservations.set(peer, (this.#reservations.get(peer) ?? new Set<Reservation>()).add(reservation));
     return reservation;
   }
 
@@ -149,8 +179,7 @@ export class AnswerMemory implements Answers {
    * @param resume called once, in a later turn, if the response must wait. Then its memory is reserved.
    */
   reserve(bytes: number, resume: () => void): Reservation {
-    const reservation = new Reservation(this, resume);
-    this.#reservations.add(reservation);
+    const reservation = this.open(resume);
     reservation.wantedBytes = bytes;
     reservation.waits = !this.#mayGrow(reservation);
     if (!reservation.waits) this.#addWanted(reservation);
@@ -175,10 +204,18 @@ export class AnswerMemory implements Answers {
     this.#countMade(-reservation.bytes, reservation);
     reservation.wantedBytes = reservation.bytes;
     reservation.bytes = 0;
+    if (this.#exempt !== reservation) return;
+    this.#exempt = undefined;
+    this.#wakeLater();
   }
 
   close(reservation: Reservation): void {
-    if (!this.#reservations.delete(reservation)) return;
+    const { peer } = reservation;
+    const ofPeer = this.#reservations.get(peer);
+    if (ofPeer?.delete(reservation) !== true) return;
+    // A connection that has had its turn goes to the end of the queue.
+    if (reservation.hasWaited || ofPeer.size === 0) this.#reservations.delete(peer);
+    if (ofPeer.size > 0) this.#reservations.set(peer, ofPeer);
     reservation.waits = false;
     if (this.#exempt === reservation) this.#exempt = undefined;
     this.#countMade(-reservation.bytes, reservation);
@@ -203,22 +240,37 @@ export class AnswerMemory implements Answers {
     this.#clock.nextTurn(() => this.#wake());
   }
 
-  /** Among equal holders, the newest response comes first. The clients of old ones often do not read, or have given up. */
   #wake(): void {
     this.#waking = false;
-    if (this.#unreadBytes >= this.#bytesMax) return;
-    const waiting = [...this.#reservations].filter(({ waits }) => waits).reverse();
-    waiting.sort((a, b) => this.shares.heldBy(a.peer) - this.shares.heldBy(b.peer));
-    for (const reservation of waiting) {
-      if (!reservation.waits || !this.#mayGrow(reservation)) continue;
-      reservation.waits = false;
-      this.#addWanted(reservation);
-      reservation.resume();
+    const isNewestFirst = this.#clock.nowMs() < this.#newestFirstUntilMs;
+    const connections = [...this.#reservations.values()];
+    for (const ofPeer of isNewestFirst ? connections.reverse() : connections) {
+      for (const reservation of isNewestFirst ? [...ofPeer].reverse() : ofPeer) {
+        if (!reservation.waits) continue;
+        if (this.#mayGrow(reservation)) this.#resume(reservation);
+        else if (this.#unreadBytes >= this.#bytesMax) break;
+      }
     }
+  }
+
+  #resume(reservation: Reservation): void {
+    reservation.waits = false;
+    reservation.hasWaited = true;
+    this.#addWanted(reservation);
+    reservation.resume();
+  }
+
+  /**
+   * Reverses the queue for a moment (adaptive LIFO), after a client has not read its response. A crowd of such clients
+   * would otherwise delay a new one by some seconds each.
+   */
+  preferNewest(): void {
+    this.#newestFirstUntilMs = this.#clock.nowMs() + newestFirstMs;
   }
 
   /** Counts a response that `peer` does not get completely. All responses of a closed connection count as one. */
   onDrop(peer: Peer, bytes: number): void {
+    this.preferNewest();
     const before = this.#dropped;
     this.#dropped = { answers: (before?.answers ?? 0) + 1, bytes: (before?.bytes ?? 0) + bytes, peer };
   }
@@ -236,9 +288,13 @@ export class AnswerMemory implements Answers {
    */
   verify(streams: Iterable<Http2Stream>): void {
     let unread = 0;
-    for (const { pendingBytes } of streams) unread += pendingBytes;
+    let unreserved = 0;
+    for (const stream of streams) {
+      unread += stream.pendingBytes;
+      unreserved += this.#unreserved.get(stream) ?? 0;
+    }
     let made = 0;
-    for (const { bytes } of this.#reservations) made += bytes;
+    for (const ofPeer of this.#reservations.values()) for (const { bytes } of ofPeer) made += bytes;
     const details = (): Record<string, number> => ({
       unread,
       countedUnread: this.#unreadBytes,
@@ -246,6 +302,7 @@ export class AnswerMemory implements Answers {
       countedMade: this.#madeBytes,
     });
     invariant(unread === this.#unreadBytes, "wrong counter of unread responses", details);
+    invariant(unreserved === this.#unreservedBytes, "wrong counter of unreserved responses", details);
     invariant(made === this.#madeBytes, "wrong counter of responses under construction", details);
     invariant(unread + made === this.shares.bytes, "wrong counter of responses by connection", details);
     invariant(this.#reserve.bytes <= this.shares.bytes, "connections have borrowed more than they hold", details);

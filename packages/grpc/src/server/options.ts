@@ -79,6 +79,8 @@ export interface GrpcServerOptions {
    * clients do not read are reset.
    */
   readonly answerBytesMax?: number;
+  /** No response is dropped while less than this is unread. Default: 0. */
+  readonly answerBurstBytes?: number;
   /** Maximum number of cancelled calls on one connection whose handlers still run. Above it, new calls are refused. */
   readonly abandonedCallsMax?: number;
   /** Maximum number of connections. Further ones are closed immediately. */
@@ -119,6 +121,7 @@ export function toSettings(options: GrpcServerOptions): ServerSettings {
     requestBytesMax: options.requestBytesMax ?? memory.requests,
     openCallBytesMax: options.openCallBytesMax ?? memory.openCalls,
     unsentBytesMax: options.unsentBytesMax ?? 1024 * 1024,
+    answerBurstBytes: options.answerBurstBytes ?? 0,
     answerBytesMax: options.answerBytesMax ?? Math.floor(memory.responses / 3),
     abandonedCallsMax: options.abandonedCallsMax ?? 1000,
     connectionsMax: options.connectionsMax ?? Number.POSITIVE_INFINITY,

@@ -104,7 +104,7 @@ export class GrpcServer implements PrefaceOutcome {
     this.flusher = new TurnFlusher(this.settings.clock);
     this.readQueue = new SocketReadQueue(this.settings.clock);
     this.deadlines = new DeadlineWheel(this.settings.scheduler);
-    this.answers = new AnswerMemory(this.settings.clock, this.settings.answerBytesMax);
+    this.answers = new AnswerMemory(this.settings.clock, this.settings.answerBytesMax, this.settings.answerBurstBytes);
     this.#slowReaders = new SlowReaders(this.settings.answerBytesMax);
     this.incoming = new EvictingAccount(this.settings.incomingBytesMax, "oldest", (request) =>
       request.refuseIncomplete(),

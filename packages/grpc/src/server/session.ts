@@ -254,6 +254,7 @@ export class ServerSession extends Session {
 
   protected onStreamClosed(stream: Http2Stream): void {
     this.server.openCalls.remove(stream, this.peer);
+    this.server.answers.onStreamClosed(stream);
   }
 
   /**

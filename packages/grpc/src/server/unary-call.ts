@@ -131,9 +131,9 @@ export class UnaryCall extends GrpcStream implements ServerCall {
     // A unary call writes only one message, so it never has to wait.
   }
 
-  respond(message: Uint8Array | readonly Uint8Array[]): void {
+  respond(message: Uint8Array | readonly Uint8Array[], isReserved = false): void {
     const length = message instanceof Uint8Array ? message.length : totalBytes(message);
-    if (this.#mustDrop(length)) {
+    if (!isReserved && this.#mustDrop(length)) {
       this.fail(GrpcCode.unavailable, answerDropped);
       return;
     }
@@ -149,6 +149,7 @@ export class UnaryCall extends GrpcStream implements ServerCall {
     } else {
       sender.message(this, message, length, false);
     }
+    if (!isReserved && this.pendingBytes > 0) this.session.server.answers.addUnreserved(this, this.pendingBytes);
     this.sendOk();
   }
 

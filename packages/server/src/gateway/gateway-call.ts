@@ -1,8 +1,8 @@
 import { Status } from "@quorate/api";
 import {
+  type Answers,
   type Call,
   type CancelReason,
-  type Clock,
   emptyBytes,
   type EvictingAccount,
   type FailDetails,
@@ -28,7 +28,6 @@ const sizeOf = (message: Uint8Array | readonly Uint8Array[]): number =>
 
 /** What all calls of the gateway share. The accounts are those of the gRPC server. */
 export interface GatewayParts extends ResponderParts {
-  readonly clock: Clock;
   readonly messageBytesMax: number;
   readonly incoming: EvictingAccount<IncompleteRequest>;
   readonly requests: SharedAccount;
@@ -88,6 +87,10 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
     this.#timer = parts.clock.startTimer(head.timeoutMs, () =>
       this.#refuse(Status.deadlineExceeded, "context deadline exceeded", "deadline"),
     );
+  }
+
+  get answers(): Answers {
+    return this.#parts.answers;
   }
 
   get #isStream(): boolean {
@@ -231,8 +234,8 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
     this.message = emptyBytes;
   }
 
-  respond(message: Uint8Array | readonly Uint8Array[]): void {
-    if (this.#finish(Status.ok, sizeOf(message))) this.#responder.respond(message);
+  respond(message: Uint8Array | readonly Uint8Array[], isReserved = false): void {
+    if (this.#finish(Status.ok, sizeOf(message))) this.#responder.respond(message, isReserved);
   }
 
   fail(code: number, message: string, details?: FailDetails): void {

@@ -543,6 +543,23 @@ describe("streams", () => {
     expect(events).toEqual(["drain"]);
   });
 
+  test("reserved responses hold other reads back, and displace each other only after five seconds", async () => {
+    const { open, clock, gateway } = setUp({ answerBytesMax: 70_000 });
+    const both = [await open(put, "{}"), await open(put, "{}")];
+    const destroyed = () => both.map(({ http }) => http.sent.includes("destroyed"));
+    for (const { http, call } of both) {
+      http.unreadBytes = 40_000;
+      call.respond(encodePutResponse({}), true);
+    }
+    let isResumed = false;
+    const next = both[0].call.answers.open(() => (isResumed = true));
+    expect(next.grow(0)).toBe(false);
+    await clock.advance(4900);
+    expect([destroyed(), isResumed]).toEqual([[false, false], false]);
+    await clock.advance(200);
+    expect([destroyed(), isResumed, gateway.unreadBytes]).toEqual([[true, false], true, 40_000]);
+  });
+
   test("unread responses count from 32 KiB on, and the oldest one loses its connection above the limit", async () => {
     const { open, gateway } = setUp({ answerBytesMax: 70_000 });
     const [first, second] = [await open(keepAlive), await open(keepAlive)];

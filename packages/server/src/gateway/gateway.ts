@@ -15,6 +15,7 @@ import type { HttpStream } from "../http/http-stream.ts";
 import { sendError } from "../http/responses.ts";
 import { jsonFailure } from "./errors.ts";
 import { GatewayCall, type GatewayParts, type GatewayRoute, jsonBytesOf } from "./gateway-call.ts";
+import { JsonAnswers } from "./responder.ts";
 import { schemaOf } from "./schema.ts";
 
 const ignoredName = "CommonName of client sending a request against gateway will be ignored and not used as expected";
@@ -45,7 +46,8 @@ export class Gateway implements CallServer {
   constructor({ settings, incoming, requests }: GrpcServer, namesUsers: () => boolean) {
     const { clock, observer, scheduler, receiveMessageBytesMax: messageBytesMax } = settings;
     const unread = new EvictingAccount<HttpStream>(settings.answerBytesMax, "older", (http) => http.destroy());
-    this.#parts = { clock, observer, lane: scheduler.clients, messageBytesMax, incoming, requests, unread };
+    const answers = new JsonAnswers(clock, settings.answerBytesMax);
+    this.#parts = { clock, observer, lane: scheduler.clients, messageBytesMax, incoming, requests, unread, answers };
     this.#namesUsers = namesUsers;
   }
 
@@ -54,7 +56,7 @@ export class Gateway implements CallServer {
   }
 
   get unreadBytes(): number {
-    return this.#parts.unread.bytes;
+    return this.#parts.unread.bytes + this.#parts.answers.shares.bytes;
   }
 
   unary(path: string, handler: (call: UnaryCall & StreamCall) => void): void {

@@ -1,4 +1,14 @@
-import { type CallPeer, concatBytes, type EvictingAccount, type Lane, PartMeter, type Steps } from "@quorate/base";
+import {
+  type CallPeer,
+  type Clock,
+  type Timer,
+  concatBytes,
+  type EvictingAccount,
+  type Lane,
+  PartMeter,
+  type Steps,
+} from "@quorate/base";
+import { AnswerMemory } from "@quorate/grpc";
 import type { Body, HttpStream } from "../http/http-stream.ts";
 import { type JsonFailure, jsonType } from "./errors.ts";
 import type { Schema } from "./schema.ts";
@@ -7,7 +17,20 @@ import { partBytes, toJson, toJsonInParts } from "./to-json.ts";
 const okHeaders = { ...jsonType, "Grpc-Metadata-Content-Type": "application/grpc" };
 const [resultStart, resultEnd] = ['{"result":', "}\n"];
 
+/** The time that a client has for a reserved response. Other reads wait meanwhile, if the memory is full. */
+const readingMs = 5000;
+
+/** Each read reserves memory for a response that `Responder` would count. */
+export class JsonAnswers extends AnswerMemory {
+  override needsReservation(bytes: number): boolean {
+    return bytes > partBytes / 2;
+  }
+}
+
 export interface ResponderParts {
+  readonly clock: Clock;
+  /** Reserved responses, for `readingMs` after their conversion. Then they move to `unread`. */
+  readonly answers: JsonAnswers;
   readonly lane: Lane;
   /** Responses that wait for their conversion or their client. Above its limit, the oldest one loses its connection. */
   readonly unread: EvictingAccount<HttpStream>;
@@ -24,6 +47,9 @@ export class Responder {
   /** The end of the work for earlier messages. Undefined if there is none. */
   #last: Promise<void> | undefined;
   #waitingBytes = 0;
+  /** What it holds of `answers`. Undefined if it counts in `unread`. */
+  #reservedBytes: number | undefined;
+  #timer: Timer | undefined;
   #isStarted = false;
   #takesMore = true;
   #isClosed = false;
@@ -35,8 +61,25 @@ export class Responder {
     this.#parts = parts;
   }
 
-  respond(message: Uint8Array | readonly Uint8Array[]): void {
-    this.#convert(message, (body) => this.#http.respond(200, okHeaders, body));
+  respond(message: Uint8Array | readonly Uint8Array[], isReserved: boolean): void {
+    if (isReserved) this.#reservedBytes = 0;
+    this.#convert(message, (body) => {
+      if (isReserved) this.#timer = this.#parts.clock.startTimer(readingMs, () => this.#onSlowClient());
+      this.#http.respond(200, okHeaders, body);
+    });
+  }
+
+  #onSlowClient(): void {
+    this.#parts.answers.preferNewest();
+    this.#endReservation();
+    this.#count(0);
+  }
+
+  #endReservation(): void {
+    if (this.#reservedBytes === undefined) return;
+    this.#timer?.cancel();
+    this.#parts.answers.onUnread(-this.#reservedBytes, this.#peer);
+    this.#reservedBytes = undefined;
   }
 
   /** @returns false if the next message must wait for `onDrain`. */
@@ -70,6 +113,7 @@ export class Responder {
 
   close(): void {
     this.#isClosed = true;
+    this.#endReservation();
     this.#parts.unread.release(this.#http);
   }
 
@@ -80,7 +124,11 @@ export class Responder {
 
   #count(change: number): void {
     this.#waitingBytes += change;
-    if (!this.#isClosed) this.#parts.unread.set(this.#http, this.#waitingBytes + this.#http.unreadBytes, this.#peer);
+    if (this.#isClosed) return;
+    const bytes = this.#waitingBytes + this.#http.unreadBytes;
+    if (this.#reservedBytes === undefined) return this.#parts.unread.set(this.#http, bytes, this.#peer);
+    this.#parts.answers.onUnread(bytes - this.#reservedBytes, this.#peer);
+    this.#reservedBytes = bytes;
   }
 
   #convert(message: Uint8Array | readonly Uint8Array[], send: (body: Body) => void): void {

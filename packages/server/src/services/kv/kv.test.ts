@@ -242,3 +242,24 @@ test("a revocation passes while the memory for proposals is full", async () => {
   await served.answerTo(first);
   await expect(served.answerTo(second)).rejects.toThrow("lease not found");
 });
+
+test.each([
+  ["a get", KVMethods.range, encodeRangeRequest({ key: utf8Encode("key") })],
+  ["a short list", KVMethods.range, encodeRangeRequest(rangeOp.requestRange)],
+  ["a read-only transaction", KVMethods.txn, encodeTxnRequest({ success: [rangeOp] })],
+])("%s waits while there is no memory for its response, and frees it at its end", async (_, path, request) => {
+  const served = await ServedMember.start();
+  const { answers } = served;
+  const peer = { address: "10.0.0.1" };
+  await served.call(KVMethods.put, put("key", 100_000));
+  answers.onUnread(2 ** 30, peer);
+  answers.addUnreserved({}, 2 ** 30);
+  const [cancelled, call] = [0, 1].map(() => served.begin(path, request, undefined, peer));
+  const respond = vi.spyOn(call.serverCall, "respond");
+  await served.clock.advance(100);
+  expect([call.answer, answers.madeBytes]).toEqual([undefined, 0]);
+  cancelled.cancel();
+  answers.onUnread(-(2 ** 30), peer);
+  expect((await served.answerTo(call)).length).toBeGreaterThan(100_000);
+  expect([respond.mock.calls[0][1], answers.madeBytes]).toEqual([true, 0]);
+});

@@ -14,7 +14,7 @@ import {
   type RangeRequest,
   type TxnRequest,
 } from "@quorate/api";
-import { AbortError, type Answers, type Steps, type UnaryCall } from "@quorate/base";
+import { AbortError, type Answers, type Call, type Steps, type UnaryCall } from "@quorate/base";
 import { failCall } from "@quorate/calls";
 import type { ReadWaiter, Requester } from "@quorate/member";
 import {
@@ -40,6 +40,7 @@ import { proposeInTurn } from "../../calls/client-write.ts";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { LargeCalls } from "./large-calls.ts";
 import { sliceRange, type SlicesWorld } from "./range-slices.ts";
+import { ReadRoom } from "./read-room.ts";
 import { areLarge, deleteRangeParts, isLarge, txnParts } from "./response-parts.ts";
 
 interface CheckedTxn {
@@ -85,6 +86,8 @@ export class KvService {
   readonly #context: CallContext;
   readonly #slices: SlicesWorld;
   readonly #large: LargeCalls;
+  /** The reads that have needed a reservation. */
+  readonly #rooms: WeakMap<Call, ReadRoom> = new WeakMap();
 
   constructor(context: CallContext, answers: Answers) {
     this.#context = context;
@@ -92,7 +95,7 @@ export class KvService {
     this.#large = new LargeCalls(
       context.scheduler.transactions,
       context.member.txnResponses,
-      (call, error) => failCall(context, call, error),
+      (call, error) => this.fail(call, error),
       (isFull) => context.member.holdEntries(isFull),
     );
   }
@@ -109,7 +112,7 @@ export class KvService {
     try {
       action();
     } catch (error) {
-      failCall(this.#context, call, error);
+      this.fail(call, error);
     }
   }
 
@@ -119,7 +122,8 @@ export class KvService {
     this.#guard(call, () => this.answer(call, outcome, true));
   };
 
-  fail(call: UnaryCall, error: Error): void {
+  fail(call: Call, error: unknown): void {
+    this.#rooms.get(call)?.close();
     failCall(this.#context, call, error);
   }
 
@@ -165,11 +169,32 @@ export class KvService {
       const { auth } = users;
       if (auth.isEnabled) refuse(auth.checkKeys(users.current(call, who), "read", request.key, request.rangeEnd));
       const startedMs = performance.now();
-      if (request.rangeEnd.length > 0 && this.#readInSlices(call, request, startedMs)) return;
+      if (request.rangeEnd.length > 0 && this.#readInSlices(call, request, startedMs))
+        return this.#rooms.get(call)?.close();
       const outcome = member.machine.kv.range(request);
+      const bytes = outcome.kind === "range" ? (outcome.response.kvs?.[0]?.length ?? 0) : 0;
+      if (!this.#admits(call, bytes, () => this.read(call, who, request))) return;
       metrics.onRange(performance.now() - startedMs, outcome.kind !== "refused", call);
       this.answer(call, outcome);
     });
+  }
+
+  /** @returns false if there is no memory for the response of a read. Then `readAgain` is called later. */
+  #admits(call: UnaryCall, bytes: number, readAgain: () => void): boolean {
+    const answers = call.answers ?? this.#slices.answers;
+    let room = this.#rooms.get(call);
+    if (room === undefined) {
+      if (!answers.needsReservation(bytes)) return true;
+      room = new ReadRoom(call, answers, this.#context.scheduler.largeRanges, readAgain);
+      this.#rooms.set(call, room);
+    }
+    return room.admits(bytes);
+  }
+
+  #respond(call: UnaryCall, message: Uint8Array | readonly Uint8Array[]): void {
+    const room = this.#rooms.get(call);
+    room?.close();
+    call.respond(message, room !== undefined);
   }
 
   #readInSlices(call: UnaryCall, request: RangeRequest, startedMs: number): boolean {
@@ -186,9 +211,13 @@ export class KvService {
   readTxn(call: UnaryCall, who: Requester, request: TxnRequest): void {
     const { member, users } = this.#context;
     const begin = (): Steps<Outcome> => member.machine.kv.readOnlyTxn(request);
+    const readAgain = (): void => this.readTxn(call, who, request);
     this.#guard(call, () => {
       refuse(users.auth.checkTxn(users.current(call, who), request));
-      this.#large.start("request", call, begin, (outcome) => this.answer(call, outcome));
+      this.#large.start("request", call, begin, (outcome) => {
+        const bytes = outcome.kind === "txn" ? outcome.bytes : 0;
+        if (this.#admits(call, bytes, readAgain)) this.answer(call, outcome);
+      });
     });
   }
 
@@ -198,7 +227,7 @@ export class KvService {
       isCommitted ? "outcome" : "response",
       call,
       () => steps,
-      (parts) => call.respond(parts),
+      (parts) => this.#respond(call, parts),
       bytes,
     );
   }
@@ -309,7 +338,7 @@ export class KvService {
         return;
       case "range":
         call.keyCount = outcome.response.count ?? 0;
-        call.respond(encodeRangeResponse({ ...outcome.response, header }));
+        this.#respond(call, encodeRangeResponse({ ...outcome.response, header }));
         return;
       case "deleteRange": {
         call.keyCount = outcome.response.deleted ?? 0;
@@ -322,7 +351,7 @@ export class KvService {
       case "txn": {
         const response = { ...outcome.response, header };
         if (areLarge(response.responses)) this.#respondInSteps(call, txnParts(response), outcome.bytes, isCommitted);
-        else call.respond(encodeTxnResponse(response));
+        else this.#respond(call, encodeTxnResponse(response));
         return;
       }
       case "compaction":

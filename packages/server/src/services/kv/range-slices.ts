@@ -79,6 +79,7 @@ class SlicedRange {
   readonly #open: () => RangeCursor;
   readonly #headers: Headers;
   readonly #scheduler: Scheduler;
+  readonly #answers: Answers;
   readonly #reservation: AnswerReservation;
   readonly #end: SlicesEnd;
   /** Undefined before the first slice. */
@@ -95,8 +96,9 @@ class SlicedRange {
     this.#open = open;
     this.#headers = headers;
     this.#scheduler = scheduler;
+    this.#answers = call.answers ?? answers;
     // A thousand responses can get room together.
-    this.#reservation = answers.open(() => scheduler.largeRanges.start(this.#slice, call.peer), call.peer);
+    this.#reservation = this.#answers.open(() => scheduler.largeRanges.start(this.#slice, call.peer), call.peer);
     this.#end = end;
   }
 
@@ -118,25 +120,32 @@ class SlicedRange {
         if (slice.kind === "compacted") throw new KvError("compacted");
         const rows = encodeRows(slice.rows);
         if (rows.length > 0) this.#parts.push(rows);
-        if (slice.done) break;
         this.#partBytes += rows.length;
+        if (slice.done) break;
         if (!this.#reserve(this.#partBytes + cursor.heldBytes)) return;
         if (!turn.isOver) continue;
         this.#scheduler.largeRanges.continue(this.#slice, this.#call.peer);
         return;
       }
-      this.#finish(cursor);
+      const mustReserve = !this.#isReserved && this.#answers.needsReservation(this.#partBytes);
+      if (!mustReserve || this.#reserve(this.#partBytes, true)) this.#finish(cursor);
     } catch (error) {
       this.#forget();
       this.#end.fail(error instanceof Error ? error : new Error(String(error)));
     }
   };
 
+  /** The last slice needs no reservation of its own, unless it is most of the response. */
+  get #isReserved(): boolean {
+    return this.#hasStarted && this.#partBytes <= 2 * this.#reservedBytes;
+  }
+
   /** @param bytes the memory of all slices so far. @returns false if the next one must wait. */
-  #reserve(bytes: number): boolean {
-    const hasRoom = this.#reservation.grow(bytes - this.#reservedBytes);
-    this.#reservedBytes = bytes;
-    if (!hasRoom && !this.#hasStarted) {
+  #reserve(bytes: number, startsAgain = !this.#hasStarted): boolean {
+    const added = Math.max(0, bytes - this.#reservedBytes);
+    const hasRoom = this.#reservation.grow(added);
+    this.#reservedBytes += added;
+    if (!hasRoom && startsAgain) {
       this.#drop();
       this.#reservation.wait();
     }
@@ -173,6 +182,6 @@ class SlicedRange {
     this.#call.keyCount = cursor.count;
     // The call forgets its request when it is answered.
     this.#end.done();
-    this.#call.respond([head, ...this.#parts, Uint8Array.from(tail)]);
+    this.#call.respond([head, ...this.#parts, Uint8Array.from(tail)], this.#isReserved);
   }
 }
