@@ -66,3 +66,18 @@ test("thirty clients that do not read responses of 75 MB use limited memory, and
   const moreMib = memoryMib(member, "VmHWM") - beforeMib;
   expect(moreMib).toBeLessThan((readers * values * valueBytes) / mib / 2);
 });
+
+test("at the 512 MiB of all tests, a connection that lists 60 MB loses no response of its puts and gets", async () => {
+  const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1 });
+  const { clientUrl } = cluster.members[0] as ServerMember;
+  expect(await (await fetch(`${clientUrl}/metrics`)).text()).toContain("quorate_memory_limit_bytes 5.36870912e+08");
+  const client = new KvClient(clientUrl);
+  scope.defer(() => client.close());
+  for (let i = 0; i < 60; i++) await client.put(`large/${i}`, Buffer.alloc(valueBytes, i));
+  const write = async (): Promise<void> => {
+    for (let i = 0; i < 40; i++) await Promise.all([client.put("small", String(i)), pause(20)]);
+  };
+  const requests = [everything, everything, ...Array.from({ length: 60 }, (_, i) => ({ key: bytes(`large/${i}`) }))];
+  const [answers] = await Promise.all([Promise.all(requests.map((one) => client.range(one, 60_000))), write()]);
+  expect(answers.flatMap(({ kvs }) => kvs)).toHaveLength(180);
+});

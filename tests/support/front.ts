@@ -1,6 +1,6 @@
 import { ownBinary, realBinary } from "./binaries.ts";
 import { freePort } from "./ports.ts";
-import type { Program } from "./program.ts";
+import { type Program, testMemoryLimit } from "./program.ts";
 import type { Scope } from "./scope.ts";
 
 export interface Front {
@@ -27,6 +27,9 @@ export async function startFront(
   const address = `127.0.0.1:${await freePort()}`;
   const command = of === undefined ? ownBinary("quorate") : (realBinary(of) ?? of);
   const own = program === "grpc-proxy" ? ["--advertise-client-url", address] : [];
+  // A proxy reads no variable for this. A later flag overrides it.
+  if (program === "grpc-proxy" && of === undefined && testMemoryLimit !== undefined)
+    own.push("--memory-limit", testMemoryLimit);
   const args = [program, "start", "--listen-addr", address, "--endpoints", endpoints.join(), ...own, ...flags];
   const process = scope.spawn({ name: `${of ?? "quorate"} ${program}`, command, args, env });
   await process.waitForOutput(/started gRPC proxy|ready to proxy client requests/);

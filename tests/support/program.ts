@@ -36,6 +36,16 @@ export function cleanEnvironment(extra: Readonly<Record<string, string>> = {}): 
   return { ...Object.fromEntries(kept), ...extra };
 }
 
+/** The memory that the manual advises. The default of a large machine hides faults. Undefined in benchmarks. */
+export const testMemoryLimit: string | undefined = process.env["VITEST"] === undefined ? undefined : "512MiB";
+
+/** Returns the variable with that limit, if the line starts Quorate and names no limit. */
+function memoryLimitOf(line: readonly string[]): Record<string, string> {
+  const isOwn = line.some((word) => /(^|[/\s])quorate(\.mjs)?($|\s)/.test(word));
+  const isGiven = line.some((word) => word.includes("-memory-limit"));
+  return isOwn && !isGiven && testMemoryLimit !== undefined ? { QUORATE_MEMORY_LIMIT: testMemoryLimit } : {};
+}
+
 /** Returns the variables that npm may need to reach its registry. */
 export function registryEnvironment(): Record<string, string> {
   const authorities = process.env["TEST_EXTRA_CA_CERTS"] ?? process.env["NODE_EXTRA_CA_CERTS"];
@@ -57,7 +67,7 @@ export class Program {
     this.name = name;
     this.#child = spawn(...spawnable(command, args), {
       cwd,
-      env: cleanEnvironment(env),
+      env: cleanEnvironment({ ...memoryLimitOf([command, ...args]), ...env }),
       stdio: ["ignore", "pipe", "pipe"],
     });
     running.add(this.#child);
