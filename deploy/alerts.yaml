@@ -74,11 +74,24 @@ groups:
         annotations:
           summary: "Disks, network or CPU of {{ $labels.job }} are too slow for --election-timeout"
       - alert: QuorateDatabaseNearlyFull
-        expr: etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.8
+        # The normal cycle of compact-near-quota turns at 80 %.
+        expr: >-
+          etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.95
+          or (etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.8
+          unless on (job) quorate_compaction_keeps_room == 1)
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The database of {{ $labels.instance }} will be full. Compact and defragment it"
+      - alert: QuorateMemoryNearlyFull
+        expr: >-
+          quorate_memory_index_used_bytes / quorate_memory_index_limit_bytes > 0.95
+          or (quorate_memory_index_used_bytes / quorate_memory_index_limit_bytes > 0.8
+          unless on (job) quorate_compaction_keeps_room == 1)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Keys and old revisions will fill the memory of {{ $labels.instance }}. `quoratectl doctor` prints the steps"
       - alert: QuorateDiskFull
         expr: quorate_disk_free_bytes < 64e6
         labels: { severity: critical }

@@ -162,6 +162,18 @@ test.skipIf(promtool === undefined)(
         firing(20, "QuorateDiskNearlyFull", "QuorateDiskFull"),
       ],
     };
+    const nearlyFull = ["QuorateDatabaseNearlyFull", "QuorateMemoryNearlyFull"];
+    const space = {
+      interval: "1m",
+      input_series: [
+        { series: 'quorate_compaction_keeps_room{job="quorate",instance="m1"}', values: "1+0x9 0+0x9 1+0x19" },
+        { series: 'etcd_mvcc_db_total_size_in_bytes{job="quorate",instance="m2"}', values: "85+0x29 96+0x9" },
+        { series: 'quorate_memory_index_used_bytes{job="quorate",instance="m2"}', values: "85+0x29 96+0x9" },
+        { series: 'etcd_server_quota_backend_bytes{job="quorate",instance="m2"}', values: "100+0x39" },
+        { series: 'quorate_memory_index_limit_bytes{job="quorate",instance="m2"}', values: "100+0x39" },
+      ],
+      promql_expr_test: [firing(9), firing(19, ...nearlyFull), firing(29), firing(39, ...nearlyFull)],
+    };
     // The agent works for ten minutes, once with a wrong clock, and is then gone.
     const backups = {
       interval: "1m",
@@ -183,7 +195,7 @@ test.skipIf(promtool === undefined)(
       join(dir, "story.yaml"),
       JSON.stringify({
         rule_files: [pathOf("alerts.yaml"), "panels.yaml"],
-        tests: [story, outages, machines, keys, disks, backups],
+        tests: [story, outages, machines, keys, disks, space, backups],
       }),
     );
     const { code, stdout, stderr } = await runProgram(promtool as string, ["test", "rules", join(dir, "story.yaml")]);

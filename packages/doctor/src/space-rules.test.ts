@@ -290,3 +290,41 @@ test.each([
   const buckets = new Metrics(text).buckets("time");
   expect([countOf(buckets), quantileOf(buckets, quantile)]).toEqual([counts.at(-1) ?? 0, bucket]);
 });
+
+const compacting = (keepsRoom) => ({ metrics: { quorate_compaction_keeps_room: keepsRoom } });
+const index = (used, more = {}) => ({
+  metrics: { quorate_memory_index_used_bytes: used, quorate_memory_index_limit_bytes: 100 * mib, ...more },
+});
+const memoryFull = "warning memory-nearly-full";
+const moreMemory = "if the finding stays or returns: Delete keys…";
+
+test.each([
+  ["a file below 95 % is in order", { m1: compacting(1), m2: { ...quota, ...sized(95 * mib - 1) } }, []],
+  ["a file of 95 % is nearly full", { m1: compacting(1), m2: { ...quota, ...sized(95 * mib) } }, [nearlyFull]],
+  ["a file of 80 % is nearly full if it cannot help", { m1: compacting(0), m2: full }, [nearlyFull]],
+  ["its free pages are in order", { m1: compacting(1), m2: { ...quota, ...sized(40 * mib, mib) } }, []],
+  [
+    "a smaller file is wasteful",
+    { m1: compacting(1), m2: { ...quota, ...sized(39 * mib, mib) } },
+    ["warning free-space"],
+  ],
+  ["an index below 95 % is in order", { m1: compacting(1), m2: index(95 * mib - 1) }, []],
+  ["an index of 95 % is nearly full", { m1: compacting(1), m2: index(95 * mib) }, [memoryFull]],
+  ["without it, an index below 80 % is in order", { m2: index(80 * mib - 1) }, []],
+  [
+    "without it, an index of 80 % needs a compaction",
+    { m2: index(80 * mib) },
+    [
+      {
+        name: memoryFull,
+        evidence: ["m2: the key index takes 80.0 MiB of its 100.0 MiB, with 0 live keys"],
+        steps: [...compact(50), moreMemory],
+      },
+    ],
+  ],
+  [
+    "it is offered for a full index if it is off",
+    { m2: index(80 * mib, { quorate_compact_near_quota: 0 }) },
+    [{ name: memoryFull, steps: ["$ ctl(m1,m2,m3) cluster set compact-near-quota=on", moreMemory] }],
+  ],
+])("compaction near the quota: %s", check);

@@ -1,11 +1,14 @@
-/** Finds alarms, and full or wasteful databases. */
+/** Finds alarms, full or wasteful databases, and a key index that fills the memory. */
 import { type Case, flagOf } from "./case.ts";
 import { diskFindings } from "./disk-rules.ts";
 import { counted, critical, type Finding, sizeText, type Step, warning } from "./finding.ts";
 import type { Patient } from "./look.ts";
 import type { View } from "./prober.ts";
 
-const fullPart = 0.8;
+/** The cycle of `compact-near-quota` turns at 80 %, so then only a higher level is a sign of trouble. */
+const fullPart = { plain: 0.8, compacting: 0.95 } as const;
+/** With a small quota, that cycle turns at about half of it, and soon fills the free pages again. */
+const cyclePartMin = 0.4;
 const freeBytesMin = 8 * 1024 * 1024;
 const freePart = 0.5;
 /** A store with this many revisions, or whose old revisions take this part of the quota, needs a compaction. */
@@ -69,12 +72,49 @@ const autoCompaction: Step = {
   text: "Give all members auto-compaction-mode=periodic and auto-compaction-retention=24h, unless a client such as Kubernetes compacts. Change each where it is set already: in its flag, its ETCD_AUTO_COMPACTION_ variable, or the configuration file. A member does not start with both the flag and the variable.",
 };
 
+const keepsRoom = (c: Case): boolean =>
+  c.look.members.some(({ view }) => view?.metrics?.value("quorate_compaction_keeps_room") === 1);
+
+const fullPartIn = (c: Case): number => (keepsRoom(c) ? fullPart.compacting : fullPart.plain);
+
+const fills = (member: Patient, part: number): boolean =>
+  (member.view?.status?.dbSize ?? 0) >= part * (quotaOf(member) ?? Number.POSITIVE_INFINITY);
+
+const compactNearQuota = (c: Case): Step => ({
+  text: "Let the cluster compact its oldest revisions when it comes near its quota or its memory limit.",
+  command: c.ctl(["cluster", "set", "compact-near-quota=on"]),
+});
+
+/** @param isShrunk the steps of another finding already compact. */
+function indexFindings(c: Case, isShrunk: boolean): Finding[] {
+  const { members } = c.look;
+  const evidence = members.flatMap(({ label, view }) => {
+    const used = view?.metrics?.value("quorate_memory_index_used_bytes");
+    const limit = view?.metrics?.value("quorate_memory_index_limit_bytes");
+    if (used === undefined || limit === undefined || used < fullPartIn(c) * limit) return [];
+    const keys = counted(view?.metrics?.value("etcd_debugging_mvcc_keys_total") ?? 0, "live key");
+    return `${label}: the key index takes ${sizeText(used)} of its ${sizeText(limit)}, with ${keys}`;
+  });
+  if (evidence.length === 0) return [];
+  const isOff = members.some(({ view }) => view?.metrics?.value("quorate_compact_near_quota") === 0);
+  const compact = isOff ? [compactNearQuota(c)] : compaction(c);
+  const raise = {
+    text: "Delete keys, shorten the retention, or restart the members one by one with more memory and a higher --memory-limit.",
+    onlyIf: "the finding stays or returns",
+  };
+  return [
+    warning("memory-nearly-full", "", {
+      title: "keys and old revisions nearly fill the memory; when it runs out, the system kills the member",
+      evidence,
+      steps: [...(isShrunk ? [] : compact), raise],
+    }),
+  ];
+}
+
 function quotaFindings(c: Case): Finding[] {
   const { members } = c.look;
-  const full = members.filter(
-    (member) => (member.view?.status?.dbSize ?? 0) >= fullPart * (quotaOf(member) ?? Number.POSITIVE_INFINITY),
-  );
   const hasAlarm = alarmsIn(c).some(({ type }) => type === "NOSPACE");
+  const full = members.filter((member) => fills(member, hasAlarm ? fullPart.plain : fullPartIn(c)));
   if (full.length === 0 && !hasAlarm) return [];
   const evidence = members.flatMap((member) => {
     const { dbSize, dbSizeInUse = 0 } = member.view?.status ?? {};
@@ -158,17 +198,13 @@ function compactionFindings(c: Case, isShrunk: boolean): Finding[] {
     text: "Look for ETCD_AUTO_COMPACTION_RETENTION and into its configuration file, which doctor cannot see. With a retention there, the first compaction is still to come.",
     on: member.label,
   };
-  const setting = {
-    text: "Let the cluster compact its oldest revisions when it comes near its quota.",
-    command: c.ctl(["cluster", "set", "compact-near-quota=on"]),
-  };
   const steps =
     isPlanned === false ? remedy : [lookUp, ...remedy.map((step) => ({ ...step, onlyIf: "no retention is set" }))];
   return [
     warning("no-compaction", "", {
       title: "the old revisions were never compacted, so the database grows until it is full",
       evidence,
-      steps: nearQuota === 0 ? [setting] : steps,
+      steps: nearQuota === 0 ? [compactNearQuota(c)] : steps,
     }),
   ];
 }
@@ -176,7 +212,9 @@ function compactionFindings(c: Case, isShrunk: boolean): Finding[] {
 export function spaceFindings(c: Case): Finding[] {
   const { members } = c.look;
   const quota = quotaFindings(c);
-  const wasteful = members.filter(({ view }) => isWasteful(view?.status?.dbSize ?? 0, view?.status?.dbSizeInUse ?? 0));
+  const wasteful = members
+    .filter((member) => !keepsRoom(c) || !fills(member, cyclePartMin))
+    .filter(({ view }) => isWasteful(view?.status?.dbSize ?? 0, view?.status?.dbSizeInUse ?? 0));
   const evidence = wasteful.map(
     ({ label, view }) =>
       `${label}: ${sizeText(view?.status?.dbSizeInUse ?? 0)} of ${sizeText(view?.status?.dbSize ?? 0)} in use`,
@@ -192,6 +230,7 @@ export function spaceFindings(c: Case): Finding[] {
     ...corruptFindings(c),
     ...quota,
     ...uncompacted,
+    ...indexFindings(c, quota.length + uncompacted.length > 0),
     ...(wasteful.length > 0 && quota.length === 0 ? [free] : []),
     ...members.flatMap((member) => diskFindings(c, member)),
   ];

@@ -53,8 +53,8 @@ export interface MemberOptions {
   readonly quotaBytes: number;
   /** The member publishes these if `quorate init` has created its files at this start. */
   readonly foundingRows?: readonly OwnRow[];
-  /** `--auto-compaction-retention` is set, so `compact-near-quota` does nothing. */
-  readonly hasRetention?: boolean;
+  /** The memory budget of the key index, for `compact-near-quota`. Default: no limit. */
+  readonly indexBytesMax?: number;
   /** With so many leases, this member refuses to grant more. Default: no limit. */
   readonly leasesMax?: number;
   readonly requestBytesMax: number;

@@ -54,6 +54,13 @@ export class KeyArena {
     return size;
   }
 
+  /** Bytes of the stored keys, with headers and padding. */
+  get usedBytes(): number {
+    let size = 0;
+    for (const live of this.#live) size += live;
+    return size;
+  }
+
   /** Whether there is little room for further keys. This needs about 28 GiB of keys, or 110,000 keys above 64 KiB. */
   get isNearlyFull(): boolean {
     return this.#bytes.length - this.#vacant.length > chunksMax - chunksReserved;
@@ -223,4 +230,4 @@ export class KeyArena {
   }
 }
 
-const recordBytes = (length: number): number => 8 + ((length + 7) & ~7);
+export const recordBytes = (length: number): number => 8 + ((length + 7) & ~7);

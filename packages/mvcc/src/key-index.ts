@@ -1,9 +1,13 @@
 import { compareBytes, invariant } from "@quorate/base";
 import { WordColumn } from "./columns.ts";
-import { KeyArena, type KeyOwner, keyWork } from "./key-arena.ts";
+import { KeyArena, type KeyOwner, keyWork, recordBytes } from "./key-arena.ts";
 import { KeyTree } from "./key-tree.ts";
 import { RevisionTable } from "./revision-table.ts";
 import { tombstoneBit, NodeKeys, slotMask } from "./tree-node.ts";
+
+const revisionBytes = 32;
+/** About what a key needs in the tree, and in the list for compactions. */
+const entryBytes = 16;
 
 /** Receives the revisions whose rows a compaction must delete. */
 export interface DroppedRevisions {
@@ -41,6 +45,24 @@ export class KeyIndex implements KeyOwner {
   /** The memory of the index in bytes. */
   get byteSize(): number {
     return this.records.byteSize + this.arena.byteSize + this.tree.byteSize;
+  }
+
+  /** The memory that its keys and revisions use. Unlike `byteSize`, it leaves out free space, which is used again. */
+  get usedBytes(): number {
+    return this.records.size * revisionBytes + this.arena.usedBytes + this.tree.size * entryBytes;
+  }
+
+  /** Returns what the change of `key` at `revision` has added to `usedBytes`, and what a compaction past it frees. */
+  costOf(key: Uint8Array, revision: number): { readonly writtenBytes: number; readonly freedBytes: number } {
+    const { records } = this;
+    const slot = this.find(key);
+    const record = this.at(slot, revision);
+    if (record === 0) return { writtenBytes: 0, freedBytes: 0 };
+    const older = records.older(record);
+    const keyBytes = recordBytes(key.length) + entryBytes;
+    let freedBytes = older === 0 || records.isTombstone(older) ? 0 : revisionBytes;
+    if (records.isTombstone(record)) freedBytes += revisionBytes + (record === slot ? keyBytes : 0);
+    return { writtenBytes: revisionBytes + (older === 0 ? keyBytes : 0), freedBytes };
   }
 
   onKeyMoved(slot: number, ref: number): void {

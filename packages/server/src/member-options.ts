@@ -1,4 +1,4 @@
-import { type Disk, memoryLimits, txnResponseBytesMax, utf8Decode } from "@quorate/base";
+import { type Disk, indexBytesMax, memoryLimits, txnResponseBytesMax, utf8Decode } from "@quorate/base";
 import { BootError, type MemberOptions, toBootError } from "@quorate/member";
 import { heapBytesMax } from "@quorate/platform";
 import { hashPassword } from "./auth/bcrypt.ts";
@@ -74,7 +74,7 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     memory: memoryLimits(config.memoryLimitBytes, config.maxRequestBytes),
     txnResponseBytesMax: txnResponseBytesMax(config.memoryLimitBytes, config.maxRequestBytes),
     quotaBytes: config.quotaBackendBytes,
-    hasRetention: config.autoCompaction.mode !== "off",
+    indexBytesMax: indexBytesMax(config.memoryLimitBytes),
     leasesMax: Math.floor(Math.min(heapBytesMax(), config.memoryLimitBytes) / heapBytesPerLease),
     requestBytesMax: config.maxRequestBytes,
     txnOpsMax: config.maxTxnOps,

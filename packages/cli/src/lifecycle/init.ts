@@ -54,7 +54,7 @@ function notesOn({ isNew, hasLeader, members }: InitResult, backup: OpenedBackup
     );
     return [
       ...(backup === undefined ? [] : contentLines(backup.content, backup.bump)),
-      "Near its quota, the cluster compacts its oldest revisions. `quoratectl cluster set compact-near-quota=off` keeps all.",
+      "Near its quota or its memory limit, the cluster compacts its oldest revisions. `quoratectl cluster set compact-near-quota=off` keeps all.",
       ...warnings.map(({ problem, advice }) => escapeControls(`Warning: ${problem}. ${advice}`)),
     ];
   }

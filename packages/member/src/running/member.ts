@@ -270,6 +270,11 @@ export class Member {
     };
   }
 
+  /** Whether this member leads with `compact-near-quota`, and finds enough to compact when it must. */
+  get compactionKeepsRoom(): boolean {
+    return this.#parts.space.compactionKeepsRoom;
+  }
+
   /** Returns the bytes that the accounts of the member use. */
   memoryUsed(): Partial<MemorySizes> {
     const { context, loop, requests } = this.#parts;

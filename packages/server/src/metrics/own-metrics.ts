@@ -68,8 +68,14 @@ const table = {
     type: "gauge",
     help: "Whether the cluster's setting compact-near-quota is on. Only a member of quorate start has this metric.",
   },
+  quorate_compaction_keeps_room: {
+    type: "gauge",
+    help: "1 on the leader while compact-near-quota is on and finds enough old revisions to compact, 0 otherwise.",
+  },
   quorate_version_info: { type: "gauge", labels: ["version"], help: "Always 1. The label has the version of Quorate." },
   quorate_memory_limit_bytes: { type: "gauge", help: "The value of --memory-limit, or its default." },
+  quorate_memory_index_used_bytes: { type: "gauge", help: "The memory of the index of all keys and revisions." },
+  quorate_memory_index_limit_bytes: { type: "gauge", help: "The memory budget of that index." },
   quorate_memory_account_limit_bytes: {
     type: "gauge",
     help: "The memory that an account may use.",

@@ -1,4 +1,4 @@
-import type { SharedAccount } from "@quorate/base";
+import { indexBytesMax, type SharedAccount } from "@quorate/base";
 import type { GrpcServer } from "@quorate/grpc";
 import { compactsNearQuota, type Member } from "@quorate/member";
 import type { PeerTransport } from "@quorate/peer";
@@ -71,6 +71,9 @@ export class ServerMetrics {
       "quorate_compact_near_quota",
       config.peers === "" ? [] : [[{}, Number(compactsNearQuota(member.machine.own))]],
     );
+    w.own("quorate_compaction_keeps_room", Number(member.compactionKeepsRoom));
+    w.own("quorate_memory_index_used_bytes", member.machine.store.index.usedBytes);
+    w.own("quorate_memory_index_limit_bytes", indexBytesMax(config.memoryLimitBytes));
     w.own("quorate_version_info", [[{ version: quorateVersion }, 1]]);
     disk.write(w);
     watchMetrics(w, member.watches);

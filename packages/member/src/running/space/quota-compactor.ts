@@ -6,6 +6,7 @@ import { rowsOf } from "../../data-dir/database.ts";
 import { compactsNearQuota } from "../../records/settings.ts";
 import type { MemberContext } from "../context.ts";
 import type { Requests } from "../requests/requests.ts";
+import type { Cost, Resource } from "./resources.ts";
 import { marginBytes } from "./verdict.ts";
 
 /** The newest revisions stay for watchers for at least this time. */
@@ -15,44 +16,54 @@ const slice = { rows: 500, bytes: 1024 * 1024 } as const;
 const share = { spared: 0.25, freedMin: 0.1, freedGoal: 0.5, growth: 0.1 } as const;
 
 /** Sums over the rows up to and including a revision. */
-interface Mark {
+interface Mark extends Cost {
   readonly revision: number;
-  readonly writtenBytes: number;
-  readonly freedBytes: number;
 }
 
 /**
- * The setting `compact-near-quota`. The leader reads the revisions from the oldest one, and adds up the values that each
- * write has replaced. It compacts only as far as it must, and only if that frees enough.
+ * The setting `compact-near-quota`, for one resource. The leader reads the revisions from the oldest one, and adds up what
+ * each write has replaced. It compacts only as far as it must, and only if that frees enough.
  */
 export class QuotaCompactor {
   readonly #context: MemberContext;
   readonly #requests: Pick<Requests, "propose">;
+  readonly #resource: Resource;
+  readonly #margin: number;
   readonly #repeats: RepeatFilter;
   #isBusy = false;
   /** The last search that found too little. The next one waits for growth, or until its revisions are no longer recent. */
   #rest: { readonly atMs: number; readonly revision: number; readonly inUseBytes: number } | undefined;
   #oldUpTo = 0;
 
-  constructor(context: MemberContext, requests: Pick<Requests, "propose">) {
+  constructor(context: MemberContext, requests: Pick<Requests, "propose">, resource: Resource) {
+    this.#resource = resource;
+    this.#margin = marginBytes(resource.bytesMax);
     this.#context = context;
     this.#requests = requests;
     this.#repeats = new RepeatFilter(() => context.clock.nowMs());
   }
 
+  /** Whether this member compacts in time, as far as it knows. */
+  get keepsRoom(): boolean {
+    return this.#isOn && this.#rest === undefined;
+  }
+
+  get #isOn(): boolean {
+    const { storage, node, localId } = this.#context;
+    return node.lead === localId && compactsNearQuota(storage.machine.own) && !storage.machine.alarms.corrupt;
+  }
+
+  get #isShort(): boolean {
+    const { bytesMax } = this.#resource;
+    return bytesMax > 0 && this.#resource.usedBytes() >= bytesMax - this.#margin;
+  }
+
   get #isNeeded(): boolean {
-    const { options, storage, node, localId } = this.#context;
-    const [{ quotaBytes, hasRetention }, { machine, backend }] = [options, storage];
-    if (quotaBytes <= 0 || hasRetention === true || node.lead !== localId || !compactsNearQuota(machine.own))
-      return false;
-    return (
-      !machine.alarms.corrupt &&
-      !machine.store.compacting &&
-      backend.sizeInUse() >= quotaBytes - marginBytes(quotaBytes)
-    );
+    return this.#isOn && !this.#context.storage.machine.store.compacting && this.#isShort;
   }
 
   onTick(): void {
+    if (this.#rest !== undefined && !this.#isShort) this.#rest = undefined;
     if (this.#isBusy || !this.#isNeeded || this.#isResting()) return;
     this.#isBusy = true;
     this.#compact()
@@ -65,10 +76,11 @@ export class QuotaCompactor {
   }
 
   #isResting(): boolean {
-    const [{ clock, options, storage }, rest] = [this.#context, this.#rest];
+    const { clock, storage } = this.#context;
+    const rest = this.#rest;
     if (rest === undefined) return false;
     if (clock.nowMs() - rest.atMs < recentMs)
-      return storage.backend.sizeInUse() - rest.inUseBytes < share.growth * marginBytes(options.quotaBytes);
+      return this.#resource.usedBytes() - rest.inUseBytes < share.growth * this.#margin;
     if (this.#oldUpTo === storage.machine.store.revision) return true;
     this.#oldUpTo = rest.revision;
     return false;
@@ -77,15 +89,21 @@ export class QuotaCompactor {
   /** Yields a mark for each slice of the revisions. A large revision gets several, of which the last one is complete. */
   *#marks(last: number, bytesMax: number): Generator<Mark, void> {
     const { backend, machine } = this.#context.storage;
-    let from = revisionBound(Math.max(0, machine.store.compactRevision) + 1);
-    let [revision, writtenBytes, freedBytes] = [0, 0, 0];
+    // The last compaction has left the tombstones of its own revision.
+    let from = revisionBound(Math.max(1, machine.store.compactRevision));
+    let revision = 0;
+    let writtenBytes = 0;
+    let freedBytes = 0;
     for (;;) {
-      const end = writtenBytes + freedBytes + bytesMax;
+      let leftBytes = bytesMax;
       const visit = (key: Uint8Array, row: Uint8Array): boolean => {
-        [revision, from] = [mainOf(key), Uint8Array.of(...key, 0)];
-        writtenBytes += row.length;
-        freedBytes += machine.store.previousRow(decodeKeyValue(row).key, revision)?.length ?? 0;
-        return writtenBytes + freedBytes < end;
+        revision = mainOf(key);
+        from = Uint8Array.of(...key, 0);
+        const cost = this.#resource.costOf(decodeKeyValue(row).key, revision, row.length);
+        writtenBytes += cost.writtenBytes;
+        freedBytes += cost.freedBytes;
+        leftBytes -= row.length + cost.freedBytes;
+        return leftBytes > 0;
       };
       if (rowsOf(backend).range(from, revisionBound(last + 1), visit, slice.rows) === 0) return;
       yield { revision, writtenBytes, freedBytes };
@@ -93,18 +111,22 @@ export class QuotaCompactor {
   }
 
   async #compact(): Promise<void> {
-    const { clock, logger, options, storage } = this.#context;
-    const [margin, { store }] = [marginBytes(options.quotaBytes), storage.machine];
-    const [last, compacted, inUseBytes] = [store.revision, store.compactRevision, storage.backend.sizeInUse()];
+    const { clock, logger, storage } = this.#context;
+    const { store } = storage.machine;
+    const { revision: last, compactRevision: compacted } = store;
+    const { shortage, bytesMax } = this.#resource;
+    const margin = this.#margin;
+    const inUseBytes = this.#resource.usedBytes();
+    const goalBytes = inUseBytes - (bytesMax - margin) + share.freedGoal * margin;
     const waiting: Mark[] = [];
     let best: Mark | undefined;
     for (const mark of this.#marks(last, Math.min(slice.bytes, margin / 20))) {
       const mayGo = ({ revision, writtenBytes }: Mark): boolean =>
         revision <= this.#oldUpTo ||
         (revision < mark.revision && mark.writtenBytes - writtenBytes >= share.spared * margin);
-      waiting.push(mark);
+      if (mark.revision > compacted) waiting.push(mark);
       while (waiting[0] !== undefined && mayGo(waiting[0])) best = waiting.shift();
-      if (best !== undefined && best.freedBytes >= share.freedGoal * margin) break;
+      if (best !== undefined && best.freedBytes >= goalBytes) break;
       await new Promise<void>((resolve) => clock.nextTurn(resolve));
       if (storage.isClosed || storage.machine.store !== store || store.compactRevision !== compacted || !this.#isNeeded)
         return;
@@ -112,10 +134,7 @@ export class QuotaCompactor {
     if (best === undefined || best.freedBytes < share.freedMin * margin) {
       this.#rest = { atMs: clock.nowMs(), revision: last, inUseBytes };
       if (this.#repeats.passes("rest"))
-        logger.log(
-          "warn",
-          "the database is near its quota, but live keys and recent revisions fill it, so nothing is compacted",
-        );
+        logger.log("warn", `${shortage}, but live keys and recent revisions fill it, so nothing is compacted`);
       return;
     }
     const body = encodeCompactionRequest({ revision: best.revision });
@@ -124,7 +143,7 @@ export class QuotaCompactor {
     );
     await storage.whenCompacted();
     this.#rest = undefined;
-    logger.log("info", "compacted the oldest revisions, because the database is near its quota", {
+    logger.log("info", `compacted the oldest revisions, because ${shortage}`, {
       revision: best.revision,
     });
   }

@@ -7,6 +7,7 @@ import { runningOperation } from "../../records/operation-store.ts";
 import type { MemberContext } from "../context.ts";
 import type { Requests } from "../requests/requests.ts";
 import { QuotaCompactor } from "./quota-compactor.ts";
+import { resourcesOf } from "./resources.ts";
 import {
   allHaveRoom,
   freeBytesNeeded,
@@ -33,7 +34,7 @@ export class SpaceKeeper {
   readonly #ports: Pick<MemberPorts, "disk" | "random">;
   readonly #requests: Pick<Requests, "propose" | "whenLinearizable">;
   readonly #repeats: RepeatFilter;
-  readonly #compactor: QuotaCompactor;
+  readonly #compactors: readonly QuotaCompactor[];
   #nextLookMs = 0;
   #restsUntilMs = 0;
   #isBusy = false;
@@ -46,8 +47,12 @@ export class SpaceKeeper {
     this.#context = context;
     this.#ports = ports;
     this.#requests = requests;
-    this.#compactor = new QuotaCompactor(context, requests);
+    this.#compactors = resourcesOf(context).map((resource) => new QuotaCompactor(context, requests, resource));
     this.#repeats = new RepeatFilter(() => context.clock.nowMs());
+  }
+
+  get compactionKeepsRoom(): boolean {
+    return this.#compactors.every(({ keepsRoom }) => keepsRoom);
   }
 
   get #facts(): SpaceFacts {
@@ -67,7 +72,7 @@ export class SpaceKeeper {
 
   onTick(): void {
     const { clock, options } = this.#context;
-    this.#compactor.onTick();
+    for (const compactor of this.#compactors) compactor.onTick();
     if (options.autoDefrag !== true || clock.nowMs() < this.#nextLookMs) return;
     this.#nextLookMs = Number.POSITIVE_INFINITY;
     this.#look()

@@ -147,12 +147,12 @@ test("near its quota, a founded cluster compacts its oldest revisions again and 
 
 test.each([
   ["the setting is off", { foundingRows: [] }, () => "k"],
-  ["a retention is set", { hasRetention: true }, () => "k"],
   ["live keys fill it", {}, String],
 ])("a cluster near its quota compacts nothing if %s", async (_why, overrides, keyOf) => {
   const { write, store, leader } = await compactingCluster(overrides);
   await write(32, keyOf);
   expect([leader.storage.backend.sizeInUse() > mebibyte / 2, store.compactRevision < 1]).toEqual([true, true]);
+  expect(leader.compactionKeepsRoom).toBe(false);
 });
 
 test("a cluster near its quota spares a deletion for five minutes, and then frees its keys", async () => {
@@ -164,4 +164,27 @@ test("a cluster near its quota spares a deletion for five minutes, and then free
   expect(store.compactRevision).toBeLessThan(1);
   await cluster.clock.advance(300_000);
   expect(store.compactRevision).toBe(store.revision);
+});
+
+test("deleted keys are compacted before they fill the memory budget of the index, also without a quota", async () => {
+  const { cluster, store, leader } = await compactingCluster({ quotaBytes: -1, indexBytesMax: 4000 });
+  for (let lock = 0; lock < 100; lock++) {
+    await cluster.settle(cluster.put(leader, `lock/${lock}`, ""));
+    const unlock = encodeDeleteRangeRequest({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
+    await cluster.settle(leader.whenProposed(RequestKind.deleteRange, unlock, anonymous));
+    await cluster.clock.advance(150);
+    expect(store.index.usedBytes).toBeLessThan(2400);
+    expect(store.deletedKeys).toBeGreaterThan(Math.min(lock, 5));
+    expect(leader.compactionKeepsRoom).toBe(true);
+  }
+});
+
+test("a leader reports that live keys fill its index, and frees them after their deletion", async () => {
+  const { cluster, write, store, leader } = await compactingCluster({ quotaBytes: -1, indexBytesMax: 2000 });
+  await write(32, String);
+  expect([leader.compactionKeepsRoom, store.compactRevision < 1]).toEqual([false, true]);
+  const all = encodeDeleteRangeRequest({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
+  await cluster.settle(leader.whenProposed(RequestKind.deleteRange, all, anonymous));
+  await write(12, () => "k");
+  expect([leader.compactionKeepsRoom, store.deletedKeys]).toEqual([true, 0]);
 });
