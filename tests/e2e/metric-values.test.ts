@@ -54,6 +54,12 @@ const settledCountsAt = (url: string): Promise<ReadonlyMap<string, number>> =>
     return countOf("committed") === countOf("applied") && counts;
   });
 
+async function run([command = "", ...args]: readonly string[], endpoints: string[]): Promise<void> {
+  const isTxn = command === "txn";
+  const input = isTxn ? `${args.map((part) => (part === "" ? "" : `${part}\n`)).join("\n")}\n` : "";
+  await ctl(isTxn ? [command] : [command, ...args], { program: "etcdctl-3.6", endpoints, input });
+}
+
 /** Runs all steps. Returns which metrics each step changed, and by how much. */
 async function changesOf(program: string): Promise<readonly string[]> {
   const cluster = await ServerCluster.start(scope, { program, members: 1 });
@@ -62,9 +68,7 @@ async function changesOf(program: string): Promise<readonly string[]> {
   const changes: string[] = [];
   let before = await settledCountsAt(url);
   for (const [command = "", ...args] of steps) {
-    const isTxn = command === "txn";
-    const input = isTxn ? `${args.map((part) => (part === "" ? "" : `${part}\n`)).join("\n")}\n` : "";
-    await ctl(isTxn ? [command] : [command, ...args], { program: "etcdctl-3.6", endpoints, input });
+    await run([command, ...args], endpoints);
     const after = await settledCountsAt(url);
     for (const name of [...after.keys()].sort()) {
       const change = (after.get(name) ?? 0) - (before.get(name) ?? 0);
@@ -81,6 +85,28 @@ test.skipIf(realBinary("etcd-3.6") === undefined)(
   async () => {
     const [real, ours] = await Promise.all([changesOf("etcd-3.6"), changesOf("quorate")]);
     expect(real.length).toBeGreaterThan(4 * steps.length);
+    expect(ours).toEqual(real);
+  },
+);
+
+/** Returns the lines of the histogram of requests after all steps, with values only for the counts. */
+async function requestDurationsOf(program: string): Promise<readonly string[]> {
+  const { endpoints } = await ServerCluster.start(scope, { program, members: 1 });
+  for (const step of [...steps, ["lease", "grant", "600"], ["compaction", "3"], ["role", "add", "r"]])
+    await run(step, endpoints);
+  const lines = (await (await fetch(`${endpoints[0]}/metrics`)).text()).split("\n");
+  // The start and the health checks make requests of their own.
+  return lines
+    .filter((line) => line.includes("etcd_server_request_duration_seconds") && !line.includes('type="Cluster'))
+    .map((line) => (/_bucket|_sum|"true",type="Range"/.test(line) ? line.replace(/ \S+$/, "") : line))
+    .sort();
+}
+
+test.skipIf(realBinary("etcd-3.7") === undefined)(
+  "the histogram of requests has the labels, buckets and counts of etcd 3.7",
+  async () => {
+    const [real, ours] = await Promise.all(["etcd-3.7", "quorate"].map(requestDurationsOf));
+    expect(real).toContain('etcd_server_request_duration_seconds_count{success="false",type="Range"} 1');
     expect(ours).toEqual(real);
   },
 );

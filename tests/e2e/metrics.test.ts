@@ -131,8 +131,10 @@ describe.skipIf(realBinary("etcd-3.6") === undefined || realBinary("etcdctl-3.4"
     expect(missing.sort()).toEqual(missingMetrics.flatMap(([, names]) => names).sort());
   });
 
-  test("metrics that etcd does not have begin with quorate_", () => {
-    expect([...ours.keys()].filter((name) => !real.has(name) && !name.startsWith("quorate_"))).toEqual([]);
+  test("metrics that etcd 3.6 does not have begin with quorate_, except one of etcd 3.7", () => {
+    expect([...ours.keys()].filter((name) => !real.has(name) && !name.startsWith("quorate_"))).toEqual([
+      "etcd_server_request_duration_seconds",
+    ]);
   });
 
   test("metrics have the same types, help texts, labels and buckets as in etcd 3.6", () => {

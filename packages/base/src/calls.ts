@@ -57,6 +57,8 @@ export interface UnaryCall extends Call {
   readonly message: Uint8Array;
   /** The handler sets the number of keys that it has found or deleted, for the log. */
   keyCount?: number;
+  /** The handler of a read sets this, for the metrics. */
+  readType?: string | undefined;
   /** The memory budget for its response, if that is not the one of the gRPC server. */
   readonly answers?: Answers;
   /** Returns the request in memory of its own. Use this instead of `message` if the call may take long. */

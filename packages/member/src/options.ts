@@ -229,6 +229,8 @@ export interface MemberObserver {
    * @param peer its client, if that has called this member.
    */
   onApplied?(kind: number, succeeded: boolean, ms: number, count: number, request?: RaftRequest, peer?: CallPeer): void;
+  /** A proposal of this member was applied or has failed, `ms` after its request. */
+  onProposalEnded?(kind: number, isApplied: boolean, ms: number): void;
   /** The database was committed. */
   onBackendCommit?(ms: number): void;
   /** The database was defragmented. */

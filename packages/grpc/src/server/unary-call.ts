@@ -26,6 +26,7 @@ export class UnaryCall extends GrpcStream implements ServerCall {
   readonly #handler: UnaryHandler;
   message: Uint8Array = noMessage;
   keyCount = 0;
+  readType: string | undefined = undefined;
   #messages = 0;
   #keptBytes = 0;
   /** Counted bytes of the request while the handler runs. */

@@ -17,6 +17,7 @@ export interface WriteRequest {
 class ClientWrite implements Write, Waiter<Outcome> {
   readonly peer: CallPeer;
   readonly bytes: number;
+  readonly startedMs: number;
   readonly #context: CallContext;
   readonly #call: UnaryCall;
   readonly #answer: WriteRequest["answer"];
@@ -26,6 +27,7 @@ class ClientWrite implements Write, Waiter<Outcome> {
   constructor(context: CallContext, request: WriteRequest) {
     this.peer = request.call.peer;
     this.bytes = request.body.length;
+    this.startedMs = context.scheduler.clock.nowMs();
     this.#context = context;
     this.#call = request.call;
     this.#answer = request.answer;

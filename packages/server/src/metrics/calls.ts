@@ -3,6 +3,7 @@ import { methods } from "@quorate/calls";
 import type { GrpcServerObserver } from "@quorate/grpc";
 import { Traffic } from "../traffic/traffic.ts";
 import { Histogram, type MetricsWriter } from "./exposition.ts";
+import { RequestDurations } from "./request-durations.ts";
 import type { SlowCalls } from "./slow-requests.ts";
 
 const codeNames = [
@@ -43,6 +44,7 @@ export class CallMetrics implements GrpcServerObserver {
   hasHistograms = false;
   /** Told about each unary call that has taken longer than `ms`. */
   onSlow: SlowCalls | undefined;
+  readonly durations: RequestDurations = new RequestDurations();
   readonly traffic: Traffic = new Traffic();
   readonly #methods: Map<string, Method> = new Map();
 
@@ -74,6 +76,7 @@ export class CallMetrics implements GrpcServerObserver {
   }
 
   unaryEnded(call: UnaryCall, code: number, tookMs: number, responseBytes: number): void {
+    if (call.readType !== undefined) this.durations.observe(call.readType, code === 0, tookMs);
     this.traffic.onUnary(call, tookMs, responseBytes);
     if (this.onSlow !== undefined && tookMs > this.onSlow.ms)
       this.onSlow.report(call, codeNames[code] ?? "", tookMs, responseBytes);
@@ -99,6 +102,7 @@ export class CallMetrics implements GrpcServerObserver {
       "The total number of bytes sent to grpc clients.",
       bytes.sent,
     );
+    this.durations.write(w);
     const counted = [...this.#methods.values()];
     w.metric(
       "grpc_server_started_total",

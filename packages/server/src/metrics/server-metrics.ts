@@ -56,6 +56,8 @@ export class ServerMetrics {
   constructor(slowApplyMs: number, onSlowApply: SlowListener) {
     this.applies = new ApplyMetrics(slowApplyMs, onSlowApply);
     this.store = new StoreMetrics(this.applies);
+    this.store.observer.onProposalEnded = (kind, isApplied, ms) =>
+      this.calls.durations.onProposalEnded(kind, isApplied, ms);
     this.requests = new RequestMetrics(this.applies);
   }
 

@@ -118,3 +118,23 @@ test("a request of more than 10 MiB is applied by all members if --max-request-b
   expect(cluster.up().length).toBe(3);
   expect(new Set(await cluster.hashes()).size).toBe(1);
 });
+
+test("the observer gets the latency of applied and of failed proposals, with the time before their proposal", () => {
+  const clock = new VirtualClock();
+  const ids = new RequestIds(7n as MemberId, 0);
+  const ended: unknown[] = [];
+  const observer = { onProposalEnded: (...facts: unknown[]) => void ended.push(facts) };
+  const proposals = new PendingProposals<string>(newScheduler(clock), ids, 1000, observer);
+  const waiter = { settle: () => undefined, fail: () => undefined };
+  proposals.queue(1, new Uint8Array(1), { ...waiter, startedMs: clock.nowMs() - 5 }, 0, 4);
+  proposals.queue(2, new Uint8Array(1), waiter, 0, 6);
+  proposals.queue(3, new Uint8Array(1), waiter);
+  proposals.markProposed(1, 3);
+  clock.advanceSync(20);
+  proposals.take(ids.origin, 1);
+  proposals.failAll(new KvError("stopped"));
+  expect(ended).toEqual([
+    [4, true, 25],
+    [6, false, 20],
+  ]);
+});

@@ -1,11 +1,14 @@
 import { KvError } from "@quorate/api";
 import { type CallPeer, type Clock, IntegerMap, invariant, type Lane, type Scheduler, type Term } from "@quorate/base";
+import type { MemberObserver } from "../../options.ts";
 import type { RequestIds } from "../../records/ids.ts";
 
 /** Receives the outcome of a proposal. Exactly one of the methods is called, once. */
 export interface Waiter<T> {
   /** The client that waits, for the log. */
   readonly peer?: CallPeer;
+  /** When the request began, if it has waited before its proposal. For the metrics. */
+  readonly startedMs?: number;
   settle(outcome: T): void;
   fail(error: Error): void;
 }
@@ -13,6 +16,8 @@ export interface Waiter<T> {
 /** A proposal without an outcome. */
 export interface Proposal<T> {
   readonly serial: number;
+  /** Its `RequestKind`, or 0 if it is not measured. */
+  readonly kind: number;
   readonly data: Uint8Array;
   readonly waiter: Waiter<T>;
   /** Time at which the proposal was queued. */
@@ -34,6 +39,7 @@ export class PendingProposals<T> {
   readonly #clock: Clock;
   readonly #lane: Lane;
   readonly #ids: RequestIds;
+  readonly #observer: MemberObserver | undefined;
   readonly #timeoutMs: number;
   readonly #waiting: IntegerMap<Proposal<T>> = new IntegerMap();
   #queued: Proposal<T>[] = [];
@@ -42,7 +48,8 @@ export class PendingProposals<T> {
   /** Whether a queued proposal has `onlyTerm`. */
   #hasOnlyTerm = false;
 
-  constructor({ clock, clients }: Scheduler, ids: RequestIds, timeoutMs: number) {
+  constructor({ clock, clients }: Scheduler, ids: RequestIds, timeoutMs: number, observer?: MemberObserver) {
+    this.#observer = observer;
     this.#clock = clock;
     this.#lane = clients;
     this.#ids = ids;
@@ -50,10 +57,10 @@ export class PendingProposals<T> {
   }
 
   /** Queues a proposal for the next batch. */
-  queue(serial: number, data: Uint8Array, waiter: Waiter<T>, onlyTerm: Term = 0): void {
+  queue(serial: number, data: Uint8Array, waiter: Waiter<T>, onlyTerm: Term = 0, kind = 0): void {
     this.#bytes += data.length;
     if (onlyTerm > 0) this.#hasOnlyTerm = true;
-    this.#queued.push({ serial, data, waiter, startedMs: this.#clock.nowMs(), term: 0, onlyTerm });
+    this.#queued.push({ serial, kind, data, waiter, startedMs: this.#clock.nowMs(), term: 0, onlyTerm });
   }
 
   /** Fails queued proposals for the leader of another term. @param term 0 if this member is not the leader. */
@@ -74,9 +81,11 @@ export class PendingProposals<T> {
     return this.#bytes;
   }
 
-  #remove(proposal: Proposal<T>): Waiter<T> {
-    this.#bytes -= proposal.data.length;
-    return proposal.waiter;
+  #remove({ kind, data, waiter, startedMs }: Proposal<T>, isApplied = false): Waiter<T> {
+    this.#bytes -= data.length;
+    if (kind !== 0)
+      this.#observer?.onProposalEnded?.(kind, isApplied, this.#clock.nowMs() - (waiter.startedMs ?? startedMs));
+    return waiter;
   }
 
   get waitingCount(): number {
@@ -166,7 +175,7 @@ export class PendingProposals<T> {
     const proposal = this.#waiting.get(serial);
     if (proposal === undefined) return undefined;
     this.#waiting.delete(serial);
-    return this.#remove(proposal);
+    return this.#remove(proposal, true);
   }
 
   /** Fails timed-out proposals. @param reason returns the error of proposals that Raft had accepted. */

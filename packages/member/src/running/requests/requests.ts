@@ -52,7 +52,7 @@ export class Requests {
     this.errors = errors;
     this.features = new FeatureCheck(context);
     this.#applied = applied;
-    this.proposals = new PendingProposals(scheduler, ids, requestTimeoutMs);
+    this.proposals = new PendingProposals(scheduler, ids, requestTimeoutMs, context.observer);
     this.reads = new Reads(scheduler, ids, requestTimeoutMs);
   }
 
@@ -88,7 +88,7 @@ export class Requests {
     if (proposals.bytes > 0 && proposals.bytes + data.length > room * options.memory.proposals) {
       return this.#refuse(waiter, "tooManyRequests");
     }
-    proposals.queue(serial, who.own === undefined ? data : withOwnChange(data, who.own), waiter, onlyTerm);
+    proposals.queue(serial, who.own === undefined ? data : withOwnChange(data, who.own), waiter, onlyTerm, kind);
     this.#context.schedule();
   }
 

@@ -158,6 +158,7 @@ export class KvService {
   #range(request: RangeRequest, call: UnaryCall, who: Requester): void {
     const code = checkRange(request);
     if (code !== undefined) throw new KvError(code);
+    call.readType = "Range";
     if (request.serializable) this.read(call, who, request);
     else this.#context.member.linearizable(new ReadCall(this, call, who, request, undefined));
   }
@@ -266,7 +267,10 @@ export class KvService {
           (auth, user) => auth.checkTxn(user, request),
           (user) => this.#writeTxn(call, user, request, body),
         );
-      } else if (isSerializableTxn(request)) this.readTxn(call, who, request);
+        return;
+      }
+      call.readType = "ReadonlyTxn";
+      if (isSerializableTxn(request)) this.readTxn(call, who, request);
       else this.#context.member.linearizable(new ReadCall(this, call, who, undefined, request));
     });
   }
