@@ -85,7 +85,7 @@ interface PartList {
 }
 
 /**
- * Events of one or more whole revisions, which a watcher receives in one message.
+ * Events of one or more whole revisions, which a watcher receives together.
  *
  * Batches are linked lists that share their first events: `{a} ← {a b} ← {a b c}`. So watchers with the same events
  * have the same batch, and its bytes are joined only once.
@@ -103,6 +103,8 @@ export class EventBatch {
   readonly firstRevision: number;
   /** The size of all events as fields of a `WatchResponse`. */
   readonly byteLength: number;
+  /** The size of the events before the last revision. */
+  readonly earlierBytes: number;
   /** The complete parts, the last one first. */
   readonly #complete: PartList | undefined;
   /** The events after them, and their bytes once they were needed. */
@@ -117,6 +119,7 @@ export class EventBatch {
     this.count = before === undefined ? 1 : before.count + 1;
     this.firstRevision = before === undefined ? event.revision : before.firstRevision;
     this.byteLength = encoded.length + (before === undefined ? 0 : before.byteLength);
+    this.earlierBytes = before?.event.revision === event.revision ? before.earlierBytes : (before?.byteLength ?? 0);
     const openCount = before === undefined ? 0 : before.#openCount;
     const openBytes = before === undefined ? 0 : before.#openBytes;
     const isLarge = encoded.length >= largeEventBytes;
@@ -150,6 +153,19 @@ export class EventBatch {
     const parts: Uint8Array[] = [];
     for (let list = this.#allParts(); list !== undefined; list = list.before) parts.push(list.part);
     return parts.reverse();
+  }
+
+  /** Returns `parts`, divided before the first event of the last revision. */
+  splitParts(): { readonly earlier: readonly Uint8Array[]; readonly last: readonly Uint8Array[] } {
+    const earlier: Uint8Array[] = [];
+    const last: Uint8Array[] = [];
+    let left = this.earlierBytes;
+    for (const part of this.parts) {
+      if (left > 0) earlier.push(part.subarray(0, left));
+      if (left < part.length) last.push(part.subarray(left));
+      left = Math.max(0, left - part.length);
+    }
+    return { earlier, last };
   }
 
   /** Returns the batches that end with the first event, the second event, and so on. Above 10,000, older ones are missing. */

@@ -6,8 +6,12 @@ import type { Watcher } from "./watcher.ts";
 
 /** A group delivers its batches after this number of changes or bytes. */
 const changesPerDelivery = 100_000;
-const bytesPerDelivery = 1024 * 1024;
+export const bytesPerDelivery: number = 1024 * 1024;
 const eventsPerBatchMax = 1000;
+/** The live group joins revisions if so many watchers wait. For fewer, separate responses cost little. */
+const joiningWatchersMin = 32;
+/** It stops joining when a batch has this size. Larger ones save no more work, and fill the buffers of the streams. */
+const joiningBytesMax = 32 * 1024;
 /** The approximate memory of a batch without its events. */
 const batchBytes = 100;
 const changesPerStep = 256;
@@ -22,7 +26,7 @@ const lastRowsMax = 100;
 const lastRowBytesMax = 64 * 1024;
 
 export interface GroupOptions {
-  /** Whether this is the live group. It delivers its batches after each revision, as clients expect. */
+  /** Whether this is the live group. It delivers its batches after each revision, unless many watchers wait. */
   readonly isLive: boolean;
   /** Whether compactions wait for the group. Then it can read changes that are compacted already, but not removed. */
   readonly isPinned: boolean;
@@ -46,14 +50,17 @@ export class WatchGroup {
   readonly #isPinned: boolean;
   /** All changes below this revision are processed. */
   position: number;
+  /** All changes below this revision are delivered too. */
+  deliveredBelow: number;
   /** The highest revision with a processed change. */
   #newest: number;
   #reader: HistoryReader | undefined = undefined;
   /** The watchers with a batch. The first `#delivered` ones have received theirs. */
   #waiting: Watcher[] = [];
   #delivered = 0;
-  /** Whether complete batches are being delivered. Meanwhile, the group processes no changes. */
-  isDelivering = false;
+  /** Whether the batches have whole revisions, so that the next steps deliver them. */
+  #isDelivering = false;
+  #hasFullBatch = false;
   #gatheredChanges = 0;
   #gatheredBytes = 0;
   readonly #gatheredBytesMax: number;
@@ -83,6 +90,7 @@ export class WatchGroup {
     this.#isPinned = isPinned;
     this.#feed = feed;
     this.position = position;
+    this.deliveredBelow = position;
     this.#newest = position - 1;
     this.#isLive = isLive;
   }
@@ -104,7 +112,12 @@ export class WatchGroup {
 
   /** Whether `step` must process or deliver more changes of a transaction from `take`. */
   get isBusy(): boolean {
-    return this.isDelivering || this.#changes.length > 0 || this.#selection !== undefined;
+    return this.#isDelivering || this.#changes.length > 0 || this.#selection !== undefined;
+  }
+
+  /** Whether the batches are ready for delivery, but `take` can still add revisions to them. */
+  get isJoining(): boolean {
+    return this.#isDelivering && this.#delivered === 0 && !this.#wantsDelivery;
   }
 
   /** Whether a compaction has removed changes that the group has not processed. */
@@ -153,11 +166,12 @@ export class WatchGroup {
    * @returns false if the group must read the transaction from the history later.
    */
   take(changes: readonly Change[] | undefined, revision: number): boolean {
-    if (this.position !== revision || this.pendingBatches > 0) return false;
+    if (this.position !== revision || (this.pendingBatches > 0 && !this.isJoining)) return false;
     if (this.keys.size > 0) {
       if (changes === undefined || changes.length > changesPerStep) return false;
       this.#changes = changes;
     }
+    this.#isDelivering = false;
     this.#newest = revision;
     this.#beginStep();
     this.#takeSome();
@@ -227,7 +241,7 @@ export class WatchGroup {
       lastBatch = batch;
       this.#gatheredBytes += batch.encoded.length + batchBytes;
       this.#bytesLeft -= batch.encoded.length;
-      if (batch.count >= eventsPerBatchMax) this.#gatheredChanges = changesPerDelivery;
+      this.#hasFullBatch ||= batch.count >= eventsPerBatchMax || (this.#isLive && batch.byteLength >= joiningBytesMax);
     }
     return false;
   }
@@ -237,14 +251,14 @@ export class WatchGroup {
     this.position = this.#newest + 1;
     this.#gatheredChanges = 0;
     this.#selectAboveBytes = this.#gatheredBytesMax;
-    this.isDelivering = this.#waiting.length > 0;
-    if (!this.isDelivering) this.#gatheredBytes = 0;
+    this.#isDelivering = this.#waiting.length > 0;
+    if (!this.#isDelivering) this.#finishDelivery();
   }
 
   /** Delivers some batches, or processes some changes. Does nothing if the group is up to date. */
   step(): void {
     this.#beginStep();
-    if (this.isDelivering) this.#deliverSome();
+    if (this.#isDelivering) this.#deliverSome();
     else if (this.#selection !== undefined) this.#selectSome(this.#selection);
     else if (this.#changes.length > 0) this.#takeSome();
     else if (this.#event !== undefined) this.#gatherSome();
@@ -262,9 +276,15 @@ export class WatchGroup {
     }
     if (this.#delivered < this.#waiting.length) return;
     this.#waiting = [];
+    this.#finishDelivery();
+  }
+
+  #finishDelivery(): void {
+    this.deliveredBelow = this.position;
+    this.#hasFullBatch = false;
     this.#delivered = 0;
     this.#gatheredBytes = 0;
-    this.isDelivering = false;
+    this.#isDelivering = false;
   }
 
   /** Keeps the batches that have room, and postpones the other watchers. */
@@ -335,9 +355,9 @@ export class WatchGroup {
   }
 
   get #wantsDelivery(): boolean {
-    if (this.#isLive) return this.#waiting.length > 0;
+    if (this.#isLive && this.#waiting.length < joiningWatchersMin) return this.#waiting.length > 0;
     const bytesMax = Math.min(bytesPerDelivery, this.#gatheredBytesMax / 2);
-    return this.#gatheredChanges >= changesPerDelivery || this.#gatheredBytes >= bytesMax;
+    return this.#hasFullBatch || this.#gatheredChanges >= changesPerDelivery || this.#gatheredBytes >= bytesMax;
   }
 }
 

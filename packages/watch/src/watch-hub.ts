@@ -54,6 +54,9 @@ function* watchersOf(channels: readonly WatchChannel[]): Generator<Watcher> {
  * changes read the history in one of a few *lanes*, and then join the live group. If the live group cannot keep up, it
  * reads the history too. Reasons are a very large transaction, very many watchers of one key, or a replaced store. All
  * long work is split into steps within the budget of a turn.
+ *
+ * With many watchers, a response costs much more than an event. So the live group then *joins* the revisions of one
+ * turn, and delivers them in the next one.
  */
 export class WatchHub implements ChangeListener, ChannelHub {
   readonly #feed: ChangeFeed;
@@ -145,21 +148,31 @@ export class WatchHub implements ChangeListener, ChannelHub {
     return channel;
   }
 
+  /** Starts the delivery of joined revisions now, so that they do not stand in the way of a progress notification. */
+  flush(): void {
+    if (!this.#live.isJoining) return;
+    this.#live.step();
+    this.#continueLive();
+  }
+
   // Called by the store
 
   onChanges(changes: readonly Change[] | undefined, revision: number): void {
-    if (!this.#live.take(changes, revision)) {
-      this.#pinHistory();
-      this.#schedule();
-      return;
+    if (this.#live.take(changes, revision)) {
+      this.#continueLive();
+      if (!this.#live.isBusy) return;
     }
-    if (!this.#live.isBusy) return;
-    const budget = new TurnBudget(this.#clock, budgets.watchers);
-    do this.#live.step();
-    while (this.#live.isBusy && !budget.isOver);
-    if (!this.#live.isBusy) return;
     this.#pinHistory();
     this.#schedule();
+  }
+
+  /** Does the work of the live group that fits into this turn. Batches that can still grow wait for the next one. */
+  #continueLive(): void {
+    const live = this.#live;
+    if (!live.isBusy || live.isJoining) return;
+    const budget = new TurnBudget(this.#clock, budgets.watchers);
+    do live.step();
+    while (live.isBusy && !live.isJoining && !budget.isOver);
   }
 
   onStoreReplaced(): void {
@@ -174,7 +187,10 @@ export class WatchHub implements ChangeListener, ChannelHub {
    * the previous values.
    */
   #pinHistory(): void {
-    const needed = Math.min(this.#live.isCurrent ? Number.POSITIVE_INFINITY : this.#live.position, this.#postponedFrom);
+    const needed = Math.min(
+      this.#live.isCurrent ? Number.POSITIVE_INFINITY : this.#live.deliveredBelow,
+      this.#postponedFrom,
+    );
     this.#pin(this.#isStopped || needed === Number.POSITIVE_INFINITY ? 0 : needed - 1);
   }
 
@@ -236,8 +252,9 @@ export class WatchHub implements ChangeListener, ChannelHub {
 
   /** Whether the watcher has received all its events up to the current revision. */
   isCurrent(watcher: Watcher): boolean {
-    if (watcher.group !== this.#live || !this.#live.isCurrent) return false;
-    return this.#feed.store.revision >= watcher.startRevision;
+    if (watcher.group !== this.#live || watcher.batch !== undefined) return false;
+    const { revision } = this.#feed.store;
+    return this.#live.position > revision && revision >= watcher.startRevision;
   }
 
   onWatchers(change: number): void {
@@ -277,6 +294,8 @@ export class WatchHub implements ChangeListener, ChannelHub {
   #run(): void {
     this.#isScheduled = false;
     if (this.#isStopped) return;
+    // The live group may have finished since this turn was scheduled.
+    this.#pinHistory();
     const budget = new TurnBudget(this.#clock, budgets.watchers);
     while (this.#step()) {
       if (!budget.isOver) continue;

@@ -7,7 +7,14 @@ import {
   watchDenialText,
 } from "@quorate/api";
 import { budgets, type CallPeer, IdMap, type Random, type StreamCall, type Timer, TurnBudget } from "@quorate/base";
-import type { EventBatch, WatchChannel, Watcher, WatchRefusal, WatchSink } from "@quorate/watch";
+import {
+  bytesPerDelivery,
+  type EventBatch,
+  type WatchChannel,
+  type Watcher,
+  type WatchRefusal,
+  type WatchSink,
+} from "@quorate/watch";
 import { refuse } from "../../auth/users.ts";
 import type { CallContext } from "../../calls/context.ts";
 import type { EncodedHeaders, Headers } from "../../calls/header.ts";
@@ -19,6 +26,11 @@ const noWatcher = -1;
 const Filter = { noPut: 0, noDelete: 1 } as const;
 /** A key or range end of this single byte has a special meaning. */
 const zeroKey: Uint8Array = Uint8Array.of(0);
+/**
+ * The largest response with several revisions. gRPC clients accept 4 MiB by default. A batch gets no further revision
+ * at this size, so only its last one can exceed it.
+ */
+const joinedBytesMax = bytesPerDelivery;
 const refusals: Readonly<Record<WatchRefusal, string>> = {
   emptyRange: "mvcc: watcher range is empty",
   longKey: "the key of a watch can have at most 64 KiB",
@@ -167,6 +179,7 @@ export class WatchStream implements WatchSink {
   }
 
   #tellProgress(): void {
+    this.#parts.context.member.watches.flush();
     if (this.#channel.isCurrent) this.#answer({ watchId: noWatcher });
   }
 
@@ -204,7 +217,11 @@ export class WatchStream implements WatchSink {
     if (head.length + idField.length + batch.byteLength >= fragmentBytes && this.#fragmented.has(id)) {
       return this.#sendFragments(head, idField, batch);
     }
-    return this.#send([head, idField, ...batch.parts]);
+    if (batch.byteLength <= joinedBytesMax || batch.earlierBytes === 0)
+      return this.#send([head, idField, ...batch.parts]);
+    const { earlier, last } = batch.splitParts();
+    const takesMore = this.#send([this.#parts.encoded.at(batch.event.revision - 1), idField, ...earlier]);
+    return this.#send([head, idField, ...last]) && takesMore;
   }
 
   /** Splits a large response between events. All parts except the last have the field `fragment`. */

@@ -214,3 +214,31 @@ describe("a watch stream", () => {
     expect(served.member.watches.channelCount).toBe(0);
   });
 });
+
+test("a progress request that arrives while revisions are joined is answered after their events", async () => {
+  const served = await ServedMember.start();
+  const stream = served.stream(WatchMethods.watch);
+  for (let i = 0; i < 40; i++) stream.send(create({}));
+  take(stream);
+  served.member.storage.changes.subscribe({ onChanges: () => stream.send(askProgress), onStoreReplaced: () => {} });
+  await put(served);
+  const responses = take(stream).map(told);
+  expect(responses).toHaveLength(41);
+  expect(responses.at(-1)).toBe("-1 at 2");
+});
+
+test("a revision of nearly 4 MiB does not share its response with earlier revisions", async () => {
+  const served = await ServedMember.start();
+  const rangeEnd = utf8Encode("kez");
+  for (let i = 0; i < 4; i++) {
+    const request = { key: utf8Encode(`key${i}`), value: new Uint8Array(1_045_000) };
+    await served.call(KVMethods.put, encodePutRequest(request));
+  }
+  await put(served, "v".repeat(10_000));
+  await served.call(KVMethods.deleteRange, encodeDeleteRangeRequest({ key, rangeEnd }));
+  const stream = served.stream(WatchMethods.watch);
+  stream.send(create({ rangeEnd, prevKv: true, startRevision: 6 }));
+  await served.clock.advance(100);
+  expect(Math.max(...stream.answers.map(({ length }) => length))).toBeLessThan(4 * 2 ** 20);
+  expect(take(stream).map(told)).toEqual(["0 created at 7", "0 1 events at 6", "0 5 events at 7"]);
+});
