@@ -69,6 +69,6 @@ export interface PeerHost {
   statusView?(report: Uint8Array): Uint8Array;
   /** Answers `/quorate/identity` with JSON, or with undefined if the request is malformed. */
   identity?(body: string, socket: Socket): Promise<string | undefined>;
-  /** Answers `/leases` and `/leases/internal`. Without this method, they have the status 404. */
+  /** Answers `/leases` and the paths below it. Without this method, they have the status 404. */
   leases?(path: string, body: Uint8Array): Promise<PeerBinaryAnswer>;
 }

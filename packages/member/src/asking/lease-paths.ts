@@ -1,7 +1,7 @@
 import type { LeaseAnswer } from "../options.ts";
 
-/** Paths for requests about leases to the leader, below its peer URLs. */
-export const leasePaths = { renew: "/leases", timeToLive: "/leases/internal" } as const;
+/** Paths for requests about leases to the leader, below its peer URLs. etcd lacks `renewBatch`. */
+export const leasePaths = { renew: "/leases", renewBatch: "/leases/batch", timeToLive: "/leases/internal" } as const;
 
 /**
  * Tells whether the server does not have these paths, which is true only of the release f625f28. An unknown lease has the

@@ -378,7 +378,8 @@ describe("other requests on the peer listener", () => {
     expect([posted.status, posted.body, posted.headers["content-type"]]).toEqual([200, "yes", "application/protobuf"]);
     const long = await ask("POST", "/leases", {}, new Uint8Array(65_537));
     expect([long.status, long.body]).toEqual([413, "request body too large\n"]);
-    expect(asked).toEqual(["/leases/internal 65536"]);
+    await ask("POST", "/leases/batch", {}, new Uint8Array(16));
+    expect(asked).toEqual(["/leases/internal 65536", "/leases/batch 16"]);
     delete member.host.leases;
   });
 

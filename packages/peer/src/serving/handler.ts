@@ -132,6 +132,7 @@ export class PeerHandler {
       ["/downgrade/enabled", ["GET", (_request, response) => this.#onDowngradeEnabled(response)]],
       [statusPath, ["POST", (request, response) => this.#onStatus(request, response)]],
       ["/leases", ["POST", (request, response, path) => this.#onLeases(request, response, path)]],
+      ["/leases/batch", ["POST", (request, response, path) => this.#onLeases(request, response, path)]],
       ["/leases/internal", ["POST", (request, response, path) => this.#onLeases(request, response, path)]],
       [identityPath, ["POST", (request, response) => this.#onIdentity(request, response)]],
     ]);

@@ -27,6 +27,7 @@ import type { MemberContext } from "../context.ts";
 import { lacksLeases, leasePaths } from "../../asking/lease-paths.ts";
 import { decodeTimeToLive, encodeTimeToLive, type LeaseTimeToLive, unknownLease } from "./lease-time-to-live.ts";
 import type { Lessor } from "./lessor.ts";
+import { answerBatch, RenewalBatches } from "./renewal-batches.ts";
 import type { LeaseAnswer } from "../../options.ts";
 import type { Requests } from "../requests/requests.ts";
 import { Retries } from "../requests/retries.ts";
@@ -73,6 +74,7 @@ export class LeaseRequests {
   readonly #lessor: Lessor;
   readonly #requests: Pick<Requests, "isServing" | "whenLinearizable">;
   readonly #retries: Retries;
+  readonly #batches: RenewalBatches;
   /** Number of lists of keys that other members wait for. */
   #lists = 0;
   /** The end of the last list of keys. One is built at a time, because it can be as large as all keys together. */
@@ -90,6 +92,7 @@ export class LeaseRequests {
     this.#requests = requests;
     const canSucceed = (): boolean => context.lead !== noMember || lessor.isPrimary || !requests.isServing;
     this.#retries = new Retries(context.scheduler, canSucceed);
+    this.#batches = new RenewalBatches(context);
     this.#keys = new SharedRuns(context.scheduler);
     this.#leases = new SharedRuns(context.scheduler);
   }
@@ -100,12 +103,15 @@ export class LeaseRequests {
    * @returns the time in seconds, or 0 if the lease is unknown or has ended.
    */
   async keepAlive(id: LeaseId, signal?: Signal): Promise<number> {
+    const startedMs = this.#context.clock.nowMs();
+    if (this.#requests.isServing && !this.#lessor.isPrimary) {
+      const ttl = await this.#batches.maybeRenew(id);
+      if (ttl > 0) return ttl;
+    }
     const renewLocally = async (): Promise<number> => await this.#lessor.renew(id);
     const readTtl = (answer: Uint8Array): number => decodeLeaseKeepAliveResponse(answer).ttl;
-    return (
-      (await this.#runAtLeader(renewLocally, leasePaths.renew, encodeLeaseKeepAliveRequest({ id }), readTtl, signal)) ??
-      0
-    );
+    const request = encodeLeaseKeepAliveRequest({ id });
+    return (await this.#runAtLeader(renewLocally, leasePaths.renew, request, readTtl, signal, startedMs)) ?? 0;
   }
 
   async timeToLive(id: LeaseId, withKeys: boolean, signal?: Signal): Promise<LeaseTimeToLive> {
@@ -166,10 +172,11 @@ export class LeaseRequests {
     request: Uint8Array,
     read: (answer: Uint8Array) => T,
     signal: Signal | undefined,
+    startedMs: number = this.#context.clock.nowMs(),
   ): Promise<T | undefined> {
     const { clock, requestTimeoutMs, directory } = this.#context;
     const lessor = this.#lessor;
-    const endMs = clock.nowMs() + requestTimeoutMs;
+    const endMs = startedMs + requestTimeoutMs;
     let details: { readonly explanation?: string } = {};
     for (;;) {
       if (!this.#requests.isServing) throw new KvError("stopped");
@@ -201,6 +208,7 @@ export class LeaseRequests {
 
   /** Answers the request of another member, as the leader. HTTP statuses and texts are those of etcd. */
   async answer(path: string, body: Uint8Array): Promise<LeaseAnswer> {
+    if (path === leasePaths.renewBatch) return await answerBatch(this.#context, this.#lessor, body);
     if (path !== leasePaths.renew && path !== leasePaths.timeToLive) {
       return { status: 400, body: `unknown request path ${JSON.stringify(path)}` };
     }
