@@ -10,7 +10,7 @@ docs/benchmarks.md describes the method, and what each of these measures.
   --rounds N                  repeats everything N times
   --only put,txn              only these workloads
   --servers etcd-3.7,quorate  only these servers. A path such as ../old/node_modules/.bin/quorate is another build
-  --clients 1,1000            numbers of clients
+  --clients 1,1000            numbers of clients for --proxy
   --keys N, --overwrites N, --kills N, --points 10000,100000
                               smaller or larger measurements
   --flags --pre-vote=true     flags for all servers
@@ -19,28 +19,25 @@ docs/benchmarks.md describes the method, and what each of these measures.
   --json FILE                 also writes the numbers to a file
   --profile DIR               writes a CPU profile of each Quorate member, and prints where the leader spent its time
 
-Requests of 1, 100 and 1,000 clients to three members, sent by etcd's load generator:
+By default, etcd's load generator sends these requests to three warm members with mutual TLS:
 
-  put               writes one of 100,000 keys
-  get-linearizable, get-serializable
-                    read one key
-  txn               compares, puts and gets one key. This generator is ours (tests/interop/peers/etcd-tools)
-  txn-put           transactions of four puts
-  txn-mixed         half puts, and half ranges of ten keys
-
-Requests to one member:
-
-  put-one-member    as put, with 500 clients
-  range-limit       100 clients read the first thousand of a million keys
-  range-count       1,000 clients count a million keys
+  put-many          200 clients put 1 kB
+  put-single        one client puts 1 kB
+  put-paced         100 puts per second
+  get               16 clients read a key
+  list, count       8 clients list 100 keys, or count thousands
+  txn               16 clients send transactions of 16 puts
+  stm               16 clients read, modify and write
+  lock              8 clients take one lock
+  renewal           64 clients renew a lease each
+  put-large         8 clients put 64 kB
+  watchers          50 clients put, and 500 watchers on 100 connections receive each change
 
 With --light, compared with etcd 3.7:
 
   idle              three members without requests
   first-puts        the first 10,000 puts after a start: 16 clients, 1.5 kB, TLS between members
-  warm-puts         the same clients after 40,000 puts, without TLS
   kubernetes        12,500 writes of 16 clients through an API server, with mutual TLS. Needs kube-apiserver in PATH
-  watchers          one new member, one writer, and 500 watchers of all keys with a connection each
 
 With --overload, compared with etcd 3.7:
 
@@ -51,15 +48,13 @@ With --overload, compared with etcd 3.7:
   handshakes        the CPU for a new connection with mutual TLS
   ceiling           the leader's CPU for a request of 1,000 clients: Quorate's main thread, and all threads of etcd
 
-Watches and leases, compared with etcd 3.7. The results also show the longest turn of Quorate's event loop, in
+Watches and leases, if --only names them. The results also show the longest turn of Quorate's event loop, in
 milliseconds of CPU time:
 
-  watch-fan-out     1,000 watches on 20 connections follow the key of one writer
   watch-keys        100,000 watches of one key each on 100 streams, with 1,000 puts per second
   watch-idle        memory for 150,000 more idle watches
   watch-catch-up    10,000 watches start 100,000 revisions in the past while other clients write
   lease-grant       500 clients grant leases
-  lease-renewal     10,000 leases of 10 s are renewed on 100 streams
   lease-expiry      50,000 leases with one key each end within a second while other clients write
   lease-leader      a new leader with 100,000 leases and a million attached keys answers its first renewal
   lease-revocation  a lease with 100,000 keys is revoked

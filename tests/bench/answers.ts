@@ -1,45 +1,19 @@
 import { decodeKeyValue } from "@quorate/api";
-import type { Client } from "@quorate/client";
-import { prefix, prefixEnd, probeKey, probeValue, type Workload } from "./load.ts";
+import { probeKey, probeValue } from "./load.ts";
 import { withClient } from "./member-calls.ts";
 
-/** The members after a workload, and the data that they must have. */
-export interface LoadedCluster {
-  readonly workload: Workload;
-  readonly urls: readonly string[];
-  /** The number of keys that range requests read. */
-  readonly keys: number;
-  readonly rangeLimit: number;
-}
-
 const allKeys = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
-const belowPrefix = { key: Buffer.from(prefix), rangeEnd: Buffer.from(prefixEnd) };
+const limit = 100;
 
 /**
- * Reads from the members what they must contain after a workload, because the load generators do not check responses.
+ * Reads from the members what they must contain after the workloads, because the load generator checks no responses.
  *
  * @throws Error with the first wrong result.
  */
-export async function checkAnswers({ workload, urls, keys, rangeLimit }: LoadedCluster): Promise<void> {
-  const found = await Promise.all(urls.map((url) => withClient(url, (client) => readOne(client, workload))));
-  for (const { revision, count, sample } of found) {
-    if (count !== found[0]?.count) throw new Error(`members count ${found.map((one) => one.count).join(", ")} keys`);
-    if (sample !== 256) throw new Error(`a value has ${sample} bytes, not 256, at revision ${revision}`);
-  }
-  if (workload.startsWith("get")) await checkProbe(urls);
-  if (keys > 0) await Promise.all(urls.map((url) => checkRanges(url, keys, rangeLimit)));
+export async function checkAnswers(urls: readonly string[], keysMin: number): Promise<void> {
+  await checkProbe(urls);
+  await Promise.all(urls.map((url) => checkRanges(url, keysMin)));
   await checkHashes(urls);
-}
-
-async function readOne(
-  client: Client,
-  workload: Workload,
-): Promise<{ readonly revision: number; readonly count: number; readonly sample: number }> {
-  const { header, count } = await client.range({ ...allKeys, countOnly: true });
-  const { kvs } = await client.range({ ...allKeys, limit: 1 });
-  const first = kvs[0];
-  if (first === undefined) throw new Error(`nothing is there after ${workload}`);
-  return { revision: header?.revision ?? 0, count, sample: decodeKeyValue(first).value.length };
 }
 
 async function checkProbe(urls: readonly string[]): Promise<void> {
@@ -52,15 +26,16 @@ async function checkProbe(urls: readonly string[]): Promise<void> {
   }
 }
 
-async function checkRanges(url: string, keys: number, limit: number): Promise<void> {
+async function checkRanges(url: string, keysMin: number): Promise<void> {
   await withClient(url, async (client) => {
-    const counted = await client.range({ ...belowPrefix, countOnly: true });
+    const keys = (await client.range({ ...allKeys, keysOnly: true })).kvs.length;
+    if (keys < keysMin) throw new Error(`${url} has ${keys} of at least ${keysMin} keys`);
+    const counted = await client.range({ ...allKeys, countOnly: true });
     if (counted.count !== keys || counted.kvs.length > 0) throw new Error(`${url} counts ${counted.count} of ${keys}`);
-    const { kvs, more, count } = await client.range({ ...belowPrefix, limit });
-    const names = kvs.map((kv) => Buffer.from(decodeKeyValue(kv).key).toString());
-    const wanted = Math.min(limit, keys);
-    if (names.length !== wanted || count !== keys || more !== keys > limit) {
-      throw new Error(`${url} gives ${names.length} keys of ${wanted}, counts ${count} of ${keys}`);
+    const { kvs, more, count } = await client.range({ ...allKeys, limit });
+    const names = kvs.map((kv) => Buffer.from(decodeKeyValue(kv).key).toString("latin1"));
+    if (names.length !== limit || count !== keys || !more) {
+      throw new Error(`${url} gives ${names.length} keys of ${limit}, counts ${count} of ${keys}`);
     }
     if (names.some((name, i) => i > 0 && name <= (names[i - 1] as string)))
       throw new Error(`${url}: keys out of order`);

@@ -8,7 +8,7 @@ import { parseReport } from "./load.ts";
 import { parseMemory } from "./memory.ts";
 import { functionShares } from "./profile.ts";
 import { formatSizes } from "./sizes-table.ts";
-import { type Cell, formatTable, median, ratios } from "./table.ts";
+import { type Cell, formatTable, median } from "./table.ts";
 import { formatTurns, parseLoop, turnsBetween } from "./turns-table.ts";
 import { usageOf } from "./usage.ts";
 import { EventCounter } from "./watch/event-counter.ts";
@@ -46,7 +46,6 @@ const cell: Cell = {
   round: 1,
   server: "quorate",
   workload: "put",
-  clients: 100,
   requests: 10,
   requestsPerSecond: 300,
   p50Ms: 1,
@@ -59,13 +58,6 @@ const cell: Cell = {
 test("the report of a load is parsed: rate, latencies in milliseconds, and no failed requests", () => {
   const result = parseReport(reportOf({ rate: 1234.5, p50: 0.002, p99: 0.0105 }), 10);
   expect(result).toEqual({ requests: 10, requestsPerSecond: 1234.5, p50Ms: 2, p99Ms: 10.5, errors: 0 });
-});
-
-test("a mixed load has two reports: the rates are added, and the higher latency counts", () => {
-  const reads = reportOf({ rate: 100, p50: 0.001, p99: 0.009 });
-  const writes = reportOf({ rate: 50, p50: 0.002, p99: 0.004 });
-  const result = parseReport(`Total Read Ops: 6\n${reads}\nTotal Write Ops: 4\n${writes}`, 10);
-  expect(result).toMatchObject({ requestsPerSecond: 150, p50Ms: 2, p99Ms: 9 });
 });
 
 test("failed requests are counted from the error distribution of a report", () => {
@@ -82,18 +74,15 @@ test("the median of an even number of values is the mean of the two in the middl
   expect(median([4, 1, 3, 2])).toBe(2.5);
 });
 
-test("each ratio compares Quorate with the best other server in its column", () => {
-  const slow = { ...cell, requestsPerSecond: 100, p50Ms: 2, cpuMicrosPerRequest: 100 };
-  const fast = { ...cell, requestsPerSecond: 200, p50Ms: 4, cpuMicrosPerRequest: 200 };
-  expect(ratios(cell, [slow, fast])).toMatchObject({ requestsPerSecond: 1.5, p50Ms: 0.5, cpuMicrosPerRequest: 0.5 });
-});
-
-test("the table of loads shows medians, failures, and Quorate divided by the best etcd", () => {
-  const failed = [{ round: 1, server: "etcd-3.4", workload: "put" as const, clients: 100, failure: "gone" }];
-  const rival = { ...cell, server: "etcd-3.7", requestsPerSecond: 100 };
-  const lines = formatTable([cell, rival], failed, ["etcd-3.4", "etcd-3.7", "quorate"]).split("\n");
-  expect(lines[1]).toMatch(/put +100 +etcd-3\.4 +failed/);
-  expect(lines[4]).toMatch(/ours\/best +3\.00× +1\.00×/);
+test("the table of loads shows medians, failures, and the median of the ratios within each round", () => {
+  const rounds = (server: string, rates: readonly number[]): Cell[] =>
+    rates.map((requestsPerSecond, round) => ({ ...cell, server, round, requestsPerSecond }));
+  const cells = [...rounds("etcd-3.7", [100, 200, 400]), ...rounds("quorate", [300, 100, 800])];
+  const lines = formatTable(cells, ["etcd-3.7", "quorate", "etcd-3.4"]).split("\n");
+  expect(lines[1]).toMatch(/^put +etcd-3\.7 +200 /);
+  expect(lines[2]).toMatch(/quorate +300 /);
+  expect(lines[3]).toMatch(/ratio +2\.00× +1\.00×/);
+  expect(lines[4]).toMatch(/etcd-3\.4 +failed/);
 });
 
 test("a CPU profile gives the time of each function, without idle time", () => {

@@ -10,28 +10,11 @@ import { growthAxes, type GrowthAxis, type GrowthOptions } from "./growth.ts";
 import { type LargeOptions, largeParts } from "./large-store.ts";
 import type { LightOptions } from "./light/run.ts";
 import type { Workloads } from "./light/workloads.ts";
-import { type Workload, workloads } from "./load.ts";
+import type { StandardOptions } from "./standard/run.ts";
+import { standardWorkloads } from "./standard/workloads.ts";
 import { type SizeOptions, sizeParts } from "./sizes.ts";
 import type { TurnOptions } from "./turns.ts";
 import { type OwnClientsOptions, ownClientsWorkloads } from "./own-clients/run.ts";
-
-export interface Options {
-  readonly rounds: number;
-  readonly servers: readonly string[];
-  readonly only: readonly Workload[];
-  /** Undefined means the default numbers of the workload. */
-  readonly clients: readonly number[] | undefined;
-  /** The number of keys that range requests find. Undefined means the default of the workload. */
-  readonly keys: number | undefined;
-  /** A factor for the number of requests. */
-  readonly scale: number;
-  readonly json: string | undefined;
-  readonly flags: readonly string[];
-  /** Options of Node for Quorate's members. */
-  readonly nodeOptions: readonly string[];
-  /** A directory for CPU profiles of Quorate's members. */
-  readonly profile: string | undefined;
-}
 
 function list(value: string | undefined): string[] | undefined {
   return value?.split(",").filter((item) => item !== "");
@@ -180,13 +163,13 @@ function chosen<T extends string>(all: readonly T[], values: Values): readonly T
   return all.filter((one) => wanted.some((name) => one === name || one.startsWith(`${name}-`)));
 }
 
-/** Reads the options of the workloads for watches and leases. They compare Quorate only with the newest etcd. */
+/** Reads the options of the workloads for watches and leases. They run only if `--only` names them. */
 export function readOwnClientsOptions(values: Values): OwnClientsOptions {
   const quick = values["quick"] === true;
   return {
     rounds: Number(values["rounds"] ?? (quick ? 1 : 3)),
     servers: (list(textOf(values["servers"])) ?? ["etcd-3.7", "quorate"]).filter(isInstalled),
-    only: chosen(ownClientsWorkloads, values),
+    only: values["only"] === undefined ? [] : chosen(ownClientsWorkloads, values),
     quick,
     flags: list(textOf(values["flags"])) ?? [],
     nodeOptions: list(textOf(values["node-options"])) ?? [],
@@ -202,28 +185,27 @@ export function readLightOptions(values: Values, table: Workloads): LightOptions
   return { ...shared, workloads: table, only: chosen(all, values), scale: quick ? 0.1 : 1 };
 }
 
-export function readOptions(values: Values): Options {
-  const only = chosen(workloads, values);
-  if (only.length === 0 && chosen(ownClientsWorkloads, values).length === 0) {
-    throw new Error(`--only: there are ${[...workloads, ...ownClientsWorkloads].join(", ")}`);
+export function readStandardOptions(values: Values): StandardOptions {
+  const all = [...standardWorkloads.map(({ name }) => name), ...ownClientsWorkloads];
+  const unknown = list(textOf(values["only"]))?.find((only) => chosen(all, { only }).length === 0);
+  if (unknown !== undefined) throw new Error(`--only ${unknown}: choose from ${all.join(", ")}`);
+  if (values["clients"] !== undefined) {
+    throw new Error("--clients needs --proxy; to vary the clients of members, use --growth --only clients --points N");
   }
-  const quick = values["quick"] === true;
+  const { quick, rounds, servers, flags, nodeOptions } = readOwnClientsOptions(values);
   const profile = textOf(values["profile"]);
   return {
-    rounds: Number(values["rounds"] ?? (quick ? 1 : 3)),
-    servers: list(textOf(values["servers"])) ?? allServers,
-    only,
-    clients: list(textOf(values["clients"]))?.map(Number),
-    keys: values["keys"] === undefined ? (quick ? 50_000 : undefined) : Number(values["keys"]),
-    scale: quick ? 0.15 : 1,
-    json: textOf(values["json"]),
+    rounds,
+    servers,
+    flags,
+    nodeOptions,
+    workloads: standardWorkloads.filter(({ name }) => chosen(all, values).includes(name)),
+    scale: quick ? 0.1 : 1,
     profile: profile === undefined ? undefined : resolve(profile),
-    flags: list(textOf(values["flags"])) ?? [],
-    nodeOptions: list(textOf(values["node-options"])) ?? [],
   };
 }
 
-export function isInstalled(server: string): boolean {
+function isInstalled(server: string): boolean {
   try {
     return serverCommand(server) !== undefined;
   } catch (error) {

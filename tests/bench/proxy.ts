@@ -23,8 +23,8 @@ export interface ProxyResult {
   readonly peakMegabytes: number;
 }
 
-const workloads: readonly Workload[] = ["put-one-member", "get-linearizable"];
-const requests: Readonly<Partial<Record<Workload, number>>> = { "put-one-member": 60_000, "get-linearizable": 150_000 };
+const workloads: readonly Workload[] = ["put", "get-linearizable"];
+const requests: Readonly<Partial<Record<Workload, number>>> = { put: 60_000, "get-linearizable": 150_000 };
 const proxies = ["etcd", "quorate"] as const;
 
 async function measure(

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { bundleProgram } from "../../scripts/lib/program.mjs";
 import { testSeed, realBinary, runProgram } from "../support/index.ts";
 import { lightWorkloads } from "./light/workloads.ts";
-import { workloads } from "./load.ts";
+import { standardWorkloads } from "./standard/workloads.ts";
 import { ownClientsWorkloads } from "./own-clients/run.ts";
 
 const program = await bundleProgram("tests/bench/main.ts");
@@ -13,7 +13,7 @@ const oneOf = (names) => names[random.below(names.length)];
 const timeoutMs = 300_000;
 
 test.skipIf(realBinary("benchmark") === undefined).each([
-  [oneOf(workloads), ["--clients=100"]],
+  [oneOf(standardWorkloads).name, []],
   [oneOf(ownClientsWorkloads), []],
   // That one needs an API server.
   [oneOf(Object.keys(lightWorkloads).filter((name) => name !== "kubernetes")), ["--light"]],

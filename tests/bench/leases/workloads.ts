@@ -6,7 +6,6 @@ import { withClient } from "../member-calls.ts";
 import { type Bench, cpuMicrosOf, grouped, type Workload } from "../own-clients/bench.ts";
 import { keyOf, p99, putAtRate } from "../own-clients/writers.ts";
 import { attachAll, grantAll } from "./grants.ts";
-import { Renewals } from "./renewals.ts";
 
 /** In seconds. So long that leases end only on purpose. */
 const longTtl = 3600;
@@ -34,31 +33,6 @@ async function measureGrants(bench: Bench): Promise<void> {
   await grant(1 / 5);
   bench.record(`${clients} clients: leases granted a second`, count / seconds, { atLeast: 1.5 });
   bench.record(`${clients} clients: CPU, µs a grant`, micros / count, { atMost: 0.6 });
-}
-
-/** 10,000 leases of 10 s are renewed on 100 streams. */
-async function measureRenewals(bench: Bench): Promise<void> {
-  const ttl = 10;
-  const count = bench.quick ? 2_000 : 10_000;
-  const seconds = bench.quick ? 3 : 15;
-  const url = bench.member.clientUrl;
-  const leases = await grantAll(url, { count, clients: 100, ttlAt: () => ttl });
-  const renewals = new Renewals(url, { leases, ttl, streams: 100 });
-  try {
-    renewals.start();
-    await pause(3_000);
-    let answered = 0;
-    const micros = await cpuMicrosOf(bench, async () => {
-      const before = renewals.answered;
-      await pause(seconds * 1000);
-      answered = renewals.answered - before;
-    });
-    await pause(1_000);
-    await renewals.stop();
-    bench.record(`${grouped(count)} leases of ${ttl} s: CPU, µs a renewal`, micros / answered, { atMost: 0.7 });
-  } finally {
-    await renewals.close();
-  }
 }
 
 /** 50,000 leases with one key each end within one second. Meanwhile, other clients put keys. */
@@ -142,7 +116,6 @@ async function measureRevocation(bench: Bench): Promise<void> {
 /** The workloads for leases by name, for `--only`. */
 export const leaseWorkloads: Readonly<Record<string, Workload>> = {
   "lease-grant": { members: 1, run: measureGrants },
-  "lease-renewal": { members: 1, run: measureRenewals },
   "lease-expiry": { members: 1, run: measureExpiry },
   "lease-leader": { members: 3, run: measureLeaderChange },
   "lease-revocation": { members: 1, run: measureRevocation },

@@ -1,5 +1,5 @@
-/** Starts the clusters of the light workloads, with or without TLS. */
-import type { Certificates } from "@quorate/platform/testing";
+/** Starts the clusters of the workloads, with or without TLS. */
+import { Certificates } from "@quorate/platform/testing";
 import { freePorts, type Scope, ServerCluster } from "../../support/index.ts";
 import { newDataDir, quotaFlag } from "../bench-data.ts";
 
@@ -13,6 +13,15 @@ export interface Trial {
   readonly certificates: Certificates;
   /** A factor for the number of requests and for waits. */
   readonly scale: number;
+}
+
+/** Creates the certificates of a `Trial`. They are removed when this process exits. */
+export function newCertificates(): Certificates {
+  const certificates = new Certificates();
+  process.once("exit", () => certificates.remove());
+  certificates.authority("ca");
+  certificates.certificate("member");
+  return certificates;
 }
 
 export interface Started {

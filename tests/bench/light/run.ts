@@ -1,7 +1,7 @@
 // `npm run bench -- --light` and `--overload`: runs workloads, and divides the figures by those of the first server.
-import { Certificates } from "@quorate/platform/testing";
 import { realBinary, Scope } from "../../support/index.ts";
 import { median } from "../table.ts";
+import { newCertificates } from "./clusters.ts";
 import type { Figures, Workloads } from "./workloads.ts";
 
 export interface LightOptions {
@@ -51,10 +51,7 @@ export async function runLight({
   only,
   ...setup
 }: LightOptions): Promise<readonly LightResult[]> {
-  const certificates = new Certificates();
-  process.once("exit", () => certificates.remove());
-  certificates.authority("ca");
-  certificates.certificate("member");
+  const certificates = newCertificates();
   const results: LightResult[] = [];
   console.log(" ".repeat(30) + servers.map((server) => server.slice(-16).padStart(18)).join(""));
   for (const [workload, run] of Object.entries(workloads).filter(([name]) => only.includes(name))) {

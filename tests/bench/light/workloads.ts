@@ -1,9 +1,8 @@
 /** The loads of most clusters: nearly idle, just started, with TLS, and with a few requests at a time. */
 import { pause, realBinary } from "../../support/index.ts";
 import { checkHashes } from "../answers.ts";
-import { type Load, runLoad } from "../load.ts";
+import { runLoad } from "../load.ts";
 import { threadMicrosOf, usageOf } from "../usage.ts";
-import { ManyWatches } from "../watch/many-watches.ts";
 import { type Started, startCluster, type Trial } from "./clusters.ts";
 import { startApiServer, writeConfigMaps, writesEach } from "./kubernetes.ts";
 
@@ -24,12 +23,14 @@ async function cpuOf({ cluster, pids }: Started, count: number, work: () => Prom
   };
 }
 
-async function put(
-  { cluster }: Started,
-  requests: number,
-  load: Pick<Load, "clients" | "valueBytes"> = { clients, valueBytes: 1500 },
-): Promise<void> {
-  const { errors } = await runLoad({ workload: "put", endpoints: cluster.endpoints, requests, ...load });
+async function put({ cluster }: Started, requests: number): Promise<void> {
+  const { errors } = await runLoad({
+    workload: "put",
+    endpoints: cluster.endpoints,
+    requests,
+    clients,
+    valueBytes: 1500,
+  });
   if (errors > 0) throw new Error(`${errors} of ${requests} puts failed`);
 }
 
@@ -54,32 +55,11 @@ async function firstPuts(trial: Trial): Promise<Figures> {
   return await cpuOf(started, requests, () => put(started, requests));
 }
 
-async function warmPuts(trial: Trial): Promise<Figures> {
-  const started = await startCluster(trial);
-  const requests = 20_000 * trial.scale;
-  await put(started, 2 * requests);
-  return await cpuOf(started, requests, () => put(started, requests));
-}
-
 async function kubernetes(trial: Trial): Promise<Figures> {
   const started = await startCluster(trial, { tls: ["peers", "clients"] });
   const api = await startApiServer(trial, realBinary("kube-apiserver") as string, started.secureUrls);
   const count = 2_500 * trial.scale;
   return await cpuOf(started, count * writesEach, () => writeConfigMaps(api, count, clients));
-}
-
-async function watchers(trial: Trial): Promise<Figures> {
-  const started = await startCluster(trial, { members: 1 });
-  const url = started.cluster.endpoints[0] as string;
-  const [watches, count] = [500, 2_000 * trial.scale];
-  const crowd = new ManyWatches(url, { connections: watches, streams: watches });
-  trial.scope.defer(() => crowd.close());
-  return await cpuOf(started, count, async () => {
-    await crowd.watch(watches, () => ({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }));
-    // The writer is another program, so it does not wait until this one has read the events.
-    await put(started, count, { clients: 1 });
-    await crowd.received(count * watches);
-  });
 }
 
 /** Workloads by name, for `--only`. */
@@ -88,7 +68,5 @@ export type Workloads = Readonly<Record<string, (trial: Trial) => Promise<Figure
 export const lightWorkloads: Workloads = {
   idle,
   "first-puts": firstPuts,
-  "warm-puts": warmPuts,
   kubernetes,
-  watchers,
 };

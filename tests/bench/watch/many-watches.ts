@@ -1,4 +1,5 @@
 /** Many watches on a few connections. They only count events. */
+import type { SecureContextOptions } from "node:tls";
 import { encodeWatchRequest, newWatchCreateRequest, type WatchCreateRequest } from "@quorate/api";
 import { waitFor } from "../../support/index.ts";
 import { RawConnection, type RawStream } from "./raw-connection.ts";
@@ -15,8 +16,16 @@ export class ManyWatches {
   readonly #streams: readonly RawStream[];
   #watches = 0;
 
-  constructor(url: string, { connections, streams }: { connections: number; streams: number }) {
-    this.#connections = Array.from({ length: connections }, () => new RawConnection(url));
+  /** The connections are spread over the endpoints. */
+  constructor(
+    endpoints: string | readonly string[],
+    { connections, streams, tls }: { connections: number; streams: number; tls?: SecureContextOptions },
+  ) {
+    const urls = [endpoints].flat();
+    this.#connections = Array.from(
+      { length: connections },
+      (_, i) => new RawConnection(urls[i % urls.length] as string, tls),
+    );
     this.#streams = Array.from({ length: streams }, (_, i) =>
       (this.#connections[i % connections] as RawConnection).openWatchStream(),
     );

@@ -2,7 +2,8 @@
  * A minimal HTTP/2 client that opens Watch streams and counts events. It shares two cores with the measured server, so
  * it must need only some tens of nanoseconds for each event. Do not use it for other purposes.
  */
-import { connect, type Socket } from "node:net";
+import { connect, type Socket, type TcpNetConnectOpts } from "node:net";
+import { connect as connectTls, type SecureContextOptions } from "node:tls";
 import { EventCounter } from "./event-counter.ts";
 
 const preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
@@ -67,13 +68,12 @@ export class RawConnection {
   #payloadLeft = 0;
   #control: Buffer[] = [];
 
-  constructor(url: string) {
+  constructor(url: string, tls?: SecureContextOptions) {
     const { hostname, port, host } = new URL(url);
     this.#authority = host;
-    this.#socket = connect({
+    const options: TcpNetConnectOpts = {
       host: hostname,
       port: Number(port),
-      noDelay: true,
       onread: {
         buffer: Buffer.allocUnsafe(readBytes),
         callback: (length, bytes) => {
@@ -81,7 +81,9 @@ export class RawConnection {
           return true;
         },
       },
-    });
+    };
+    this.#socket = tls === undefined ? connect(options) : connectTls({ ...options, ...tls, ALPNProtocols: ["h2"] });
+    this.#socket.setNoDelay(true);
     this.#socket.on("error", (error) => this.#fail(error.message));
     this.#socket.on("close", () => this.#fail("the server closed the connection"));
     const window = Buffer.concat([Buffer.of(0, settingInitialWindow), uint32(windowBytesMax)]);

@@ -6,36 +6,6 @@ import { type Bench, cpuMicrosOf, grouped, type Workload } from "../own-clients/
 import { keyOf, p99, putAll, putAtRate } from "../own-clients/writers.ts";
 import { ManyWatches } from "./many-watches.ts";
 
-/** One writer changes a key that 1,000 watches on 20 connections observe. */
-async function measureFanOut(bench: Bench): Promise<void> {
-  const watches = 1_000;
-  const puts = bench.quick ? 300 : 3_000;
-  const key = keyOf("fan-out/", 0);
-  const crowd = new ManyWatches(bench.member.clientUrl, { connections: 20, streams: 20 });
-  try {
-    await crowd.watch(watches, () => ({ key }));
-    let written = 0;
-    const write = async (count: number): Promise<void> => {
-      written += count;
-      await putAll(bench.client, { count, clients: 1, keyAt: () => key });
-      await crowd.received(written * watches);
-    };
-    await write(puts / 5);
-    let seconds = 0;
-    const micros = await cpuMicrosOf(bench, async () => {
-      const startedMs = performance.now();
-      await write(puts);
-      seconds = (performance.now() - startedMs) / 1000;
-    });
-    await write(puts / 5);
-    const what = `${grouped(watches)} watches of one key`;
-    bench.record(`${what}: 1,000 events a second`, (puts * watches) / seconds / 1000, { atLeast: 1.2 });
-    bench.record(`${what}: CPU, ns an event`, (1000 * micros) / (puts * watches), { atMost: 0.7 });
-  } finally {
-    crowd.close();
-  }
-}
-
 /** 100,000 watches on 100 streams observe one key each, with 1,000 puts per second. */
 async function measureManyKeys(bench: Bench): Promise<void> {
   const watches = bench.quick ? 10_000 : 100_000;
@@ -117,7 +87,6 @@ async function measureCatchUp(bench: Bench): Promise<void> {
 
 /** The workloads for watches by name, for `--only`. */
 export const watchWorkloads: Readonly<Record<string, Workload>> = {
-  "watch-fan-out": { members: 1, run: measureFanOut },
   "watch-keys": { members: 1, run: measureManyKeys },
   "watch-idle": { members: 1, run: measureIdle },
   "watch-catch-up": { members: 1, run: measureCatchUp },
