@@ -41,6 +41,13 @@ describe.runIf(canHaveOwnNetwork)("credentials of AWS", () => {
     await mock.waitForOutput(new RegExp(`${source}-2`));
   });
 
+  test("a command calls the server that its profile names", async () => {
+    const profile = `[default]\nendpoint_url=${url}\naws_access_key_id=minio\naws_secret_access_key=s\n`;
+    writeFileSync(join(machine.home, "config"), profile);
+    expect(await said("AWS_ENDPOINT_URL_S3= AWS_CONFIG_FILE=config", ...list)).toContain("has no backup");
+    await mock.waitForOutput(/minio/);
+  });
+
   test("quorate init, which is another bundle, has the chain too", async () => {
     expect(await said(pod, ownBinary("quorate"), "init", "--insecure", "--peers=agent", "--from")).toMatch(
       /^Error: .*has no backup/,

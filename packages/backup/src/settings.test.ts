@@ -1,4 +1,8 @@
-import { expect, test } from "vitest";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { findLocation } from "./stores/aws-profile.ts";
 import { parseLocation } from "./stores/location.ts";
 import { proxyFor } from "./stores/proxies.ts";
 import { retryAfterMs } from "./stores/s3-requests.ts";
@@ -109,4 +113,35 @@ test.each([
   ["Wed, 01 Jan 2025 00:00:07 GMT", 0],
 ])("Retry-After: %s asks for %i ms", (after, ms) => {
   expect(retryAfterMs({ "retry-after": after, date: "Thu, 01 Jan 2026 00:00:00 GMT" })).toBe(ms);
+});
+
+const awsConfig = `[default]
+region = eu-west-1
+[profile minio]
+region = home # a comment
+endpoint_url = http://minio:9000
+[profile split]
+endpoint_url = http://all
+services = own
+[services own]
+s3 =
+  endpoint_url = http://only-s3
+`;
+
+test.each([
+  [{}, "https://b.s3.eu-west-1.amazonaws.com", "eu-west-1"],
+  [{ AWS_PROFILE: "minio" }, "http://minio:9000/b", "home"],
+  [{ AWS_PROFILE: "minio", ...keys }, "http://minio:9000/b", "home"],
+  [{ AWS_PROFILE: "minio", AWS_ENDPOINT_URL: "http://h", AWS_REGION: "r" }, "http://h/b", "r"],
+  [{ AWS_PROFILE: "minio", AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: "true" }, "https://b.s3.home.amazonaws.com", "home"],
+  [{ AWS_PROFILE: "split" }, "http://only-s3/b", "us-east-1"],
+  [{ AWS_PROFILE: "keys" }, "http://next-to-keys/b", "us-east-1"],
+  [{ AWS_CONFIG_FILE: "~/missing" }, "https://b.s3.us-east-1.amazonaws.com", "us-east-1"],
+])("with AWS's files and %j, s3://b is %s in %s", async (variables, bucketUrl, region) => {
+  const home = mkdtempSync(join(tmpdir(), "quorate-aws-"));
+  onTestFinished(() => rmSync(home, { recursive: true }));
+  mkdirSync(join(home, ".aws"));
+  writeFileSync(join(home, ".aws/config"), awsConfig);
+  writeFileSync(join(home, ".aws/credentials"), "[keys]\r\nendpoint_url=http://next-to-keys\r\n");
+  expect(await findLocation("s3://b", { HOME: home, ...variables })).toMatchObject({ bucketUrl, region });
 });

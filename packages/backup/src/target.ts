@@ -21,8 +21,9 @@ import {
 import { Listing, type ListingOptions } from "./format/listing.ts";
 import type { Patience } from "./stores/s3-requests.ts";
 import { decrypterOf, encrypterOf, pack, unpack } from "./format/packing.ts";
+import { findLocation } from "./stores/aws-profile.ts";
 import { FolderStore } from "./stores/folder.ts";
-import { parseLocation, type Variables } from "./stores/location.ts";
+import type { Variables } from "./stores/location.ts";
 import { type Chunks, joined, namesIn, type Store } from "./stores/store.ts";
 
 const formatFile = "quorate-backup.json";
@@ -38,7 +39,7 @@ export interface TargetOptions extends Patience {
 /** Checks the settings, and does not touch the target yet. @throws BackupError */
 export async function openTarget(name: string, variables: Variables, options: TargetOptions = {}): Promise<Target> {
   const { recipients = [], identities } = options;
-  const location = parseLocation(name, variables);
+  const location = await findLocation(name, variables);
   const store =
     location.kind === "s3"
       ? new (await import("./stores/s3.ts")).S3Store(location, options)

@@ -1,9 +1,18 @@
-/** Where a target is: the text of the user, and AWS's variables. */
+/** Where a target is: the text of the user, and AWS's variables and profile. */
 import { cleanSetting, doubtfulPart, typedVariableName } from "@quorate/base";
 import { BackupError } from "../errors.ts";
 import { type Proxies, readProxies } from "./proxies.ts";
 
 export type Variables = Readonly<Record<string, string | undefined>>;
+
+/** From AWS's files. The variables outrank each of these. */
+export type Profile = Partial<Readonly<Record<"endpoint" | "region" | "authoritiesFile", string | undefined>>>;
+
+/** The result returns the first of some variables that is not empty. */
+export const firstVariable =
+  (variables: Variables) =>
+  (...names: string[]): string =>
+    names.map((one) => cleanSetting(variables[typedVariableName(variables, one)] ?? "")).find(Boolean) ?? "";
 
 export interface Credentials {
   readonly accessKeyId: string;
@@ -38,17 +47,20 @@ function bucketUrlOf(bucket: string, region: string, endpoint: string): string {
   }
   if (/^https?:\/\/[^?#@\s]+$/i.test(endpoint) && URL.canParse(endpoint))
     return `${endpoint.replace(/\/+$/, "")}/${bucket}`;
-  throw new BackupError("AWS_ENDPOINT_URL is not the URL of a server", "Write it like https://s3.example.com:9000.");
+  throw new BackupError(
+    "AWS_ENDPOINT_URL, or endpoint_url in the profile, is not the URL of a server",
+    "Write it like https://s3.example.com:9000.",
+  );
 }
 
-function s3Location(name: string, variables: Variables): S3Location {
-  const first = (...names: string[]): string =>
-    names.map((one) => cleanSetting(variables[typedVariableName(variables, one)] ?? "")).find(Boolean) ?? "";
+function s3Location(name: string, variables: Variables, profile: Profile): S3Location {
+  const first = firstVariable(variables);
   const [bucket = "", ...path] = name.slice("s3://".length).split("/");
   if (!/^\w[\w.-]*$/.test(bucket)) throw new BackupError(`${JSON.stringify(bucket)} is no name of a bucket`, forms);
   if (path.some((part) => /^\.\.?$/.test(part))) throw new BackupError(`${name} has "." or ".." in its prefix`, forms);
-  const region = first("AWS_REGION", "AWS_DEFAULT_REGION") || "us-east-1";
-  if (!/^[\w-]+$/.test(region)) throw new BackupError(`AWS_REGION is no name of a region: ${JSON.stringify(region)}`);
+  const region = first("AWS_REGION", "AWS_DEFAULT_REGION") || profile.region || "us-east-1";
+  if (!/^[\w-]+$/.test(region))
+    throw new BackupError(`AWS_REGION, or region in the profile, is no name of a region: ${JSON.stringify(region)}`);
   const secret = (variable: string): string => {
     const value = first(variable);
     if (/^[ -~]+$/.test(value)) return value;
@@ -60,7 +72,11 @@ function s3Location(name: string, variables: Variables): S3Location {
   return {
     kind: "s3",
     name,
-    bucketUrl: bucketUrlOf(bucket, region, first("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")),
+    bucketUrl: bucketUrlOf(
+      bucket,
+      region,
+      first("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL") || (profile.endpoint ?? ""),
+    ),
     prefix: path.map((part) => part && `${part}/`).join(""),
     region,
     credentials:
@@ -72,17 +88,17 @@ function s3Location(name: string, variables: Variables): S3Location {
             ...(first("AWS_SESSION_TOKEN") !== "" && { sessionToken: secret("AWS_SESSION_TOKEN") }),
           },
     proxies: readProxies(first),
-    authoritiesFile: first("AWS_CA_BUNDLE"),
+    authoritiesFile: first("AWS_CA_BUNDLE") || (profile.authoritiesFile ?? ""),
   };
 }
 
 /** @throws BackupError */
-export function parseLocation(typed: string, variables: Variables): Location {
+export function parseLocation(typed: string, variables: Variables, profile: Profile = {}): Location {
   const name = cleanSetting(typed);
   if (name === "") throw new BackupError("the target is empty", forms);
   const doubt = doubtfulPart(name);
   if (doubt !== undefined) throw new BackupError(`the target ${JSON.stringify(name)} contains ${doubt}`, forms);
-  if (/^s3:\/\//i.test(name)) return s3Location(name, variables);
+  if (/^s3:\/\//i.test(name)) return s3Location(name, variables, profile);
   // A mistyped URL must not become a local folder.
   if (/^(\w{2,}:|s3\/\/)/i.test(name)) throw new BackupError(`${JSON.stringify(name)} is not a target`, forms);
   return { kind: "folder", name };

@@ -16,17 +16,19 @@ type Agents = Readonly<Record<"httpAgent" | "httpsAgent", Agent>>;
 /** The agents choose for each request, because the providers of credentials call other hosts than S3. */
 async function agentsFor(proxies: Proxies, ca: Authorities): Promise<Agents> {
   const { BaseAgent, HttpProxyAgent, HttpsProxyAgent } = await import("../backup-libraries.ts");
+  // As in Go, a trusted authority need not be self-signed.
+  const trust = { ca, allowPartialTrustChain: true };
   class ChoosingAgent extends BaseAgent {
     #proxied: Agent | undefined;
 
     override connect(_request: unknown, options: AgentConnectOpts): Agent {
       const isSecure = options.secureEndpoint;
-      if (isSecure) options.ca = ca;
+      if (isSecure) Object.assign(options, trust);
       const proxy = proxyFor(proxies, isSecure ? "https" : "http", options.host ?? "", Number(options.port));
       if (proxy === undefined) return isSecure ? httpsAgent : httpAgent;
       this.#proxied ??= isSecure
-        ? new HttpsProxyAgent(proxy, { ca, keepAlive: true })
-        : new HttpProxyAgent(proxy, { ca });
+        ? new HttpsProxyAgent(proxy, { ...trust, keepAlive: true })
+        : new HttpProxyAgent(proxy, trust);
       return this.#proxied;
     }
   }
@@ -55,7 +57,7 @@ export class S3Access {
     try {
       this.#authorities = authoritiesFile === "" ? readSystemAuthorities() : readBytes(authoritiesFile);
     } catch (error) {
-      throw new BackupError(`cannot read AWS_CA_BUNDLE: ${errorText(error)}`);
+      throw new BackupError(`cannot read AWS_CA_BUNDLE, or ca_bundle in the profile: ${errorText(error)}`);
     }
   }
 
