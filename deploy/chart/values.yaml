@@ -65,6 +65,12 @@ backup:
   secret: ""
   # An existing PersistentVolumeClaim, which appears at /backup. init.from uses it too.
   claim: ""
+  # For a role of AWS in place of keys.
+  serviceAccount:
+    # Runs the agent with an account of its own, which has the name of its Deployment.
+    create: false
+    # Such as eks.amazonaws.com/role-arn. With init.from, the account of that job gets them too.
+    annotations: {}
   # More flags of `quoratectl backup run`.
   extraArgs: []
 

@@ -48,6 +48,7 @@ describe.skipIf(helm === undefined)("Helm", () => {
     ["backup.target=/backup/b", "need each other"],
     ["backup.claim=b", "need each other"],
     ["backup.target=s3://b", "S3 needs backup.secret"],
+    ["backup.serviceAccount.annotations.a=b", "no effect without backup.serviceAccount.create"],
     ["backup.extraArgs={--keep=1d}", "no effect without backup.target"],
     ["init.enabled=false,init.from=/backup/b,backup.claim=b", "no effect with init.enabled=false"],
     ["nameOverride=a,fullnameOverride=b", "nameOverride has no effect"],
@@ -64,6 +65,21 @@ describe.skipIf(helm === undefined)("Helm", () => {
     ["monitoring.alerts=deploy/alerts.yaml", "--set-file"],
   ])("the chart refuses %s", async (values, message) => {
     await expect(render(`--set=${values}`)).rejects.toThrow(message);
+  });
+
+  test("the agent and the job of a restore get accounts with the role of AWS, and need no Secret", async () => {
+    const [, values] = /^```yaml\n(backup:.*?)^```/ms.exec(textOf("docs/kubernetes.md"));
+    const { backup } = parse(values);
+    const { all, of } = await render(`--set-json=backup=${JSON.stringify(backup)}`, "--set=init.from=s3://b");
+    for (const { spec } of [of("Deployment"), all.find(({ metadata }) => metadata.name.includes("-init-"))]) {
+      const name = spec.template.spec.serviceAccountName;
+      const account = all.find(({ kind, metadata }) => kind === "ServiceAccount" && metadata.name === name);
+      expect(account.metadata.annotations).toEqual(backup.serviceAccount.annotations);
+    }
+    const earlier = await render(
+      "--set=backup.target=s3://b,backup.secret=s,backup.serviceAccount=null,init.from=s3://a",
+    );
+    expect(earlier.of("Deployment").spec.template.spec).not.toHaveProperty("serviceAccountName");
   });
 
   test("the chart renders the same objects each time, and none is a Secret", async () => {

@@ -26,6 +26,13 @@ readinessProbe:
     {{- $address = regexReplaceAll "^[^=]*=(?:http://)?(.*):([0-9]+)(?:/.*)?$" . "${1} ${2}" | splitList " " }}
   {{- end }}
 {{- end }}
+{{- $account := .Values.backup.serviceAccount | default dict }}
+{{- if $account.create }}
+apiVersion: v1
+kind: ServiceAccount
+metadata: {{ include "quorate.metadata" (list . "-backup" (dict "annotations" $account.annotations)) }}
+---
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata: {{ include "quorate.metadata" (list . "-backup") }}
@@ -38,6 +45,9 @@ spec:
   template:
     metadata: {{ include "quorate.marks" (list . "-backup") }}
     spec:
+      {{- if $account.create }}
+      serviceAccountName: {{ include "quorate.name" . }}-backup
+      {{- end }}
       automountServiceAccountToken: false
       {{- include "quorate.tool" (list . .Values.backup.target $command (include "quorate.backup.probe" $address)) | nindent 6 }}
 ---

@@ -42,8 +42,11 @@
   {{- if ne (or (hasPrefix "/" .backup.target) (hasPrefix "/" .init.from)) (ne .backup.claim "") }}
     {{- fail "backup.claim and a path below /backup in backup.target or init.from need each other" }}
   {{- end }}
-  {{- if and (or (hasPrefix "s3:" .backup.target) (hasPrefix "s3:" .init.from)) (not .backup.secret) }}
-    {{- fail "S3 needs backup.secret, with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" }}
+  {{- if and (or (hasPrefix "s3:" .backup.target) (hasPrefix "s3:" .init.from)) (not .backup.secret) (not (.backup.serviceAccount).create) }}
+    {{- fail "S3 needs backup.secret, with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or backup.serviceAccount.create for a role" }}
+  {{- end }}
+  {{- if and (.backup.serviceAccount).annotations (not (.backup.serviceAccount).create) }}
+    {{- fail "backup.serviceAccount.annotations has no effect without backup.serviceAccount.create" }}
   {{- end }}
   {{- if and (not .backup.target) (or .backup.extraArgs (and .backup.secret (not .init.from))) }}
     {{- fail "backup.extraArgs and backup.secret have no effect without backup.target" }}

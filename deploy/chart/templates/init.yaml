@@ -39,7 +39,8 @@ template:
 {{- end }}
 
 {{- with include "quorate.init.name" . }}
-{{ include "quorate.account" (dict "metadata" (include "quorate.metadata" (list $ "-init")) "rules" (include "quorate.init.rules" $)) }}
+{{- $role := dict "annotations" (and $.Values.init.from ($.Values.backup.serviceAccount).annotations) }}
+{{ include "quorate.account" (dict "metadata" (include "quorate.metadata" (list $ "-init" $role)) "rules" (include "quorate.init.rules" $)) }}
 ---
 apiVersion: batch/v1
 kind: Job
