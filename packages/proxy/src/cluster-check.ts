@@ -31,3 +31,16 @@ export function keepChecking(context: ProxyContext, lastAdvice = ""): void {
     },
   );
 }
+
+/** For a proxy that has a certificate for the cluster, and asks its own clients for none. Only users can then keep strangers out. */
+export function warnUnlessUsers({ client, logger }: ProxyContext): void {
+  const warn = (): void =>
+    logger.log("warn", "while authentication is off, anonymous clients of this proxy can read and change all data", {
+      advice:
+        "require their certificates with --cert-file, --key-file and --trusted-ca-file, or turn authentication on",
+    });
+  client.auth.status({ timeoutMs: intervalMs }).then(
+    ({ enabled }) => enabled || warn(),
+    (error: unknown) => userAdvice(error) ?? warn(),
+  );
+}

@@ -15,7 +15,7 @@ import { GrpcServer, type GrpcServerObserver, type KeepaliveOptions } from "@quo
 import { ConnectionBudget, HttpConnections, oneByOne, Port, TlsGate, type TlsPolicy } from "@quorate/platform";
 import { createServer, type Server } from "node:http";
 import type { Socket } from "node:net";
-import { keepChecking } from "./cluster-check.ts";
+import { keepChecking, warnUnlessUsers } from "./cluster-check.ts";
 import { registerCluster } from "./cluster.ts";
 import { type ProxyContext, proxyRefusals, proxyRoutes } from "./context.ts";
 import { addressText, parseAddress } from "./addresses/address.ts";
@@ -201,10 +201,10 @@ class GrpcProxy {
 
   /** @throws GatewayError if an address is not available. */
   async open(): Promise<void> {
-    const { listenAddress, metrics, syncIntervalMs } = this.#settings;
+    const { listenAddress, metrics, syncIntervalMs, tls, clientTls } = this.#settings;
     const { logger } = this.#ports;
     const serve = (socket: Socket): void => this.#grpc.attach(socket);
-    await this.#listen(listenAddress, serve, this.#settings.clientTls !== undefined, ["h2", "http/1.1"]);
+    await this.#listen(listenAddress, serve, clientTls !== undefined, ["h2", "http/1.1"]);
     logger.log("info", "listening for gRPC proxy client requests", { address: listenAddress });
     if (metrics !== undefined) {
       const serveHttp = (socket: Socket): void => void this.#http.emit("connection", socket);
@@ -215,6 +215,7 @@ class GrpcProxy {
     this.#leasing?.start();
     if (syncIntervalMs > 0) this.#syncLater();
     keepChecking(this.#context);
+    if (tls?.cert !== undefined && clientTls?.requireClientCertificate !== true) warnUnlessUsers(this.#context);
     logger.log("info", "started gRPC proxy", { address: listenAddress });
   }
 

@@ -7,6 +7,7 @@ import { connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { Client, prefixEnd, Session } from "@quorate/client";
 import { afterAll, expect, test } from "vitest";
+import { KeyCluster } from "../../e2e/support/key-cluster.ts";
 import {
   freePorts,
   ownBinary,
@@ -125,7 +126,9 @@ test.skipIf(!haveCtl)("clients of two proxies keep working while members and pro
     }
     return own;
   };
-  const [start = "", startSecond = "", check = ""] = blocks;
+  const [, start = "", startSecond = "", check = ""] = blocks.map((block) =>
+    block.replaceAll(/--[\w-]+[= ](proxy-tls|app-credentials)\S*/g, "").replaceAll("https:", "http:"),
+  );
   const proxies: Program[] = [];
   for (const block of [start, startSecond]) {
     const [command, ...args] = translate(block).replaceAll("\\\n", " ").trim().split(/\s+/);
@@ -162,4 +165,39 @@ test.skipIf(!haveCtl)("clients of two proxies keep working while members and pro
   expect(load.seen).toEqual([...new Set(load.seen)].sort((a, b) => a - b));
   const seen = new Set(load.seen);
   expect(load.written.filter((revision) => !seen.has(revision))).toEqual([]);
+});
+
+test("with a cluster key, the documented proxy refuses strangers, and an open one warns", {
+  timeout: 180_000,
+}, async () => {
+  const cluster = await KeyCluster.found(scope, ["quorate"]);
+  const member = new URL(cluster.servers.members[0].clientUrl).host;
+  const [guarded, open, health] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const [issue, start, , check] = blocks.map((block) =>
+    block.replaceAll(/10\.0\.0\.1\d:2379/g, guarded).replaceAll(/10\.0\.0\.\d:2379/g, member),
+  );
+  const startProxy = async (line: string): Promise<Program> => {
+    const script = `cd "$1"; ${line.replace("quorate", 'exec "$0"')}`;
+    const proxy = scope.spawn({
+      name: "proxy",
+      command: "sh",
+      args: ["-c", script, ownBinary("quorate"), cluster.folder],
+    });
+    await proxy.waitForOutput(/started gRPC proxy/);
+    return proxy;
+  };
+  await cluster.run(issue);
+  const proxy = await startProxy(`${start.trim()} --metrics-addr=http://${health}`);
+  expect(await cluster.run(`unset ETCDCTL_ENDPOINTS; curl --fail http://${health}/proxy/health; ${check}`)).toMatch(
+    /OK\n$/,
+  );
+  const get = (address: string, flags = "") =>
+    cluster.attempt(`ETCDCTL_ENDPOINTS=${address} ETCDCTL_COMMAND_TIMEOUT=3s quoratectl get greeting ${flags}`);
+  const strangers = await Promise.all([get(guarded), get(guarded, "--cacert=proxy-tls/ca.pem")]);
+  expect(strangers.map(({ stdout }) => stdout)).toEqual(["", ""]);
+  expect(proxy.output).not.toContain("anonymous clients");
+
+  const line = `quorate grpc-proxy start --credentials=app-credentials --listen-addr=${open} --endpoints=${member}`;
+  await (await startProxy(line)).waitForOutput(/anonymous clients/);
+  expect((await get(open)).stdout).toBe("greeting\nhello\n");
 });
