@@ -54,6 +54,18 @@ describe.skipIf(process.platform === "win32")("the cluster key", { timeout: 240_
     }
   });
 
+  test("the commands read certificates, the key and a snapshot from pipes", async () => {
+    const piped = (line: string) => cluster.run(`bash -c '${line.replaceAll(/@(\S+)/g, "<(cat $1)")}' 2>&1`);
+    expect(await piped("quoratectl --cacert @job/ca.pem --cert @job/cert.pem --key @job/key.pem put job/k 1")).toBe(
+      "OK\n",
+    );
+    expect(await piped("quoratectl --cluster-key @cluster.pem doctor")).toContain("Nothing needs action");
+    await cluster.run(`${root} snapshot save saved.db`);
+    expect(await piped("quorateutl snapshot status @saved.db")).toContain(
+      await cluster.run("quorateutl snapshot status saved.db"),
+    );
+  });
+
   test("a revocation closes an open watch, and doctor names the members that lack it", async () => {
     const args = [
       `--endpoints=${secured(m1.clientUrl)}`,

@@ -1,7 +1,6 @@
 import { errorText } from "@quorate/base";
-import { readFileSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
-import { NodeDisk } from "@quorate/platform";
+import { NodeDisk, readBytes } from "@quorate/platform";
 import type { Connect } from "@quorate/client";
 import { bytesToText } from "./byte-text.ts";
 import { fileOutput } from "./file-output.ts";
@@ -18,7 +17,7 @@ export function systemText(operation: string, path: string, error: unknown): str
 /** Reads a file. The error has the operating system's text. */
 export function readFileOrThrow(path: string): Uint8Array {
   try {
-    return readFileSync(path);
+    return readBytes(path);
   } catch (error) {
     throw new Error(systemText("open", path, error), { cause: error });
   }

@@ -12,9 +12,23 @@ import {
   writeSync,
 } from "node:fs";
 
-/** Reads a file. @throws the system's error. */
+/** A second read of a pipe would be empty, or would wait for ever. */
+const pipes: Map<string, Buffer> = new Map();
+
+/** Reads a file. A pipe is read once, and then gives the same bytes. @throws the system's error. */
 export function readBytes(path: string): Buffer {
-  return readFileSync(path);
+  const bytes = pipes.get(path) ?? readFileSync(path);
+  if (isPipe(path)) pipes.set(path, bytes);
+  return bytes;
+}
+
+/** False also if the path cannot be examined. */
+export function isPipe(path: string): boolean {
+  try {
+    return statSync(path).isFIFO();
+  } catch {
+    return false;
+  }
 }
 
 /** Returns the time of the last change in milliseconds since 1970. @throws the system's error. */
@@ -41,6 +55,7 @@ export function replaceFile(
   { keepsMode = true }: { readonly keepsMode?: boolean } = {},
 ): void {
   const old = statSync(path, { throwIfNoEntry: false });
+  if (old?.isFIFO() === true) throw new Error(`${path} is a pipe, so it cannot be changed; name the file itself`);
   const target = old === undefined ? path : realpathSync(path);
   const draft = `${target}.${process.pid}.new`;
   writeFileSync(draft, text, { mode, flush: true });

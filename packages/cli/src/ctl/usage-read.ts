@@ -3,6 +3,7 @@ import { BackendLockedError } from "@quorate/backend";
 import { CorruptError, DiskError } from "@quorate/base";
 import { type DatabaseUsage, NoUsageError, type UsageQuery, usageOfCluster, usageOfFile } from "@quorate/doctor";
 import { CommandError, Exit } from "../io.ts";
+import { withSeekable } from "../piped-database.ts";
 import { Progress } from "../progress.ts";
 import { requireFile } from "../utl/context.ts";
 import { type Context, toCommandError } from "./context.ts";
@@ -37,7 +38,9 @@ export async function readUsage(c: Context, { file, timeoutMs, ...query }: Reque
   const { signal, release } = endOf(c, timeoutMs);
   const options = { ...query, disk, signal, onReceived: progress.show.bind(progress) };
   try {
-    return await (typeof source === "string" ? usageOfFile(source, options) : usageOfCluster(source, options));
+    return await (typeof source === "string"
+      ? withSeekable(c.io, source, (path) => usageOfFile(path, options))
+      : usageOfCluster(source, options));
   } catch (error) {
     throw toUsageError(error, signal);
   } finally {

@@ -4,6 +4,7 @@ import { LifecycleError } from "@quorate/member";
 import { withWholePeers } from "@quorate/server/start";
 import { CommandError, Exit, type Io } from "../io.ts";
 import { nodeIo } from "../node-io.ts";
+import { withPipedFlag } from "../piped-database.ts";
 import { type Command, runTool, type Tool } from "../tool.ts";
 import { accessOptions, contextOf, type LifecycleContext } from "./context.ts";
 import { init } from "./init.ts";
@@ -28,7 +29,7 @@ export function runLifecycle(args: readonly string[]): Promise<number> {
     name: "quorate",
     summary: "Founds or recovers a cluster.",
     note: "",
-    commands: [init, recover].map(explained),
+    commands: [withPipedFlag("from", init), recover].map(explained),
     options: accessOptions,
     prepare: (io, options, [word]) => {
       if (word === undefined) return contextOf(io, options);

@@ -44,7 +44,7 @@ async function whileLocked(
   path: string,
   change: () => Promise<string> | string,
 ): Promise<string> {
-  if (disk.info(path) === undefined) return await change();
+  if (disk.info(path)?.kind !== "file") return await change();
   const folder = dirname(realpathSync(path));
   for (let attempt = 0; attempt < lockAttemptsMax; attempt++, await sleep(100)) {
     const lock = await disk.lockDirectory(folder);

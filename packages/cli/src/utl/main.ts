@@ -2,6 +2,7 @@
 import type { Disk } from "@quorate/base";
 import { completionCommand } from "../completion.ts";
 import { Exit, type Io } from "../io.ts";
+import { withPipedArgument } from "../piped-database.ts";
 import { runTool, type Tool, warnOfSplitList } from "../tool.ts";
 import { etcdVersion, etcdVersionLine, quorateVersion } from "../version.ts";
 import { clusterKeyCommands } from "./cluster-key-commands.ts";
@@ -29,8 +30,8 @@ export function runUtl(args: readonly string[], io: Io, disk: Disk): Promise<num
     summary: "Reads and checks the files of a stopped member.",
     note: "",
     commands: [
-      ...snapshotCommands,
-      ...restoreCommands,
+      ...snapshotCommands.map(withPipedArgument),
+      ...restoreCommands.map(withPipedArgument),
       ...offlineCommands,
       ...walCommands,
       ...clusterKeyCommands,

@@ -1,5 +1,6 @@
 /** The commands `doctor`, `salvage`, `hashkv`, `defrag` and `migrate`. Their work is in other files, so that other commands start faster. */
 import type { Option } from "../pflag.ts";
+import { withPipedArgument, withPipedFlag } from "../piped-database.ts";
 import type { UtlCommand } from "./context.ts";
 
 const dataDir: Option = {
@@ -20,7 +21,7 @@ export const offlineCommands: readonly UtlCommand[] = [
     options: [{ name: "wal-dir", kind: "string", fallback: "", help: "Separate directory of the log" }],
     run: async (c) => await (await import("./doctor.ts")).runDoctor(c),
   },
-  {
+  withPipedFlag("database", {
     path: ["salvage"],
     usage: "<new-backup>",
     help: "Makes a backup from the database and the log of a member that cannot start; changes neither",
@@ -39,14 +40,14 @@ export const offlineCommands: readonly UtlCommand[] = [
       },
     ],
     run: async (c) => await (await import("./offline.ts")).runSalvage(c),
-  },
-  {
+  }),
+  withPipedArgument({
     path: ["hashkv"],
     usage: "<filename>",
     help: "Prints the hash of all keys in a database or a snapshot, without changing it",
     options: [{ name: "rev", kind: "int", fallback: "0", help: "Newest revision to hash; 0: the newest in the file" }],
     run: async (c) => await (await import("./offline.ts")).runHashKv(c),
-  },
+  }),
   {
     path: ["defrag"],
     usage: "",

@@ -1,7 +1,8 @@
 import { constants } from "node:crypto";
-import { readFileSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import { errorText } from "@quorate/base";
+import { readBytes } from "../small-files.ts";
 import { keyPairProblem, parseCertificates, pemText } from "./pem.ts";
 import type { CertificateInUse, TlsMaterial, TlsVersions } from "./policy.ts";
 import { revokedSerials, type SerialNumbers } from "./revocation-list.ts";
@@ -60,7 +61,7 @@ export function stampOf(path: string): string {
 /** Reads a file. @throws Error that names it. */
 function read(path: string): Buffer {
   try {
-    return readFileSync(path);
+    return readBytes(path);
   } catch (cause) {
     throw new Error(`open ${path}: ${(cause as NodeJS.ErrnoException).code ?? String(cause)}`, { cause });
   }

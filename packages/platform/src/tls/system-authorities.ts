@@ -1,4 +1,5 @@
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
+import { readBytes } from "../small-files.ts";
 
 /** Files with the certificate authorities of the operating system. Go uses the same list. */
 const systemAuthorityFiles = [
@@ -25,5 +26,5 @@ export function readSystemAuthorities(): string | undefined {
   const path = systemAuthorities();
   if (path === undefined) return undefined;
   const more = process.env["NODE_EXTRA_CA_CERTS"] ?? "";
-  return [path, more].map((file) => (existsSync(file) ? readFileSync(file, "utf8") : "")).join("\n");
+  return [path, more].map((file) => (existsSync(file) ? readBytes(file).toString() : "")).join("\n");
 }

@@ -1,0 +1,21 @@
+import { createReadStream, createWriteStream } from "node:fs";
+import { pipeline } from "node:stream/promises";
+import { BackupError, withScratchFile } from "@quorate/backup";
+import { errorText } from "@quorate/base";
+import { CommandError, Exit, type Io } from "../io.ts";
+
+/** Calls `use` with a temporary file that has the content of a pipe. */
+export async function withCopy<Result>(io: Io, path: string, use: (path: string) => Promise<Result>): Promise<Result> {
+  try {
+    return await withScratchFile(async (copy) => {
+      // Errors and printed commands name the copy.
+      io.err(`Reading the pipe ${path} through the temporary file ${copy}.\n`);
+      await pipeline(createReadStream(path), createWriteStream(copy)).catch((error: unknown) => {
+        throw new CommandError(Exit.error, `cannot copy ${path} into TMPDIR: ${errorText(error)}`);
+      });
+      return await use(copy);
+    });
+  } catch (error) {
+    throw error instanceof BackupError ? new CommandError(Exit.error, error.message, error.advice) : error;
+  }
+}

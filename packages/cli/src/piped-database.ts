@@ -1,0 +1,40 @@
+/** A database is read at many positions, so one from a pipe passes a temporary file. */
+import { isPipe } from "@quorate/platform/small-files";
+import type { Io } from "./io.ts";
+import type { Options } from "./pflag.ts";
+import type { Command } from "./tool.ts";
+
+/** Calls `use` with `path`, or with a copy if it is a pipe. */
+export async function withSeekable<Result>(
+  io: Io,
+  path: string,
+  use: (path: string) => Promise<Result>,
+): Promise<Result> {
+  if (!isPipe(path)) return await use(path);
+  return await (await import("./backup/pipe-copy.ts")).withCopy(io, path, use);
+}
+
+/** Lets a command take a pipe as its first argument. */
+export const withPipedArgument = <C extends { io: Io; args: readonly string[] }>(command: Command<C>): Command<C> => ({
+  ...command,
+  run: (c) => {
+    const [first, ...rest] = c.args;
+    return first === undefined
+      ? command.run(c)
+      : withSeekable(c.io, first, (path) => command.run({ ...c, args: [path, ...rest] }));
+  },
+});
+
+/** Lets a command take a pipe in a flag. */
+export const withPipedFlag = <C extends { io: Io; options: Options }>(
+  flag: string,
+  command: Command<C>,
+): Command<C> => ({
+  ...command,
+  run: (c) =>
+    withSeekable(c.io, c.options.string(flag), (path) => {
+      const option = c.options.find(flag);
+      if (option !== undefined && path !== c.options.string(flag)) c.options.set(option, path);
+      return command.run(c);
+    }),
+});
