@@ -107,7 +107,8 @@ export class WaitingMachine implements WaitingHost {
 
   /** Returns why the cluster version is unknown, if it is. @throws BootError if it is too new. */
   async checkVersion(members: readonly RemoteMember[]): Promise<string | undefined> {
-    const started = members.filter(({ name }) => name !== "");
+    const isOwn = (url: string): boolean => this.#options.advertisePeerUrls.includes(url);
+    const started = members.filter(({ name, peerUrls }) => name !== "" && !peerUrls.some(isOwn));
     if (await hasClusterVersion(this.#options, this.#ports, started)) return undefined;
     const urls = started.flatMap(({ peerUrls }) => peerUrls).join(", ");
     return `No member has told the cluster version at ${urls}. Check that this machine reaches these URLs, and its TLS flags for peers.`;
