@@ -71,7 +71,7 @@ export class Shipper {
     metrics.waiting_bytes -= bytes;
     metrics.revision = piece.last;
     this.#merger.add(events, piece.path);
-    if (piece.isEncrypted) await this.#extendSample(revisions);
+    if (target.recipients.length > 0) await this.#extendSample(revisions);
   }
 
   async #extendSample(revisions: readonly Recorded[]): Promise<void> {
