@@ -34,7 +34,6 @@ const peers = [
     package: `go.etcd.io/etcd/v3/tools/${tool}`,
     of: "go.etcd.io/etcd/v3",
   })),
-  { name: "txn-load", module: "etcd-tools", package: ".", of: "go.etcd.io/etcd/v3" },
   ...["watch-client", "lock-client"].map((name) => ({
     name,
     module: name,

@@ -7,7 +7,7 @@ tool (
 	go.etcd.io/etcd/v3/tools/etcd-dump-logs
 )
 
-require go.etcd.io/etcd/client/v3 v3.6.14
+require go.etcd.io/etcd/client/v3 v3.6.14 // indirect
 
 require (
 	github.com/VividCortex/ewma v1.2.0 // indirect
