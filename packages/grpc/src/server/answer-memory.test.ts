@@ -68,6 +68,19 @@ describe("answers that clients do not read", () => {
     }
   });
 
+  test("a client that reads many responses over one slow connection loses none", () => {
+    const { setup } = largeSetup(400 * kib);
+    setup.server.unary("/test.Huge/Get", (call) => call.respond(new Uint8Array(200 * kib), true));
+    const peer = setup.open([Setting.initialWindowSize, 2 ** 20]);
+    for (let i = 0; i < 30; i++) peer.send(peer.unary(2 * i + 1, "/test.Huge/Get", hello));
+    for (let second = 0; second < 31; second++) {
+      peer.send(frame(FrameType.windowUpdate, 0, 0, uint32(200 * kib)));
+      setup.clock.advanceSync(1_000);
+      expect(resets(peer)).toEqual([]);
+    }
+    expect([setup.server.answers.unreadBytes, peer.socket.destroyed]).toEqual([0, false]);
+  });
+
   test("many small responses that a client does not read are limited too, and its connection ends", () => {
     const { setup, dropped } = largeSetup(400 * kib);
     setup.server.unary("/test.Small/Get", (call) => call.respond(new Uint8Array(60 * kib)));

@@ -221,7 +221,7 @@ export class GrpcServer implements PrefaceOutcome {
   }
 
   #dropStalledAnswers(): void {
-    const stalled = this.#slowReaders.streams(this.answers.unreadBytes, () => this.#streams());
+    const stalled = this.#slowReaders.streams(this.answers.unreadBytes, this.#sessions);
     for (const stream of stalled) {
       const { id, pendingBytes } = stream;
       const session = stream.session as ServerSession;

@@ -18,6 +18,7 @@ const speedChecksMax = 30;
 
 /** A connection, as far as this file needs it. */
 export interface ReadingClient {
+  readonly streams: { values(): Iterable<Http2Stream> };
   /** Bytes of all its responses that are not sent yet. */
   readonly waitingBytes: number;
   /** Number of bytes that the kernel has accepted so far. */
@@ -27,7 +28,14 @@ export interface ReadingClient {
 /** Unsent bytes of a stream, and the number of checks in which the client has read too little. */
 interface WatchedStream {
   pendingBytes: number;
+  /** `ReadingClient.sentBytes` at the same check. */
+  readonly sentBytes: number;
   checks: number;
+}
+
+/** A queued stream has an open window. It only waits for its share of the connection, so the progress of that counts. */
+function hasProgressed({ pendingBytes, queued }: Http2Stream, sentBytes: number, last: WatchedStream): boolean {
+  return last.pendingBytes - pendingBytes >= readBytesMin || (queued && sentBytes - last.sentBytes >= readBytesMin);
 }
 
 interface WatchedClient {
@@ -60,24 +68,26 @@ export class SlowReaders {
    * Returns the streams whose clients do not read. Call this once per second.
    *
    * @param unreadBytes the unread responses of all streams.
-   * @param streams all streams of the server.
+   * @param clients all connections of the server.
    */
-  streams(unreadBytes: number, streams: () => Iterable<Http2Stream>): Http2Stream[] {
+  streams(unreadBytes: number, clients: Iterable<ReadingClient>): Http2Stream[] {
     const before = this.#streams;
     this.#streams = new Map();
     const stalled: Http2Stream[] = [];
     if (unreadBytes < this.#bytesMax) return stalled;
-    for (const stream of streams()) {
-      const { pendingBytes } = stream;
-      if (pendingBytes <= smallAnswerBytes) continue;
-      const last = before.get(stream);
-      if (last === undefined || last.pendingBytes - pendingBytes >= readBytesMin) {
-        this.#streams.set(stream, { pendingBytes, checks: 0 });
-        continue;
+    for (const { streams, sentBytes } of clients) {
+      for (const stream of streams.values()) {
+        const { pendingBytes } = stream;
+        if (pendingBytes <= smallAnswerBytes) continue;
+        const last = before.get(stream);
+        if (last === undefined || hasProgressed(stream, sentBytes, last)) {
+          this.#streams.set(stream, { pendingBytes, sentBytes, checks: 0 });
+          continue;
+        }
+        last.checks += 1;
+        if (last.checks < checksMax) this.#streams.set(stream, last);
+        else stalled.push(stream);
       }
-      last.checks += 1;
-      if (last.checks < checksMax) this.#streams.set(stream, last);
-      else stalled.push(stream);
     }
     return stalled;
   }

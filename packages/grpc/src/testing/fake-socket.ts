@@ -7,6 +7,7 @@ export class FakeSocket extends EventEmitter {
   #corked: Uint8Array[] | undefined = undefined;
   /** Bytes that the peer has not read yet. They accumulate only while `stalled`. */
   writableLength = 0;
+  bytesWritten = 0;
   /** If true, the peer reads nothing. */
   stalled = false;
   destroyed = false;
@@ -30,6 +31,7 @@ export class FakeSocket extends EventEmitter {
     const copy = Uint8Array.from(bytes);
     if (this.#corked !== undefined) this.#corked.push(copy);
     else this.writes.push([copy]);
+    this.bytesWritten += bytes.length;
     if (this.stalled) this.writableLength += bytes.length;
     return this.writableLength < 16_384;
   }
