@@ -3,6 +3,7 @@ import { VirtualClock } from "@quorate/base/testing";
 import { once } from "node:events";
 import { connect, createServer, type Server, Socket } from "node:net";
 import { afterEach, expect, test, vi } from "vitest";
+import { freePort } from "../../../../tests/support/ports.ts";
 import type { GivenEndpoint } from "../addresses/address.ts";
 import { dial as dialAddress, type StartConnection } from "./dial.ts";
 import { Gateway } from "./gateway.ts";
@@ -48,14 +49,6 @@ async function serve(onSocket: (socket: Socket) => void, port = 0): Promise<{ se
   server.listen(port, host);
   await once(server, "listening");
   return { server, port: (server.address() as { port: number }).port };
-}
-
-/** Returns a port on which no server listens. */
-async function closedPort(): Promise<number> {
-  const { server, port } = await serve(() => undefined);
-  server.close();
-  await once(server, "close");
-  return port;
 }
 
 async function openGateway(ports: readonly number[], start?: StartConnection) {
@@ -116,7 +109,7 @@ test("the gateway resets the client if the server resets its connection", async 
 });
 
 test("a connection uses the next endpoint if one refuses it", async () => {
-  const refusing = await closedPort();
+  const refusing = await freePort();
   const { port } = await serve((socket) => void socket.end("b"));
   const { dial, logger, losses } = await openGateway([refusing, port]);
   expect(await nameFrom(dial())).toBe("b");
@@ -128,7 +121,7 @@ test("a connection uses the next endpoint if one refuses it", async () => {
 });
 
 test("the gateway closes a connection if no endpoint works, and uses an endpoint again as soon as it works", async () => {
-  const port = await closedPort();
+  const port = await freePort();
   const { dial, logger } = await openGateway([port]);
   expect(await nameFrom(dial())).toBe("");
   await serve((socket) => void socket.end("back"), port);
@@ -137,7 +130,7 @@ test("the gateway closes a connection if no endpoint works, and uses an endpoint
 });
 
 test("inactive endpoints are dialled again after each retry delay", async () => {
-  const port = await closedPort();
+  const port = await freePort();
   const { clock, dial, logger } = await openGateway([port]);
   await nameFrom(dial());
   const stillInactive = logger.next("failed to activate endpoint (stay inactive for another interval)");
@@ -280,7 +273,7 @@ test.each(["connect", "error"])(
 test("a gateway that closes ends its connections on both sides, its timer and its port", async () => {
   const ended = vi.fn();
   const { port } = await serve((socket) => void socket.on("end", ended).resume().write("x"));
-  const { gateway, clock, dial, logger } = await openGateway([await closedPort(), port]);
+  const { gateway, clock, dial, logger } = await openGateway([await freePort(), port]);
   const client = dial();
   await once(client, "data");
   gateway.close();
@@ -295,7 +288,7 @@ test("a gateway that closes ends its connections on both sides, its timer and it
 test("a retry delay above the limit of Node's timers becomes this limit", async () => {
   const clock = new VirtualClock();
   const timers = vi.spyOn(clock, "startTimer");
-  const endpoints = [{ host, port: await closedPort(), priority: 0, weight: 0 }];
+  const endpoints = [{ host, port: await freePort(), priority: 0, weight: 0 }];
   const gateway = new Gateway({
     endpoints,
     retryDelayMs: 2 ** 40,
