@@ -12,8 +12,8 @@ import { fileURLToPath } from "node:url";
  * @param {"quorate" | "quoratectl" | "quorateutl"} name
  */
 export async function launch(name) {
-  // Only the major version counts, because an upgrade must not stop a member that runs on an earlier Node 20.
-  if (Number.parseInt(process.versions.node, 10) < 20) {
+  // The bundles need this function. Node 20.16 to 20.18 have it too, and an upgrade must not stop a member there.
+  if (process.getBuiltinModule === undefined) {
     process.stderr.write(`Quorate needs Node 20.19 or later, but this is Node ${process.versions.node}.\n`);
     process.exit(1);
   }
