@@ -18,4 +18,4 @@ export * from "./tls/index.ts";
 export { LogOutputs, type LogStyle, ZapLogger } from "./zap-logger.ts";
 export * from "./memory-limit.ts";
 export type { Rotation } from "./rotating-file.ts";
-export { delayV8Settings, tuneV8 } from "./v8-settings.ts";
+export { delayV8Settings, limitYoungGeneration, tuneV8 } from "./v8-settings.ts";

@@ -1,6 +1,6 @@
 /**
- * Settings of V8 for a process that only runs a member. V8 reads these each time it needs them. Most others cannot
- * change once it runs, and some then crash it.
+ * Settings of V8 for a process that only runs a member or a backup agent. V8 reads these each time it needs them. Most
+ * others cannot change once it runs, and some then crash it.
  */
 import { setFlagsFromString } from "node:v8";
 
@@ -37,4 +37,9 @@ export function delayV8Settings(ms: number, before: () => void): void {
     for (const setting of delayed ?? []) setFlagsFromString(setting);
     delayed = undefined;
   }, ms).unref();
+}
+
+/** Keeps the young generation at its present size. On a large machine, Node 24 lets it grow to over 100 MB. */
+export function limitYoungGeneration(): void {
+  setFlagsFromString("--semi-space-growth-factor=1");
 }

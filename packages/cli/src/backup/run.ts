@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import { AgentClock, metricsText, newMetrics, openTarget, periodMs, runAgent } from "@quorate/backup";
 import { errorText, hexId, listenHost, type Logger, parseHexId } from "@quorate/base";
 import { Client } from "@quorate/client";
-import { NodeClock } from "@quorate/platform";
+import { limitYoungGeneration, NodeClock } from "@quorate/platform";
 import type { Context } from "../ctl/context.ts";
 import { CommandError, Exit } from "../io.ts";
 import { consoleLogger } from "../utl/console-logger.ts";
@@ -78,6 +78,7 @@ export async function run(c: Context): Promise<number> {
       new Client({ responseBytesMax, ...(await c.callerOptions()), followMembers: true, namesLastError: true }),
     ),
   };
+  limitYoungGeneration();
   await serveMetrics(c, () => metricsText(metrics));
   const lines = consoleLogger(c.io);
   await withWork(c.io, async (work, endLine) => {
