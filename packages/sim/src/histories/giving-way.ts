@@ -24,6 +24,18 @@ function rivalsOf(node: SimNode, nodes: readonly SimNode[]): SimNode[] {
   );
 }
 
+/** Whether the member has no writes, and another cluster has run a member with its name and URL, but another ID. */
+function isClaimedByName({ clusterId, machine, options }: Member, { member: rival }: SimNode): boolean {
+  if (rival === undefined || rival.clusterId === clusterId || machine.store.revision > 1) return false;
+  const started = rival.machine.membership.list().filter(({ clientUrls }) => clientUrls.length > 0);
+  return started.some(
+    ({ id, name, peerUrls }) =>
+      machine.membership.get(id) === undefined &&
+      name === options.name &&
+      peerUrls.some((url) => options.advertisePeerUrls.includes(url)),
+  );
+}
+
 /** Whether faults have given the member a reason to stay out of its cluster. */
 function mayGiveWay(node: SimNode, member: Member, nodes: readonly SimNode[], network: Network): boolean {
   const { data } = node;
@@ -33,6 +45,7 @@ function mayGiveWay(node: SimNode, member: Member, nodes: readonly SimNode[], ne
   const rivals = rivalsOf(node, nodes);
   if (rivals.length === 0) return data.rollback !== undefined && node.formerData.some((old) => isLaterDisk(old.data));
   if (data.owner?.isFirstOfId !== true || data.last?.origin.lossReason !== undefined) return true;
+  if (rivals.some((rival) => isClaimedByName(member, rival))) return true;
   const voters = member.machine.membership.list().filter(({ isLearner }) => !isLearner);
   const lost = voters.filter(({ id, peerUrls }) =>
     rivals.some((rival) => rival.data.owner?.id === id || network.hostAt(peerUrls) === rival),
