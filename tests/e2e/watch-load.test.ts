@@ -30,6 +30,30 @@ async function openAt({ clientUrl }: ServerMember): Promise<number[]> {
   );
 }
 
+test("a member frees the watches of broken connections", async () => {
+  // Node 24 enlarges its young generation for many rounds, which would look like a leak.
+  const nodeOptions = program === "quorate" ? ["--max-semi-space-size=4"] : [];
+  const [member] = (await ServerCluster.start(scope, { program, members: 1, nodeOptions })).members;
+  const client = new KvClient(member.clientUrl);
+  scope.defer(() => client.close());
+  const memory: number[] = [];
+  const growth = memoryFromNow(member);
+  for (let round = 0; round < 8; round++) {
+    const watches = new ManyWatches(member.clientUrl, { connections: 50, streams: 100 });
+    await watches.watch(10_000, (i) => ({ key: bytes(`cut/${i % 100}`) }));
+    await client.put("cut/1", "v", 30_000);
+    await watches.received(100);
+    expect(await openAt(member)).toEqual([100, 10_000]);
+    watches.close();
+    await waitFor("the member to free the watches", async () => (await openAt(member)).every((count) => count === 0));
+    memory.push(growth());
+  }
+  // Later rounds can reuse the memory of the first ones.
+  expect((memory.at(-1) as number) - (memory[2] as number), `MiB after each round: ${memory.join(", ")}`).toBeLessThan(
+    30,
+  );
+});
+
 describe("a member with watches", () => {
   let member: ServerMember;
   let client: KvClient;
@@ -41,26 +65,6 @@ describe("a member with watches", () => {
     member = cluster.members[0] as ServerMember;
     client = new KvClient(member.clientUrl);
     scope.defer(() => client.close());
-  });
-
-  test("a member frees the watches of broken connections", async () => {
-    const memory: number[] = [];
-    const growth = memoryFromNow(member);
-    for (let round = 0; round < 8; round++) {
-      const watches = new ManyWatches(member.clientUrl, { connections: 50, streams: 100 });
-      await watches.watch(10_000, (i) => ({ key: bytes(`cut/${i % 100}`) }));
-      await put("cut/1", "v");
-      await watches.received(100);
-      expect(await openAt(member)).toEqual([100, 10_000]);
-      watches.close();
-      await waitFor("the member to free the watches", async () => (await openAt(member)).every((count) => count === 0));
-      memory.push(growth());
-    }
-    // Later rounds can reuse the memory of the first ones.
-    expect(
-      (memory.at(-1) as number) - (memory[2] as number),
-      `MiB after each round: ${memory.join(", ")}`,
-    ).toBeLessThan(30);
   });
 
   test("a member uses limited memory to send values of 1.4 MB to 500 watch streams", {
