@@ -14,7 +14,8 @@ test("the times in a piece never fall, also in a merged one, when the clock is s
     return { last: revisions.at(-1).revision, mark: noMark };
   };
   const signal = AbortSignal.abort();
-  const context = { target: { writeEvents }, metrics: newMetrics(), logger: silentLogger, signal, intervalMs: 1000 };
+  const target = { writeEvents, recipients: [] };
+  const context = { target, metrics: newMetrics(), logger: silentLogger, signal, intervalMs: 1000 };
   const shipper = new Shipper(context, "h", { last: 1, mark: noMark }, { of: async () => new Map() });
   for (const times of [[1], [2, 2, 9, 3, 4]]) {
     for (const atMs of times) shipper.add({ revision: shipper.received + 1, atMs, changes: encodeChanges(changes) });
