@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { scopeOfTest } from "../library/support.ts";
 import { buildRelease, hasRelease } from "../releases/program.ts";
-import { ownBinary, runProgram, scaled, ServerCluster } from "../support/index.ts";
+import { ownBinary, runProgram, scaled, ServerCluster, waitFor } from "../support/index.ts";
 
 test.for(scaled(["quorate"], ["quorate", "b8a1d962"]))(
   "a voter that has missed a joint change catches up from a leader of %s that it does not know",
@@ -27,6 +27,8 @@ test.for(scaled(["quorate"], ["quorate", "b8a1d962"]))(
     await m3.stop();
     m4.startJoining([m2.clientUrl], "--learner");
     await m4.process.waitForOutput(/ready to serve client requests/, 60_000);
+    const hasJoined = async () => (await ctl(m2, "member history")).includes("succeeded");
+    await waitFor("the end of the join", hasJoined, { timeoutMs: 60_000 });
     await ctl(m2, "member apply --promote m4 --remove m1 --yes");
     await ctl(m2, "put k v");
     await m2.kill();
