@@ -74,7 +74,7 @@ export async function clientUrlsOf(peers: NamedPeers, withLocal: boolean): Promi
   const local = withLocal ? members.filter(({ peerUrls }) => peerUrls.some(isOnThisMachine)) : [];
   const listed = peers.urls.map((url) => {
     const advertised = members.find(({ peerUrls }) => peerUrls.includes(url))?.clientUrls ?? [];
-    // The loopback URL of another machine would lead to whatever runs on this one.
+    // The loopback URL of another machine would lead to a process on this machine.
     const isHere = isLoopbackUrl(url) || isOnThisMachine(url);
     return advertised.find((one) => isHere || !isLoopbackUrl(one)) ?? defaultClientUrl(url);
   });
