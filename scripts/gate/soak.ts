@@ -132,7 +132,8 @@ export async function soak(checkout: Checkout, filters: readonly string[], optio
     renameSync(`${path}.new`, path);
   });
   const results = jobs.flatMap(({ name }) => progress.results[name] ?? []);
-  const [total, older] = [sumOf(results), results.filter((result) => result.commit !== commit).length];
+  const total = sumOf(results);
+  const older = results.filter((result) => result.commit !== commit).length;
   if (older > 0) console.log(`${older} of the results are from other commits; --new runs all jobs again`);
   if (left.length > 0)
     console.log(`unfinished: ${left.length} jobs are left; run it again, without --new, to continue`);

@@ -55,7 +55,8 @@ if (more.length > 0 || typed.startsWith("-")) fail("usage: npm run dist [-- FOLD
 if (process.platform === "win32") fail("The launchers of the archive need a POSIX shell. On Windows, use npm pack.");
 const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { version: string };
 const name = `quorate-${version}-${process.platform}-${process.arch}`;
-const [stage, archive] = [mkdtempSync(join(tmpdir(), "quorate-dist-")), resolve(typed, `${name}.tar.gz`)];
+const stage = mkdtempSync(join(tmpdir(), "quorate-dist-"));
+const archive = resolve(typed, `${name}.tar.gz`);
 process.once("exit", () => rmSync(stage, { recursive: true, force: true }));
 fill(join(stage, name), root);
 mkdirSync(dirname(archive), { recursive: true });

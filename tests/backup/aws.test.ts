@@ -6,7 +6,8 @@ import { ownBinary, type Program, Scope } from "../support/index.ts";
 import { canHaveOwnNetwork, type Machine, OwnNetwork } from "../support/own-network.ts";
 
 describe.runIf(canHaveOwnNetwork)("credentials of AWS", () => {
-  const [scope, url] = [new Scope(), "http://127.0.0.1:9000"];
+  const scope = new Scope();
+  const url = "http://127.0.0.1:9000";
   let machine: Machine;
   let mock: Program;
 

@@ -11,13 +11,15 @@ import { clientOf } from "../e2e/support/operations.ts";
 import { freePort, repositoryRoot, Scope, ServerCluster, waitFor } from "../support/index.ts";
 import { Operator, patient, put, revisionOf, runAgentHere } from "./support.ts";
 
-const [shared, scope] = [new Scope(), new Scope()];
+const shared = new Scope();
+const scope = new Scope();
 let endpoints: string[];
 let client: Client;
 
 beforeAll(async () => {
   const cluster = await ServerCluster.start(shared, { program: "quorate", members: 1 });
-  [endpoints, client] = [cluster.endpoints, clientOf(shared, cluster.members)];
+  endpoints = cluster.endpoints;
+  client = clientOf(shared, cluster.members);
 });
 afterEach(() => scope.close());
 afterAll(() => shared.close());
@@ -50,7 +52,8 @@ test.each([
 test("undo skips ended leases and a newer change, finishes the rest, and a second run shows what is left", async () => {
   const operator = new Operator(scope, endpoints);
   const range = { key: Buffer.from("u/"), rangeEnd: Buffer.from("u0") };
-  const [kept, ended] = [toLeaseId((await client.leaseGrant(600)).id), toLeaseId((await client.leaseGrant(600)).id)];
+  const kept = toLeaseId((await client.leaseGrant(600)).id);
+  const ended = toLeaseId((await client.leaseGrant(600)).id);
   await Promise.all(Array.from({ length: 200 }, (_, at) => put(client, `u/${100 + at}`)));
   await put(client, "u/kept", "v", kept);
   const past = await put(client, "u/ended", "v", ended);
@@ -101,7 +104,8 @@ test("undo finds a burst under several prefixes, and --deleted-only leaves all o
 test("undo skips a key whose lease ends after the preview", async () => {
   const range = { key: Buffer.from("l/"), rangeEnd: Buffer.from("l0") };
   const lease = toLeaseId((await client.leaseGrant(600)).id);
-  const [, past] = [await put(client, "l/a", "v", lease), await put(client, "l/b")];
+  await put(client, "l/a", "v", lease);
+  const past = await put(client, "l/b");
   expect((await planUndo(client, { ranges: [range], past })).transactions).toEqual([]);
   await client.deleteRange(range);
   const plan = await planUndo(client, { ranges: [range], past });
@@ -209,7 +213,8 @@ test("a target that is away costs bounded memory, shows in the metrics, and gets
 
 test("an agent with a password outlives its token, and verify finds a cluster with the same ID and other keys", async () => {
   const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1, flags: ["--bcrypt-cost=4"] });
-  const [[member], own] = [cluster.members, clientOf(scope, cluster.members)];
+  const [member] = cluster.members;
+  const own = clientOf(scope, cluster.members);
   await own.auth.userAdd("root", "secret");
   await own.auth.userGrantRole("root", "root");
   await own.auth.enable();

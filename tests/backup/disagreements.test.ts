@@ -62,7 +62,9 @@ test.each(["plain", "encrypted"])(
   slow,
   async (kind) => {
     const { member, client, operator } = await setUp();
-    const [identity, keyFile, copy] = [await generateIdentity(), join(scope.dir(), "key"), scope.dir()];
+    const identity = await generateIdentity();
+    const keyFile = join(scope.dir(), "key");
+    const copy = scope.dir();
     writeFileSync(keyFile, identity);
     for (const key of ["deleted", "overwritten", "disputed"]) await put(client, key, "old");
     await restart(member, client, () => cpSync(member.dataDir, copy, { recursive: true }));
@@ -297,7 +299,8 @@ test("after a second loss, the undo that was printed for the first one is refuse
 
 test("an agent fills the gap in a volume that is mounted after its start", slow, async () => {
   const { client, operator } = await setUp();
-  const [volume, hidden] = [scope.dir(), scope.dir()];
+  const volume = scope.dir();
+  const hidden = scope.dir();
   const before = await runAgentHere(scope, client, volume);
   await waitFor("a backup", () => before.metrics.complete_timestamp_seconds > 0, patient);
   await before.stop();

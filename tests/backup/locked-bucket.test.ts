@@ -33,7 +33,8 @@ test.runIf(process.platform === "linux")(
     const history = historyName(1, (await clientOf(scope, cluster.members).status()).header.clusterId.toString(16));
     const files = new Map([["quorate-backup.json", Buffer.from('{"format":1}')]]);
     const listing = (query: URLSearchParams): string => {
-      const [prefix, from] = [query.get("prefix"), Number(query.get("continuation-token"))];
+      const prefix = query.get("prefix");
+      const from = Number(query.get("continuation-token"));
       const own = [history, ...files.keys()].filter((key) => key.startsWith(prefix));
       const isLong = prefix === `${history}/`;
       const keys = isLong

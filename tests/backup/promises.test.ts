@@ -78,7 +78,8 @@ class Story {
 
   async write(count = 1 + this.random.below(3)): Promise<void> {
     for (let left = count; left > 0; left--) {
-      const [key, atMs] = [`k${this.counts.writes++}`, Date.now()];
+      const key = `k${this.counts.writes++}`;
+      const atMs = Date.now();
       this.ledger.push({ key, atMs, revision: await put(this.client, key) });
     }
   }
@@ -124,7 +125,8 @@ class Story {
 
   /** Ends all faults, and follows the advice of `verify` until it passes. */
   async heal(): Promise<void> {
-    [this.refusesSnapshots, this.wall.aheadMs] = [false, 0];
+    this.refusesSnapshots = false;
+    this.wall.aheadMs = 0;
     await this.startAgent();
     await this.write();
     for (const endMs = Date.now() + patient.timeoutMs; ; await pause(200)) {
@@ -146,7 +148,8 @@ class Story {
 
   /** The member starts with the files that it had a few writes ago, or with none. */
   async loseFiles(keepsOld: boolean, flags: string[] = []): Promise<void> {
-    const [{ member, client, random }, copy] = [this, scope.dir()];
+    const { member, client, random } = this;
+    const copy = scope.dir();
     if (keepsOld) await restart(member, client, () => cpSync(member.dataDir, copy, { recursive: true }));
     await this.heal();
     await this.write();

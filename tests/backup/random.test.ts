@@ -204,7 +204,8 @@ async function expectUsersAndLeases(story: Story, program: string): Promise<void
     const id = toLeaseId((await client.leaseGrant(seconds)).id);
     return [id, await put(client, `for ${seconds} s`, "v", id)];
   };
-  const [[long], [, revision]] = [await retried(() => putWith(777)), await retried(() => putWith(3))];
+  const [long] = await retried(() => putWith(777));
+  const [, revision] = await retried(() => putWith(3));
   await story.shipped();
   await operator.ctl(`backup export TARGET ${file} --to-revision ${revision} --history 2`);
   const copy = await ServerCluster.create(scope, { program, members: 1, flags: quickElections });

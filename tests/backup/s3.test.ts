@@ -16,7 +16,8 @@ import { clientOf } from "../e2e/support/operations.ts";
 import { freePorts, type Program, realBinary, runProgram, Scope, ServerCluster, waitFor } from "../support/index.ts";
 import { Operator, patient, put } from "./support.ts";
 
-const [rclone, age] = [realBinary("rclone"), realBinary("age")];
+const rclone = realBinary("rclone");
+const age = realBinary("age");
 const servesS3 = rclone !== undefined && spawnSync(rclone, ["serve", "s3", "--help"]).stdout.includes("--auth-key");
 
 describe.runIf(servesS3)("S3", () => {
@@ -24,7 +25,8 @@ describe.runIf(servesS3)("S3", () => {
   /** Each one answers the next request that matches. */
   const faults: [RegExp, (response: ServerResponse) => void][] = [];
   const seen: IncomingMessage[] = [];
-  let [dir, port] = ["", 0];
+  let dir = "";
+  let port = 0;
   let env: Record<string, string>;
   let server: Program;
 
@@ -48,7 +50,8 @@ describe.runIf(servesS3)("S3", () => {
 
   beforeAll(async () => {
     let front: number;
-    [dir, [port, front]] = [scope.dir("s3"), await freePorts(2)];
+    dir = scope.dir("s3");
+    [port, front] = await freePorts(2);
     mkdirSync(join(dir, "bucket/many"), { recursive: true });
     for (let at = 0; at < 1100; at++) writeFileSync(join(dir, `bucket/many/a&b ${at}`), "");
     await startServer();

@@ -87,7 +87,8 @@ export async function runAgentHere(
   wall = { aheadMs: 0 },
 ) {
   const target = typeof folder === "string" ? await openTarget(folder, {}) : folder;
-  const [ended, metrics] = [new AbortController(), newMetrics()];
+  const ended = new AbortController();
+  const metrics = newMetrics();
   const lines: string[] = [];
   const logger = { log: (...line: unknown[]) => void lines.push(JSON.stringify(line)) };
   const clock = new AgentClock({ nowMs: () => performance.now(), wallMs: () => Date.now() + wall.aheadMs }, logger);

@@ -130,7 +130,8 @@ async function logins(scope: Scope): Promise<AccessResult[]> {
   await auth.enable();
   const metric = async (name: string): Promise<number> =>
     Number(new RegExp(`^${name} (.*)`, "m").exec(await (await fetch(`${clientUrl}/metrics`)).text())?.[1]);
-  const [late, startedMs] = [await metric("etcd_server_heartbeat_send_failures_total"), performance.now()];
+  const late = await metric("etcd_server_heartbeat_send_failures_total");
+  const startedMs = performance.now();
   await Promise.all(users.map((one) => connect(scope, clientUrl, one).logIn()));
   return [
     { what: "100 logins at once, ms", value: performance.now() - startedMs },

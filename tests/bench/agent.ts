@@ -43,7 +43,8 @@ async function write(
   isOver: (count: number) => boolean,
   acknowledged?: Map<number, number>,
 ): Promise<number> {
-  let [count, running] = [0, 0];
+  let count = 0;
+  let running = 0;
   const put = async (): Promise<void> => {
     if (running >= runningMax) return;
     running += 1;
@@ -68,7 +69,8 @@ async function measureCpu(setup: Setup, rounds: number, puts: number, sink: Sink
   const pids = setup.cluster.members.map(({ process }) => process.pid);
   const rates: number[] = [];
   const microsPerPut = async (): Promise<number> => {
-    const [before, startedMs] = [threadMicrosOf(pids), performance.now()];
+    const before = threadMicrosOf(pids);
+    const startedMs = performance.now();
     const done = await write(setup.client, (count) => count >= puts);
     rates.push((1000 * done) / (performance.now() - startedMs));
     return (threadMicrosOf(pids) - before) / done;
@@ -108,9 +110,11 @@ async function measureAge(setup: Setup, folder: string, isOver: (count: number) 
 }
 
 async function measureExport({ scope, client }: Setup, folder: string, rounds: number, sink: Sink): Promise<void> {
-  const [file, restored] = [join(scope.dir(), "export.db"), join(scope.dir(), "restored")];
+  const file = join(scope.dir(), "export.db");
+  const restored = join(scope.dir(), "restored");
   const etcdutl = realBinary("etcdutl-3.7") ?? "etcdutl";
-  const [exports, restores]: [number[], number[]] = [[], []];
+  const exports: number[] = [];
+  const restores: number[] = [];
   while (exports.length < rounds) {
     for (const path of [file, restored]) rmSync(path, { recursive: true, force: true });
     exports.push(await timed(ownBinary("quoratectl"), ["backup", "export", folder, file]));
@@ -154,7 +158,8 @@ export async function runAgentBench({ servers, rounds, mebibytes }: BackupOption
       await withCluster(server, 1, async (setup) => {
         const folder = setup.scope.dir();
         await fillMebibytes(setup.client, size, valueOf);
-        const [agent, sink] = [await startAgent(setup, folder), sinkFor(size)];
+        const agent = await startAgent(setup, folder);
+        const sink = sinkFor(size);
         await measureAge(setup, folder, (count) => count >= events, sink);
         await measureExport(setup, folder, rounds, sink);
         await setup.client.auth.roleAdd("causes-a-snapshot");

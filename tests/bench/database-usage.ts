@@ -23,7 +23,8 @@ async function fill(path: string): Promise<number> {
     batchLimit: 10_000,
     noSync: true,
   });
-  const [bucket, value] = [utf8Encode("key"), new Uint8Array(valueBytes)];
+  const bucket = utf8Encode("key");
+  const value = new Uint8Array(valueBytes);
   let keys = 0;
   while (backend.size() < databaseBytes) {
     const revision = ++keys + 1;

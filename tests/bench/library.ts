@@ -83,7 +83,8 @@ async function compare(
     for (const side of round % 2 === 0 ? ([0, 1] as const) : ([1, 0] as const)) pair[side] = await sides[side]();
     if (round > 0) pairs.push(pair);
   }
-  const [ours, other] = [median(pairs.map(([a]) => a)), median(pairs.map(([, b]) => b))];
+  const ours = median(pairs.map(([a]) => a));
+  const other = median(pairs.map(([, b]) => b));
   return { what, ours, other, ratio: median(pairs.map(([a, b]) => a / b)), bar };
 }
 
@@ -101,7 +102,8 @@ async function* clientCosts(scope: Scope, { rounds, requests }: LibraryOptions):
     dir: newDataDir(scope),
     flags: [quotaFlag, "--log-level=error"],
   });
-  const [ours, other] = [await ourClient(endpoints), etcd3Client(endpoints)];
+  const ours = await ourClient(endpoints);
+  const other = etcd3Client(endpoints);
   scope.defer(async () => void (await Promise.all([ours.close(), other.close()])));
   const repeat = (send: (key: string) => Promise<unknown>): Promise<number> => {
     let sent = 0;

@@ -17,7 +17,8 @@ const secured = (url: string): string => url.replace("http:", "https:");
 /** Three members with a cluster key. The times include the start of the command, and of a new connection after it. */
 async function measure(scope: Scope): Promise<Record<"init" | "recover", number>> {
   const dir = newDataDir(scope);
-  const [key, credentials] = [join(dir, "cluster.pem"), join(dir, "credentials")];
+  const key = join(dir, "cluster.pem");
+  const credentials = join(dir, "credentials");
   await run("quorateutl", "cluster-key", "new", key);
   await run("quorateutl", "cluster-key", "issue", key, "--out", credentials);
   const { members, endpoints } = await ServerCluster.create(scope, { program: "quorate", dir });

@@ -48,8 +48,10 @@ export function linePlot({ title, xTitle, lines, linearX }: LinePlot): string {
   const xs = [...new Set(all.map(({ x }) => x))].sort((a, b) => a - b);
   const yTicks = decades(all.map(({ y }) => y));
   const scale = (value: number): number => (linearX ? value : Math.log10(value));
-  const [firstX, lastX] = [scale(xs[0] ?? 1), scale(xs.at(-1) ?? 10)];
-  const [firstY, lastY] = [Math.log10(yTicks[0] ?? 1), Math.log10(yTicks.at(-1) ?? 10)];
+  const firstX = scale(xs[0] ?? 1);
+  const lastX = scale(xs.at(-1) ?? 10);
+  const firstY = Math.log10(yTicks[0] ?? 1);
+  const lastY = Math.log10(yTicks.at(-1) ?? 10);
   const xAt = (x: number): number => left + ((scale(x) - firstX) / (lastX - firstX || 1)) * (width - left - right);
   const yAt = (y: number): number =>
     height - bottom - ((Math.log10(y) - firstY) / (lastY - firstY)) * (height - top - bottom);

@@ -88,7 +88,8 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
 
   test("a lock is revoked, and space is won back", long, async () => {
     const { cluster, etcd } = started();
-    const [holder, waiter] = [await etcd.session({ ttlSeconds: 60 }), await etcd.session({ ttlSeconds: 60 })];
+    const holder = await etcd.session({ ttlSeconds: 60 });
+    const waiter = await etcd.session({ ttlSeconds: 60 });
     await holder.lock("jobs/report", { label: "host-1" });
     for (const label of ["first", "second"]) await holder.lock("jobs/uploads", { permits: 2, label });
     const waiting = waiter.lock("jobs/report");

@@ -11,7 +11,8 @@ const pages = scaled(3, 10);
 test.runIf(hasBrowser)("the page follows very many keys while they are written", { timeout: 600_000 }, async () => {
   const { cluster, etcd } = await startCluster({ program: "quorate", members: 1 });
   const { url, program } = await startConsole(cluster);
-  const [live, browsing] = [await open(url), await open(url)];
+  const live = await open(url);
+  const browsing = await open(url);
   for (const page of [live, browsing]) await goTo(page, "Keys");
   await see(live, "Changes below this folder appear here");
 

@@ -210,7 +210,9 @@ describe.skipIf(helm === undefined)("Helm", () => {
           exp_samples: [{ labels: "{}", value }],
         })),
       });
-      const [up, silent, gone] = ["1+0x20", "1+0x8 0+0x11", "1+0x8 stale"];
+      const up = "1+0x20";
+      const silent = "1+0x8 0+0x11";
+      const gone = "1+0x8 stale";
       const tests = [
         story("QuorateAllMembersDown", members, silent, silent, silent),
         story("QuorateAllPodsMissing", members, gone, gone, gone),

@@ -95,7 +95,8 @@ async function expectStored(writes: ReturnType<typeof told<"write">>): Promise<v
 /** The cluster writes, has each acknowledged write, and no ready pod has ever shown another store. */
 async function expectWhole(voters: number): Promise<Member[]> {
   const members = await healthyVoters(voters);
-  const [writes, reads] = [told("write").length, told("read").length];
+  const writes = told("write").length;
+  const reads = told("read").length;
   await waitFor("a write and a read", () => told("write").length > writes && told("read").length > reads, {
     ...patient,
     intervalMs: 100,
@@ -219,7 +220,8 @@ function story(): void {
   });
 
   step("the chart takes larger volumes, and restarts no member", async () => {
-    const [pods, claims] = [await podField("metadata.uid"), "pvc data-quorate-0 data-quorate-1 data-quorate-2"];
+    const pods = await podField("metadata.uid");
+    const claims = "pvc data-quorate-0 data-quorate-1 data-quorate-2";
     await host.run(`kubectl patch ${claims} --subresource=status -p '{"status":{"phase":"Bound"}}'`);
     await follow("Larger volumes");
     expect(await host.run(`kubectl get ${claims} -o jsonpath={..requests.storage}`)).toBe("16Gi 16Gi 16Gi");
@@ -227,7 +229,8 @@ function story(): void {
   });
 
   step("a drained member waits for its node, and meanwhile only a forced upgrade passes", async () => {
-    const [[, , node], pods] = [await podField("spec.nodeName"), await podField("metadata.uid")];
+    const [, , node] = await podField("spec.nodeName");
+    const pods = await podField("metadata.uid");
     await host.run(
       `kubectl drain ${node} --delete-emptydir-data --pod-selector=app.kubernetes.io/name=quorate --timeout=3m`,
     );

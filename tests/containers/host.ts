@@ -89,7 +89,8 @@ export class Host {
 
   /** Starts a file of `programs/`. */
   async spawnOwn(name: string, ...args: string[]): Promise<Program> {
-    const [source, outfile] = [join(import.meta.dirname, `programs/${name}.ts`), join(this.dir, `${name}.mjs`)];
+    const source = join(import.meta.dirname, `programs/${name}.ts`);
+    const outfile = join(this.dir, `${name}.mjs`);
     await build({
       entryPoints: [source],
       outfile,

@@ -6,7 +6,8 @@ import type { Host } from "./host.ts";
 export async function buildImage(host: Host, tag: string): Promise<void> {
   const npm = async (...args: string[]): Promise<string> => (await run(host.dir, "npm", ...args)).trim();
   const node = await npm("exec", "--yes", "--package=node@24", "--", "node", "-p", "process.execPath");
-  const [cache, registry] = [await npm("config", "get", "cache"), await npm("config", "get", "registry")];
+  const cache = await npm("config", "get", "cache");
+  const registry = await npm("config", "get", "registry");
   await host.run(`
     mkdir "$HOME/base"; cd "$HOME/base"
     mkdir -p usr/bin usr/lib etc root; mkdir -m 1777 tmp; ln -s usr/bin bin

@@ -21,7 +21,9 @@ const until = (command: string): string => `timeout 120 sh -c 'until ${command};
 const logs = (unit: string, text: string): string => until(`grep -q "${text}" /var/${unit}.log`);
 const restart = (unit: string, text: string): string =>
   `systemctl stop ${unit}; : > /var/${unit}.log; systemctl start ${unit}; ${logs(unit, text)}`;
-const [serves, waits, follows] = ["ready to serve client", "waits for its cluster", "following the cluster"];
+const serves = "ready to serve client";
+const waits = "waits for its cluster";
+const follows = "following the cluster";
 const member = (settings: string): string => write("/etc/quorate/member.env", settings);
 
 describe.skipIf(!canRun)("under systemd", { timeout }, () => {
@@ -97,7 +99,8 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
   });
 
   test("the manual's exceptions give the member a directory below /etc and a low port", async () => {
-    const [right, url] = ["CAP_NET_BIND_SERVICE", "http://127.0.0.1:379"];
+    const right = "CAP_NET_BIND_SERVICE";
+    const url = "http://127.0.0.1:379";
     await run(
       "install -d -o quorate /etc/data; cd /etc/systemd/system; mkdir quorate.service.d",
       write(

@@ -112,7 +112,8 @@ test.skipIf(!canTrace)("a leader stays while its disk is slow to read for a back
   const delayMs = 4 * electionMs;
   await delayReads(leader, delayMs);
   const changes = () => metricOf(leader, /^etcd_server_leader_changes_seen_total/);
-  const [before, startedMs] = [await changes(), performance.now()];
+  const before = await changes();
+  const startedMs = performance.now();
   await ctlOk(["snapshot", "save", `${scopeOfTest().dir("backup")}/db`], at(leader));
   expect(await changes()).toBe(before);
   await learner.start().waitForOutput(/applied snapshot/);

@@ -110,7 +110,8 @@ describe.each(kinds)("%s", (program) => {
     await cluster.ready();
     const leader = await cluster.leader();
     const follower = cluster.members.find((member) => member !== leader) as ServerMember;
-    const [atLeader, atFollower] = [clientOf(leader), clientOf(follower)];
+    const atLeader = clientOf(leader);
+    const atFollower = clientOf(follower);
     const peerUrl = `http://127.0.0.1:${await freePort()}`;
     const { member } = await waitFor("the addition", () => atLeader.memberAdd([peerUrl], true), { intervalMs: 200 });
     await waitFor("the follower's list", async () => (await atFollower.memberList(false)).members.length === 4);

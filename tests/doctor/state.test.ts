@@ -66,7 +66,8 @@ describe.each(kinds)("%s", (program) => {
     expect(different.names).toEqual(["different-clusters"]);
     await follow(different.find("different-clusters"), own.cluster);
 
-    const [original, twin] = [own.trio[0], other.trio[0]];
+    const original = own.trio[0];
+    const twin = other.trio[0];
     await twin.kill();
     expect((await doctor(both)).names).toEqual([`endpoint-unreachable ${twin.clientUrl}`]);
     rmSync(twin.dataDir, { recursive: true });

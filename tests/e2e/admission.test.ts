@@ -74,7 +74,8 @@ async function machine({ peer, client = "", more = "" }, program = "quorate") {
   const [peerPort, clientPort] = await freePorts(2);
   const peerUrl = `http${peer && "s"}://127.0.0.1:${peerPort}`;
   const clientUrl = `http${client || peer === key ? "s" : ""}://127.0.0.1:${clientPort}`;
-  const [name, dataDir] = [`m${peerPort}`, scope.dir("admission")];
+  const name = `m${peerPort}`;
+  const dataDir = scope.dir("admission");
   const urls = `--listen-peer-urls=${peerUrl} --initial-advertise-peer-urls=${peerUrl} --listen-client-urls=${clientUrl} --advertise-client-urls=${clientUrl}`;
   const spawn = (line) => {
     const args = wordsOf(

@@ -25,7 +25,8 @@ afterEach(async () => {
   scope = new Scope();
 });
 
-const [own, other] = [{ key: Buffer.from("app/k") }, { key: Buffer.from("other") }];
+const own = { key: Buffer.from("app/k") };
+const other = { key: Buffer.from("other") };
 
 async function start(
   members: number,
@@ -146,7 +147,8 @@ test("a follower passes a promotion to the leader only for root (M20)", async ()
     return cluster.members.find(({ name }) => name === status.members.find(({ id }) => id === status.leader)?.name);
   });
   const endpoints = cluster.endpoints.filter((url) => url !== leader.clientUrl);
-  const [admin, m4] = [clientAs(scope, endpoints, root), await cluster.join()];
+  const admin = clientAs(scope, endpoints, root);
+  const m4 = await cluster.join();
   const { id } = (await admin.memberAdd([m4.peerUrl], true)).member as Member;
   m4.start();
   await m4.ready();
@@ -248,7 +250,8 @@ test("a JSON web token of root outlasts other changes of users, but not a change
     return { status: response.status, text: await response.text() };
   };
   const logIn = async (user) => ({ authorization: JSON.parse((await post("auth/authenticate", user)).text).token });
-  const [old, changed] = [await logIn(root), { ...root, password: "new" }];
+  const old = await logIn(root);
+  const changed = { ...root, password: "new" };
   expect((await post("auth/role/add", { name: "new" }, old)).status).toBe(200);
   expect((await post("auth/user/changepw", changed, old)).status).toBe(200);
   for (const route of ["maintenance/snapshot", "auth/user/changepw", "auth/user/list", "auth/disable"]) {

@@ -77,7 +77,8 @@ async function pairsOf(client: Client, prefix: string): Promise<string[]> {
 
 test("make-mirror copies all keys and then their changes, also after a restart of the source", async () => {
   const [from, to] = await Promise.all([startOne(), startOne()]);
-  const [source, copy] = [clientAs(scope, [from.clientUrl]), clientAs(scope, [to.clientUrl], root)];
+  const source = clientAs(scope, [from.clientUrl]);
+  const copy = clientAs(scope, [to.clientUrl], root);
   await addUsers(copy);
   for (let at = 0; at < 2500; at += 100) {
     await source.txn({

@@ -87,7 +87,8 @@ describe.skipIf(serverCommand(etcd) === undefined)("every method on every path o
   test("/debug/vars has the same variables and the same fields of the Raft status as etcd 3.6", async () => {
     const variables = async ({ member }: Server): Promise<Record<string, object>> =>
       (await (await fetch(`${member.clientUrl}/debug/vars`)).json()) as Record<string, object>;
-    const [theirs, own] = [await variables(real), await variables(ours)];
+    const theirs = await variables(real);
+    const own = await variables(ours);
     expect(Object.keys(own)).toEqual(Object.keys(theirs));
     expect(Object.keys(own["raft.status"] ?? {})).toEqual(Object.keys(theirs["raft.status"] ?? {}));
     expect(Object.keys(theirs["memstats"] ?? {})).toEqual(expect.arrayContaining(Object.keys(own["memstats"] ?? {})));

@@ -9,7 +9,9 @@ import { blocksOf } from "./support/machines.ts";
 const scope = new Scope();
 afterAll(() => scope.close());
 let cluster: KeyCluster;
-let [m1, m2, m3]: ServerMember[] = [];
+let m1: ServerMember;
+let m2: ServerMember;
+let m3: ServerMember;
 
 const root = "quoratectl --cluster-key cluster.pem";
 const patient = { timeoutMs: 90_000, intervalMs: 2000 };

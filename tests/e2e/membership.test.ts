@@ -225,7 +225,8 @@ describe.skipIf(missing)("three members with short logs", () => {
     const { endpoints } = cluster;
     const leader = await cluster.leader();
     const target = cluster.members.find((member) => member !== leader) as ServerMember;
-    const [from, to] = [await idOf(at, leader), await idOf(at, target)];
+    const from = await idOf(at, leader);
+    const to = await idOf(at, target);
     expect(await ctlOk(["move-leader", to], { endpoints })).toBe(`Leadership transferred from ${from} to ${to}\n`);
     expect(await cluster.leader()).toBe(target);
     expect(await ctlOk(["move-leader", to], { endpoints })).toBe(`Leadership transferred from ${to} to ${to}\n`);

@@ -46,7 +46,8 @@ test.skipIf(!existsSync("/proc/self/status"))(
     await Promise.all(Array.from({ length: 200 }, write));
     expect(peak).toBeGreaterThan(100);
     expect(peak).toBeLessThan(384);
-    const [limits, used] = [await accounts(member, "limit"), await accounts(member, "used")];
+    const limits = await accounts(member, "limit");
+    const used = await accounts(member, "used");
     expect(limits.size).toBe(Object.keys(largestLimits).length);
     expect([...used.keys()].sort()).toEqual([...limits.keys()].sort());
     expect(limits.get("log")).toBe(Math.floor(0.2 * 256 * 1024 * 1024));

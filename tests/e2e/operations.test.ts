@@ -66,7 +66,8 @@ describe("operations with real processes", () => {
 
   test("a client that knows only the single member keeps writing while that member is replaced", async () => {
     const cluster = await ServerCluster.create(scope, { program: "quorate", members: 1 });
-    const [m1, m2] = [cluster.members[0] as ServerMember, await cluster.join()];
+    const m1 = cluster.members[0] as ServerMember;
+    const m2 = await cluster.join();
     await m1.start().waitForOutput(/ready to serve client requests/);
     const client = clientOf(scope, [m1]);
     const replace = spawnCtl(scope, m1.clientUrl, `member replace m1 m2=${m2.peerUrl} --yes`);
@@ -152,7 +153,8 @@ describe("operations with real processes", () => {
       members: 1,
       flags: [...tls(""), ...tls("peer-")],
     });
-    const [m1, m2] = [cluster.members[0] as ServerMember, await cluster.join()];
+    const m1 = cluster.members[0] as ServerMember;
+    const m2 = await cluster.join();
     for (const member of cluster.members)
       member.flags = member.flags.map((flag) => flag.replaceAll("http://", "https://"));
     await m1.start().waitForOutput(/ready to serve client requests/);
@@ -167,7 +169,9 @@ describe("operations with real processes", () => {
 
   test("the member of a cancelled addition stays out, and joins with the same line when the addition is repeated", async () => {
     const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1, flags: quickElections });
-    const [m1, m2, m3] = [cluster.members[0] as ServerMember, await cluster.join(), await cluster.join()];
+    const m1 = cluster.members[0] as ServerMember;
+    const m2 = await cluster.join();
+    const m3 = await cluster.join();
     const apply = `member apply --add m2=${m2.peerUrl} --add m3=${m3.peerUrl} --yes --no-wait`;
     await accepted(m1, apply);
     await m2.startJoining([m1.clientUrl]).waitForOutput(/ready to serve client requests/);
@@ -185,7 +189,8 @@ describe("operations with real processes", () => {
   test("after a wipe, an old --replace does not remove a later member of that name", async () => {
     const cluster = await ServerCluster.start(scope, { program: "quorate", members: 2 });
     const [m1] = cluster.members as Three;
-    const [second, third] = [await cluster.join(), await cluster.join()];
+    const second = await cluster.join();
+    const third = await cluster.join();
     for (const machine of [second, third]) {
       await machine.startJoining([m1.clientUrl], "--name=m2", "--replace=m2").waitForOutput(/join: .*succeeded/);
     }
@@ -198,7 +203,8 @@ describe("operations with real processes", () => {
 
   test("a join line with data starts although it has no route to its contact", async () => {
     const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1, flags: quickElections });
-    const [m1, m2] = [cluster.members[0] as ServerMember, await cluster.join()];
+    const m1 = cluster.members[0] as ServerMember;
+    const m2 = await cluster.join();
     m2.flags = m2.flags.filter((flag) => !flag.includes("peer-urls"));
     m2.flags.push(`--listen-peer-urls=${m2.peerUrl.replace("127.0.0.1", "0.0.0.0")}`);
     // Like a host name that is gone, a socket file tells nothing about the address of this machine.
@@ -216,7 +222,9 @@ describe("operations with real processes", () => {
     const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1, flags: quickElections });
     const [m1] = cluster.members as Three;
     await accepted(m1, "put k v");
-    const [m2, m3, m4] = [await cluster.join(), await cluster.join(), await cluster.join()];
+    const m2 = await cluster.join();
+    const m3 = await cluster.join();
+    const m4 = await cluster.join();
     const typo = await cluster.join("typo");
     typo.startJoining([m1.clientUrl], `--initial-advertise-peer-urls=http://127.0.0.1:${await freePort()}`);
     await failsToJoin(typo, /m1 .* cannot reach .*connection refused.*Nothing was changed/);

@@ -52,7 +52,8 @@ describe.skipIf(realBinary("etcd-3.7") === undefined)(
     }, 120_000);
 
     test("a leak of watches leaves room for others, and the log, the metrics and top name it", async () => {
-      const [leak, leaked] = [watchesAt(0), () => ({ key: Buffer.from(`leak/a/b/${"k".repeat(1400)}`) })];
+      const leak = watchesAt(0);
+      const leaked = () => ({ key: Buffer.from(`leak/a/b/${"k".repeat(1400)}`) });
       await expect(leak.watch(4000, leaked)).rejects.toThrow("the server canceled a watch");
       for (const at of [0, 1]) await watchesAt(at).watch(50, () => ({ key: Buffer.from("quiet/key") }));
       await logged(0, /holds most.*"account":"watches","remote":"127.0.0.1:\d+"/);
@@ -68,7 +69,9 @@ describe.skipIf(realBinary("etcd-3.7") === undefined)(
     });
 
     test("top needs root, and names users and keys as text, as the warnings about slow calls do", async () => {
-      const [{ auth }, name, key] = [clientOf(), "app\x1b[2J", Buffer.from("hot\x1b[2J")];
+      const { auth } = clientOf();
+      const name = "app\x1b[2J";
+      const key = Buffer.from("hot\x1b[2J");
       await auth.roleAdd("root");
       for (const user of ["root", name, "guest"]) await auth.userAdd(user, "pw");
       for (const user of ["root", name]) await auth.userGrantRole(user, "root");

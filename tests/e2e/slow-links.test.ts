@@ -33,7 +33,8 @@ test.runIf(canHaveOwnNetwork && realBinary("iptables") !== undefined)(
   "a cluster is founded, replaces a lost disk and is recovered over links with slow connections",
   { timeout: 600_000 },
   async () => {
-    const [machine, members] = [await slowMachine(), []];
+    const machine = await slowMachine();
+    const members = [];
     const words = (line) => line.split(" ").map((word, at) => (at === 0 ? ownBinary(word) : word));
     const succeed = async (line) => {
       const { code, stdout, stderr } = await machine.run(...words(line));

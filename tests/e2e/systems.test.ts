@@ -60,7 +60,8 @@ describe.runIf(process.platform === "linux").each([
 
   test(`on ${system}, a second process is kept out of the data directory until the first is killed`, async () => {
     const dataDir = join(scope.dir("systems"), "data");
-    const [a, b] = [await single(dataDir), await single(dataDir)];
+    const a = await single(dataDir);
+    const b = await single(dataDir);
     const first = start(a.flags);
     await first.waitForOutput(serves);
     expect(first.output).toContain("the lock keeps out a second Quorate, but not etcd");
@@ -149,7 +150,8 @@ const etcd = realBinary("etcd-3.6");
 
 test.runIf(etcd !== undefined)("where flock exists, a member keeps etcd out of its data directory", async () => {
   const dataDir = join(scope.dir("systems"), "data");
-  const [a, b] = [await single(dataDir), await single(dataDir)];
+  const a = await single(dataDir);
+  const b = await single(dataDir);
   const ours = scope.spawn({ name: "member", command: process.execPath, args: [ownBinary("quorate"), ...a.flags] });
   await ours.waitForOutput(serves);
   const theirs = scope.spawn({ name: "etcd", command: etcd as string, args: b.flags });

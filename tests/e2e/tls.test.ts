@@ -65,7 +65,8 @@ function start(plans: readonly Plan[], flags: readonly string[]): Member[] {
   const peerUrls = plans.map(({ name, ports }) => `${name}=https://127.0.0.1:${ports[1]}`);
   return plans.map(({ name, command, ports }) => {
     const [client = 0, peer = 0, metrics = 0] = ports;
-    const [clientUrl, peerUrl] = [`https://127.0.0.1:${client}`, `https://127.0.0.1:${peer}`];
+    const clientUrl = `https://127.0.0.1:${client}`;
+    const peerUrl = `https://127.0.0.1:${peer}`;
     const own = {
       name,
       "data-dir": join(scope.dir("tls"), name),

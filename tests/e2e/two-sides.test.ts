@@ -7,7 +7,8 @@ import { canHaveOwnNetwork, OwnNetwork } from "../support/own-network.ts";
 
 const scope = new Scope();
 const network = new OwnNetwork(scope);
-const [machines, running] = [{}, {}];
+const machines = {};
+const running = {};
 afterAll(() => scope.close());
 
 const words = (line) => line.split(" ").map((word, at) => (at === 0 ? ownBinary(word) : word));
@@ -25,7 +26,8 @@ const revisionAt = async (name) => JSON.parse(await ctl(name, "get k -w json")).
 const dataOf = (name) => join(machines[name].home, "data");
 const asideOf = (name) => readdirSync(dataOf(name)).filter((one) => one.includes(".aside-")).length;
 const logs = (name, text) => running[name].waitForOutput(text, 90_000);
-const [serves, waits] = [/ready to serve client requests/, /waits for its cluster/];
+const serves = /ready to serve client requests/;
+const waits = /waits for its cluster/;
 
 function start(name, until, flags = "") {
   const unset = flags.includes("--peers") ? ["env", "-u", "QUORATE_PEERS"] : [];

@@ -21,7 +21,8 @@ afterAll(async () => {
 /** Returns the settings for the URLs of a cluster with one member. */
 async function urlSettings(scheme = "http"): Promise<{ url: string; settings: [string, string][] }> {
   const [client, peer] = await freePorts(2);
-  const [url, peerUrl] = [`${scheme}://127.0.0.1:${client}`, `http://127.0.0.1:${peer}`];
+  const url = `${scheme}://127.0.0.1:${client}`;
+  const peerUrl = `http://127.0.0.1:${peer}`;
   const settings = Object.entries({
     "listen-client-urls": url,
     "advertise-client-urls": url,

@@ -21,7 +21,8 @@ afterEach(() => scope.close());
 
 /** `statuses` has the result of the only test of a file. With `lost`, the report lacks the file. */
 function checkoutWith(statuses = {}, slow = [a, b]) {
-  const [root, runs] = [scope.dir(), []];
+  const root = scope.dir();
+  const runs = [];
   for (const path of [fast, ...slow]) {
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), "");

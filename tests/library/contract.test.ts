@@ -107,7 +107,8 @@ describe.each(programs)("%s", (program) => {
   });
 
   test("a transaction runs one branch, and gives each operation its result", async () => {
-    const [stock, names] = [etcd.keyspace("stock/", json<number>()), etcd.keyspace("names/")];
+    const stock = etcd.keyspace("stock/", json<number>());
+    const names = etcd.keyspace("names/");
     const { revision } = await stock.put("x", 5);
     const txn = {
       if: [
@@ -207,7 +208,8 @@ describe.each(programs)("%s", (program) => {
   });
 
   test("an invalid value names its key, and ends no follower", async () => {
-    const [config, texts] = [etcd.keyspace("config/", json(User)), etcd.keyspace("config/")];
+    const config = etcd.keyspace("config/", json(User));
+    const texts = etcd.keyspace("config/");
     await config.put("a", { name: "good" });
     const errors: Error[] = [];
     const follower = config.follow({ onError: (error) => errors.push(error) });
@@ -251,8 +253,11 @@ describe.each(programs)("%s", (program) => {
   });
 
   test("a lock is fair, excludes the tasks of one session, and fences its earlier holders", async () => {
-    const [a, b, c] = [await other().session(), await other().session(), await other().session()];
-    const [queue, ledger] = [etcd.keyspace("billing/"), etcd.keyspace("ledger/")];
+    const a = await other().session();
+    const b = await other().session();
+    const c = await other().session();
+    const queue = etcd.keyspace("billing/");
+    const ledger = etcd.keyspace("ledger/");
     const first = await a.lock("billing");
     expect(first.key).toBe(`billing/${a.leaseId.toString(16)}`);
     expect([await a.tryLock("billing"), await b.tryLock("billing")]).toEqual([undefined, undefined]);
@@ -330,7 +335,8 @@ describe.each(programs)("%s", (program) => {
   test("services have Go's format, and end with their session or their registration", async () => {
     const instances = etcd.services.follow("api");
     expect(await take(instances)).toEqual([[]]);
-    const [old, next] = [await other().session(), await other().session()];
+    const old = await other().session();
+    const next = await other().session();
     const first = await old.register("api", { address: "10.0.0.7:8080" });
     expect(await take(instances)).toEqual([[{ id: "10.0.0.7:8080", address: "10.0.0.7:8080" }]]);
     expect((await etcd.keyspace("").get("api/10.0.0.7:8080"))?.value).toBe(
@@ -373,7 +379,8 @@ describe.each(programs)("%s", (program) => {
   test("closing a registration leaves a newer one of the same address", async () => {
     const session = await other().session();
     const register = (metadata: number) => session.register("twice", { address: "a:1", metadata });
-    const [first, second] = [await register(1), await register(2)];
+    const first = await register(1);
+    const second = await register(2);
     await first.close();
     expect(await etcd.services.list("twice")).toMatchObject([{ metadata: 2 }]);
     await second.close();
@@ -405,7 +412,8 @@ describe.each(programs)("%s", (program) => {
     const client = other();
     const keys = client.keyspace("closed/");
     await keys.put("k", "", { session: await client.session() });
-    const [watch, follower] = [keys.watch({ key: "other" }), keys.follow()];
+    const watch = keys.watch({ key: "other" });
+    const follower = keys.follow();
     const leading = client.lead("closed/e", ({ signal }) => whenAborted(signal));
     await waitFor("the election", () => etcd.leader("closed/e"));
     await Promise.all([watch.ready, follower.ready]);

@@ -25,7 +25,8 @@ describe.each(programs)("%s", (program) => {
   test.each<LockOptions>([{ mode: "read" }, { permits: 2 }])(
     "locks with %j share their name, and take turns with the Lock service",
     async (options) => {
-      const [session, foreign] = [await etcd.session(), await etcd.session()];
+      const session = await etcd.session();
+      const foreign = await etcd.session();
       const locks = [
         await session.lock("app/l", options),
         await session.lock("app/l", { ...options, label: "second" }),

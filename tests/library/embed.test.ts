@@ -13,7 +13,8 @@ async function start(settings: MemberSettings) {
 }
 
 async function settingsOf(...names: string[]): Promise<MemberSettings[]> {
-  const [dir, ports] = [scopeOfTest().dir(), await freePorts(names.length)];
+  const dir = scopeOfTest().dir();
+  const ports = await freePorts(names.length);
   const cluster = Object.fromEntries(names.map((name, at) => [name, `http://127.0.0.1:${ports[at]}`]));
   return names.map((name) => ({ name, dataDir: join(dir, name), cluster }));
 }
@@ -57,7 +58,8 @@ test("an empty member founds no cluster next to a listed member that runs alone"
 
 test("members with peers wait for init, follow a rotation with their clients, and take a backup", async () => {
   const folder = scopeOfTest().dir();
-  const [clusterKey, from] = [join(folder, "cluster.pem"), join(folder, "backup.db")];
+  const clusterKey = join(folder, "cluster.pem");
+  const from = join(folder, "backup.db");
   let key = [await createGeneration(1)];
   saveKey(clusterKey, key);
   let loads = 0;
@@ -76,7 +78,8 @@ test("members with peers wait for init, follow a rotation with their clients, an
   const members = await Promise.all(all.map(start));
   expect(await init({ peers, clusterKey })).toMatchObject({ isNew: true, members: [{ name: "m0" }, { name: "m1" }] });
   for (let step = 0; step < 3; step++) {
-    [loads, key] = [0, await rotated(key)];
+    key = await rotated(key);
+    loads = 0;
     saveKey(clusterKey, key);
     await waitFor("both members to load the key", () => loads === 2);
   }
@@ -169,7 +172,8 @@ test("the client of a member with TLS uses its certificates", async () => {
 });
 
 test("a directory or a port in use is refused, and the running member is unharmed", async () => {
-  const [settings, other] = [await alone(), await alone()];
+  const settings = await alone();
+  const other = await alone();
   const member = await start(settings);
   await expect(startMember({ ...other, dataDir: settings.dataDir })).rejects.toThrow(/in use|locked/);
   await expect(startMember({ ...other, clients: member.endpoints })).rejects.toThrow("address already in use");

@@ -5,7 +5,8 @@ import { clusterOfTest } from "./support.ts";
 
 test("a lock of npm etcd3 excludes none of ours, and its election excludes lead only under its own prefix", async () => {
   const cluster = await clusterOfTest();
-  const [etcd, old] = [cluster.client(), new Etcd3({ hosts: cluster.endpoints })];
+  const etcd = cluster.client();
+  const old = new Etcd3({ hosts: cluster.endpoints });
   onTestFinished(() => old.close());
   const lock = await old.lock("job").acquire();
   expect(await (await etcd.session()).tryLock("job")).toBeDefined();

@@ -171,7 +171,8 @@ test("a lock that is released or given up during an outage is free after it", as
   const etcd = cluster.client({ timeoutMs: 300 });
   // The short timeout is only for the calls during the outage.
   const options = { ttlSeconds: 60, timeoutMs: 30_000 };
-  const [holder, waiter] = [await etcd.session(options), await etcd.session(options)];
+  const holder = await etcd.session(options);
+  const waiter = await etcd.session(options);
   const lock = await holder.lock("l", { timeoutMs: 30_000 });
   const stop = new AbortController();
   const waiting = errorOf(waiter.lock("l", { signal: stop.signal }));
@@ -189,7 +190,8 @@ test("after a compaction during an outage, a watch throws, and a follower report
   const cluster = await clusterOfTest({ members: 3, seed: { same: "1", changed: "1", deleted: "1" } });
   const [near, far] = cluster.members as [(typeof cluster.members)[0], (typeof cluster.members)[0]];
   const keys = near.client().keyspace("");
-  const [watch, follower] = [keys.watch(), keys.follow()];
+  const watch = keys.watch();
+  const follower = keys.follow();
   const updates = follower[Symbol.asyncIterator]();
   await Promise.all([watch.ready, updates.next()]);
   await cluster.partition(near);
@@ -250,7 +252,9 @@ test("a follower reports a lost permission once, and is current again when it re
 test("lead never runs its work twice at once, also if the work is slow to stop", async () => {
   const cluster = await clusterOfTest();
   const etcd = cluster.client();
-  let [running, most, terms] = [0, 0, 0];
+  let running = 0;
+  let most = 0;
+  let terms = 0;
   const work = async ({ signal, session }: Parameters<Parameters<typeof etcd.lead>[1]>[0]): Promise<void> => {
     most = Math.max(most, ++running);
     if (++terms <= 3) {
@@ -267,7 +271,8 @@ test("lead never runs its work twice at once, also if the work is slow to stop",
 test("a call with a user ends at its own deadline while the login hangs, and close does not wait for a paused member", async () => {
   const cluster = await clusterOfTest({ auth: true });
   // If the call waited for its client's timeout, or the close for the lease, the test would not end.
-  const [etcd, used] = [cluster.client({ timeoutMs: 3_600_000 }), cluster.client()];
+  const etcd = cluster.client({ timeoutMs: 3_600_000 });
+  const used = cluster.client();
   await used.session({ ttlSeconds: 3600 });
   await cluster.members[0]?.pause();
   await expect(etcd.keyspace("").get("a", { timeoutMs: 200 })).rejects.toThrow("context deadline exceeded");

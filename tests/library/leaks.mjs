@@ -10,7 +10,8 @@ const ignoreAbort = (error) => (error.name === "AbortError" ? undefined : Promis
 async function round(etcd, at) {
   const keys = etcd.keyspace(`leaks/${at % 20}/`);
   const stop = new AbortController();
-  const [watch, follower] = [keys.watch({ signal: stop.signal }), keys.follow({ signal })];
+  const watch = keys.watch({ signal: stop.signal });
+  const follower = keys.follow({ signal });
   const reading = Promise.all(
     [watch.next(), keys.get("a", { signal: stop.signal })].map((call) => call.catch(ignoreAbort)),
   );

@@ -39,14 +39,17 @@ describe.each(["quorate", "etcd-3.6"].filter((program) => serverCommand(program)
     for (let version = 0; version < 10; version++) await keys.put("a", "old");
     const backup = join(scope.dir(), "backup.db");
     await etcd.maintenance.saveSnapshot(backup);
-    const [watch, follower, session] = [keys.watch(), keys.follow(), await etcd.session({ ttlSeconds: 4 })];
+    const watch = keys.watch();
+    const follower = keys.follow();
+    const session = await etcd.session({ ttlSeconds: 4 });
     await keys.put("a", "new");
     await keys.put("b", "new");
     await take(watch, 2);
     await waitFor("the follower", () => follower.current.has("b"));
     await restore(member, backup, token);
     if (writes > 0) {
-      const [usual, hidden] = [member.flags, (await cluster.join()).clientUrl];
+      const usual = member.flags;
+      const hidden = (await cluster.join()).clientUrl;
       member.flags = [...usual, `--listen-client-urls=${hidden}`];
       member.start();
       const others = clientOfTest({ endpoints: hidden, followMembers: false, timeoutMs: 20_000 }).keyspace("other/");
@@ -68,7 +71,8 @@ describe.each(["quorate", "etcd-3.6"].filter((program) => serverCommand(program)
     const cluster = await ServerCluster.start(scope, { program, members: 1, flags });
     const [member] = cluster.members as [ServerMember];
     const etcd = clientOfTest({ endpoints: cluster.endpoints });
-    const [holder, waiter] = [await etcd.session({ ttlSeconds: 600 }), await etcd.session({ ttlSeconds: 600 })];
+    const holder = await etcd.session({ ttlSeconds: 600 });
+    const waiter = await etcd.session({ ttlSeconds: 600 });
     const backup = join(scope.dir(), "backup.db");
     await etcd.maintenance.saveSnapshot(backup);
     const lock = await holder.lock("l");

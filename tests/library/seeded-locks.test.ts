@@ -116,7 +116,8 @@ test.each(seeds(1, 10))(
         else
           await etcd.lead("app/lock", (term) => work(etcd, term, "w"), { value: "w", ttlSeconds: 3, signal, onError });
       });
-      let [count, isRegistered] = [0, false];
+      let count = 0;
+      let isRegistered = false;
       repeat(async () => {
         const value = `${at}-${count++}`;
         const failed = (error: unknown): string => (isOutcomeUnknown(error) ? "unknown" : "not-applied");

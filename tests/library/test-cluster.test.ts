@@ -76,7 +76,8 @@ test("killed members keep their data and their endpoints, also after all were do
 test("a member that is cut off or paused gets no writes, and catches up afterwards", async () => {
   const cluster = await clusterOfTest({ members: 3, seed: { a: "0" } });
   const [one, two] = threeOf(cluster);
-  const [there, here] = [one.client({ timeoutMs: 300 }).keyspace(""), two.client().keyspace("")];
+  const there = one.client({ timeoutMs: 300 }).keyspace("");
+  const here = two.client().keyspace("");
   await cluster.partition(["m1"], cluster.members.slice(1));
   await here.put("a", "1");
   expect((await there.get("a", { serializable: true, timeoutMs: 20_000 }))?.value).toBe("0");
@@ -265,7 +266,8 @@ test("fake timers and a blocked loop touch neither the members nor the client", 
   try {
     const cluster = await testCluster({ members: 3 });
     const etcd = cluster.client();
-    const [leader, session] = [await cluster.leader(), await etcd.session()];
+    const leader = await cluster.leader();
+    const session = await etcd.session();
     vi.advanceTimersByTime(3_600_000);
     block(1500);
     expect(await cluster.killLeader()).toBe(leader);

@@ -148,7 +148,8 @@ const typed = `import { Client, connect, decodeKeyValue, type Entry, type Etcd, 
     await using cluster = await testCluster({ members: 3 });
     const etcd: Etcd = cluster.client();
     await using member = await startMember({ name: "a", dataDir: "d", join: cluster.endpoints, log: ({ msg }) => msg.length });
-    const [stock, names] = [connect().keyspace("s/", json<number>()), member.client().keyspace("n/")];
+    const stock = connect().keyspace("s/", json<number>());
+    const names = member.client().keyspace("n/");
     await using session = await connect().session();
     await using lock = await session.lock("l");
     await cluster.expire(session);
@@ -236,7 +237,8 @@ test("the programs in examples/ do what they say", { timeout: 120_000 }, async (
   await keys.put("limits", '{"requestsPerSecond": 50}');
   await config.waitForOutput(/50 requests/);
 
-  const [one, two] = [start("service-discovery"), start("service-discovery")];
+  const one = start("service-discovery");
+  const two = start("service-discovery");
   await one.waitForOutput(/2 instances/);
   await cluster.reset();
   await one.waitForOutput(/2 instances.*0 instances.*2 instances/s);

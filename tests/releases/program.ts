@@ -14,7 +14,8 @@ export async function buildRelease(scope: Scope, commit: string): Promise<string
   const archive = join(root, "source.tar");
   await run(repositoryRoot, "git", "archive", `--output=${archive}`, commit, ".", ":!tests", ":!docs");
   await run(root, "tar", "-xf", archive);
-  const [libraries, modules] = [join(repositoryRoot, "node_modules"), join(root, "node_modules")];
+  const libraries = join(repositoryRoot, "node_modules");
+  const modules = join(root, "node_modules");
   mkdirSync(join(modules, "@quorate"), { recursive: true });
   for (const name of readdirSync(libraries)) {
     if (name !== "@quorate" && !name.startsWith(".")) symlinkSync(join(libraries, name), join(modules, name));

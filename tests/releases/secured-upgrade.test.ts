@@ -23,7 +23,8 @@ test.skipIf(!canPlayMachines || !hasRelease(release))(
     machines.programs.set("m4", old);
     await machines.add("m4");
     await machines.healthy(names, ["m4"]);
-    const [folder, target] = [scope.dir("upgrade"), machines.translate("/var/backups/quorate")];
+    const folder = scope.dir("upgrade");
+    const target = machines.translate("/var/backups/quorate");
     await machines.run(`
       for user in root app; do
         ${oldUtl} cluster-key issue cluster.pem --user $user --out ${folder}/$user
@@ -56,7 +57,9 @@ test.skipIf(!canPlayMachines || !hasRelease(release))(
       }
     }
 
-    const [app, written, done] = [asApp(endpoints.slice(0, 3)), [], new AbortController()];
+    const app = asApp(endpoints.slice(0, 3));
+    const written = [];
+    const done = new AbortController();
     const writers = Array.from({ length: scaled(1, 8) }, async (_, writer) => {
       for (let count = 0; !done.signal.aborted; count++, await pause(scaled(100, 5))) {
         const key = `${writer}/${count}`;
@@ -73,7 +76,8 @@ test.skipIf(!canPlayMachines || !hasRelease(release))(
     const verify = () =>
       waitFor("a complete backup", () => machines.run(`quoratectl backup verify ${target}`), patient);
     const members = await machines.run("quoratectl member list");
-    let [inOldBackup, agent] = [[], oldAgent];
+    let inOldBackup = [];
+    let agent = oldAgent;
     try {
       for (const name of all) {
         await moreWrites();

@@ -37,7 +37,8 @@ export class OwnNetwork {
   }
 
   async add(name: string): Promise<Machine> {
-    const [home, hosts] = [join(this.#folder, name), join(this.#folder, "hosts")];
+    const home = join(this.#folder, name);
+    const hosts = join(this.#folder, "hosts");
     mkdirSync(home);
     const args = [...namespaces, "sh", "-c", "echo $$; exec sleep 3600"];
     const [pid] = await this.#scope.spawn({ name, command: "unshare", args }).waitForOutput(/\d+/);

@@ -60,7 +60,8 @@ export class PeerNetwork {
   #connect(to: string, incoming: Socket, outgoing: Socket): void {
     const link: Link = { to, from: "", sockets: [incoming, outgoing] };
     this.#links.add(link);
-    const [inward, outward] = [this.#lane(link), this.#lane(link)];
+    const inward = this.#lane(link);
+    const outward = this.#lane(link);
     for (const socket of link.sockets) {
       socket.on("error", () => undefined); // A close event follows.
       socket.on("close", () =>

@@ -16,7 +16,8 @@ test.each([
   [1, [32, 128, 512, 2048, 4096]],
   [2 ** 20, [32, 4, 4, 4, 4]],
 ])("keys with values of %i bytes are read in pages of %j", async (bytes, expected) => {
-  const [row, limits] = [encodeKeyValue({ key: Buffer.from("k"), value: new Uint8Array(bytes) }), []];
+  const row = encodeKeyValue({ key: Buffer.from("k"), value: new Uint8Array(bytes) });
+  const limits = [];
   const range = async ({ limit }) => ({ kvs: Array(limit).fill(row), more: limits.push(limit) < 5 });
   let count = 0;
   for await (const _key of readKeys({ range }, allKeys, 1)) count += 1;

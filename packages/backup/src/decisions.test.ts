@@ -110,7 +110,8 @@ test("pruning removes an unfinished file after a day, and never a file with anot
 
 test("the age of a piece is measured, continues from the stored one, and ignores the time in its name", () => {
   const histories = historiesOf("s1@999999 s2");
-  const [first, second] = [new Ages(), new Ages()];
+  const first = new Ages();
+  const second = new Ages();
   first.see(histories, {}, 100);
   first.see(histories, { s2: 5 }, 150);
   expect(first.toRecord(170)).toEqual({ "s1@999999": 70, s2: 70 });

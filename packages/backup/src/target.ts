@@ -123,7 +123,8 @@ export class Target {
   }
 
   async writeEvents(history: string, events: Events): Promise<EventsFacts & { readonly path: string }> {
-    const [first, last] = [events.revisions[0], events.revisions.at(-1)];
+    const first = events.revisions[0];
+    const last = events.revisions.at(-1);
     invariant(first !== undefined && last !== undefined, "a piece has revisions");
     invariant(last.revision - first.revision + 1 === events.revisions.length, "a piece has no gaps");
     const facts: EventsFacts = {

@@ -4,7 +4,8 @@ import { answered, Asker, brokenOff, deadlinesFor, timedOut } from "./asking.ts"
 /** Returns the deadlines of questions in seconds. A number in `script` is the time that an answer needs. */
 async function deadlinesOf(script, wait = {}, settings = {}) {
   let nowMs = 0;
-  const [asker, seconds] = [new Asker({ nowMs: () => nowMs }, deadlinesFor(settings)), []];
+  const asker = new Asker({ nowMs: () => nowMs }, deadlinesFor(settings));
+  const seconds = [];
   const send = async (word, ms) => {
     seconds.push(ms / 1000);
     if (word === "closed") return { kind: "closed" };

@@ -101,7 +101,8 @@ export class Asker {
     const { workMs = 0, leftMs = Number.POSITIVE_INFINITY, onceMs } = wait;
     if (onceMs !== undefined) return await send(onceMs);
     const { firstMs, lastMs } = this.deadlines;
-    const [pace, startedMs] = [this.#paceOf(machine), this.#clock.nowMs()];
+    const pace = this.#paceOf(machine);
+    const startedMs = this.#clock.nowMs();
     const deadlineMs = Math.ceil(Math.max(firstMs, pace.slowMs, Math.min(pace.grownMs, leftMs)));
     const result = await send(deadlineMs + workMs);
     if (result.kind !== "unknown") pace.grownMs = 0;

@@ -5,7 +5,8 @@ import { SeededRandom } from "./random.ts";
 
 test("an IntegerMap has the same entries as a Map after random changes", () => {
   const random = new SeededRandom(1);
-  const [map, model] = [new IntegerMap<{ value: number }>(), new Map<number, { value: number }>()];
+  const map = new IntegerMap<{ value: number }>();
+  const model = new Map<number, { value: number }>();
   for (let step = 0; step < 200_000; step++) {
     // The number of entries grows and shrinks. Keys collide in tables of any size.
     const range = 1 + ((step >> 12) % 10) * 40;

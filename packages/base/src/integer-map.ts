@@ -86,7 +86,8 @@ export class IntegerMap<V extends object> {
   }
 
   #resize(bits: number): void {
-    const [keys, values] = [this.#keys, this.#values];
+    const keys = this.#keys;
+    const values = this.#values;
     this.#bits = bits;
     // Not `2 ** bits`: the result is a floating-point number, for which V8 creates a slow array.
     this.#keys = new Array<number>(1 << bits).fill(-1);

@@ -28,7 +28,8 @@ test("the scanner finds the same fields and values as JSON.parse", () => {
 
 test("the scanner finds the same items as JSON.parse, and refuses the same malformed lists", () => {
   const itemsOf = (text: string): unknown[] => {
-    const [scanner, found] = [scannerOf(text), [] as unknown[]];
+    const scanner = scannerOf(text);
+    const found = [] as unknown[];
     runAtOnce(scanner.items((item) => void found.push(JSON.parse(utf8Decode(item)))));
     scanner.expectEnd();
     return found;

@@ -56,7 +56,8 @@ export class LongStep {
   #log(): void {
     const nowMs = this.#clock.nowMs();
     this.#nextMs = nowMs + linesEveryMs;
-    const [done, total] = [this.#done, this.#total];
+    const done = this.#done;
+    const total = this.#total;
     this.#logger.log("info", `still ${this.#what}`, {
       [`${this.#unit}-done`]: done,
       ...(total === 0

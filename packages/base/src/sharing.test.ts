@@ -4,7 +4,8 @@ import { EvictingAccount, isWithinShare, SharedAccount } from "./memory-accounts
 import { newScheduler } from "./scheduler.ts";
 import { VirtualClock } from "./testing/virtual-clock.ts";
 
-const [greedy, quiet] = [{ address: "greedy" }, { address: "quiet" }];
+const greedy = { address: "greedy" };
+const quiet = { address: "quiet" };
 
 test.each([
   [875, 875, true],

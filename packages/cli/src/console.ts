@@ -37,7 +37,8 @@ export interface RunningConsole {
 }
 
 async function serve(c: Context): Promise<RunningConsole> {
-  const [allowsChanges, port] = [c.options.bool("allow-changes"), c.options.number("port")];
+  const allowsChanges = c.options.bool("allow-changes");
+  const port = c.options.number("port");
   try {
     const target: Target = {
       options: await c.callerOptions(),

@@ -9,7 +9,8 @@ import type { Options } from "./pflag.ts";
  * @param prefix of the flags.
  */
 export function pemPath(options: Options, name: string, prefix = ""): string {
-  const [flag, folder] = [prefix + name, `${prefix}credentials`];
+  const flag = prefix + name;
+  const folder = `${prefix}credentials`;
   if (!options.given(folder)) return options.string(flag);
   if (options.given(flag)) throw new CommandError(Exit.badArgs, `--${folder} replaces --${flag}; leave one out`);
   if (options.string(folder) === "") throw new CommandError(Exit.badArgs, `--${folder} is empty; name a folder`);

@@ -78,7 +78,8 @@ test.each([
 });
 
 async function restored(name, snapshot, dir = scratch.path(name)) {
-  const [cluster, url] = ["m1=http://m1:2380,m2=http://m2:2380", `http://${name}:2380`];
+  const cluster = "m1=http://m1:2380,m2=http://m2:2380";
+  const url = `http://${name}:2380`;
   const flags = [`--name=${name}`, `--initial-cluster=${cluster}`, `--initial-advertise-peer-urls=${url}`];
   const { code, err } = await quorateutl(
     "snapshot",

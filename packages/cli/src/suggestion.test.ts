@@ -6,7 +6,8 @@ import { FakeIo } from "./testing/fake-io.ts";
 import { runUtl } from "./utl/main.ts";
 
 async function run(line: string) {
-  const [[program, ...args], io] = [line.split(" "), new FakeIo({})];
+  const [program, ...args] = line.split(" ");
+  const io = new FakeIo({});
   const code = await (program === "quoratectl" ? runCtl(args, io) : runUtl(args, io, new MemoryDisk()));
   return { code, err: io.errors };
 }

@@ -37,7 +37,9 @@ import {
 } from "./testing/test-network.ts";
 import { type Connect, type Outcome, requireLeader } from "./transport.ts";
 
-const [path, method, empty] = ["/test.T/Do", "T/Do", new Uint8Array(0)];
+const path = "/test.T/Do";
+const method = "T/Do";
+const empty = new Uint8Array(0);
 const user = { name: "u", password: "p" };
 const noQuorum = { reason: "NO_QUORUM", explanation: "Start m2.", details: { missingNames: "m2" } } as const;
 const call = (caller: Caller, repeat: Repeat = "read", request?: CallerRequest) =>
@@ -264,10 +266,12 @@ describe("errors of calls", () => {
     inNetwork(async (net) => {
       net.time.random = () => 0.5;
       net.serve("a", () => refused);
-      const [caller, controller] = [net.caller(), new AbortController()];
+      const caller = net.caller();
+      const controller = new AbortController();
       await caller.backOff(100, controller.signal);
       expect([net.nowMs, listenersOf(controller.signal), listenersOf(caller.closing)]).toEqual([75, 0, 0]);
-      const [aborted, closed] = [track(call(caller, "read", { signal: controller.signal })), track(call(caller))];
+      const aborted = track(call(caller, "read", { signal: controller.signal }));
+      const closed = track(call(caller));
       await net.sleep(1);
       controller.abort();
       await net.sleep(1);
@@ -453,7 +457,8 @@ describe("streams", () => {
     "after %s, a stream tells whether it may be resumed, and the next one goes to that member",
     inNetwork(async (net, _, end, isResumable, hosts) => {
       net.serve("a b");
-      const [caller, listener] = [net.caller(), listen()];
+      const caller = net.caller();
+      const listener = listen();
       caller.stream(path, listener);
       if (end.ok) net.streams[0]?.server.end();
       else net.streams[0]?.server.fail(end.status, end.message);
@@ -585,7 +590,8 @@ describe("streams", () => {
     "an aborted loop over a server's stream that %s drops the unread messages, and throws",
     inNetwork(async (net, _, end, error) => {
       net.serve("a");
-      const [client, controller] = [net.client(), new AbortController()];
+      const client = net.client();
+      const controller = new AbortController();
       const parts = client.snapshot({ signal: controller.signal });
       const first = parts.next();
       const { server } = net.streams[0] ?? expect.unreachable();
@@ -614,7 +620,9 @@ describe("streams", () => {
 
 describe("connections", () => {
   test("a transport of the older form ends an aborted call once, although its answer arrives later", () => {
-    const [unary, done, controller] = [vi.fn(), vi.fn(), new AbortController()];
+    const unary = vi.fn();
+    const done = vi.fn();
+    const controller = new AbortController();
     const transport = new UnaryTransport({ unary, close: async () => undefined });
     transport.unary(path, empty, { metadata: [], timeoutMs: 1, signal: controller.signal }, done);
     controller.abort();
@@ -877,7 +885,9 @@ describe("silent members", () => {
     inNetwork(async (net) => {
       net.serve("a b");
       net.freeze("a");
-      const [caller, moving, staying] = [net.caller(), listen(), listen()];
+      const caller = net.caller();
+      const moving = listen();
+      const staying = listen();
       caller.stream(path, { ...moving, leavesSilentMember: true });
       const stream = caller.stream(path, staying);
       await net.sleep(2399);
@@ -1032,7 +1042,8 @@ describe("the guard of the cluster", () => {
     inNetwork(async (net) => {
       serveCluster(net, "a");
       net.on("Maintenance/Status", (one) => net.sleep(100).then(one.forward));
-      const [caller, { signal }] = [guarded(net), new AbortController()];
+      const caller = guarded(net);
+      const { signal } = new AbortController();
       await Promise.all([call(caller, "read", { signal }), call(caller)]);
       await call(caller);
       caller.stream(path, listen()).cancel();
@@ -1053,7 +1064,8 @@ describe("the guard of the cluster", () => {
     inNetwork(async (net) => {
       serveCluster(net, "a");
       net.freeze("a");
-      const [caller, controller] = [guarded(net), new AbortController()];
+      const caller = guarded(net);
+      const controller = new AbortController();
       const aborted = track(call(caller, "write", { signal: controller.signal }));
       caller.stream(path, listen()).cancel();
       const { error, afterMs } = await net.failure(call(caller, "write", { timeoutMs: 100 }));

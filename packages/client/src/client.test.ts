@@ -377,7 +377,8 @@ test(
 test(
   "a joined signal has the reason of its first source, and waits leave no listener on a signal",
   inNetwork(async (net) => {
-    const [first, second] = [new AbortController(), new AbortController()];
+    const first = new AbortController();
+    const second = new AbortController();
     const joined = Array.from({ length: 11 }, () => firstOf(first.signal, undefined, second.signal));
     second.abort("why");
     expect([joined[0]?.signal.reason, firstOf(second.signal).signal.reason]).toEqual(["why", "why"]);

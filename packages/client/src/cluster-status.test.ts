@@ -105,11 +105,10 @@ describe("clusterStatus", () => {
     "reading the status ends with its signal and with its client",
     inNetwork(async (net) => {
       net.serve("a", hang);
-      const [client, controller] = [net.client(), new AbortController()];
-      const [aborted, closed] = [
-        track(client.clusterStatus({ signal: controller.signal, timeoutMs: Infinity })),
-        track(client.clusterStatus()),
-      ];
+      const client = net.client();
+      const controller = new AbortController();
+      const aborted = track(client.clusterStatus({ signal: controller.signal, timeoutMs: Infinity }));
+      const closed = track(client.clusterStatus());
       await net.sleep(1);
       controller.abort();
       await net.sleep(1);

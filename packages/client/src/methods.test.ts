@@ -14,7 +14,10 @@ import { answer, collect, inNetwork, refusal, refused } from "./testing/test-net
 import { requireLeader } from "./transport.ts";
 import { Etcd } from "./typed/etcd.ts";
 
-const [key, lease, member, peerUrls] = [Uint8Array.of(7), toLeaseId(5n), toMemberId(6n), ["http://p:1"]];
+const key = Uint8Array.of(7);
+const lease = toLeaseId(5n);
+const member = toMemberId(6n);
+const peerUrls = ["http://p:1"];
 const header = { ...api.newResponseHeader(), revision: 9 };
 const op = (fields: Partial<api.RequestOp>) => ({ ...api.newRequestOp(), ...fields });
 const nested = (inner: Partial<api.RequestOp>) => ({

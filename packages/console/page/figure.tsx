@@ -81,7 +81,8 @@ export function Figure({ members, hasQuorum, away = new Set(), onToggle }: Figur
           .map((group) => {
             const [first] = group;
             const gap = Math.min(0.5 / ordered.length - 0.015, 0.13);
-            const [from, to] = [turnOf(first) - gap, turnOf(first) + (group.length - 1) / ordered.length + gap];
+            const from = turnOf(first) - gap;
+            const to = turnOf(first) + (group.length - 1) / ordered.length + gap;
             const [x, y] = pointAt((from + to) / 2, zoneRadius + 16);
             return (
               <g key={first.zone} class="zone" {...toggling(group, `zone ${first.zone}`)}>

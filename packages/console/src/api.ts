@@ -59,7 +59,8 @@ export function openBackend({ options, diagnosis, commandStart }: Target, allows
   );
   /** From the last status. */
   let last = { atMs: 0, hasQuorum: true, rows: [] as readonly MemberRow[] };
-  const [feeds, operations] = [new Feeds(client), new Operations(client)];
+  const feeds = new Feeds(client);
+  const operations = new Operations(client);
   const ctlAt: Tools["ctlAt"] = (endpoint, ...words) => [commandStart([endpoint]), ...words.map(shellWord)].join(" ");
   const tools: Tools = {
     client,

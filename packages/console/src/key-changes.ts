@@ -48,7 +48,9 @@ function keyOf(base64: string): Buffer {
 
 export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = {
   save: ({ client, ctl }, change) => {
-    const [key, value, modRevision] = [keyOf(change.key), bytesOf(change.value), counterOf(change.modRevision)];
+    const key = keyOf(change.key);
+    const value = bytesOf(change.value);
+    const modRevision = counterOf(change.modRevision);
     const lease = toLeaseId(change.lease === undefined ? 0n : idOf(change.lease));
     const put = `put ${lease === 0n ? "" : `--lease=${leaseHex(lease)} `}-- ${goQuoteBytes(key)} ${goQuoteBytes(value)}`;
     return {
@@ -114,7 +116,8 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
   },
 
   undo: ({ client, ctl }, change) => {
-    const [key, past] = [keyOf(change.key), counterOf(change.revision)];
+    const key = keyOf(change.key);
+    const past = counterOf(change.revision);
     const range = change.isPrefix ? rangeOf(key) : { key };
     const command = (...flags: string[]): string =>
       // A shell would cut the key at a zero byte, and the command would change other keys.

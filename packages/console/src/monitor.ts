@@ -14,7 +14,8 @@ const compareMs = 600_000;
 /** Returns how much a counter has grown. Undefined if the member has restarted. */
 function growth(name: string, now: Patient, before: Look): number | undefined {
   const old = before.members.find(({ id }) => id === now.id)?.view;
-  const [from, to] = [old?.metrics?.value(name), now.view?.metrics?.value(name)];
+  const from = old?.metrics?.value(name);
+  const to = now.view?.metrics?.value(name);
   const isSame = Math.abs((startOf(old) ?? 0) - (startOf(now.view) ?? 0)) < 1;
   return from === undefined || to === undefined || !isSame ? undefined : to - from;
 }

@@ -38,7 +38,8 @@ describe.each(runs)("$name", (run) => {
   });
 
   test("is recorded in the same way each time", async () => {
-    const [a, b] = [await recorded(), await record(run)];
+    const a = await recorded();
+    const b = await record(run);
     expect(b.journal.length).toBe(a.journal.length);
     expect(b.journal.map(({ kind }) => kind)).toEqual(a.journal.map(({ kind }) => kind));
     const at = Math.floor(a.journal.length / 2);

@@ -7,7 +7,8 @@ async function check(_, facts, findings) {
 }
 
 const noName = "getaddrinfo ENOTFOUND";
-const [unresolved, refused] = ["warning name-unresolved", "warning peer-certificate-refused"];
+const unresolved = "warning name-unresolved";
+const refused = "warning peer-certificate-refused";
 const dialing = (dials) => ({ ...quorate, dials });
 const unstarted = { clientUrls: [], health: { state: "unstarted" } };
 const nameless = { at: [], peerPort: "unresolved" };

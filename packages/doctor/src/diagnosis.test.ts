@@ -16,7 +16,8 @@ import {
 import { expectFindings } from "./testing/findings.ts";
 
 const codesOf = (findings) => findings.map(({ code }) => code);
-const [dead, wasteful] = [{ size: 5, m5: down }, { dbSize: 2 ** 30 }];
+const dead = { size: 5, m5: down };
+const wasteful = { dbSize: 2 ** 30 };
 
 test.each([
   ["client-url-unreachable", { m2: { at: [] } }],
@@ -172,7 +173,8 @@ async function callsFor(facts, kind, hashTimeoutMs?) {
 }
 
 const tls = (name) => ({ at: [`https://${name}:2379`], clientUrls: [`https://${name}:2379`] });
-const [givenM1, givenTls] = ["http://m1:2379 given", "https://m1:2379 given"];
+const givenM1 = "http://m1:2379 given";
+const givenTls = "https://m1:2379 given";
 
 test.each([
   ["each advertised URL once", { given: urlsOf("m1", "m2") }, [givenM1, "http://m2:2379 given", "http://m3:2379 c1"]],

@@ -168,7 +168,8 @@ function replaySteps(one: Held): Step[] | undefined {
   if (isUnreadable(log) || log.needsNoDatabase !== true || !isUnreadable(database)) return undefined;
   if (members.length !== 1 || members[0]?.id !== one.id || isEnded === true || identity?.loss?.isFenced === true)
     return undefined;
-  const [file, kept] = [shellWord(databasePath), shellWord(`${one.directory.path}/db`)];
+  const file = shellWord(databasePath);
+  const kept = shellWord(`${one.directory.path}/db`);
   const move = {
     clause: "move only its database away and keep it",
     note: "The log has all entries, so the next start builds the database again.",

@@ -60,7 +60,8 @@ test.each([
   ["of equal logs, the higher commit index wins", { commit: 91 }, { commit: 90 }, ofFive],
   ["of equal directories, a voter beats a learner", {}, {}, withLearner],
 ])("the ranking of directories: %s", (_, better, worse, db) => {
-  const [first, second] = [dir(2, { ...better, db }), dir(1, { ...worse, db })];
+  const first = dir(2, { ...better, db });
+  const second = dir(1, { ...worse, db });
   for (const directories of [
     [first, second],
     [second, first],

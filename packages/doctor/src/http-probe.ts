@@ -43,7 +43,8 @@ export function getText(
   const sentMs = Date.now();
   let clockAheadMs: number | undefined;
   let certificate: X509Certificate | undefined;
-  let [isAlive, isOpen] = [false, false];
+  let isAlive = false;
+  let isOpen = false;
   const createConnection = (): Socket => {
     if (!endpoint.tls) return connect(where);
     const ca = tls?.ca ?? (tls?.insecureSkipVerify === true ? undefined : readSystemAuthorities());

@@ -116,7 +116,8 @@ function dropDoubt(states: readonly KeyState[]): string | undefined {
 }
 
 function dropAdvice(states: readonly KeyState[]): Advice {
-  const [signed, doubt] = ["all members sign with the new cluster key", dropDoubt(states)];
+  const signed = "all members sign with the new cluster key";
+  const doubt = dropDoubt(states);
   const quiet = `${quietMs / 60_000} minutes`;
   if (doubt === undefined)
     return {

@@ -62,7 +62,8 @@ function lastResortSteps(c: Case, remedy: Remedy<Survivor>, holders: readonly Su
   const last = withoutMissing(remedy);
   const again = { text: "When the cluster has a leader, run doctor again. It tells how to replace the lost members." };
   const survivors = holders.filter(({ history }) => history === 0).map(({ row }) => row);
-  const [[from], [command]] = [survivors, survivors.map(recoverCommand)];
+  const [from] = survivors;
+  const [command] = survivors.map(recoverCommand);
   // A survivor lacks the command if it runs etcd or an earlier release.
   if (isRecoverable(last) && from !== undefined && command !== undefined && survivors.every(recoverCommand)) {
     const text = "Continue with the running members. This shows its plan, and asks.";

@@ -73,7 +73,8 @@ function flappingEvidence(c: Case, member: Patient): string | undefined {
 
 /** A member lags if it is too far behind for a read, or lacks what was committed at the look before. */
 function lagOf(c: Case, member: Patient): number {
-  const [applied, committed] = [member.view?.status?.raftAppliedIndex, c.earlier.at(-1)?.status.commitIndex];
+  const applied = member.view?.status?.raftAppliedIndex;
+  const committed = c.earlier.at(-1)?.status.commitIndex;
   if (member.state === "catching-up") return Math.max(1, member.lagEntries);
   if (member.view === undefined || applied === undefined || !c.look.status.hasQuorum) return 0;
   return applied < (committed ?? 0) || !reachesQuorum(member.view) ? c.look.status.commitIndex - applied : 0;

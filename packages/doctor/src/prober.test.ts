@@ -76,7 +76,8 @@ describe("the prober", () => {
 
   /** A prober of one scripted member. `anonymous` and `withToken` replace its healthy answers. */
   function setUp({ anonymous = {}, withToken = {}, pages = {}, endpoint = "http://m1:2379", tls } = {}) {
-    const [calls, transports] = [[], []];
+    const calls = [];
+    const transports = [];
     const unary = (path, message, options, done) => {
       const name = Object.keys(paths).find((key) => paths[key] === path);
       const hasToken = options.metadata.some(([field]) => field === "token");

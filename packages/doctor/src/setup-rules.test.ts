@@ -28,7 +28,8 @@ const expiring = (time) => ({
   name: "warning certificate-expiring m2",
   title: `a certificate of m2 ends within ${time}`,
 });
-const [ending, lasting] = [selfSigned(inDays(5)), selfSigned(inDays(300))];
+const ending = selfSigned(inDays(5));
+const lasting = selfSigned(inDays(300));
 
 test.each([
   ["30 days are enough", { m2: { certificateEndMs: inDays(30) } }, []],
@@ -146,7 +147,8 @@ test("doctor names an open member next to a protected one", async () => {
   const ports = (client, peer) => ({
     metrics: { [`quorate_ports_info{client_port="${client}",peer_port="${peer}"}`]: 1 },
   });
-  const [closed, open] = [ports("clients", "members"), ports("everyone", "everyone")];
+  const closed = ports("clients", "members");
+  const open = ports("everyone", "everyone");
   await check("", { m1: closed, m2: closed, m3: open }, [{ name: "warning peer-port-weaker" }]);
 });
 

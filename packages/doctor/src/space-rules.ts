@@ -32,7 +32,8 @@ export function alarmsIn({
     look.own.flatMap(({ status }) => status?.errors.map((text) => text.replaceAll(/\s+/g, " ").trim()) ?? []),
   );
   return [...texts].flatMap((text) => {
-    const [type, id] = [/alarm: ?(\w+)/.exec(text)?.[1], /memberID: ?(\d+)/.exec(text)?.[1]];
+    const type = /alarm: ?(\w+)/.exec(text)?.[1];
+    const id = /memberID: ?(\d+)/.exec(text)?.[1];
     return type === undefined ? [] : [{ type, member: look.members.find((member) => String(member.id) === id) }];
   });
 }

@@ -35,7 +35,8 @@ function itemsOf(bytes: Buffer, headerBytes: number, lengthBytes: number): { typ
 function trustIn(received: Buffer): PortTrust | undefined {
   const messages = itemsOf(Buffer.concat(itemsOf(received, 5, 2).map(({ body }) => body)), 4, 3);
   const bodyOf = (wanted: number): Buffer | undefined => messages.find(({ type }) => type === wanted)?.body;
-  const [chain, request] = [bodyOf(messageTypes.certificate), bodyOf(messageTypes.certificateRequest)];
+  const chain = bodyOf(messageTypes.certificate);
+  const request = bodyOf(messageTypes.certificateRequest);
   if (chain === undefined || bodyOf(messageTypes.serverHelloDone) === undefined) return undefined;
   // The names follow the types of certificates and the algorithms of signatures.
   const names = request && itemsOf(request.subarray(1 + (request[0] ?? 0)), 2, 2)[1]?.body;

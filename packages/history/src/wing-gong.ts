@@ -150,7 +150,8 @@ export function searchOrder(model: SearchModel, items: SearchItems, stepsMax: nu
   /** The placed items in order. An item that did not change the state is stored as its complement. */
   const placed: number[] = [];
   let left = items.required.reduce((sum, one) => sum + one, 0);
-  let [low, high] = [0, 0];
+  let low = 0;
+  let high = 0;
   const toggle = (item: number): void => {
     low ^= hashItem(item, 0x9e3779b1);
     high ^= hashItem(item, 0x85ebca77);

@@ -101,7 +101,8 @@ describe("a lock", () => {
   test("a client keeps a lock that its second call won when its first call is given up late", async () => {
     const served = await start();
     await served.answerTo(lock(served, 1n));
-    const [abandoned, second] = [lock(served, 2n), lock(served, 2n)];
+    const abandoned = lock(served, 2n);
+    const second = lock(served, 2n);
     await served.clock.advance(100);
     // The lock is free, but the first call ends before it knows that.
     const unlocked = served.begin(LockMethods.unlock, encodeUnlockRequest({ key: utf8Encode("name/1") }));
@@ -375,7 +376,8 @@ test.each([
 
 test("a waiting client wakes only for the deletion of the key before its own, and leaves no listener behind", async () => {
   const { served, contest, listeners, enter } = await openContest();
-  const [first, second] = [await enter(1n), await enter(2n)];
+  const first = await enter(1n);
+  const second = await enter(2n);
   const { signal } = new AbortController();
   const won = contest.whenFirst(name, second, signal);
   await served.clock.advance(10);

@@ -41,7 +41,8 @@ test("a queue that gets too many events at a time tells its caller to read the k
     machine.store.revision,
     new AbortController().signal,
   );
-  const [watcher, later] = [{} as Watcher, { events: [{}], count: 1, byteLength: 1 } as unknown as EventBatch];
+  const watcher = {} as Watcher;
+  const later = { events: [{}], count: 1, byteLength: 1 } as unknown as EventBatch;
   // Thousands of observers can get the same large batch, so none of them may even read its events.
   queue.deliver(watcher, { count: 1001, byteLength: 1 } as unknown as EventBatch, 2);
   queue.deliver(watcher, later, 3);
@@ -87,7 +88,8 @@ test("a queue takes a batch of 1,000 events; after a larger one it drops all eve
 test("a caller that waits for an event wakes after a compaction, and when it gives up", async () => {
   const { controller, open } = scripted();
   const queue = open();
-  const [compacted, aborted] = [queue.next(), open().next()];
+  const compacted = queue.next();
+  const aborted = open().next();
   queue.compacted();
   expect(await compacted).toBeUndefined();
   controller.abort();

@@ -44,7 +44,8 @@ const asks = (url: string, tls: TlsPolicy): Promise<unknown> =>
   fetchMembers([url], { tls, timeoutMs: 3_000, logger: new MemoryLogger(), scheduler: newScheduler(processClock) });
 
 test("members with certificates of the same authority connect in both directions", async () => {
-  const [a, b] = [await start(0xa1n, certificates.policy("good")), await start(0xb2n, certificates.policy("good"))];
+  const a = await start(0xa1n, certificates.policy("good"));
+  const b = await start(0xb2n, certificates.policy("good"));
   expect(a.url).toMatch(/^https:/);
   introduce([a, b]);
   await untilStreaming([a, b]);
@@ -72,7 +73,8 @@ test("members with certificates of the same authority connect in both directions
 });
 
 test("appends with very many entries also arrive completely over TLS", async () => {
-  const [a, b] = [await start(0xa1n, certificates.policy("good")), await start(0xb2n, certificates.policy("good"))];
+  const a = await start(0xa1n, certificates.policy("good"));
+  const b = await start(0xb2n, certificates.policy("good"));
   introduce([a, b]);
   await untilStreaming([a, b]);
   a.transport.send(appendsWith(a, b, [30_000, 30_000, 1]));

@@ -31,7 +31,8 @@ describe("messages between members", () => {
   });
 
   test("appends arrive completely and in order, with few or many entries", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n);
     introduce([a, b]);
     await untilStreaming([a, b]);
     let index = 0;
@@ -54,7 +55,8 @@ describe("messages between members", () => {
   });
 
   test("appends with very many entries arrive in several parts and in order, together with those after them", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n);
     introduce([a, b]);
     await untilStreaming([a, b]);
     const sent = appendsWith(a, b, [30_000, 2, 30_000, 30_000, 1, 0, 5]);
@@ -70,7 +72,8 @@ describe("messages between members", () => {
   });
 
   test("a member learns a much later term on the streams of known members", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n);
     introduce([a, b]);
     await untilStreaming([a, b]);
     b.host.term = 5;
@@ -89,7 +92,8 @@ describe("messages between members", () => {
   test("idle members stay connected with heartbeats that do not reach Raft", async () => {
     // This process may be delayed for several heartbeats on a busy machine, but not for nine.
     const limits = { readTimeoutMs: 900, writeTimeoutMs: 900, streamHeartbeatMs: 100 };
-    const [a, b] = [await scope.start(0xa1n, { limits }), await scope.start(0xb2n, { limits })];
+    const a = await scope.start(0xa1n, { limits });
+    const b = await scope.start(0xb2n, { limits });
     introduce([a, b]);
     await untilStreaming([a, b]);
     const since = a.transport.activeSince(b.host.memberId);
@@ -102,7 +106,8 @@ describe("messages between members", () => {
 
 describe("changes of members", () => {
   test("a removed member gets status 410 when it opens a stream", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n);
     introduce([a, b]);
     await untilStreaming([a, b]);
     expect(b.host.removedSeen).toBe(0);
@@ -114,7 +119,8 @@ describe("changes of members", () => {
   });
 
   test("a stream of an unknown member is refused until the member is added", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n);
     a.transport.addPeer(b.host.memberId, [b.url]);
     await new Promise((resolve) => setTimeout(resolve, 300));
     expect(streamsOf(a, b.host.memberId)).toEqual({ served: 0, dialed: 0 });
@@ -123,7 +129,8 @@ describe("changes of members", () => {
   });
 
   test("new URLs of a member are used for the next connection (N17)", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n);
     a.transport.addPeer(b.host.memberId, ["http://127.0.0.1:1"]);
     b.transport.addPeer(a.host.memberId, [a.url]);
     await b.host.until(() => streamsOf(b, a.host.memberId).dialed === 2);
@@ -132,7 +139,8 @@ describe("changes of members", () => {
   });
 
   test("a member is reached after its two URLs were replaced by a single new one", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n);
     const relay = await relayTo(Number(new URL(b.url).port), scope);
     a.transport.addPeer(b.host.memberId, ["http://127.0.0.1:1", `http://127.0.0.1:${relay.port}`]);
     b.transport.addPeer(a.host.memberId, [a.url]);
@@ -147,7 +155,8 @@ describe("changes of members", () => {
   });
 
   test("a proposal that waits for Raft does not delay other messages, and too many waiting ones are dropped", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n, { limits: { receiveMax: 2 } })];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n, { limits: { receiveMax: 2 } });
     introduce([a, b]);
     await untilStreaming([a, b]);
     const release: (() => void)[] = [];
@@ -165,7 +174,8 @@ describe("changes of members", () => {
   });
 
   test("messages that Raft refuses do not use up the limit for waiting messages", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n, { limits: { receiveMax: 2 } })];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n, { limits: { receiveMax: 2 } });
     introduce([a, b]);
     await untilStreaming([a, b]);
     const heartbeat = messageWith({ type: MessageType.heartbeat, from: a.host.memberId, to: b.host.memberId, term: 1 });
@@ -178,7 +188,8 @@ describe("changes of members", () => {
 });
 
 test("closing a transport ends all connections, and can be repeated", async () => {
-  const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+  const a = await scope.start(0xa1n);
+  const b = await scope.start(0xb2n);
   introduce([a, b]);
   await untilStreaming([a, b]);
   const idle = request(`${a.url}/version`, { agent: false });

@@ -78,7 +78,9 @@ test("draining closes idle HTTP connections at once, answered ones after the res
   const clock = new VirtualClock();
   const responses: ServerResponse[] = [];
   const { connections, dial } = await serve(clock, (_req, res) => responses.push(res));
-  const [idle, slow, stuck] = [await dial(), await dial(), await dial()];
+  const idle = await dial();
+  const slow = await dial();
+  const stuck = await dial();
   const answer = answered(slow);
   await vi.waitUntil(() => responses.length === 1, 20_000);
   stuck.write("GET / HTTP/1.1\r\nHost: x\r\n\r\n");

@@ -7,7 +7,8 @@ import { PinnedDisk } from "./pinned-disk.ts";
 function pinned() {
   const root = mkdtempSync(join(tmpdir(), "quorate-pinned-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
-  const [data, log] = [join(root, "data"), join(root, "data/log")];
+  const data = join(root, "data");
+  const log = join(root, "data/log");
   const disk = new PinnedDisk([log]);
   disk.makeDirectory(`${log}.tmp`);
   disk.rename(`${log}.tmp`, log);

@@ -300,7 +300,9 @@ describe("the clock", () => {
     const clock = new NodeClock();
     const first = clock.nowMs();
     expect(clock.nowMs()).toBeGreaterThanOrEqual(first);
-    const [beforeMs, wallMs, afterMs] = [Date.now(), clock.wallMs(), Date.now()];
+    const beforeMs = Date.now();
+    const wallMs = clock.wallMs();
+    const afterMs = Date.now();
     expect(wallMs).toBeGreaterThanOrEqual(beforeMs);
     expect(wallMs).toBeLessThanOrEqual(afterMs);
   });

@@ -81,7 +81,8 @@ export class RotatingFile {
 
   async #tidy(): Promise<void> {
     const { ageMsMax, backupsMax, isLocalTime, compresses } = this.#rotation;
-    const [[start, ending], folder] = [this.#around, dirname(this.#path)];
+    const [start, ending] = this.#around;
+    const folder = dirname(this.#path);
     const names = new Set(readdirSync(folder));
     const backups = [...new Set([...names].map((name) => (name.endsWith(`${ending}.gz`) ? name.slice(0, -3) : name)))]
       .filter((name) => name.startsWith(start) && name.endsWith(ending))

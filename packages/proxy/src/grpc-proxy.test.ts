@@ -127,7 +127,8 @@ test("a proxy serves keys in its namespace on its address, and logs only its sta
 });
 
 test("a proxy has a handler for each method, and its own for keys, watches, renewals, locks and the member list", async () => {
-  const [unary, streams] = [vi.spyOn(GrpcServer.prototype, "unary"), vi.spyOn(GrpcServer.prototype, "stream")];
+  const unary = vi.spyOn(GrpcServer.prototype, "unary");
+  const streams = vi.spyOn(GrpcServer.prototype, "stream");
   const { members, client } = await start({ advertiseAddress: "proxy:1", namespace: "app/" });
   expect([...unary.mock.calls, ...streams.mock.calls].map(([path]) => path).sort()).toEqual([...methods.keys()].sort());
   const opened = client();

@@ -219,7 +219,8 @@ const renewed = ({ answers }: ClientCall): number[] =>
 
 test("clients of a proxy share one stream for renewals, and each gets its answers in the order of its requests", async () => {
   const { open, renew, asked, answer } = renewing();
-  const [first, second] = [await renew(open(), 1, 2, 3), await renew(open(), 4)];
+  const first = await renew(open(), 1, 2, 3);
+  const second = await renew(open(), 4);
   first.halfClose();
   await answer(9, 2, 4);
   expect([renewed(first), renewed(second)]).toEqual([[], [4]]);
@@ -259,8 +260,10 @@ test("a proxy stops reading from a client while 1,000 of its renewals wait, or w
 
 test("after a lost stream, a proxy pauses, and repeats each renewal once for which a client still waits", async () => {
   const { world, member, open, renew, asked, answer } = renewing();
-  const [sent, later] = [await renew(open(), 1), await renew(open(), 1, 2)];
-  const [gone, onlyLater] = [await renew(open(), 3, 3, 4), await renew(open(), 4)];
+  const sent = await renew(open(), 1);
+  const later = await renew(open(), 1, 2);
+  const gone = await renew(open(), 3, 3, 4);
+  const onlyLater = await renew(open(), 4);
   gone.cancel();
   member().raw.fail(Status.unavailable, "the connection was closed");
   await world.clock.advance(99);

@@ -381,7 +381,8 @@ test("a proxy does not send a large transaction whose client gave up during the 
 });
 
 test("a proxy refuses an empty key only with a namespace, where the member would take it for the prefix", async () => {
-  const [plain, prefixed] = [kvWorld(), kvWorld({ namespace: "app/" })];
+  const plain = kvWorld();
+  const prefixed = kvWorld({ namespace: "app/" });
   expect((await plain.read("")).failure).toBeUndefined();
   expect((await prefixed.read("")).failure?.message).toBe("etcdserver: key is not provided");
   expect([plain.members.calls.length, prefixed.members.calls.length]).toEqual([1, 0]);
@@ -404,6 +405,7 @@ test("a proxy refuses RangeStream as unimplemented", () => {
 });
 
 test("the revision of an answer is found after other fields, and is 0 without a header", () => {
-  const [rest, header] = [encodeRangeResponse({ count: 3 }), encodeRangeResponse({ header: headerAt(8) })];
+  const rest = encodeRangeResponse({ count: 3 });
+  const header = encodeRangeResponse({ header: headerAt(8) });
   expect([revisionOf(Buffer.concat([rest, header])), revisionOf(rest), revisionOf(emptyBytes)]).toEqual([8, 0, 0]);
 });

@@ -27,7 +27,8 @@ test("a proxy has one stream to a member as long as any of its clients requires 
   const indifferent = follow("false");
   indifferent.end();
   expect([streams.length, indifferent.close.mock.calls.length]).toEqual([0, 1]);
-  const [first, second] = [follow(), follow()];
+  const first = follow();
+  const second = follow();
   await world.clock.settle();
   // The range is empty, so the member creates no watch.
   expect(streams).toMatchObject([{ requests: [{ createRequest: { key: "b", rangeEnd: "a" } }] }]);

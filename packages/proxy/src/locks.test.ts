@@ -63,7 +63,9 @@ test("a malformed response of a member ends only the call of the client that obs
   expect(await observe(encodeLeaderRequest({ name: Buffer.from("e") }), malformed)).toBe(Status.internal);
 });
 
-const [lease, header, value] = [toLeaseId(7n), headerAt(3), bytes("v")];
+const lease = toLeaseId(7n);
+const header = headerAt(3);
+const value = bytes("v");
 const leaderIn = (prefix: string) => ({ name: bytes(`${prefix}n`), key: bytes(`${prefix}n/7`), rev: 2, lease });
 type WithPrefix = (prefix: string) => Uint8Array;
 

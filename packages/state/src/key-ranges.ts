@@ -25,7 +25,8 @@ function merge(a: readonly TextRange[], b: readonly TextRange[]): TextRange[] {
   let atA = 0;
   let atB = 0;
   while (atA < a.length && atB < b.length) {
-    const [nextA, nextB] = [a[atA] as TextRange, b[atB] as TextRange];
+    const nextA = a[atA] as TextRange;
+    const nextB = b[atB] as TextRange;
     if (nextA.from < nextB.from) atA += 1;
     else atB += 1;
     append(list, nextA.from < nextB.from ? nextA : nextB);

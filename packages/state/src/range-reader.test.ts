@@ -53,7 +53,8 @@ test.each([
   ["the previous pair of a put", op({ requestPut: { ...newPutRequest(), key, prevKv: true } })],
   ["deleted pairs", op({ requestDeleteRange: { ...newDeleteRangeRequest(), ...all, prevKv: true } })],
 ])("a transaction that returns %s has the same effect on a member that has no memory for its response", (_, read) => {
-  const [large, small] = [member(2000), member(1000)];
+  const large = member(2000);
+  const small = member(1000);
   expect(large.txn(read, put("b"))).toMatchObject({ kind: "txn", revision: 3 });
   expect(small.txn(read, put("b"))).toEqual({ kind: "refused", revision: 3, code: "responseTooLarge" });
   expect(small.state()).toEqual(large.state());

@@ -224,7 +224,10 @@ export function readV2Request(body: Uint8Array): V2Request {
   const r = startReader(body);
   r.isTolerant = true;
   const text = (): string => utf8Decode(r.bytes().subarray(0, v2PathMax));
-  let [id, method, path, value] = [0n, "", "", emptyBytes];
+  let id = 0n;
+  let method = "";
+  let path = "";
+  let value = emptyBytes;
   try {
     while (r.at < body.length) {
       const tag = r.tag(body.length);

@@ -133,7 +133,8 @@ describe("watchers", () => {
   test("watchers are refused when their keys reach the limit for memory, until others end", () => {
     const { feed, clock } = new WatchWorld();
     const hub = new WatchHub(feed, clock, () => undefined, { watches: 1_000_000, watchEvents: 1_000_000 });
-    const [greedy, other] = [new TestClient(hub), new TestClient(hub)];
+    const greedy = new TestClient(hub);
+    const other = new TestClient(hub);
     const key = new Uint8Array(16_000);
     let count = 0;
     while (typeof greedy.channel.create({ key }, 1) !== "string") count += 1;

@@ -22,7 +22,8 @@ export async function startApiServer(
   const port = await freePort();
   const tokens = join(scope.dir("kubernetes"), "tokens.csv");
   writeFileSync(tokens, `${token},bench,1,system:masters\n`);
-  const [certificate, key] = [certificates.path("member.pem"), certificates.path("member.key")];
+  const certificate = certificates.path("member.pem");
+  const key = certificates.path("member.key");
   const flags = {
     "etcd-servers": urls.join(),
     "etcd-cafile": certificates.path("ca.pem"),

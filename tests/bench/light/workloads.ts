@@ -39,7 +39,8 @@ async function idle(trial: Trial): Promise<Figures> {
   const startedMs = performance.now();
   const after = async (seconds: number): Promise<number> => {
     await pause(startedMs + seconds * 1000 * trial.scale - performance.now());
-    const [before, fromMs] = [threadMicrosOf(pids), performance.now()];
+    const before = threadMicrosOf(pids);
+    const fromMs = performance.now();
     await pause(20_000 * trial.scale);
     return (threadMicrosOf(pids) - before) / (performance.now() - fromMs);
   };

@@ -12,7 +12,8 @@ const quietMs = 4000;
 
 /** Returns the medians of puts and lists, which alternate. */
 async function quietTimes(client: Client): Promise<Figures> {
-  const [puts, lists]: [number[], number[]] = [[], []];
+  const puts: number[] = [];
+  const lists: number[] = [];
   for (const endMs = performance.now() + quietMs; performance.now() < endMs; await pause(10)) {
     const startedMs = performance.now();
     await client.put({ key: Buffer.from("quiet"), value: Buffer.from("value") });

@@ -16,7 +16,8 @@ async function deadPeers(trial: Trial): Promise<Figures> {
   await Promise.all(cluster.members.slice(1).map((member) => member.kill()));
   await pause(10_000 * trial.scale);
   const survivor = pids.slice(0, 1);
-  const [before, fromMs] = [threadMicrosOf(survivor), performance.now()];
+  const before = threadMicrosOf(survivor);
+  const fromMs = performance.now();
   await pause(15_000 * trial.scale);
   return { "CPU ms/s": (threadMicrosOf(survivor) - before) / (performance.now() - fromMs) };
 }
@@ -46,7 +47,8 @@ async function handshakes(trial: Trial): Promise<Figures> {
   );
   const secureContext = createSecureContext({ ca, cert, key });
   const port = Number(new URL(secureUrls[0] as string).port);
-  const [count, before] = [1000 * trial.scale, threadMicrosOf(pids)];
+  const count = 1000 * trial.scale;
+  const before = threadMicrosOf(pids);
   for (let i = 0; i < count; i++) {
     const socket = connect({ host: "127.0.0.1", port, secureContext, ALPNProtocols: ["h2"] }).setNoDelay(true);
     socket.write(preface);
@@ -62,7 +64,8 @@ async function handshakes(trial: Trial): Promise<Figures> {
  */
 async function ceiling(trial: Trial): Promise<Figures> {
   const leader = await (await startCluster(trial)).cluster.leader();
-  const [{ pid }, endpoints] = [leader.process, [leader.clientUrl]];
+  const { pid } = leader.process;
+  const endpoints = [leader.clientUrl];
   await ctlOk(["put", probeKey, probeValue], { program: "etcdctl-3.7", endpoints });
   const microsNow = (): number => (trial.server.startsWith("etcd") ? threadMicrosOf([pid]) : mainThreadMicrosOf(pid));
   const microsEach = async (workload: Workload): Promise<number> => {

@@ -13,7 +13,9 @@ export async function serveDns(settingPath: string, current: () => ReadonlyMap<s
   const dns = await new DnsServer().listen(hostAddress, 53);
   const askedMs = new Map<string, number>();
   setInterval(() => {
-    const [cached, names, nowMs] = [readFileSync(settingPath, "utf8"), current(), performance.now()];
+    const cached = readFileSync(settingPath, "utf8");
+    const names = current();
+    const nowMs = performance.now();
     for (const name of dns.asked.splice(0)) if (!askedMs.has(name)) askedMs.set(name, nowMs);
     for (const [name, atMs] of askedMs) {
       // The name of a Service for clients stands in for its virtual address, which follows the pods at once.

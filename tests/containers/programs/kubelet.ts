@@ -101,7 +101,8 @@ class Worker {
 
   async run(): Promise<void> {
     const { uid } = this.pod.metadata;
-    const [net, address] = [`pod${this.#number}`, `${subnet}.${this.#number}`];
+    const net = `pod${this.#number}`;
+    const address = `${subnet}.${this.#number}`;
     await sh(`
       ip netns add ${net}; ip link add ${net} type veth peer name eth0 netns ${net}; ip link set ${net} master hub up
       ip -n ${net} address add ${address}/24 dev eth0; ip -n ${net} link set eth0 up; ip -n ${net} link set lo up`);
@@ -125,7 +126,8 @@ function publish(
   names: Map<string, string[]>,
 ): void {
   if (selector === undefined) return;
-  const [domain, addresses] = [`${metadata.name}.default.svc.cluster.local`, [] as string[]];
+  const domain = `${metadata.name}.default.svc.cluster.local`;
+  const addresses = [] as string[];
   for (const { pod, address, isReady, isDeleted } of workers.values()) {
     if (address === undefined || !(publishNotReadyAddresses ?? (isReady && !isDeleted))) continue;
     if (Object.entries(selector).some(([label, value]) => pod.metadata.labels?.[label] !== value)) continue;

@@ -37,7 +37,8 @@ async function write(round: number): Promise<void> {
 
 async function read(address: string): Promise<void> {
   if (!(await answersOk(`http://${address}:2381/readyz`, 1000))) return;
-  const [reader, floor] = [readers.get(address) ?? clientOf(address), acknowledged];
+  const reader = readers.get(address) ?? clientOf(address);
+  const floor = acknowledged;
   readers.set(address, reader);
   const { header } = await reader.range({ key: Buffer.from("witness") });
   tell({ kind: "read", clusterId: String(header?.clusterId), revision: header?.revision ?? 0, floor });

@@ -69,7 +69,8 @@ export const jsonRequests: Target = {
     concatBytes([input.subarray(0, 2), utf8Encode(mutatedJson(utf8Decode(input.subarray(2, 4096)), random))]),
   run(input) {
     const path = paths[(input[0] ?? 0) % paths.length] as string;
-    const [schema, body] = [schemaOf(methodSchemas[path]?.[0] ?? ""), Buffer.from(input.subarray(2))];
+    const schema = schemaOf(methodSchemas[path]?.[0] ?? "");
+    const body = Buffer.from(input.subarray(2));
     const value = firstValue(body, body.length);
     expectSame(firstValue(body, 1 + (input[1] ?? 0)), value, "the size of the chunks matters");
     if (typeof value === "string") return;

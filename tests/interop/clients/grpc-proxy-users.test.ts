@@ -56,7 +56,8 @@ describe.each(["quorate", "etcd-3.7"].filter(serverCommand))("a proxy in front o
 
   test("lets no new watcher without a user join a watch from before authentication", async () => {
     const { direct, proxied } = await start();
-    const [old, admin] = [await watching(proxied()), direct()];
+    const old = await watching(proxied());
+    const admin = direct();
     await admin.put({ key });
     await old.next();
     await addUsers(admin);
@@ -66,7 +67,8 @@ describe.each(["quorate", "etcd-3.7"].filter(serverCommand))("a proxy in front o
   test("lets no new watcher of a deleted user join that user's watch", async () => {
     const { direct, proxied } = await start();
     await addUsers(direct());
-    const [client, admin] = [proxied(app), direct(root)];
+    const client = proxied(app);
+    const admin = direct(root);
     const old = await watching(client);
     await admin.put({ key });
     await old.next();
@@ -115,7 +117,8 @@ describe.each(["quorate", "etcd-3.7"].filter(serverCommand))("a proxy in front o
       "--experimental-leasing-prefix=app/leasing/",
     );
     await addUsers(direct());
-    const [client, admin] = [proxied(app), direct(root)];
+    const client = proxied(app);
+    const admin = direct(root);
     for (const { id } of (await admin.leases()).leases) await admin.leaseRevoke(id);
     await waitFor("a new registration", async () => (await client.memberList()).members.length === 1);
     await waitFor("a kept key", async () => {

@@ -94,7 +94,8 @@ describe("watches through grpc-proxy", () => {
       const { address } = await startProxy(cluster.endpoints);
       const client = new Client({ endpoints: cluster.endpoints });
       scope.defer(() => client.close());
-      const [asking, other] = [new Stream(address), new Stream(address)];
+      const asking = new Stream(address);
+      const other = new Stream(address);
       asking.watch("quiet");
       await waitFor("the watch", () => asking.created === 1);
       for (let round = 1; round <= 3; round++) {
@@ -142,7 +143,8 @@ describe("watches through grpc-proxy", () => {
     future.cancel();
     await waitFor("the end of all watches", async () => Math.max(...(await Promise.all(rest.map(watchersOf)))) === 0);
 
-    const [needsLeader, other] = [new Stream(address, [requireLeader]), new Stream(address)];
+    const needsLeader = new Stream(address, [requireLeader]);
+    const other = new Stream(address);
     for (const stream of [needsLeader, other]) stream.watch("k");
     await waitFor("the watches", () => needsLeader.created + other.created === 2);
     await cluster.members[1]?.kill();

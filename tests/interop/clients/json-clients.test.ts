@@ -67,9 +67,11 @@ interface Node {
 }
 
 async function startNode(name: string, endpoints: readonly string[]): Promise<Node> {
-  const [dir, [apiPort, port]] = [scope.dir(name), await freePorts(2)];
+  const dir = scope.dir(name);
+  const [apiPort, port] = await freePorts(2);
   const bin = `/usr/lib/postgresql/${readdirSync("/usr/lib/postgresql").sort().at(-1)}/bin`;
-  const [api, address] = [`127.0.0.1:${apiPort}`, `127.0.0.1:${port}`];
+  const api = `127.0.0.1:${apiPort}`;
+  const address = `127.0.0.1:${port}`;
   const settings = {
     scope: "db",
     name,

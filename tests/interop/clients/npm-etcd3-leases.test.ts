@@ -16,7 +16,8 @@ test("npm etcd3 keeps its lease, its lock and its election when leaders are kill
     scope.defer(() => client.close());
     return client;
   };
-  const [holder, other] = [newClient(), newClient()];
+  const holder = newClient();
+  const other = newClient();
   const lost: unknown[] = [];
 
   const lease = holder.lease(ttlSeconds);

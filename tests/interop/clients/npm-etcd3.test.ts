@@ -32,7 +32,8 @@ describe("watchers of npm etcd3", () => {
   test("a watcher of npm etcd3 gets puts and deletes of a key and of a prefix, and nothing after its cancel", async () => {
     const one = await client.watch().key("n/1").withPreviousKV().create();
     const all = await client.watch().prefix("n/").only("put").create();
-    const [ofOne, ofAll] = [eventsOf(one), eventsOf(all)];
+    const ofOne = eventsOf(one);
+    const ofAll = eventsOf(all);
     await client.put("n/1").value("a");
     await client.put("n/1").value("b");
     await client.put("n/2").value("c");

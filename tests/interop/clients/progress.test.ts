@@ -12,7 +12,8 @@ test.skipIf(realBinary("etcd-3.6") === undefined)(
     const { endpoints } = await ServerCluster.start(scope, { program: "etcd-3.6", members: 1 });
     const client = new Client({ endpoints, timeoutMs: 20_000 });
     scope.defer(() => client.close());
-    const [old, busy] = [Buffer.from("old"), Buffer.from("busy")];
+    const old = Buffer.from("old");
+    const busy = Buffer.from("busy");
     const startRevision = (await client.put({ key: old })).header?.revision ?? 0;
     // Each event of these watches needs a read of the previous value, so that etcd's queue is rarely empty.
     const readers = Array.from({ length: 20 }, async () => {

@@ -38,7 +38,9 @@ const tokens: Record<string, (revision: number) => string | undefined> = {
 
 const key = b64("app/k");
 const leader = { name: b64("app/e"), key: b64("app/e/7"), rev: 1, lease: 7 };
-const [member, user, role] = [{ ID: 1 }, { name: "nobody" }, { role: "nothing" }];
+const member = { ID: 1 };
+const user = { name: "nobody" };
+const role = { role: "nothing" };
 
 /** Most changes fail after the check of the user, so that the next call finds the same state. */
 const requests: Record<string, object> = {

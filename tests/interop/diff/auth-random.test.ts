@@ -22,7 +22,9 @@ test.each(runs.filter(({ oracle }) => realBinary(oracle) !== undefined))(
       flags: ["--bcrypt-cost=4", "--unsafe-no-fsync"],
     });
     await Promise.all(pair.sides.map(enableAuth));
-    const [dice, tokens, seen] = [new Dice(seed), [new Tokens(), new Tokens()], new Set<string>()];
+    const dice = new Dice(seed);
+    const tokens = [new Tokens(), new Tokens()];
+    const seen = new Set<string>();
     for (let count = 0; count < 1200; count++) {
       const request = randomAuthRequest(dice);
       const send = dice.chance(50) ? overGrpc : overJson;

@@ -35,11 +35,9 @@ function opOf(dice: Dice): object {
 }
 
 export function randomAuthRequest(dice: Dice): AuthRequest {
-  const [name, role, lease] = [
-    dice.pick([...users, ...users, ""]),
-    dice.pick([...roles, "r1", "r2", ""]),
-    1 + dice.below(2),
-  ];
+  const name = dice.pick([...users, ...users, ""]);
+  const role = dice.pick([...roles, "r1", "r2", ""]);
+  const lease = 1 + dice.below(2);
   // The test needs its root.
   const other = name === "root" ? "ann" : name;
   const perm = { permType: dice.pick([0, 1, 2, 2, 2]), ...range(dice) };

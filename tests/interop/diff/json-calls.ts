@@ -59,7 +59,8 @@ export const overJson: Send = async (side, path, request, token) => {
 
 export const overGrpc: Send = (side, path, request, token) => {
   const method = methodOf(path);
-  const [input, output] = [method.resolvedRequestType, method.resolvedResponseType] as [protobuf.Type, protobuf.Type];
+  const input = method.resolvedRequestType as protobuf.Type;
+  const output = method.resolvedResponseType as protobuf.Type;
   return new Promise((resolve) => {
     const call = side.open(path.slice(1), token === undefined ? {} : { token });
     const timer = setTimeout(() => call.cancel(), timeoutMs);

@@ -12,7 +12,8 @@ import { type HttpAsk, Pair, type Side } from "./pair.ts";
 const scope = new Scope();
 afterAll(() => scope.close());
 
-const [a, b] = [b64("a"), b64("b")];
+const a = b64("a");
+const b = b64("b");
 const large = "9223372036854775807";
 
 /** In this order. Texts, because JSON.stringify cannot write the large numbers. */

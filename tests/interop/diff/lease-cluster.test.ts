@@ -152,7 +152,8 @@ describe.skipIf(realVersions.length === 0 || realBinary(ctl) === undefined)(
       const id = newId();
       const outcomes = await agreed(async (leader, follower) => {
         await grant(leader, id, 60);
-        const [patient, idle] = [renewals(follower), renewals(follower)];
+        const patient = renewals(follower);
+        const idle = renewals(follower);
         const demanding = follower.stream("Lease/LeaseKeepAlive", { hasleader: "true" });
         await Promise.all([patient, idle].map((stream) => stream.ask({ id })));
         await leader.side.member.kill();

@@ -89,7 +89,8 @@ describe.skipIf(realVersions.length === 0)("leases end and are renewed as in etc
 
   describe("renewals", () => {
     test("renewals are answered in their order, with a TTL of 0 for unknown leases", async () => {
-      const [a, b] = [newId(), newId()];
+      const a = newId();
+      const b = newId();
       const answers = await versions.agreed(async (server) => {
         await grant(server, a, 60);
         await grant(server, b, 70);
@@ -121,7 +122,8 @@ describe.skipIf(realVersions.length === 0)("leases end and are renewed as in etc
       const id = newId();
       const ends = await versions.agreed(async (server) => {
         await grant(server, id, 60);
-        const [asked, silent] = [renewals(server), renewals(server)];
+        const asked = renewals(server);
+        const silent = renewals(server);
         for (let i = 0; i < 10; i++) asked.send({ id });
         asked.halfClose();
         silent.halfClose();
@@ -134,7 +136,8 @@ describe.skipIf(realVersions.length === 0)("leases end and are renewed as in etc
     });
 
     test("a renewal of an expired lease is answered with a TTL of 0, and the stream stays open", async () => {
-      const [short, long] = [newId(), newId()];
+      const short = newId();
+      const long = newId();
       const answers = await versions.agreed(async (server) => {
         await grant(server, long, 60);
         await grant(server, short, 3);
@@ -150,7 +153,8 @@ describe.skipIf(realVersions.length === 0)("leases end and are renewed as in etc
       const id = newId();
       const answers = await versions.agreed(async (server) => {
         await grant(server, id, 60);
-        const [gone, kept] = [renewals(server), renewals(server)];
+        const gone = renewals(server);
+        const kept = renewals(server);
         await gone.ask({ id });
         await kept.ask({ id });
         gone.cancel();
@@ -206,7 +210,8 @@ describe.skipIf(realVersions.length === 0)("leases end and are renewed as in etc
     );
 
     test("unknown fields in lease requests are ignored, and the last of two equal fields counts", async () => {
-      const [a, b] = [newId(), newId()];
+      const a = newId();
+      const b = newId();
       const body = { $raw: `08051000${encodeId(a)}${encodeId(b)}08289a010161` };
       const answer = await versions.agreed((server) => server.ask("Lease/LeaseGrant", body));
       expect(answer).toMatchObject({ code: 0, body: { id: String(b), ttl: 40 } });

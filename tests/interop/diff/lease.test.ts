@@ -156,7 +156,8 @@ describe.skipIf(realVersions.length === 0)("the Lease service answers like etcd 
   describe("attaching", () => {
     /** Runs writes of the key `k` with the leases `a` and `b`. Returns the keys of both leases afterwards. */
     async function ownerAfter(script: (server: TestServer, a: number, b: number) => Promise<unknown>): Promise<string> {
-      const [a, b] = [newId(), newId()];
+      const a = newId();
+      const b = newId();
       return await versions.agreed(async (server) => {
         await grant(server, a);
         await grant(server, b);

@@ -104,7 +104,8 @@ describe.skipIf(realVersions.length === 0)(
 
     test("a canceled observer does not affect others", async () => {
       await versions.agreed(async (server) => {
-        const [gone, kept] = [observe(server, "left"), observe(server, "left")];
+        const gone = observe(server, "left");
+        const kept = observe(server, "left");
         await pause(100);
         gone.cancel();
         await server.put("left/k", "v");

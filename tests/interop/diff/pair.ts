@@ -216,7 +216,8 @@ export class Pair {
     // Both restart, so that their terms stay equal.
     if (inheritsVersion) await Promise.all([restartAs(theirs, oracle), restartAs(own, ours)]);
     const front = via === undefined ? undefined : await startVia(scope, own, via);
-    const [left, right] = [new Side(scope, theirs), new Side(scope, own, front)];
+    const left = new Side(scope, theirs);
+    const right = new Side(scope, own, front);
     await Promise.all([left.learnIds(), right.learnIds()]);
     return new Pair(left, right);
   }

@@ -79,7 +79,8 @@ describe.skipIf(realVersions.length === 0 || realBinary("etcdctl-3.7") === undef
     test("without a leader, watch streams that require one end and are refused; others continue when a leader is back", async () => {
       await versions.agreed(async (server) => {
         const other = server.cluster.members[1] as ServerMember;
-        const [patient, demanding] = [server.open(), server.open({ hasleader: "true" })];
+        const patient = server.open();
+        const demanding = server.open({ hasleader: "true" });
         for (const stream of [patient, demanding]) await stream.created({ key: "lost" });
         await server.put("lost", "before");
         await other.kill();
@@ -101,7 +102,8 @@ describe.skipIf(realVersions.length === 0 || realBinary("etcdctl-3.7") === undef
     test("a client that does not read delays neither writes nor other watches, and gets all events later", async () => {
       const value = "v".repeat(100_000);
       await versions.run(async (server) => {
-        const [slow, quick] = [server.open(), server.open()];
+        const slow = server.open();
+        const quick = server.open();
         for (const stream of [slow, quick]) await stream.created({ key: "slow" });
         slow.pause();
         // More than flow control windows, sockets and the queue of the stream can hold.

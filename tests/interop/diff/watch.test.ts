@@ -357,7 +357,8 @@ describe.skipIf(realVersions.length === 0)("the Watch service answers like etcd 
 
     test("a malformed message ends only its own stream", async () => {
       const ends = await versions.run(async (server) => {
-        const [good, bad] = [server.open(), server.open()];
+        const good = server.open();
+        const bad = server.open();
         await good.created({ key: "a" });
         await bad.created({ key: "a" });
         bad.sendBytes(Buffer.from("ffffffffffffffffffffffff", "hex"));

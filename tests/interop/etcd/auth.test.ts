@@ -25,11 +25,9 @@ async function stateOf(side: Side, token: string): Promise<unknown[]> {
     if (body === undefined) throw new Error(`${side.member.program}: ${path}: ${message}`);
     return { ...body, header: (body["header"] as { revision?: string }).revision };
   };
-  const [keys, { users }, { roles = [] }] = [
-    await ask(KVMethods.range, { key: "AA==", range_end: "AA==" }),
-    await ask(AuthMethods.userList, {}),
-    await ask(AuthMethods.roleList, {}),
-  ];
+  const keys = await ask(KVMethods.range, { key: "AA==", range_end: "AA==" });
+  const { users } = await ask(AuthMethods.userList, {});
+  const { roles = [] } = await ask(AuthMethods.roleList, {});
   const ofUsers = (users as string[]).map((name) => ask(AuthMethods.userGet, { name }));
   const ofRoles = (roles as string[])
     .filter((role) => role !== "root")
@@ -45,7 +43,8 @@ test.each(seeds(1, 5).flatMap((seed) => patched.map((etcd) => ({ seed, etcd })))
   async ({ seed, etcd }) => {
     const cluster = await ServerCluster.start(scope, { program: "quorate", members: ["quorate", etcd, etcd], flags });
     const sides = cluster.members.map((member) => new Side(scope, member));
-    const [dice, tokens] = [new Dice(seed), new Tokens()];
+    const dice = new Dice(seed);
+    const tokens = new Tokens();
     await enableAuth(sides[1] as Side);
     let permitted = 0;
     for (let count = 1, last = 800; count <= last; count++) {

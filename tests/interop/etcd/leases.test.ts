@@ -107,7 +107,8 @@ describe.skipIf(!haveCtl || !haveAllEtcds).each(clusters.map((kinds) => ({ kinds
       const [own, older, newer] = kinds as [string, string, string];
       await transferLeadership(cluster, memberOf(newer));
       for (const kind of scaled([own, older], [own, older, own, newer])) {
-        const [from, to] = [serverOf(await cluster.leader()), serverOf(memberOf(kind))];
+        const from = serverOf(await cluster.leader());
+        const to = serverOf(memberOf(kind));
         const [short, long] = newIds(2) as [number, number];
         await grant(servers[2] as TestServer, long, 60);
         await grant(servers[1] as TestServer, short, 3);

@@ -16,7 +16,8 @@ import {
 describe.skipIf(!haveCtl).each(etcds)("a cluster of Quorate and %s", (etcd) => {
   const scope = new Scope();
   let cluster: ServerCluster;
-  let [ours, real]: ServerMember[] = [];
+  let ours: ServerMember;
+  let real: ServerMember;
   const member = (which: ServerMember | undefined): ServerMember => which as ServerMember;
 
   beforeAll(async () => {

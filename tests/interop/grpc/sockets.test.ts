@@ -79,7 +79,8 @@ describe("connections of malicious clients", () => {
   });
 
   test("two hundred silent connections are closed after the handshake timeout, and other calls continue", async () => {
-    let [opened, closed] = [0, 0];
+    let opened = 0;
+    let closed = 0;
     for (let i = 0; i < 200; i++) {
       const socket = net.connect({ port, host: "127.0.0.1" });
       socket.on("error", () => {});

@@ -49,7 +49,8 @@ export async function compare(oracle: Oracle, schedule: Schedule): Promise<Diffe
     ...stops.map((stop) => `it panics: ${stop}`),
   ];
   for (let step = 0; step < ours.length; step++) {
-    const [our = "", their = ""] = [ours[step], texts[step]];
+    const our = ours[step] ?? "";
+    const their = texts[step] ?? "";
     const mustNot = our === '{"out":"stopped"}' && !isLossy(schedule.config);
     if (our !== their || mustNot) return { schedule, step, ours: our, theirs: their, why };
   }

@@ -152,7 +152,8 @@ class Planner {
   }
 
   #changeVoters(): void {
-    const [gaining, losing] = [this.#pieces.filter(gainsVote), this.#pieces.filter(losesVote)];
+    const gaining = this.#pieces.filter(gainsVote);
+    const losing = this.#pieces.filter(losesVote);
     const [first, second] = [...gaining, ...losing];
     if (first === undefined) return;
     if (second === undefined && gainsVote(first)) return this.#promote(first);
@@ -170,7 +171,8 @@ class Planner {
     this.#moveLeaderFrom(losing);
     for (const piece of losing) piece.role = "learner";
     for (const piece of this.#pieces) piece.half = "";
-    const [removed, demoted] = [losing.filter(isRemoved), losing.filter((piece) => !isRemoved(piece))];
+    const removed = losing.filter(isRemoved);
+    const demoted = losing.filter((piece) => !isRemoved(piece));
     this.#pieces = this.#pieces.filter((piece) => !removed.includes(piece));
     const effects = [
       ...(removed.length === 0 ? [] : [`; remove ${list(removed)}`]),

@@ -42,7 +42,8 @@ export function machineIn(rows: readonly MemberHealth[], row: MemberHealth, name
 
 /** Returns the command for the machine of this member, which names all others. Undefined if the member lacks it. */
 export function recoverCommand(member: Record<"peerUrls" | "accessFlags", readonly string[]>): string | undefined {
-  const [[url], flags] = [member.peerUrls, member.accessFlags];
+  const [url] = member.peerUrls;
+  const flags = member.accessFlags;
   return url && flags.length > 0 ? shellCommand("quorate", "recover", "--peers", url, ...flags) : undefined;
 }
 

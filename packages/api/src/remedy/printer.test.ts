@@ -18,7 +18,8 @@ const never: Record<StartLine | Place | "all", RegExp> = {
   pod: /systemctl|journalctl|\b(mv|cp) |quorate join/,
 };
 
-const [usual, added] = [/as usual/, /member add --peer-urls=\S+ -- m1.*has printed/];
+const usual = /as usual/;
+const added = /member add --peer-urls=\S+ -- m1.*has printed/;
 /** The start line chooses the pattern, then the place, and then `other`. */
 const wanted: Record<ActionName, Partial<Record<StartLine | Place, RegExp>> & { other: RegExp }> = {
   stop: { pod: /pod stopped/, other: /systemctl stop/ },
@@ -66,7 +67,8 @@ test.each(inPlaces("etcd", "flags", "start"))("the advice for each state fits th
   const told = { ...all, contacts: line === "start" ? "m" : "" };
   for (const state of ["unstarted", "unreachable", "crash-looping", "fenced"]) {
     const rows = [row(1n, { ...all, state }), row(2n, told), row(3n, told)];
-    const [machine, advice] = [machineIn(rows, rows[0], "m1", "ctl"), memberAdvice(rows, rows[0], true)];
+    const machine = machineIn(rows, rows[0], "m1", "ctl");
+    const advice = memberAdvice(rows, rows[0], true);
     expect(advice).not.toEqual([]);
     expectFit(textOf(adviceSteps(machine, advice)) + adviceSentences(machine, advice).join(), line, place);
   }

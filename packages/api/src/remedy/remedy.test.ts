@@ -15,7 +15,10 @@ const m = (number, condition = "intact", index = 100, { term = 2, ...more } = {}
   ...more,
 });
 const among = (voters, holders, learners = []) => holders.map((one) => ({ ...one, voters, learners }));
-const [one, two, three, five] = [[ids(1)], [ids(1, 2)], [ids(1, 2, 3)], [ids(1, 2, 3, 4, 5)]];
+const one = [ids(1)];
+const two = [ids(1, 2)];
+const three = [ids(1, 2, 3)];
+const five = [ids(1, 2, 3, 4, 5)];
 const stray = (number, hasWrites) => m(number, "intact", 200, { term: 9, history: 1, hasWrites });
 
 function words(remedy) {

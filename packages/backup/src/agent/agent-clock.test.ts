@@ -39,7 +39,9 @@ test.each([
     ],
   ],
 ])("the agent's clock %s", (_title, warnings, steps) => {
-  let [now, wall, logged] = [0, 1000, 0];
+  let now = 0;
+  let wall = 1000;
+  let logged = 0;
   const clock = new AgentClock({ nowMs: () => now * 1000, wallMs: () => wall * 1000 }, { log: () => logged++ });
   for (const step of steps) {
     [now, wall] = step;

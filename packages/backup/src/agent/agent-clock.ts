@@ -33,7 +33,8 @@ export class AgentClock {
   }
 
   read(): Reading {
-    const [nowMs, wallMs] = [this.#clock.nowMs(), Math.floor(this.#clock.wallMs())];
+    const nowMs = this.#clock.nowMs();
+    const wallMs = Math.floor(this.#clock.wallMs());
     const offsetMs = wallMs - nowMs;
     const isNear = (otherMs: number): boolean => Math.abs(offsetMs - otherMs) < jumpMsMin;
     if (!isNear(this.#offsetMs)) {

@@ -59,7 +59,8 @@ const keepMsDefault = 14 * dayMs;
 /** For a target that has no stored period. Undefined if an earlier agent must have had a longer one than the default. */
 export function defaultKeepMs(histories: readonly History[]): number | undefined {
   const pieces = histories.flatMap((one) => one.pieces);
-  const [second, end] = [snapshotsOf(pieces)[1], pieces.at(-1)];
+  const second = snapshotsOf(pieces)[1];
+  const end = pieces.at(-1);
   const isLonger = second !== undefined && end !== undefined && end.lastMs - second.lastMs > keepMsDefault + dayMs;
   return isLonger ? undefined : keepMsDefault;
 }

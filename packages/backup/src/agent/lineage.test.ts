@@ -17,7 +17,8 @@ async function databaseOf(words: string): Promise<Backend> {
     clock: new VirtualClock(),
     logger: silentLogger,
   });
-  const [{ batch }, meta] = [database, Buffer.from("meta")];
+  const { batch } = database;
+  const meta = Buffer.from("meta");
   for (const bucket of [keyBucket, meta]) batch.createBucket(bucket);
   const live = new Map<string, { createRevision: number; modRevision: number; version: number }>();
   const dead: Uint8Array[] = [];
@@ -29,8 +30,10 @@ async function databaseOf(words: string): Promise<Backend> {
       batch.put(meta, Buffer.from("scheduledCompactRev"), revisionKey(revision, 0, false));
       continue;
     }
-    const [name, isDeletion] = [word.slice(-1), word.startsWith("-")];
-    const [old, at] = [live.get(name), revisionKey(++revision, 0, isDeletion)];
+    const name = word.slice(-1);
+    const isDeletion = word.startsWith("-");
+    const old = live.get(name);
+    const at = revisionKey(++revision, 0, isDeletion);
     if (old !== undefined) dead.push(revisionKey(old.modRevision, 0, false));
     live.delete(name);
     if (isDeletion) dead.push(at);
@@ -74,7 +77,8 @@ test.each([
 ])(
   "with %s in the backup and %s in the cluster, the rows say %s, and the marks say %s",
   async (saved, live, rows, marks) => {
-    const [backup, snapshot] = [await databaseOf(saved), await databaseOf(live)];
+    const backup = await databaseOf(saved);
+    const snapshot = await databaseOf(live);
     const { last } = tailOf(backup);
     const tails = Array.from({ length: last }, (_, at) => ({ last: at + 1, lastMs: 0, mark: markAt(backup, at + 1) }));
     expect([lineageByRows(snapshot, backup, last), lineageByMarks(snapshot, tails)].map(textOf)).toEqual([rows, marks]);

@@ -79,10 +79,12 @@ export function lineageByMarks(snapshot: Backend, tails: readonly Tail[], sample
 
 /** Compares the rows up to the first one that the backup contradicts. */
 function compareRows(snapshot: Backend, backup: Backend, last: number): { shared: number; differs: boolean } {
-  const [cursor, compacted] = [snapshot.batch.cursor(keyBucket), compactedAt(backup)];
+  const cursor = snapshot.batch.cursor(keyBucket);
+  const compacted = compactedAt(backup);
   let shared = 1;
   for (let has = cursor.first(); has && mainOf(cursor.key) <= last; has = cursor.next()) {
-    const [revision, row] = [mainOf(cursor.key), backup.batch.get(keyBucket, cursor.key)];
+    const revision = mainOf(cursor.key);
+    const row = backup.batch.get(keyBucket, cursor.key);
     if (row !== undefined && equalBytes(row, cursor.value)) shared = revision;
     else if (row !== undefined || revision > compacted)
       return { shared: Math.min(shared, revision - 1), differs: true };
@@ -97,7 +99,8 @@ type Version = { readonly createRevision: number; readonly version: number } | u
 
 /** Returns the last state of the keys that were written last, after a revision. */
 function newestKeys({ batch }: Backend, after: number): Map<string, Version> {
-  const [cursor, keys] = [batch.cursor(keyBucket), new Map<string, Version>()];
+  const cursor = batch.cursor(keyBucket);
+  const keys = new Map<string, Version>();
   for (let has = cursor.last(); has && mainOf(cursor.key) > after && keys.size < newestKeysMax; has = cursor.prev()) {
     const { key, createRevision, version } = decodeKeyValue(cursor.value);
     if (!keys.has(textOfBytes(key)))

@@ -18,7 +18,8 @@ export const newMetrics = (): AgentMetrics =>
 /** Returns the text for Prometheus. */
 export function metricsText(metrics: AgentMetrics): string {
   const families = Object.entries(helps).map(([short, help]) => {
-    const [name, type] = [`quorate_backup_${short}`, short.endsWith("_total") ? "counter" : "gauge"];
+    const name = `quorate_backup_${short}`;
+    const type = short.endsWith("_total") ? "counter" : "gauge";
     return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${name} ${metrics[short as keyof AgentMetrics]}\n`;
   });
   return families.join("");

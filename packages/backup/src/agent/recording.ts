@@ -95,7 +95,9 @@ export class Recording {
     const folder = await lookAtFolder();
     let unshipped: { readonly revision: number; readonly atMs: number } | undefined;
     while (!signal.aborted) {
-      const [askedMs, atMs, shipped] = [performance.now(), clock.read().earliestMs, this.#shipper.tail.last];
+      const askedMs = performance.now();
+      const atMs = clock.read().earliestMs;
+      const shipped = this.#shipper.tail.last;
       const { clusterId, revision } = await readHead(client, signal);
       // A proxy keeps the stream open across a restore.
       if (clusterId !== this.position.clusterId || revision < shipped) throw new Error("the cluster was replaced");
@@ -117,8 +119,10 @@ export class Recording {
 
   /** It counts its own pauses, so a suspended process does not blame the cluster. @throws StalledError */
   async #untilReceived(revision: number): Promise<void> {
-    const [shipper, { stallMs }] = [this.#shipper, this.#context];
-    let [received, silentMs] = [shipper.received, 0];
+    const shipper = this.#shipper;
+    const { stallMs } = this.#context;
+    let received = shipper.received;
+    let silentMs = 0;
     await this.#until(() => {
       silentMs = shipper.isFull || shipper.received > received ? 0 : silentMs + pollMs;
       received = shipper.received;
@@ -150,7 +154,8 @@ export class Recording {
   }
 
   async #saveSnapshots(): Promise<void> {
-    const [context, shipper] = [this.#context, this.#shipper];
+    const context = this.#context;
+    const shipper = this.#shipper;
     const { signal, clock, snapshotIntervalMs: intervalMs } = context;
     const failures = new Failures(context, "keep the snapshot current");
     let { base } = this.position;
@@ -160,7 +165,8 @@ export class Recording {
       try {
         const { shippedBytes } = shipper;
         const needs = { setup: await readSetup(context), eventBytes: shippedBytes - bytesAtBase, intervalMs };
-        const [{ needsSnapshot }, time] = [this, clock.read()];
+        const { needsSnapshot } = this;
+        const time = clock.read();
         const usable = needsSnapshot || context.metrics.snapshot_overdue > 0 ? undefined : base;
         const reason = snapshotReason({ ...needs, base: usable, nowMs: time.latestMs });
         if (reason !== undefined && !isInDoubt(time)) {

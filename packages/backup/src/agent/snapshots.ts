@@ -45,7 +45,8 @@ export async function saveSnapshot(
 ): Promise<SnapshotFacts & Pick<Place, "history">> {
   const { client, target, signal, clock } = context;
   const setup = await readSetup(context);
-  let [lastMs, bytes] = [0, 0];
+  let lastMs = 0;
+  let bytes = 0;
   /** The last message is the SHA-256 of the others. */
   let lastBlob: Uint8Array = new Uint8Array(0);
   async function* receive(): AsyncGenerator<Uint8Array, void> {

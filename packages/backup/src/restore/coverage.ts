@@ -34,7 +34,8 @@ function holeAfter({ last, lastMs }: Span, state: Span["state"], end: number, en
 
 function baselessSpans(pieces: readonly Piece[], base: SnapshotPiece | undefined): Span[] {
   const early = eventsOf(pieces).filter(({ last }) => base === undefined || last < base.last);
-  const [start, end] = [early[0], early.at(-1)];
+  const start = early[0];
+  const end = early.at(-1);
   if (start === undefined || end === undefined) return [];
   const last = base === undefined ? end.last : base.last - 1;
   return [{ state: "baseless", first: start.first, firstMs: start.firstMs, last, lastMs: (base ?? end).lastMs }];

@@ -33,7 +33,8 @@ export const heldHistories = (histories: readonly History[]): HeldHistory[] =>
     .map((history) => ({ ...history, shared: sharedSince(history, histories) }));
 
 export function heldText(history: HeldHistory): string {
-  const [first, last] = [history.shared + 1, endOf(history)];
+  const first = history.shared + 1;
+  const last = endOf(history);
   const lacking = first > last ? "" : `, and may lack the writes of its revisions ${first} to ${last}`;
   return `the cluster does not continue history ${history.name}${lacking}`;
 }

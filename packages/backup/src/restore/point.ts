@@ -57,7 +57,8 @@ async function findLater(
   revision: number,
   atMs: number,
 ): Promise<Recorded | undefined> {
-  const [fromMs, toMs] = [atMs + skewMsMax, Date.now() + skewMsMax];
+  const fromMs = atMs + skewMsMax;
+  const toMs = Date.now() + skewMsMax;
   for (const piece of eventsOf(pieces)) {
     if (piece.first > revision || piece.lastMs <= fromMs || piece.firstMs > toMs) continue;
     const { revisions } = await target.readEvents(piece);
@@ -83,7 +84,8 @@ export async function pointAt(target: Target, { name, pieces }: History, atMs: n
     }
   }
   const spans = spansOf(pieces);
-  const [start, end] = [spans[0], spans.at(-1)];
+  const start = spans[0];
+  const end = spans.at(-1);
   invariant(start !== undefined && end !== undefined, "a history has pieces");
   const time = timeText(atMs);
   if (revision < start.first) throw new BackupError(`the backup begins after ${time}`, nearestText(spans, 0));

@@ -178,7 +178,8 @@ test("merged pieces replace small ones, and a reader with an older listing finds
 });
 
 test("an encrypted target needs its secret key, and shows damage", async () => {
-  const [identity, other] = [await generateIdentity(), await generateIdentity()];
+  const identity = await generateIdentity();
+  const other = await generateIdentity();
   target = await openTarget(dir, {}, { recipients: [await identityToRecipient(identity)] });
   const [, path] = await Promise.all([snapshot(2), events(3, 4)]);
   expect(await exported()).toContain("is encrypted. Name the file");

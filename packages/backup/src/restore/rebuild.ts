@@ -63,9 +63,11 @@ async function replay(
     for (const recorded of revisions.slice(last + 1 - piece.first, goal + 1 - piece.first)) {
       addRevision(database, recorded, leases);
       if (database.isFull) await database.commit();
-      [last, lastMs] = [recorded.revision, recorded.atMs];
+      last = recorded.revision;
+      lastMs = recorded.atMs;
     }
-    [mark, newestMs] = [piece.mark, snapshotMs];
+    mark = piece.mark;
+    newestMs = snapshotMs;
     work.onProgress("Adding revisions:", last - base, goal - base, "items");
   }
   if (last > base) markExport(database, base, last);

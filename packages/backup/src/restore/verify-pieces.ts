@@ -28,7 +28,8 @@ const damageShownMax = 20;
 /** Reads every piece, and names the holes. */
 export async function checkPieces(target: Target, { name, pieces }: History, work: Work): Promise<Check[]> {
   const damaged = new Map<Piece, string>();
-  let [done, locked] = [0, 0];
+  let done = 0;
+  let locked = 0;
   for await (const damage of mapAhead(pieces, readsMax, (piece) => damageOf(target, piece, work))) {
     if (damage?.[1] instanceof LockedPieceError) locked += 1;
     else if (damage !== undefined) damaged.set(damage[0], damage[1].message);

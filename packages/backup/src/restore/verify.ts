@@ -42,7 +42,8 @@ async function headOfAny(client: Client, signal: AbortSignal): Promise<ClusterHe
 }
 
 async function readGoal(client: Client, { signal }: Work): Promise<Goal> {
-  const [atMs, head] = [Date.now(), await headOfAny(client, signal)];
+  const atMs = Date.now();
+  const head = await headOfAny(client, signal);
   const auth = await client.auth.status({ signal }).catch(errorText);
   return { ...head, atMs, auth };
 }
@@ -143,7 +144,8 @@ const snapshotDelayMsMax = 3_600_000;
 
 /** A snapshot that hangs leaves no note, but the events go on. */
 export function checkSnapshots(history: History, intervalMs: number = Infinity): Check[] {
-  const [base, end] = [snapshotsOf(history.pieces).at(-1), history.pieces.at(-1)];
+  const base = snapshotsOf(history.pieces).at(-1);
+  const end = history.pieces.at(-1);
   if (base === undefined || end === undefined) return [];
   const isLate = Math.min(end.lastMs, Date.now()) - base.lastMs > intervalMs + snapshotDelayMsMax;
   if (!isLate && !hasNote(history, "overdue", base.lastMs)) return [];

@@ -23,7 +23,8 @@ const bare = (host: string): string => host.replace(/^\[(.*)\]/, "$1");
 function isExcepted(exception: string, host: string, port: number): boolean {
   const [, network = "", bits] = /^(.+)\/(\d+)$/.exec(exception) ?? [];
   if (isIP(network) !== 0 && isIP(network) === isIP(host)) {
-    const [list, family] = [new BlockList(), isIP(host) === 4 ? "ipv4" : "ipv6"] as const;
+    const list = new BlockList();
+    const family = isIP(host) === 4 ? "ipv4" : "ipv6";
     list.addSubnet(network, Math.min(Number(bits), family === "ipv4" ? 32 : 128), family);
     return list.check(host, family);
   }

@@ -93,7 +93,8 @@ export class S3Requests {
   async open({ method, path, query = {}, headers, body }: S3Request): Promise<IncomingMessage> {
     const { AwsV4Signer } = await import("../backup-libraries.ts");
     const { bucketUrl, prefix, region } = this.#location;
-    const [credentials, agents] = [await this.#access.credentials(), await this.#access.agents()];
+    const credentials = await this.#access.credentials();
+    const agents = await this.#access.agents();
     const url = new URL([bucketUrl, ...(path === undefined ? [] : (prefix + path).split("/").map(encoded))].join("/"));
     const pairs = Object.entries(query).map(([name, value]) => `${name}=${encoded(value)}`);
     url.search = pairs.join("&");

@@ -37,10 +37,15 @@ function runsOf(deletions: readonly Deletion[]): Deletion[][] {
 /** Returns the latest revision at which most keys had their last value, and no deletion among them was announced. */
 function bestRevision(run: readonly Deletion[]): number {
   const writes = run.map(({ written }) => written).sort((a, b) => a - b);
-  let [best, most, written] = [0, 0, 0];
+  let best = 0;
+  let most = 0;
+  let written = 0;
   for (const [gone, { begun }] of run.entries()) {
     while ((writes[written] ?? Infinity) < begun) written += 1;
-    if (written - gone >= most) [best, most] = [begun - 1, written - gone];
+    if (written - gone >= most) {
+      best = begun - 1;
+      most = written - gone;
+    }
   }
   const announced = run.find(({ begun, deleted }) => begun <= best && best < deleted);
   return announced === undefined ? best : announced.begun - 1;

@@ -6,11 +6,14 @@ const lengthDelimited = 2;
 
 function hasField(message: Uint8Array, path: readonly number[]): boolean {
   const reader = new Reader(message);
-  let [depth, end] = [0, message.length];
+  let depth = 0;
+  let end = message.length;
   while (depth < path.length && reader.at < end) {
     const tag = reader.tag(end);
-    if (tag >>> 3 === path[depth] && (tag & 7) === lengthDelimited) [depth, end] = [depth + 1, reader.lengthEnd()];
-    else reader.skip(tag);
+    if (tag >>> 3 === path[depth] && (tag & 7) === lengthDelimited) {
+      depth = depth + 1;
+      end = reader.lengthEnd();
+    } else reader.skip(tag);
   }
   return depth === path.length;
 }

@@ -24,7 +24,8 @@ export interface Search {
 type Found = Deletion & { readonly key?: Uint8Array };
 
 function toFound({ kv: { key, modRevision: deleted }, prevKv }: WatchEvent): Found {
-  const [created, written] = [prevKv?.createRevision ?? 0, prevKv?.modRevision ?? 0];
+  const created = prevKv?.createRevision ?? 0;
+  const written = prevKv?.modRevision ?? 0;
   const isMarked = prevKv !== undefined && isMarkedForDeletion(prevKv.value);
   return { created, written, begun: deleted, deleted, ...(isMarked && { key: copyBytes(key) }) };
 }

@@ -74,7 +74,8 @@ export async function differencesOf(pastKeys: SortedKeys, nowKeys: SortedKeys): 
     return next.done === true ? undefined : next.value;
   };
   const differences: Difference[] = [];
-  let [past, now] = [await take(pastKeys), await take(nowKeys)];
+  let past = await take(pastKeys);
+  let now = await take(nowKeys);
   for (;;) {
     if (past !== undefined && (now === undefined || compareBytes(past.key, now.key) < 0)) {
       differences.push({ key: past.key, past, now: undefined });
@@ -86,7 +87,8 @@ export async function differencesOf(pastKeys: SortedKeys, nowKeys: SortedKeys): 
       now = await take(nowKeys);
     } else {
       if (!isSame(past, now)) differences.push({ key: now.key, past, now });
-      [past, now] = [await take(pastKeys), await take(nowKeys)];
+      past = await take(pastKeys);
+      now = await take(nowKeys);
     }
   }
 }

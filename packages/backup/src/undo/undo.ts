@@ -60,7 +60,8 @@ export async function planUndo(client: Client, request: UndoRequest): Promise<Un
   async function* keysAt(revision: number): AsyncGenerator<KeyValue, void> {
     for (const range of ranges) yield* readKeys(client, range, revision);
   }
-  const [selected, skipped]: [Difference[], Skipped[]] = [[], []];
+  const selected: Difference[] = [];
+  const skipped: Skipped[] = [];
   for (const difference of await differencesOf(typeof past === "number" ? keysAt(past) : past, keysAt(basis))) {
     const why = select(difference, request);
     if (why === "undo") selected.push(difference);

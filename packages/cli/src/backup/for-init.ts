@@ -4,7 +4,8 @@ import { type Invocation, printRebuilt, throwExplained, wishOf, withTarget } fro
 /** Exports the target in `--from` to a temporary snapshot file, for `quorate init`. */
 export function withExport<Result>(c: Invocation, use: (path: string) => Promise<Result>): Promise<Result> {
   return withScratchFile(async (path) => {
-    const [wish, name] = [wishOf(c), c.options.string("from")];
+    const wish = wishOf(c);
+    const name = c.options.string("from");
     const rebuilt = await withTarget(c, name, (target, work) => exportSnapshot(target, wish, path, work));
     c.io.out(`Read the backup in ${name}.\n`);
     printRebuilt(c.io, wish, rebuilt);

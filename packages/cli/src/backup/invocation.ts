@@ -46,7 +46,8 @@ export function expectArguments(args: readonly string[], ...names: readonly stri
 
 /** Returns `--write-out`. @throws CommandError unless it is `simple` or one of `others`. */
 export function formOf({ options }: Invocation, ...others: readonly string[]): string {
-  const [form, forms] = [options.string("write-out"), ["simple", ...others]];
+  const form = options.string("write-out");
+  const forms = ["simple", ...others];
   if (forms.includes(form)) return form;
   throw new CommandError(Exit.badFeature, "unsupported output format", `This command has: ${forms.join(", ")}.`);
 }
@@ -60,7 +61,9 @@ export function givenRevision(c: Invocation, name: string): number | undefined {
 }
 
 export function wishOf(c: Invocation): Wish {
-  const [revision, time, history] = [givenRevision(c, "to-revision"), givenText(c, "to-time"), givenText(c, "history")];
+  const revision = givenRevision(c, "to-revision");
+  const time = givenText(c, "to-time");
+  const history = givenText(c, "history");
   if (time === undefined) return { history, revision };
   if (revision !== undefined) throw badArgs("--to-revision and --to-time exclude each other");
   return { history, atMs: parseTime(time, Date.now()) };

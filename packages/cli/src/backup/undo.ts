@@ -37,7 +37,8 @@ const unconfirmedText = ({ timeoutMs }: Context): string =>
   `The search may be incomplete: the member has not confirmed its end within ${timeoutMs / 1000} s (--command-timeout).`;
 
 function rangesOf({ options, args }: Context): KeyRange[] {
-  const [isPrefix, isAll] = [options.given("prefix"), options.bool("all-keys")];
+  const isPrefix = options.given("prefix");
+  const isAll = options.bool("all-keys");
   if (isPrefix && isAll) throw badArgs("--prefix and --all-keys exclude each other");
   // `del app/ --prefix` has this order.
   if (args.length > 0 && options.strings("prefix").some((prefix) => prefix.startsWith("-")))
@@ -69,12 +70,10 @@ async function withoutRevision(c: Context, client: Client, message: string): Pro
 }
 
 async function planOf(c: Context, client: Client): Promise<UndoPlan> {
-  const [ranges, wish, from, lostAfter] = [
-    rangesOf(c),
-    wishOf(c),
-    givenText(c, "from"),
-    givenRevision(c, "lost-after"),
-  ];
+  const ranges = rangesOf(c);
+  const wish = wishOf(c);
+  const from = givenText(c, "from");
+  const lostAfter = givenRevision(c, "lost-after");
   const request = {
     ranges,
     lostAfter,

@@ -24,7 +24,8 @@ const loads: readonly Load[] = [
 ];
 
 const durationMs = 60_000;
-const [keyBytes, valueBytes] = [256, 1024];
+const keyBytes = 256;
+const valueBytes = 1024;
 
 interface Measured {
   readonly seconds: readonly number[];
@@ -40,7 +41,8 @@ async function measure(io: Io, client: Client, prefix: Uint8Array, load: Load, s
   const value = new Uint8Array(valueBytes);
   const progress = new Progress(io, "Writing");
   const write = async (): Promise<void> => {
-    const [key, sentMs] = [concatBytes([prefix, randomBytes(keyBytes)]), io.nowMs()];
+    const key = concatBytes([prefix, randomBytes(keyBytes)]);
+    const sentMs = io.nowMs();
     try {
       await client.put({ key, value });
       seconds.push((io.nowMs() - sentMs) / 1000);
@@ -49,7 +51,7 @@ async function measure(io: Io, client: Client, prefix: Uint8Array, load: Load, s
     }
   };
   const startedMs = io.nowMs();
-  for (let [sent, elapsedMs] = [0, 0]; elapsedMs < durationMs && !signal.aborted; elapsedMs = io.nowMs() - startedMs) {
+  for (let sent = 0, elapsedMs = 0; elapsedMs < durationMs && !signal.aborted; elapsedMs = io.nowMs() - startedMs) {
     for (; sent < (elapsedMs * load.perSecond) / 1000 && waiting.size < load.clients; sent++) {
       const call: Promise<unknown> = write().then(() => waiting.delete(call));
       waiting.add(call);
@@ -108,12 +110,14 @@ export const checkPerf: CtlCommand = {
     bool("auto-defrag", "false", "Defragment the endpoints afterwards"),
   ],
   async run(c) {
-    const [name, text] = [c.options.string("load"), c.options.string("prefix")];
+    const name = c.options.string("load");
+    const text = c.options.string("prefix");
     const load = loads.find(({ names }) => names.includes(name));
     if (load === undefined)
       throw new CommandError(Exit.badFeature, `unknown load option ${name}`, "Use s, m, l or xl.");
     if (text === "") throw new CommandError(Exit.badArgs, "--prefix is empty, so the check would delete all keys");
-    const [prefix, client] = [textToBytes(text), await c.client()];
+    const prefix = textToBytes(text);
+    const client = await c.client();
     if ((await c.ask(client.range({ key: prefix, rangeEnd: prefixEnd(prefix), countOnly: true }))).count > 0) {
       throw new CommandError(
         Exit.invalidInput,

@@ -13,7 +13,8 @@ export type Side = "" | "dest-";
 export const tlsFileFlags: readonly string[] = ["cacert", "cert", "key", "credentials", "cluster-key"];
 
 function readPem(io: Io, options: Options, side: Side, name: string): string | undefined {
-  const [option, path] = [side + name, pemPath(options, name, side)];
+  const option = side + name;
+  const path = pemPath(options, name, side);
   if (path === "") {
     if (!options.given(option)) return undefined;
     throw new CommandError(Exit.badArgs, `empty string is passed to --${option} option`);

@@ -47,7 +47,9 @@ test.each([
   ["rsa.key", "tls: private key type does not match public key type: the key is RSA, the certificate is for EC"],
   ["encrypted.key", "tls: the private key is encrypted"],
 ])("quoratectl and both sides of grpc-proxy refuse %s and name the cause", async (key, message) => {
-  const [ctl, dials, listens] = [new FilesIo(), new FilesIo(), new FilesIo()];
+  const ctl = new FilesIo();
+  const dials = new FilesIo();
+  const listens = new FilesIo();
   const start = ["start", "--listen-addr=127.0.0.1:0"];
   const own = [`--cert-file=${certificates.path("one.pem")}`, `--key-file=${certificates.path(key)}`];
   expect(await runCtl(["get", "a", "--cert=one.pem", `--key=${key}`], ctl)).toBe(128);

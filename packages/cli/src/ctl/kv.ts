@@ -37,7 +37,8 @@ const get: CtlCommand = {
   async run(c) {
     const valueOnly = c.options.bool("print-value-only");
     const printer = c.printer(valueOnly);
-    const [client, request] = [await c.client(), getRequest(c.args, c.options)];
+    const client = await c.client();
+    const request = getRequest(c.args, c.options);
     const response = await c.ask(
       c.options.bool("stream") ? joinParts(client.rangeStream(request)) : client.range(request),
     );

@@ -65,7 +65,8 @@ class Mirror {
 
   /** Copies all keys. Returns the revision that was copied. */
   async copy(): Promise<number> {
-    let [{ key }, revision] = [this.#range, 0];
+    let { key } = this.#range;
+    let revision = 0;
     for (;;) {
       const { header, kvs, more } = await this.#source.range({ ...this.#range, key, revision, limit: pageKeys });
       const pairs = kvs.map(decodeKeyValue);

@@ -155,7 +155,8 @@ const plan: CtlCommand = {
   help: "Shows the steps of a change of members, and what the cluster survives after each; changes nothing",
   options: editOptions,
   async run(c) {
-    const [form, edits] = [formOf(c), editsOf(c)];
+    const form = formOf(c);
+    const edits = editsOf(c);
     const made = await c.ask((await c.client()).membership.plan(edits));
     if (form === "json") printJson(c, planJson(made));
     else c.io.out(planText(made, form === "table"));

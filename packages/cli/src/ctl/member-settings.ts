@@ -37,7 +37,8 @@ async function refuses(endpoint: string, timeoutMs: number): Promise<boolean> {
 async function fitsKey(path: string, endpoints: readonly string[], timeoutMs: number): Promise<boolean> {
   if (endpoints.some((text) => /^(http|unixs?):/i.test(text))) return false;
   const { clientCredentials, readClusterKey } = await import("@quorate/platform/cluster-key");
-  const [tls, own] = [await import("node:tls"), await clientCredentials(readClusterKey(path), "root")];
+  const tls = await import("node:tls");
+  const own = await clientCredentials(readClusterKey(path), "root");
   const signal = AbortSignal.timeout(timeoutMs);
   const answers = endpoints.map(async (text) => {
     const { host, port } = parseEndpoint(text);

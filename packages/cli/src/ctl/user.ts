@@ -47,7 +47,8 @@ export const userCommands: readonly CtlCommand[] = [
     ],
     takes: [1, 1, "user add command requires user name as its argument"],
     async prepare(c, word) {
-      const [ofFlag, hasNone] = [c.options.string("new-user-password"), c.options.bool("no-password")];
+      const ofFlag = c.options.string("new-user-password");
+      const hasNone = c.options.bool("no-password");
       if (hasNone && ofFlag !== "") throw badArgs("--no-password and --new-user-password exclude each other");
       const name = hasNone || ofFlag !== "" ? word : word.replace(/:.*/s, "");
       if (name === "") throw badArgs("empty user name is not allowed");

@@ -172,7 +172,8 @@ class DevCluster {
             statusOf(this.#clients[at] as Client, clientUrl(member), ms),
           );
           const status = asked.kind === "answer" ? asked.value : undefined;
-          const [pid, ended] = [this.#members.pid(member), this.#members.ended(member)];
+          const pid = this.#members.pid(member);
+          const ended = this.#members.ended(member);
           if (status?.isLeader === true) this.#leader = member.name;
           this.#states[at] = { name: member.name, pid, status, ended };
         }),

@@ -20,7 +20,8 @@ async function newJob(meanwhile) {
   const line = [`--peers=${member.peerUrl}`, "--insecure"];
   member.flags = ["start", ...line, ...member.flags.filter((flag) => !flag.startsWith("--initial-cluster"))];
   member.start();
-  const [io, options] = [new FakeIo(), new Options([...accessOptions, ...init.options, string("source", "", "")])];
+  const io = new FakeIo();
+  const options = new Options([...accessOptions, ...init.options, string("source", "", "")]);
   parseOptions([...line, "--source=", "--timeout=60s"], options);
   const c = await contextOf(io, options);
   const stored = { data: undefined };

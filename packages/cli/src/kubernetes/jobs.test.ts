@@ -114,10 +114,8 @@ test.each([
 
 test.each(["a1", ""])("chart: the hook withdraws an earlier restore with init.replaces=%s", async (replaces) => {
   const release = newRelease(keySecret, ...(replaces ? [ofFive] : []));
-  const [restore, none] = [
-    { replaces, source: "s3://b" },
-    { replaces: "", source: "" },
-  ];
+  const restore = { replaces, source: "s3://b" };
+  const none = { replaces: "", source: "" };
   const values = { replicas: 5, template: "t1", job: "", isInsecure: true, secrets: { keySecret: "", users: [] } };
   for (const wish of [restore, none]) {
     await prepareChange(release, { ...values, wish });

@@ -110,7 +110,8 @@ export function runKubernetes(args: readonly string[]): Promise<number> {
     options: [],
     prepare: (io, options, [word]) => {
       if (word !== undefined) throw new CommandError(Exit.error, `unexpected argument ${JSON.stringify(word)}`);
-      const [api, name] = [openKubernetes(io), options.string("name")];
+      const api = openKubernetes(io);
+      const name = options.string("name");
       return { io, options, api, name, marks: JSON.parse(options.string("marks")) as Marks };
     },
     release: async () => undefined,

@@ -97,7 +97,9 @@ async function prepareMembers(
   present: Present,
   access: readonly string[],
 ): Promise<number> {
-  const [{ io, name }, { domain, replicas }, { replicasNow, pods }] = [release, change, present];
+  const { io, name } = release;
+  const { domain, replicas } = change;
+  const { replicasNow, pods } = present;
   if (replicasNow === undefined) return Exit.success;
   // Such a cluster has no quorum to lose, and can remove no member.
   const isDown = pods.length > 0 && !pods.some((pod) => hasCondition(pod, "Ready"));
@@ -122,7 +124,8 @@ async function prepareMembers(
 
 /** Returns the exit status. */
 export async function prepareChange(release: Release, change: Change): Promise<number> {
-  const [{ api, io }, { secrets, job }] = [release, change];
+  const { api, io } = release;
+  const { secrets, job } = change;
   const present = await look(release, change);
   await checkWish(release, change.wish, () => showsMember(io, present.pods));
   // The Job waits for the key of a parent chart. Pods that run must not be restarted for a key that may never come.

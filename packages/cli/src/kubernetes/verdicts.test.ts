@@ -14,10 +14,8 @@ test.each([
 
 const none = { replaces: "", source: "" };
 const restore = { replaces: "a1", source: "s3://b" };
-const [founded, restored] = [
-  { clusterId: "b2", ...none },
-  { clusterId: "b2", ...restore },
-];
+const founded = { clusterId: "b2", ...none };
+const restored = { clusterId: "b2", ...restore };
 const begun = wishText(restore);
 
 test.each([

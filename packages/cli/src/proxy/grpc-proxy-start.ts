@@ -54,7 +54,9 @@ function readAuthorities(c: ProxyCommandContext, name: string): string | undefin
 
 /** @throws CommandError for a common name in `--cert`, as etcd does. */
 function clusterTls(c: ProxyCommandContext): TlsOptions | undefined {
-  const [ca, cert, key] = [readAuthorities(c, "cacert"), readPem(c, "cert"), readPem(c, "key")];
+  const ca = readAuthorities(c, "cacert");
+  const cert = readPem(c, "cert");
+  const key = readPem(c, "key");
   const insecureSkipVerify = c.options.bool("insecure-skip-tls-verify");
   if ((cert === undefined) !== (key === undefined)) fail("--cert and --key must be given together");
   if (ca === undefined && cert === undefined && !insecureSkipVerify) return undefined;

@@ -68,7 +68,9 @@ function rightsLines(c: UtlContext, path: string, user: string): string[] {
 }
 
 export async function issueClient(c: UtlContext, path: string, key: ClusterKey): Promise<string> {
-  const [user, out, validDays] = [c.options.string("user"), c.options.string("out"), c.options.number("days")];
+  const user = c.options.string("user");
+  const out = c.options.string("out");
+  const validDays = c.options.number("days");
   if (user === "" && c.options.given("user")) throw new CommandError(Exit.badArgs, "--user is empty");
   if (user.includes(":")) c.io.err(colonWarning);
   if (c.disk.info(credentialPaths(out, "peer-").cert) !== undefined)
@@ -86,7 +88,9 @@ export async function issueClient(c: UtlContext, path: string, key: ClusterKey):
 }
 
 export async function issueMember(c: UtlContext, path: string, key: ClusterKey): Promise<string> {
-  const [name, out, validDays] = [c.options.string("member"), c.options.string("out"), c.options.number("days")];
+  const name = c.options.string("member");
+  const out = c.options.string("out");
+  const validDays = c.options.number("days");
   const given = c.options.strings("hosts").map((host) => host.replace(/^\[|[\].]$/g, "").toLowerCase());
   if (name === "" || given.length === 0 || c.options.given("user"))
     throw new CommandError(Exit.badArgs, "a member needs --member NAME and --hosts, and has no --user");

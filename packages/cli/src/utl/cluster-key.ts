@@ -123,7 +123,8 @@ const afterwards: Readonly<Record<RotationStep, string>> = {
 /** The step must be named, so that a repeated command does not take two. */
 async function takeStep(c: UtlContext, path: string): Promise<string> {
   const key = read(c, path);
-  const [step, next] = [c.options.string("step").toLowerCase(), nextStep(key)];
+  const step = c.options.string("step").toLowerCase();
+  const next = nextStep(key);
   if (step !== next) {
     const isKnown = rotationSteps.some((one) => one === step);
     const advice = `Nothing was changed. ${stateText(path, key)} The next step is ${rotateCommand(path, next)}.`;

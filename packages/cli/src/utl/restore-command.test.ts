@@ -191,8 +191,10 @@ describe("a plan", () => {
   });
 
   const lease = (id: number): Row => ["lease", Uint8Array.of(0, 0, 0, 0, 0, 0, 0, id)];
-  const [noSpace, corrupt] = [alarmRow(AlarmType.NOSPACE), alarmRow(AlarmType.CORRUPT)];
-  const [noLeases, noAlarms] = [/^Leases +The backup has none/, /^Alarms +The backup has none/];
+  const noSpace = alarmRow(AlarmType.NOSPACE);
+  const corrupt = alarmRow(AlarmType.CORRUPT);
+  const noLeases = /^Leases +The backup has none/;
+  const noAlarms = /^Alarms +The backup has none/;
   test.each<[string, Row[], RegExp[]]>([
     ["only keys", [], [noLeases, noAlarms]],
     ["two leases", [lease(1), lease(2)], [/^Leases +2 leases start again/, noAlarms]],

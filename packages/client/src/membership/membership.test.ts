@@ -195,7 +195,8 @@ describe("operations of the cluster", () => {
         unary: () => answer(),
         stream: (stream) => stream.onHalfClose(() => stream.write(running(1))),
       });
-      const [client, controller] = [net.client({ followMembers: true }), new AbortController()];
+      const client = net.client({ followMembers: true });
+      const controller = new AbortController();
       const aborted = collect(client.membership.watch("op", { signal: controller.signal }));
       await net.sleep(2500);
       expect([aborted.items.length, net.calls.map(({ atMs }) => atMs)]).toEqual([1, [0, 1000, 2000]]);

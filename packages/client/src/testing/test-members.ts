@@ -88,7 +88,8 @@ function copyTree(from: MemoryDisk, to: MemoryDisk, path: string): void {
     for (const name of from.list(path)) copyTree(from, to, `${path}/${name}`);
     return;
   }
-  const [source, target] = [from.open(path, "read"), to.open(path, "create")];
+  const source = from.open(path, "read");
+  const target = to.open(path, "create");
   // The log is allocated in advance, and tests fill only its start.
   const bytes = new Uint8Array(path.includes("/wal/") ? Math.min(source.size(), 2 ** 20) : source.size());
   source.readAt(bytes, 0);

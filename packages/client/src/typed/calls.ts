@@ -156,11 +156,13 @@ export class Calls {
   keepUp(signal: AbortSignal, step: () => Promise<"again" | "done">, onError: OnError | undefined): void {
     const isOver = (): boolean => signal.aborted || this.caller.isClosed;
     const run = async (): Promise<void> => {
-      let [failures, refusal] = [0, ""];
+      let failures = 0;
+      let refusal = "";
       while (!isOver()) {
         try {
           if ((await step()) === "done") return;
-          [failures, refusal] = [0, ""];
+          failures = 0;
+          refusal = "";
         } catch (error) {
           if (!isOver() && !isTemporary(error) && String(error) !== refusal) {
             refusal = String(error);

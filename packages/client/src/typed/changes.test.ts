@@ -185,7 +185,8 @@ describe("watch", () => {
     withMember(async ({ etcd, net }) => {
       const keys = etcd.keyspace("k/");
       await keys.watch().close();
-      const [loop, other] = [collect(keys.watch()), keys.watch()];
+      const loop = collect(keys.watch());
+      const other = keys.watch();
       await write(etcd, "x=1 x=2 x=3 compact");
       await other.close();
       await net.sleep(5100);
@@ -276,7 +277,8 @@ describe("follow", () => {
     withMember(async ({ etcd, net }) => {
       await write(etcd, "k/pa=1,k/pb=1,k/other=1");
       const copy = etcd.keyspace("k/").follow({ prefix: "p" });
-      const [quick, slow] = [collect(copy), copy[Symbol.asyncIterator]()];
+      const quick = collect(copy);
+      const slow = copy[Symbol.asyncIterator]();
       await copy.ready;
       expect([valuesOf(copy), copy.revision]).toEqual([{ pa: "1", pb: "1" }, 2]);
       await slow.next();
@@ -390,7 +392,8 @@ describe("follow", () => {
         await net.sleep(10);
         net.on("KV/Range", denied, 6);
         net.on("KV/Range", hang, 1);
-        const [before, startMs] = [net.callsOf("KV/Range").length, net.nowMs];
+        const before = net.callsOf("KV/Range").length;
+        const startMs = net.nowMs;
         net.openStreams[0]?.server.fail(denied.status, denied.message);
         await net.sleep(7200);
         const listsMs = net
@@ -501,7 +504,8 @@ describe("services", () => {
   test(
     "closing a registration leaves the key of a newer one, also from another session",
     withMember(async ({ etcd }) => {
-      const [session, other] = [await etcd.session(), await etcd.session()];
+      const session = await etcd.session();
+      const other = await etcd.session();
       const register = (owner = session) => owner.register("api", { address: "a" });
       const registrations = [await register(), await register(), await register(other)];
       const left = async () => (await etcd.services.list("api")).length;

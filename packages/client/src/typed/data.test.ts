@@ -81,7 +81,8 @@ describe("keys", () => {
     "replace keeps the lease of a key unless it names another one, and put removes it",
     withMember(async ({ etcd }) => {
       const keys = etcd.keyspace("k/");
-      const [one, two] = [await etcd.session(), await etcd.session()];
+      const one = await etcd.session();
+      const two = await etcd.session();
       let entry = (await keys.create("a", "1", { session: one })) ?? expect.unreachable();
       for (const [options, { leaseId }] of [
         [undefined, one],
@@ -415,7 +416,8 @@ describe("txn", () => {
     withMember(async ({ etcd }) => {
       const keys = etcd.keyspace("k/", json());
       for (const key of ["other", "a", "a"]) await keys.put(key, { n: 1 });
-      const [a, none] = [keys.when("a"), keys.when("none")];
+      const a = keys.when("a");
+      const none = keys.when("none");
       for (const [holds, fails] of [
         [a.exists(), none.exists()],
         [keys.when("other").exists(), keys.when("other").missing()],
@@ -519,7 +521,8 @@ describe("atomically", () => {
     "an attempt sees its own writes, and only the last write of a key counts",
     withMember(async ({ etcd }) => {
       await fill(etcd, ["k/a", "k/b", "l/a"]);
-      const [keys, others] = [etcd.keyspace("k/"), etcd.keyspace("l/")];
+      const keys = etcd.keyspace("k/");
+      const others = etcd.keyspace("l/");
       await etcd.atomically(async (t) => {
         t.delete(keys, "a");
         t.put(keys, "a", "new");
@@ -605,7 +608,8 @@ describe("atomically", () => {
       const { signal } = controller;
       await etcd.atomically(() => undefined, { signal, timeoutMs: 60_000 });
       expect([listenersOf(signal), [...net.time.timers].length]).toEqual([0, 0]);
-      const [aborted, closed] = [track(etcd.atomically(hang, { signal })), track(etcd.atomically(hang))];
+      const aborted = track(etcd.atomically(hang, { signal }));
+      const closed = track(etcd.atomically(hang));
       net.on("KV/Txn", hang);
       const write = etcd.atomically((t) => t.put(etcd.keyspace("k/"), "a", ""), { timeoutMs: 6000 });
       expect(await net.failure(write)).toMatchObject({

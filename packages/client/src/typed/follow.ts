@@ -187,7 +187,8 @@ export class Follower<Value> implements AsyncIterable<Changes<Value>>, AsyncDisp
   async #list(): Promise<KnownKeys> {
     const { prefix, timeoutMs } = this.#options;
     const states = new Map<string, Update<Value>[1]>();
-    let [revision, clusterId] = [0, 0n];
+    let revision = 0;
+    let clusterId = 0n;
     let newest: KeyValue[] = [];
     try {
       for await (const { header, kvs } of pagesOf(this.#calls, this.#space, { prefix, timeoutMs, signal: this.#end })) {

@@ -8,7 +8,8 @@ import { LiveSession } from "./session.ts";
 
 // Nothing is sent: each call fails before.
 const etcd = connect({ endpoints: "unix:none" });
-const [keys, all] = [etcd.keyspace("k/"), etcd.keyspace("")];
+const keys = etcd.keyspace("k/");
+const all = etcd.keyspace("");
 const wrong = (value: unknown): never => value as never;
 const resources = { resources: new Set() };
 const session = new LiveSession(wrong(resources), wrong({ leaseId: 1n, signal: new AbortController().signal }));
@@ -209,7 +210,8 @@ test("certificates are read as editors and variables keep them, and a wrong key 
   const files = new Certificates();
   try {
     for (const name of ["one", "two"]) files.authority(name);
-    const [cert, key] = [files.read("one.pem"), files.read("one.key")];
+    const cert = files.read("one.pem");
+    const key = files.read("one.key");
     const tls = {
       ca: Buffer.from(`\ufeff${cert}`, "utf16le"),
       cert: cert.replaceAll("\n", "\\n"),

@@ -64,7 +64,8 @@ export class LockRequest {
 
   /** @throws NameConflictError if nobody will release the key. */
   onBlocked(kv: KeyValue): void {
-    const [key, kind] = [toText(kv.key), kindOf(this.name, kv)];
+    const key = toText(kv.key);
+    const kind = kindOf(this.name, kv);
     // The value of a foreign key may be a secret.
     this.blocker = { key, label: kind === "request" ? toText(kv.value) : "" };
     if (kind === "request") return;

@@ -125,7 +125,8 @@ describe("blocked requests", () => {
   test(
     "a lock that is busy until the timeout throws LockBusyError, and one without a cluster does not",
     withMember(async ({ etcd, net }) => {
-      const [session, other] = [await etcd.session(), await etcd.session()];
+      const session = await etcd.session();
+      const other = await etcd.session();
       const { key } = await session.lock("l", { label: "host-1" });
       const limits = { timeoutMs: 100 };
       for (const ask of [
@@ -193,7 +194,8 @@ describe("close", () => {
     "closing the client hands a lock on only after its release, and leaves other locks to expire",
     withMember(async ({ etcd, net }) => {
       const other = net.etcd();
-      const [obedient, stubborn] = [await etcd.session(), await etcd.session({ ttlSeconds: 3 })];
+      const obedient = await etcd.session();
+      const stubborn = await etcd.session({ ttlSeconds: 3 });
       const locks = [await obedient.lock("a"), await stubborn.lock("b")];
       await stubborn.register("api", { address: "a" });
       const closing = etcd.close();
@@ -225,7 +227,8 @@ describe("close", () => {
       ];
       const durationsMs = [];
       for (const work of works) {
-        const [etcd, startMs] = [net.etcd(), net.nowMs];
+        const etcd = net.etcd();
+        const startMs = net.nowMs;
         await etcd.lead(`l${durationsMs.length}`, () => work(etcd));
         durationsMs.push(net.nowMs - startMs);
       }

@@ -147,7 +147,8 @@ export class SessionLocks {
     endTurn: EndTurn,
     release: () => Promise<void>,
   ): Lock {
-    const [calls, session] = [this.#calls, this.#session];
+    const calls = this.#calls;
+    const session = this.#session;
     const over = new AbortController();
     const held: Promise<void> = new Promise((resolve) => {
       over.signal.addEventListener("abort", () => resolve(void this.#held.delete(held)), { once: true });

@@ -74,7 +74,8 @@ export class Registrations {
 
   /** @param signal ends only this call. */
   async add(record: InstanceRecord, signal: AbortSignal, upkeep: Upkeep = {}): Promise<Registration> {
-    const [calls, session] = [this.#calls, this.#session];
+    const calls = this.#calls;
+    const session = this.#session;
     const { name, value } = record;
     const endUse = this.#strays.use(name, () => true);
     const over = new AbortController();
@@ -119,7 +120,8 @@ export class Registrations {
   /** A restored backup may lack the key, and a late request may write an older value. */
   #keepUp({ name, value }: InstanceRecord, writtenAt: number, signal: AbortSignal, upkeep: Upkeep): void {
     const calls = this.#calls;
-    const [key, lease] = [utf8Encode(name), this.#session.leaseId];
+    const key = utf8Encode(name);
+    const lease = this.#session.leaseId;
     /** Undefined if the key must be read. A new process at the same address may have taken it over. */
     let seen: { readonly revision: number; readonly isOwn: boolean } | undefined = { revision: writtenAt, isOwn: true };
     const step = async (): Promise<"again" | "done"> => {

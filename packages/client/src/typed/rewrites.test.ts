@@ -11,7 +11,8 @@ test(
   "atomically keeps the lease of a key that it has read, unless it names a session or deletes the key first",
   withMember(async ({ etcd }) => {
     const keys = etcd.keyspace("");
-    const [one, two] = [await etcd.session(), await etcd.session()];
+    const one = await etcd.session();
+    const two = await etcd.session();
     const put = (t: Atomic) => t.put(keys, "a", "new");
     const move = (t: Atomic) => t.put(keys, "a", "new", { session: two });
     const remove = (t: Atomic) => t.delete(keys, "a");

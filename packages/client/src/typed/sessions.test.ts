@@ -24,7 +24,8 @@ describe("sessions", () => {
   test(
     "a session keeps its keys beyond its time to live, and close deletes them",
     withMember(async ({ etcd, net }) => {
-      const [session, other] = [await etcd.session({ ttlSeconds: 2 }), await etcd.session()];
+      const session = await etcd.session({ ttlSeconds: 2 });
+      const other = await etcd.session();
       await etcd.keyspace("").put("a", "", { session });
       await net.sleep(3000);
       await session.check();
@@ -286,7 +287,9 @@ describe("locks", () => {
     "a lock is lost at once when its key is deleted, and its session when its lease is revoked",
     withMember(async ({ etcd, net }) => {
       const session = await etcd.session();
-      const [deleted, replaced, kept] = [await session.lock("a"), await session.lock("b"), await session.lock("c")];
+      const deleted = await session.lock("a");
+      const replaced = await session.lock("b");
+      const kept = await session.lock("c");
       const keys = etcd.keyspace("");
       await keys.delete(replaced.key);
       await keys.put(replaced.key, "");
@@ -329,7 +332,8 @@ describe("locks", () => {
     "a request for a lock throws SessionLostError if the lease has ended, or ends meanwhile",
     withMember(async ({ etcd, net }) => {
       await (await etcd.session()).lock("l");
-      const [waiting, revoked] = [await etcd.session({ ttlSeconds: 2 }), await etcd.session()];
+      const waiting = await etcd.session({ ttlSeconds: 2 });
+      const revoked = await etcd.session();
       const requests = [track(waiting.lock("l")), track(waiting.lock("l"))];
       await net.sleep(10);
       for (const { leaseId } of [waiting, revoked]) await etcd.client.leaseRevoke(leaseId);
@@ -400,8 +404,10 @@ describe("locks", () => {
     "a Mutex excludes other sessions, refuses a second holder in its own, and can be used again",
     withMember(async ({ etcd, net }) => {
       const { client } = etcd;
-      const [one, two] = [await Session.open(client), await Session.open(client)];
-      const [mine, other] = [new Mutex(one, "l"), new Mutex(two, "l")];
+      const one = await Session.open(client);
+      const two = await Session.open(client);
+      const mine = new Mutex(one, "l");
+      const other = new Mutex(two, "l");
       const isHeld = async (mutex: Mutex) => (await client.txn({ compare: [mutex.isHeld()] })).succeeded;
       expect([await isHeld(mine), (await mine.lock())?.revision, await isHeld(mine)]).toEqual([false, 2, true]);
       const twin = new Mutex(one, "l");
@@ -435,7 +441,10 @@ describe("locks", () => {
         return { session, mutex, locked };
       };
       net.onStream = () => refusal("noLeader");
-      const [holder, deleted, patient, expired] = [await open(), await open(), await open(), await open()];
+      const holder = await open();
+      const deleted = await open();
+      const patient = await open();
+      const expired = await open();
       await etcd.keyspace("").delete(deleted.mutex.key);
       await holder.mutex.unlock();
       await etcd.maintenance.compact((await etcd.keyspace("").put("x", "")).revision);
@@ -613,7 +622,8 @@ describe("elections", () => {
     "an observer sees each leader of an Election and each of its values once, and no candidate",
     withMember(async ({ etcd: { client }, net }) => {
       const loop = collect(observeLeaders(client, "e"));
-      const [one, two] = [new Election(await Session.open(client), "e"), new Election(await Session.open(client), "e")];
+      const one = new Election(await Session.open(client), "e");
+      const two = new Election(await Session.open(client), "e");
       expect(await findLeader(client, "e")).toBeUndefined();
       expect((await one.campaign("a"))?.revision).toBe(2);
       const second = track(two.campaign("b"));

@@ -13,7 +13,8 @@ describe("locks", () => {
     withMembers(3, async ({ net, cluster }) => {
       const leader = cluster.nameOf(cluster.leader() ?? expect.unreachable());
       const frozen = leader === "m1" ? "m2" : "m1";
-      const [etcd, other] = [net.etcd({ endpoints: [frozen, leader] }), net.etcd({ endpoints: [leader] })];
+      const etcd = net.etcd({ endpoints: [frozen, leader] });
+      const other = net.etcd({ endpoints: [leader] });
       const session = await etcd.session({ ttlSeconds: 60 });
       await net.sleep(10);
       net.freeze(frozen);
@@ -30,7 +31,8 @@ describe("locks", () => {
     "a Mutex does not take over a key whose deletion is still on its way",
     withMember(async ({ etcd: { client }, net }) => {
       const session = await Session.open(client);
-      const [mutex, twin] = [new Mutex(session, "l"), new Mutex(session, "l")];
+      const mutex = new Mutex(session, "l");
+      const twin = new Mutex(session, "l");
       for (const next of [mutex, twin]) {
         net.loseAnswer("KV/Txn");
         const arrive = delay(net);
@@ -132,8 +134,11 @@ describe("locks", () => {
     "a released lock that a backup brings back is deleted, also while its session waits for it again",
     withMember(async (members) => {
       const { etcd, net } = members;
-      const [session, other] = [await etcd.session({ ttlSeconds: 600 }), await etcd.session({ ttlSeconds: 600 })];
-      const [kept, free, contended] = [await session.lock("kept"), await session.lock("a"), await session.lock("b")];
+      const session = await etcd.session({ ttlSeconds: 600 });
+      const other = await etcd.session({ ttlSeconds: 600 });
+      const kept = await session.lock("kept");
+      const free = await session.lock("a");
+      const contended = await session.lock("b");
       const next = track(other.lock("b"));
       await net.sleep(10);
       const restore = members.backUp();
@@ -180,7 +185,9 @@ describe("registrations", () => {
     "late requests neither change nor delete a newer registration, nor bring back a closed one",
     withMember(async ({ etcd, net }) => {
       const session = await etcd.session();
-      const [put, putAgain, remove] = [delay(net, "KV/Put"), delay(net, "KV/Put"), delay(net)];
+      const put = delay(net, "KV/Put");
+      const putAgain = delay(net, "KV/Put");
+      const remove = delay(net);
       await (await session.register("api", { address: "a", metadata: "old" })).close();
       const newer = await session.register("api", { address: "a", metadata: "new" });
       for (const arrive of [remove, put]) {

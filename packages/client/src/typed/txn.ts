@@ -151,7 +151,8 @@ export async function runTxn<Then extends readonly AnyOp[], Else extends readonl
   checkNames("a transaction", txn, ["if", "then", "else"]);
   checkOptions("txn", options);
   const compare = await toCompares(txn.if);
-  const [success, failure] = [await toRequests("then", txn.then), await toRequests("else", txn.else)];
+  const success = await toRequests("then", txn.then);
+  const failure = await toRequests("else", txn.else);
   const writes = [...success, ...failure].some(({ requestRange }) => requestRange === undefined);
   // Without operations, a member would compare its own state, which may be old.
   if (success.length + failure.length === 0 && compare[0])

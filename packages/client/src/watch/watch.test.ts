@@ -648,7 +648,8 @@ test(
   inNetwork(async (net) => {
     const streams = serveWatches(net, { isManual: true });
     const client = net.client();
-    const [first, second] = [client.watch({ key }), client.watch({ key })];
+    const first = client.watch({ key });
+    const second = client.watch({ key });
     streams[0]?.created(1, 10);
     streams[0]?.created(0, 10);
     streams[0]?.lose();
@@ -671,7 +672,8 @@ test.each([
   inNetwork(async (net, cancelReason, error) => {
     const streams = serveWatches(net);
     const watch = net.client().watch({ key });
-    const [first, second] = [track(watch.next()), track(watch.next())];
+    const first = track(watch.next());
+    const second = track(watch.next());
     await net.sleep(1);
     streams[0]?.send({ watchId: 0, canceled: true, cancelReason }, 10);
     await net.sleep(1);
@@ -745,7 +747,8 @@ test(
     const client = net.client({ user: { name: "u", password: "p" } });
     for (const _ of [1, 2]) await expect(client.watch({ key }).next()).rejects.toMatchObject({ code: "authFailed" });
     const anonymous = net.client();
-    const [, second] = [anonymous.watch({ key }), anonymous.watch({ key })];
+    anonymous.watch({ key });
+    const second = anonymous.watch({ key });
     streams[0]?.created(0, 10);
     streams[0]?.send({ created: true, canceled: true, cancelReason: "etcdserver: invalid auth token" }, 10);
     await expect(second.next()).rejects.toMatchObject({ code: "invalidAuthToken" });
@@ -872,7 +875,8 @@ test.each(["abort", "return"])(
   "%s drops the unread batches of a watch",
   inNetwork(async (net, how) => {
     const streams = serveWatches(net);
-    const [client, controller] = [net.client(), new AbortController()];
+    const client = net.client();
+    const controller = new AbortController();
     const watch = client.watch({ key }, { signal: controller.signal });
     await net.sleep(1);
     streams[0]?.events(0, [put(11)], 11);

@@ -18,7 +18,8 @@ export function selfSigned(endMs: number): { cert: string; key: string } {
   const ed25519 = sequence(der(0x06, Buffer.from([43, 101, 112])));
   const commonName = sequence(der(0x06, Buffer.from([85, 4, 3])), der(0x0c, Buffer.from("localhost")));
   const name = sequence(der(0x31, commonName));
-  const [serial, validity] = [der(0x02, Buffer.from([1])), sequence(timeOf(0), timeOf(endMs))];
+  const serial = der(0x02, Buffer.from([1]));
+  const validity = sequence(timeOf(0), timeOf(endMs));
   const signed = sequence(serial, ed25519, name, validity, name, publicKey.export({ type: "spki", format: "der" }));
   const signature = der(0x03, Buffer.from([0]), sign(null, signed, privateKey));
   return {

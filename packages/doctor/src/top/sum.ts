@@ -8,7 +8,8 @@ const shownRowsMax = 20;
 
 export function sumOf(samples: readonly TrafficResponse[]): Pick<Top, "total" | "clients" | "prefixes"> {
   const total = noTraffic();
-  const [clients, prefixes] = [new TrafficTable(countedRowsMax, total), new TrafficTable(countedRowsMax, total)];
+  const clients = new TrafficTable(countedRowsMax, total);
+  const prefixes = new TrafficTable(countedRowsMax, total);
   for (const sample of samples) {
     addTraffic(total, sample.total ?? {});
     for (const row of sample.clients) clients.add(utf8Decode(row.name), row);

@@ -132,7 +132,8 @@ export async function countUsage(allRows: Rows, query: UsageQuery, keysPerPassMa
       const hash = hashOf(key);
       if (hash % passes !== pass) return;
       const slot = table.add(key, hash, bytes);
-      const [before, after] = [table.liveBytes[slot] as number, isDeletion ? 0 : bytes];
+      const before = table.liveBytes[slot] as number;
+      const after = isDeletion ? 0 : bytes;
       table.liveBytes[slot] = after;
       const amounts = amountsOf(direct, nameOf(key, sketch.walk(key, 0, shownShareMin * all.bytes)));
       amounts.keys += Math.sign(after) - Math.sign(before);

@@ -381,7 +381,8 @@ describe("connections of a client", () => {
 
   test("after GOAWAY, unprocessed calls move to a new connection and the others end on the old one", () => {
     const setup = new ClientSetup();
-    const [first, second] = [setup.unary(), setup.unary()];
+    const first = setup.unary();
+    const second = setup.unary();
     const peer = setup.accept();
     peer.receive();
     peer.send(frame(FrameType.goAway, 0, 0, Buffer.concat([uint32(1), uint32(0)])));

@@ -196,7 +196,8 @@ export class GrpcClient implements SessionOwner {
     const { connectMsMax = 0, isMarked = false } = this.#options;
     const waitUntil = (ms: number): void => {
       this.#timer = this.clock.startTimer(limitMs, () => {
-        const [lookup, reason] = [name?.whyLate(), `the server ${timedOut(ms, !socket.connecting).why}`];
+        const lookup = name?.whyLate();
+        const reason = `the server ${timedOut(ms, !socket.connecting).why}`;
         // TCP repeats its first packet ever more rarely, so a new attempt finds a returning machine sooner.
         if (lookup !== undefined || ms >= connectMsMax / (socket.connecting ? 2 : 1))
           return this.#onConnectError(lookup ?? reason);
@@ -261,7 +262,8 @@ export class GrpcClient implements SessionOwner {
     );
     this.#sessions.add(session);
     this.#session = session;
-    const [used, read] = [this.#tlsOptions, this.#options.tls];
+    const used = this.#tlsOptions;
+    const read = this.#options.tls;
     if (socket instanceof TLSSocket && used !== undefined && typeof read === "function")
       watchAuthorities(this.clock, socket, { used, read }, () => session.drain("the trusted authorities have changed"));
   }

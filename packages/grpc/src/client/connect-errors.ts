@@ -16,7 +16,8 @@ export function certificateHint(reason: string, own: OwnCertificate | undefined,
   const isAlert = /alert (unknown ca|.*certificate)/.test(reason);
   if (own === undefined) return isAlert ? "the server wants a client certificate, and this client has none" : undefined;
   if (!isAlert && !isBareClose(reason)) return undefined;
-  const [from, to] = [new Date(own.validFrom), new Date(own.validTo)];
+  const from = new Date(own.validFrom);
+  const to = new Date(own.validTo);
   if (wallMs > to.getTime()) return `this client's certificate expired at ${to.toISOString()}`;
   if (wallMs < from.getTime()) return `this client's certificate is valid only from ${from.toISOString()}`;
   if (!isAlert) return undefined;

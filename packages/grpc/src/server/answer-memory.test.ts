@@ -168,7 +168,8 @@ describe("an answer that is made in pieces", () => {
 
 test("a connection that holds little gets its response while another one has filled the memory for responses", () => {
   const memory = new AnswerMemory(new VirtualClock(), 1000);
-  const [greedy, quiet] = [{ address: "greedy" }, { address: "quiet" }];
+  const greedy = { address: "greedy" };
+  const quiet = { address: "quiet" };
   const grows = (peer: typeof quiet, bytes: number): boolean => memory.open(() => undefined, peer).grow(bytes);
   memory.onUnread(5000, greedy);
   for (let i = 0; i < 5; i++) memory.addUnreserved({}, 1000);

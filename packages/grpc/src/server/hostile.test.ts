@@ -283,7 +283,8 @@ describe("floods", () => {
   test("when open calls and their headers reach their limit, only connections with few calls can open small ones", () => {
     const setup = new ServerSetup({ openCallBytesMax: 1_000_000, headerBytesMax: 64 * 1024 });
     setup.server.stream("/test.Echo/Stream", () => {});
-    const [greedy, other] = [setup.open(), setup.open()];
+    const greedy = setup.open();
+    const other = setup.open();
     const large = ["x-large", "x".repeat(10_000)];
     for (let i = 0; i < 200; i++) greedy.send(greedy.request(1 + 2 * i, "/test.Echo/Stream", large));
     const refused = greedy.receive().filter((one) => one.type === FrameType.rstStream);

@@ -136,7 +136,8 @@ function rerun(what: "lose" | "double" | "deny"): Break {
     const order = operations
       .map((_, i) => i)
       .sort((a, b) => {
-        const [left, right] = [operations[a] as Operation, operations[b] as Operation];
+        const left = operations[a] as Operation;
+        const right = operations[b] as Operation;
         if (at(left) === at(right)) return Number(isWrite(right)) - Number(isWrite(left)) || a - b;
         return at(left) < at(right) ? -1 : 1;
       });
@@ -167,7 +168,8 @@ const table: Readonly<Record<Breakage, Break>> = {
   "reordered-revisions": (operations, random) => {
     const first = choose(operations, random, isWrite);
     const second = choose(operations, random, (one) => isWrite(one) && one !== operations[first]);
-    const [a, b] = [operations[first]?.result, operations[second]?.result];
+    const a = operations[first]?.result;
+    const b = operations[second]?.result;
     if (a?.status !== "ok" || b?.status !== "ok") return undefined;
     const swapped = withResult(operations, first, { ...a, revision: b.revision });
     return withResult(swapped, second, { ...b, revision: a.revision });

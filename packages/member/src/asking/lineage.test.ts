@@ -42,7 +42,8 @@ test.each([
 });
 
 test("the last common revision of a fork comes from the log that begins a term there", () => {
-  const [old, fork] = [log("1m 2 2a 2b 2c 4 4d"), log("1m 2 2a 3 3x 3y")];
+  const old = log("1m 2 2a 2b 2c 4 4d");
+  const fork = log("1m 2 2a 3 3x 3y");
   expect([lastCommonRevision(old, fork, 4), lastCommonRevision(fork, old, 4)]).toEqual([2, 2]);
 });
 

@@ -88,7 +88,8 @@ const maybeSame = (a: Span, b: Span): boolean =>
  * A term has no mark yet just after its election, or while a member installs a snapshot of it.
  */
 export function partingIndex(a: Pick<Card, "spans">, b: Pick<Card, "spans">): LogIndex {
-  let [end, isInDoubt] = [0, false];
+  let end = 0;
+  let isInDoubt = false;
   const terms = new Set([...a.spans, ...b.spans].map(({ term }) => term));
   for (const term of [...terms].sort((x, y) => x - y)) {
     const [ours = [], theirs = []] = [a, b].map(({ spans }) => spans.filter((span) => span.term === term));

@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import { clockRevision, isRecentRevision } from "./clock-revision.ts";
 
-const [firstMs, nowMs] = [Date.UTC(2025, 0), Date.UTC(2030, 0)];
+const firstMs = Date.UTC(2025, 0);
+const nowMs = Date.UTC(2030, 0);
 const now = 7_888_320_000_000;
 
 test.each([

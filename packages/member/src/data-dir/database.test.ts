@@ -46,7 +46,8 @@ test("a start and the receiver of a database read the file once, in large runs a
     return state;
   };
   const { backend, machine } = await open();
-  const [value, lease] = [new Uint8Array(8000), 7n as LeaseId];
+  const value = new Uint8Array(8000);
+  const lease = 7n as LeaseId;
   machine.leases.grant(lease, 60);
   for (let i = 0; i < 2000; i++)
     machine.kv.put({ ...newPutRequest(), key: utf8Encode(`key${i % 1500}`), value, lease });

@@ -187,7 +187,8 @@ export class IdentityFile {
 
   /** Changes the record at once, and resolves when it is durable. */
   save(changes: Partial<DiskRecord>): Promise<void> {
-    const [before, { disk = before }] = [this.record.disk, changes];
+    const before = this.record.disk;
+    const { disk = before } = changes;
     invariant(disk.name === before.name, "a directory changes its name");
     invariant(disk.generation >= before.generation && !supersedes(before, disk), "the generation of a directory falls");
     this.record = { ...this.record, ...changes };

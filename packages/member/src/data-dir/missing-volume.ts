@@ -8,7 +8,8 @@ import { unfinishedRestore } from "./removing.ts";
 
 /** Returns a text for the operator if only one of the two directories has files. That is no proof of damage. */
 export function missingVolume(directories: Pick<MemberOptions, "dataDir" | "walDir">, disk: Disk): string | undefined {
-  const [{ dataDir }, { walDir, snapDir }] = [directories, pathsOf(directories)];
+  const { dataDir } = directories;
+  const { walDir, snapDir } = pathsOf(directories);
   const exists = (path: string): boolean => disk.info(path) !== undefined;
   if (directories.walDir === undefined || exists(`${dataDir}/${unfinishedRestore}`)) return undefined;
   if (exists(walDir) && hasWal(disk, walDir)) {

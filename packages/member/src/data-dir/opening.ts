@@ -109,7 +109,8 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
   steps: OpeningSteps,
   make: (parts: StorageParts) => T,
 ): Promise<T> {
-  const [{ disk, logger }, { plan }] = [ports, steps];
+  const { disk, logger } = ports;
+  const { plan } = steps;
   const { walDir, snapDir, databasePath } = pathsOf(options);
   const snapshotter = new Snapshotter(disk, snapDir, logger, {
     nowMs: () => ports.clock.nowMs(),

@@ -62,7 +62,8 @@ test.each([
         bumpRevision === 0 ? [] : [bump, { revision }],
       );
     }
-    const [a, b] = [await restored.boot("a"), await restored.boot("b")];
+    const a = await restored.boot("a");
+    const b = await restored.boot("b");
     for (const { id, clusterId, options, machine } of [a, b]) {
       expect([id, clusterId]).toEqual([idOf(options.name), cluster.clusterId]);
       expect(machine.membership.list()).toEqual(cluster.members);

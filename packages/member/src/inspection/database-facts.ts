@@ -86,7 +86,8 @@ export async function readDatabaseFacts(ports: OfflinePorts, path: string): Prom
   const backend = await openOffline(path, true, ports, { isFlat: true, firstReader: readerFor(new IndexBuilder()) });
   try {
     const tables = readOnlyTablesOf(backend);
-    const [membership, alarms] = [new Membership(tables, 1), new Alarms(tables.alarm)];
+    const membership = new Membership(tables, 1);
+    const alarms = new Alarms(tables.alarm);
     for (const steps of [membership.load(), alarms.load()]) runAtOnce(steps);
     const applied = new AppliedState(tables.meta);
     if (applied.confState !== undefined) membership.adoptConfState(applied.confState);

@@ -50,7 +50,8 @@ function forkOfDatabases({ database: a }: Parts, { database: b }: Parts): LogInd
 
 /** Returns an index at which the histories differ. Undefined if nothing shows that they do. */
 export function forkOf(a: Parts, b: Parts): LogIndex | undefined {
-  const [ours, theirs] = [clusterIdOf(a), clusterIdOf(b)];
+  const ours = clusterIdOf(a);
+  const theirs = clusterIdOf(b);
   if (ours !== undefined && theirs !== undefined && ours !== theirs) return 1;
   return forkOfEntries(a, b) ?? forkOfEntries(b, a) ?? forkOfDatabases(a, b);
 }

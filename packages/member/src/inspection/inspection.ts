@@ -134,8 +134,10 @@ export async function inspectDirectory(
   const isBehind = !isUnreadable(found) && found.index < snapshotIndex;
   // The member has stopped while it installed a snapshot.
   const received = isBehind ? snapshotter.findDb(snapshotIndex) : undefined;
-  if (received !== undefined)
-    [databasePath, found] = [received, await attempt(() => readDatabaseFacts(ports, received))];
+  if (received !== undefined) {
+    databasePath = received;
+    found = await attempt(() => readDatabaseFacts(ports, received));
+  }
   const database = readable(found);
   if (isBehind && received === undefined) {
     const text = `the database has entry ${database?.index}, but the log continues a snapshot at ${snapshotIndex}`;

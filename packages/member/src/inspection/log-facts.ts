@@ -35,7 +35,8 @@ export function reachOf({ entries, isRestored }: LogContent, applied: LogEnd): L
   let { term, index } = applied;
   if (isOther || (index === 0 && isRestored)) return { term, index };
   for (let next = entries.get(index + 1); next !== undefined && next[0] >= term; next = entries.get(index + 1)) {
-    [term, index] = [next[0], index + 1];
+    term = next[0];
+    index = index + 1;
   }
   return { term: entries.get(index)?.[0] ?? term, index };
 }

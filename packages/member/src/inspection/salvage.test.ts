@@ -8,7 +8,8 @@ import { holdersOf } from "./holders.ts";
 import { inspectDirectory } from "./inspection.ts";
 import { salvageBackup } from "./salvage.ts";
 
-const [database, walDir] = ["/data/member/snap/db", "/data/member/wal"];
+const database = "/data/member/snap/db";
+const walDir = "/data/member/wal";
 
 function copy(from, to, path) {
   const file = from.open(database, "read");

@@ -5,7 +5,8 @@ import { missingVolume } from "../data-dir/missing-volume.ts";
 import { TestCluster } from "../testing/cluster.ts";
 import { storedMember } from "./stored-member.ts";
 
-const [database, walDir] = ["/data/member/snap/db", "/data/member/wal"];
+const database = "/data/member/snap/db";
+const walDir = "/data/member/wal";
 
 async function stopped(overrides = {}) {
   const cluster = await TestCluster.start(1, { overrides: { walSegmentBytes: 4096, ...overrides } });

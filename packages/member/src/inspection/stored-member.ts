@@ -63,7 +63,8 @@ export async function storedMember(
   directories: Pick<MemberOptions, "dataDir" | "walDir">,
   given: Omit<OfflinePorts, "logger">,
 ): Promise<StoredMember | undefined> {
-  const [{ disk }, ports] = [given, { ...given, logger: silentLogger }];
+  const { disk } = given;
+  const ports = { ...given, logger: silentLogger };
   const { walDir, snapDir, databasePath } = pathsOf(directories);
   const logged = await loggedMemberId(directories, disk);
   const applied = among(await unlessDamaged(() => membersIn(databasePath, ports)), logged);

@@ -127,7 +127,8 @@ async function sendBackup(
 ): Promise<LifecycleError | undefined> {
   const atAll = async (send: (machine: Machine) => Promise<Reply>): Promise<LifecycleError | undefined> =>
     (await Promise.all(machines.map(async (machine) => obstacleIn(await send(machine), machine)))).find(Boolean);
-  const [size, hash] = [backup.file.size(), backup.sha256()];
+  const size = backup.file.size();
+  const hash = backup.sha256();
   const buffer = new Uint8Array(Math.min(pieceBytesMax, pieceHeadBytes + size));
   const head = new DataView(buffer.buffer);
   head.setBigUint64(0, id);
@@ -211,7 +212,8 @@ async function look(tool: Tool, endMs: number): Promise<{ readonly reports: At[]
 
 /** Returns the ID of the machines' cluster, or undefined if `initCluster` would found one. @throws LifecycleError */
 export async function findCluster(ports: ToolPorts, timeoutMs: number): Promise<bigint | undefined> {
-  const [{ clock }, tool] = [ports, toolOf(ports, timeoutMs)];
+  const { clock } = ports;
+  const tool = toolOf(ports, timeoutMs);
   for (const endMs = clock.nowMs() + timeoutMs; ; await sleep(clock, 2 * retryMs)) {
     const { verdict } = await look(tool, endMs);
     if (verdict.kind === "exists") return verdict.cluster.clusterId;
@@ -223,7 +225,8 @@ export async function findCluster(ports: ToolPorts, timeoutMs: number): Promise<
 /** Founds a cluster of the waiting machines, unless they have one. Resolves when it serves. @throws LifecycleError */
 export async function initCluster(ports: ToolPorts, options: InitOptions): Promise<InitResult> {
   const { timeoutMs, backup } = options;
-  const [{ clock, random }, tool] = [ports, toolOf(ports, timeoutMs)];
+  const { clock, random } = ports;
+  const tool = toolOf(ports, timeoutMs);
   let last: { readonly machines: readonly Machine[]; readonly founding: Founding } | undefined;
   for (const endMs = clock.nowMs() + timeoutMs; ; await sleep(clock, retryMs + random.below(retryMs))) {
     const { reports, verdict } = await look(tool, endMs);

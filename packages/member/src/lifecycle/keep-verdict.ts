@@ -75,7 +75,8 @@ function recoveryOfSide(
   leaving: readonly Leaver[],
   dropped: readonly DroppedLog[],
 ): RecoveryPlan {
-  const [[from], cards] = [kept, kept.map(({ card }) => card)];
+  const [from] = kept;
+  const cards = kept.map(({ card }) => card);
   const isLeaving = ({ id, peerUrls }: RemoteMember): boolean =>
     leaving.some(({ card }) => card.id === id || card.peerUrls.join() === peerUrls.join());
   const absent = from.members.filter(({ id }) => !cards.some((card) => card.id === id));

@@ -199,7 +199,8 @@ async function confirmKept(tool: Tool, { kept: [{ url, card }] }: KeepPlan): Pro
 
 /** Resolves when the kept side serves, and the members of the other one that answer have joined it. @throws LifecycleError */
 export async function keepSide(ports: ToolPorts, options: KeepOptions): Promise<KeepResult> {
-  const [{ member, timeoutMs }, tool] = [options, toolOf(ports, options.timeoutMs)];
+  const { member, timeoutMs } = options;
+  const tool = toolOf(ports, options.timeoutMs);
   const shown = await planChoice(tool, member, timeoutMs);
   await options.agree(shown, false);
   // A plan gets old while a person reads it.

@@ -119,7 +119,8 @@ export function decideWithPeers(facts: PeersFacts): PeersAction {
   const decider = leaders[0] ?? led[0];
   if (decider === undefined) return awaiting({ kind: "quorum" });
   if (decider.finding?.state === "removed") return awaiting({ kind: "operator" });
-  const [{ removed }, { card }] = [facts, decider];
+  const { removed } = facts;
+  const { card } = decider;
   // It listens at all addresses, but a new member would call it at the advertised one.
   if (!isLoopbackUrl(decider.url) && card.peerUrls.every((url) => isUnlistedLoopback(url, facts.peers)))
     return awaiting({ kind: "peer-url", url: card.peerUrls.join() });

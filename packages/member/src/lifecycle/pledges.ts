@@ -117,7 +117,8 @@ export class Pledges {
 
   /** Makes the backup durable, if it is the one with this SHA-256. */
   async seal(id: bigint, sha256: string): Promise<Reply> {
-    const [pledge, received] = [this.pledge, this.#received];
+    const pledge = this.pledge;
+    const received = this.#received;
     if (pledge?.id !== id || received === undefined) return overtaken;
     return await this.#change(async () => {
       this.#received = undefined;

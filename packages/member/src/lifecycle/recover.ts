@@ -111,7 +111,8 @@ export async function planRecovery(
   timeoutMs: number,
   onSilence?: (text: string) => void,
 ): Promise<RecoveryPlan> {
-  const [{ clock }, tool] = [ports, toolOf(ports, timeoutMs)];
+  const { clock } = ports;
+  const tool = toolOf(ports, timeoutMs);
   let hasTold = false;
   for (const endMs = clock.nowMs() + timeoutMs; ; await sleep(clock, retryMs)) {
     const reports = await ownReports(tool, endMs - clock.nowMs());

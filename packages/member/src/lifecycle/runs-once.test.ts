@@ -4,7 +4,9 @@ import { expect, test } from "vitest";
 import { TestCluster } from "../testing/cluster.ts";
 import { asksAgain, checkRunsOnce } from "./runs-once.ts";
 
-const [paused, off, noRoute] = [timedOut(1000, true), timedOut(1000, false), brokenOff("no route", false)];
+const paused = timedOut(1000, true);
+const off = timedOut(1000, false);
+const noRoute = brokenOff("no route", false);
 
 test.each([
   [paused, false, 9, true],

@@ -41,7 +41,8 @@ function leavingDirectory({ card, urls }: NonNullable<MemberOptions["leaving"]>)
 
 /** For `quorate start`. Returns undefined if an ordinary start must judge the directory. */
 function idleDirectory(options: MemberOptions, disk: Disk): IdleDirectory | undefined {
-  const [{ dataDir, restored, trustCopy }, { walDir, snapDir }] = [options, pathsOf(options)];
+  const { dataDir, restored, trustCopy } = options;
+  const { walDir, snapDir } = pathsOf(options);
   if (options.leaving !== undefined) return leavingDirectory(options.leaving);
   const mark = readEndedMark(disk, dataDir);
   if (mark !== undefined) return { condition: "ended", text: "its cluster has gone on without it", ...mark };

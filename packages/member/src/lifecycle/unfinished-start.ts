@@ -46,7 +46,8 @@ export async function completeLog(options: MemberOptions, ports: StartPorts, ope
   const { memberId, hardState, entries, snapshot } = opened;
   if (snapshot !== undefined) return opened;
   // Only a log whose first entries were never synced has no term.
-  const [isUnfinished, isNew] = [hardState.term === 0, options.initialClusterState === "new"];
+  const isUnfinished = hardState.term === 0;
+  const isNew = options.initialClusterState === "new";
   if (isUnfinished && entries.length === 0 && options.rejoin === true && ports.joiner === undefined) {
     // The first start may have joined a cluster, even with `--initial-cluster-state new`. Then it must not found one now.
     const plan = await planFirstStart(options, ports).catch(() => undefined);

@@ -76,7 +76,8 @@ export class WaitingMachine implements WaitingHost {
   }
 
   get applicant(): Applicant {
-    const [{ name, advertisePeerUrls: peerUrls, reserve }, { peers }] = [this.#options, this.#ports];
+    const { name, advertisePeerUrls: peerUrls, reserve } = this.#options;
+    const { peers } = this.#ports;
     const start = peers && {
       token: this.token,
       former: this.directory.former ?? peers.memory?.removed,

@@ -68,7 +68,8 @@ test("after a client has added a member with the longest permitted URL, snapshot
 test("a member starts from its own snapshot with a very large member that a leader of etcd has added", async () => {
   const cluster = await TestCluster.start(1, { overrides: { snapshotCount: 2, serverVersion: "3.5.0" } });
   const member = cluster.node("m1").running;
-  const [id, leader] = [0x77n as MemberId, 0x99n as MemberId];
+  const id = 0x77n as MemberId;
+  const leader = 0x99n as MemberId;
   const record = { id, peerUrls: [quotedUrl(100_000)], isLearner: true, name: "", clientUrls: [] };
   const change = { id: 5n, type: ConfChangeType.addLearnerNode, nodeId: id, context: changeContext(record) };
   const { term, committed: index } = member;

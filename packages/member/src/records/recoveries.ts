@@ -27,7 +27,9 @@ export interface Ancestor {
   readonly recoveries: readonly Pick<Span, "mark" | "revision">[];
 }
 
-const [recoveryKey, dropsKey, givenUpKey] = ["recovery", "drops", "given-up"];
+const recoveryKey = "recovery";
+const dropsKey = "drops";
+const givenUpKey = "given-up";
 /** Each card has them. A member that only an older one covers waits for a new choice. */
 const dropsMax = 6;
 
@@ -75,7 +77,8 @@ export const readAncestor = (f: Fields): Ancestor => ({
 
 export function ancestorOf(rows: Rows): Ancestor | undefined {
   const [cluster = "", text, ...more] = rows.get(restoredFromKey)?.split(" ") ?? [];
-  const [clusterId, revision] = [parseHexId(cluster), Number(text)];
+  const clusterId = parseHexId(cluster);
+  const revision = Number(text);
   const recoveries = more.flatMap((one) => {
     const match = /^(\d{1,10}):(\d{1,15})$/.exec(one);
     return match === null ? [] : { mark: Number(match[1]), revision: Number(match[2]) };

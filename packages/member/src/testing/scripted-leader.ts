@@ -143,7 +143,8 @@ export class ScriptedLeader {
 
   #context(): MemberContext {
     const { clock, machine, options } = this;
-    const [localId, clusterId] = [this.idOf("m1"), 0xc1n as ClusterId];
+    const localId = this.idOf("m1");
+    const clusterId = 0xc1n as ClusterId;
     const append = (entry: Entry): void => {
       this.pending.push(entry);
       this.node.lastIndex += 1;

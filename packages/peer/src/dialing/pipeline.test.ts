@@ -15,7 +15,8 @@ afterEach(() => scope.close());
 
 describe("members without streams", () => {
   test("messages without a stream are posted, and their sender gets responses although it is not a member", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n);
     a.transport.addPeer(b.host.memberId, [b.url]);
     await a.host.until(() => a.transport.activeSince(b.host.memberId) === 0);
     a.transport.send(everyMessage(a, b));
@@ -30,7 +31,8 @@ describe("members without streams", () => {
   });
 
   test("messages without a stream are posted one after the other", async () => {
-    const [a, b] = [await scope.start(0xa1n, { limits: { pipelineWorkers: 2 } }), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n, { limits: { pipelineWorkers: 2 } });
+    const b = await scope.start(0xb2n);
     a.transport.addPeer(b.host.memberId, [b.url]);
     for (let count = 1; count <= 6; count++) {
       a.transport.send([
@@ -63,7 +65,8 @@ describe("members without streams", () => {
   });
 
   test("an unreachable peer is reported, and its next URL is tried", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n);
     const closed = await relayTo(1, scope);
     a.transport.addPeer(b.host.memberId, ["http://127.0.0.1:1", `http://127.0.0.1:${closed.port}`, b.url]);
     b.transport.addPeer(a.host.memberId, [a.url]);
@@ -73,7 +76,8 @@ describe("members without streams", () => {
   });
 
   test("a post that fails after all streams have opened leaves the peer active", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n);
     const { memberId } = b.host;
     const refusals: ((error: Error) => void)[] = [];
     vi.spyOn(b.host, "step").mockImplementation(() => new Promise((_resolve, reject) => refusals.push(reject)));
@@ -134,7 +138,8 @@ describe("members without streams", () => {
   });
 
   test("forged URLs for a member that is not known yet do not keep it from getting responses (S14)", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n);
     const { memberId } = b.host;
     for (const url of ["http://127.0.0.1:1", b.url]) a.transport.addRemote(memberId, [url]);
     a.transport.send([messageWith({ type: MessageType.heartbeatResp, from: a.host.memberId, to: memberId })]);

@@ -18,7 +18,8 @@ async function untilProbed(a: TestMember, b: TestMember, count = 1): Promise<voi
 }
 
 test("a wrong clock of another member is logged once a minute, not at each probe", async () => {
-  const [a, b] = [await scope.start(0xa1n, { limits }), await scope.start(0xb2n, { dateAheadMs: 5_000 })];
+  const a = await scope.start(0xa1n, { limits });
+  const b = await scope.start(0xb2n, { dateAheadMs: 5_000 });
   a.transport.addPeer(b.host.memberId, [b.url]);
   await untilProbed(a, b, 5);
   expect(a.transport.probed(b.host.memberId)?.clockAheadMs).toBeGreaterThan(4_000);
@@ -26,7 +27,8 @@ test("a wrong clock of another member is logged once a minute, not at each probe
 });
 
 test("a member that does not respond to probes is logged once for each outage", async () => {
-  const [a, b] = [await scope.start(0xa1n, { limits }), await scope.start(0xb2n)];
+  const a = await scope.start(0xa1n, { limits });
+  const b = await scope.start(0xb2n);
   a.transport.addPeer(b.host.memberId, [b.url]);
   for (let outages = 1; outages <= 2; outages++) {
     await untilProbed(a, b);

@@ -10,7 +10,8 @@ test("the policy learns of each dialled connection, and a dismissed one takes no
   const files = new Certificates();
   for (const name of ["ca", "next"]) files.authority(name);
   files.certificate("good");
-  const [sockets, policy] = [[], files.policy("good")];
+  const sockets = [];
+  const policy = files.policy("good");
   const tls = { ...policy, follow: ({ socket }) => sockets.push(socket) };
   const server = createServer(policy.material().server, ({ url }, response) => {
     if (url === "/drop") {

@@ -27,7 +27,8 @@ export async function sameUrls(
   { clock, timeoutMs = defaultTimeoutMs, resolve = firstAddress }: UrlsEqualOptions,
 ): Promise<UrlsEqual> {
   if (a.length !== b.length) return { same: false, reason: `len(${quoted(a)}) != len(${quoted(b)})` };
-  const [left, right] = [[...a].sort(), [...b].sort()];
+  const left = [...a].sort();
+  const right = [...b].sort();
   if (left.every((url, i) => canonical(url) === canonical(right[i] as string))) return { same: true };
   const deadlineMs = clock.nowMs() + timeoutMs;
   let resolved: [string[], string[]];
@@ -37,7 +38,8 @@ export async function sameUrls(
   } catch (cause) {
     return { same: false, reason: errorText(cause) };
   }
-  const [resolvedLeft, resolvedRight] = [resolved[0].sort(), resolved[1].sort()];
+  const resolvedLeft = resolved[0].sort();
+  const resolvedRight = resolved[1].sort();
   for (const [i, url] of resolvedLeft.entries()) {
     const other = resolvedRight[i] as string;
     if (url !== other)

@@ -7,7 +7,8 @@ import { askAt, keptConnections } from "./ask.ts";
 async function serve() {
   const server = createServer(({ url, socket }, response) => url === "/" && response.end(String(socket.remotePort)));
   await once(server.listen(0, "127.0.0.1"), "listening");
-  const [url, kept] = [`http://127.0.0.1:${server.address().port}`, keptConnections({})];
+  const url = `http://127.0.0.1:${server.address().port}`;
+  const kept = keptConnections({});
   const close = () => server.close().closeAllConnections();
   onTestFinished(close);
   const ask = (options, path = "/") => askAt(url, { path }, { timeoutMs: 30_000, kept, ...options });

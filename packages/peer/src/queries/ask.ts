@@ -52,7 +52,8 @@ export async function askAt(url: string, question: HttpQuestion, options: AskOpt
 export function statusCaller(
   dial: DialSettings,
 ): (url: string, body: Uint8Array, timeoutMs: number) => Promise<Asked<HttpAnswer>> {
-  const [kept, headers] = [new Dialer({ ...dial, dialTimeoutMs: 0 }), { "Content-Type": "application/protobuf" }];
+  const kept = new Dialer({ ...dial, dialTimeoutMs: 0 });
+  const headers = { "Content-Type": "application/protobuf" };
   const question = { method: "POST", path: statusPath, headers, answerBytesMax: 16 * 1024 * 1024 };
   return (url, body, timeoutMs) => askAt(url, { ...question, body }, { timeoutMs, kept });
 }

@@ -13,7 +13,8 @@ export async function callIdentity(
   json: string,
   options: AskOptions,
 ): Promise<Asked<HttpAnswer>> {
-  const [headers, body] = [{ "Content-Type": "application/json" }, Buffer.from(json)];
+  const headers = { "Content-Type": "application/json" };
+  const body = Buffer.from(json);
   const question = { method: "POST", path: identityPath, headers, body, answerBytesMax: identityBytesMax };
   const calls = urls.map((url) => askAt(url, question, options));
   const usable = await findFastest(calls, async (call) => {

@@ -57,7 +57,8 @@ describe("queries to members", () => {
   });
 
   test("the list of members can be read if several members have the longest permitted URLs and names", async () => {
-    const [url, name] = [`http://${"u".repeat(16_000)}:1`, "n".repeat(16_000)];
+    const url = `http://${"u".repeat(16_000)}:1`;
+    const name = "n".repeat(16_000);
     const members = Array.from({ length: 30 }, (_, i) => ({ id: i + 1, peerURLs: [url], name }));
     member.host.membersJson = () => JSON.stringify(members);
     expect((await fetchMembers([member.url], options)).value.members).toHaveLength(30);

@@ -14,7 +14,8 @@ afterEach(() => scope.close());
 describe("connections that fail", () => {
   /** Starts two members whose connections all pass a relay. */
   async function relayed(limits = {}) {
-    const [a, b] = [await scope.start(0xa1n, { limits }), await scope.start(0xb2n, { limits })];
+    const a = await scope.start(0xa1n, { limits });
+    const b = await scope.start(0xb2n, { limits });
     const toA = await relayTo(Number(new URL(a.url).port), scope);
     const toB = await relayTo(Number(new URL(b.url).port), scope);
     a.transport.addPeer(b.host.memberId, [`http://127.0.0.1:${toB.port}`]);
@@ -74,7 +75,8 @@ describe("connections that fail", () => {
   });
 
   test("a peer whose first URL accepts connections but never responds is reached at its second URL (N10)", async () => {
-    const [a, b] = [await scope.start(0xa1n, { limits: { readTimeoutMs: 300 } }), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n, { limits: { readTimeoutMs: 300 } });
+    const b = await scope.start(0xb2n);
     const silent = await relayTo(Number(new URL(b.url).port), scope);
     silent.freeze();
     a.transport.addPeer(b.host.memberId, [`http://127.0.0.1:${silent.port}`, b.url]);
@@ -86,7 +88,8 @@ describe("connections that fail", () => {
     ["too many messages", { streamQueueMax: 8, streamBufferBytesMax: 1 }],
     ["too much data", { queuedBytesMax: 800_000, streamBufferBytesMax: 1 }],
   ])("%s for the queue of a stream are dropped and reported", async (_what, limits) => {
-    const [a, b] = [await scope.start(0xa1n, { limits }), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n, { limits });
+    const b = await scope.start(0xb2n);
     introduce([a, b]);
     await untilStreaming([a, b]);
     const big = messageWith({

@@ -2,7 +2,8 @@ import { toMemberId } from "@quorate/base";
 import { expect, test } from "vitest";
 import { DuplicateDetector } from "./duplicate-detector.ts";
 
-const [one, other] = [toMemberId(1n), toMemberId(2n)];
+const one = toMemberId(1n);
+const other = toMemberId(2n);
 
 test("a member that restarts repeatedly does not count as two processes", () => {
   const watch = new DuplicateDetector();

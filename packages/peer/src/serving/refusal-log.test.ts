@@ -58,7 +58,8 @@ describe("members that refuse to talk", () => {
   });
 
   test("a member and a peer that does not know it both log that it is unknown", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n);
     a.transport.addPeer(b.host.memberId, [b.url]);
     await untilLogged(a, "request sent was ignored by remote peer because it does not know this member");
     await untilLogged(b, "failed to find remote peer in cluster");
@@ -68,7 +69,8 @@ describe("members that refuse to talk", () => {
   });
 
   test("a member that answers at the URL of another one is named on both sides", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n);
     b.transport.addPeer(a.host.memberId, [a.url]);
     a.transport.addPeer(toMemberId(0xc3n), [b.url]);
     await untilLogged(a, "request sent was ignored by remote peer due to member ID mismatch");
@@ -76,7 +78,8 @@ describe("members that refuse to talk", () => {
   });
 
   test("a peer that refuses a removed member logs it", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n);
     b.host.removed.add(a.host.memberId);
     a.transport.addPeer(b.host.memberId, [b.url]);
     await untilLogged(b, "rejected stream from remote peer because it was removed");
@@ -87,7 +90,8 @@ describe("the log of refusals", () => {
   const from = (id: string): HeaderFields => ({ "x-server-from": id, "x-etcd-cluster-id": "1" });
 
   function quietLog(): { clock: VirtualClock; logger: MemoryLogger; refusals: RefusalLog } {
-    const [clock, logger] = [new VirtualClock(), new MemoryLogger()];
+    const clock = new VirtualClock();
+    const logger = new MemoryLogger();
     return { clock, logger, refusals: new RefusalLog(new FakeHost(1n), clock, logger) };
   }
 

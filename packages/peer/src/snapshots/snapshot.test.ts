@@ -60,7 +60,8 @@ describe("snapshots between members", () => {
   }
 
   test("a snapshot of 5 MB arrives completely, is saved before Raft gets it, and is reported", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n);
     introduce([a, b]);
     const { state, database: db } = database(5_000_000);
     b.host.onStep = (message) => {
@@ -120,7 +121,8 @@ describe("snapshots between members", () => {
   });
 
   test("a snapshot that Raft refuses is reported as failed", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n);
     introduce([a, b]);
     b.host.onStep = () => Promise.reject(new Error("stopped"));
     const { state, database: db } = database(1000);
@@ -133,7 +135,8 @@ describe("snapshots between members", () => {
 
   test("a snapshot whose sender stops during the upload is not kept (N11, D11)", async () => {
     const limits = { readTimeoutMs: 300 };
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n, { limits })];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n, { limits });
     introduce([a, b]);
     const { state, database: db } = database(500_000, (n) =>
       n < 4 ? Promise.resolve() : new Promise((resolve) => setTimeout(resolve, 700)),
@@ -170,7 +173,8 @@ describe("snapshots between members", () => {
   });
 
   test("a snapshot upload is aborted when its receiver is removed, and fails at once for an unknown receiver", async () => {
-    const [a, b] = [await scope.start(0xa1n), await scope.start(0xb2n)];
+    const a = await scope.start(0xa1n);
+    const b = await scope.start(0xb2n);
     introduce([a, b]);
     const slow = database(500_000, () => new Promise((resolve) => setTimeout(resolve, 100)));
     a.transport.sendSnapshot(snapshot(a, b), slow.database);

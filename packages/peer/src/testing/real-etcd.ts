@@ -16,7 +16,8 @@ export interface RealEtcd {
 export function installedEtcds(): RealEtcd[] {
   return etcdVersions.flatMap((name) => {
     const version = name.replace("etcd-", "");
-    const [server, ctl] = [realBinary(`etcd-${version}`), realBinary(`etcdctl-${version}`)];
+    const server = realBinary(`etcd-${version}`);
+    const ctl = realBinary(`etcdctl-${version}`);
     return server === undefined || ctl === undefined ? [] : { version, server, ctl };
   });
 }

@@ -137,7 +137,8 @@ test.each(["rsa", "ed25519"])("an operator's own CAs with %s serve clients until
 });
 
 test("a client passes neither as a member nor as a server", async () => {
-  const [client, peerPort] = [await clientCredentials(stages[0], "root"), await portOf(stages[0], "members")];
+  const client = await clientCredentials(stages[0], "root");
+  const peerPort = await portOf(stages[0], "members");
   expect(await connects({ ...client, ca: peerPort.ca }, peerPort)).toBe(false);
   expect(await connects({ ...client, checkServerIdentity: () => undefined }, client)).toBe(false);
 });

@@ -29,7 +29,8 @@ function certificatesIn(text: string): X509Certificate[] {
 /** @param found the texts of the files, which are empty for missing ones. */
 function foreignPart(key: ClusterKey, found: Credentials): keyof Credentials | undefined {
   const isOwn = (one: X509Certificate): boolean => isFrom(key, one) || mayBeDropped(key, one);
-  const [[own], authorities] = [certificatesIn(found.cert), certificatesIn(found.ca)];
+  const [own] = certificatesIn(found.cert);
+  const authorities = certificatesIn(found.ca);
   const isIssued = own !== undefined && isOwn(own) && subjectValues(own, "O").includes(holderOrganization);
   if (found.cert !== "" && !isIssued) return "cert";
   if (found.key !== "" && keyPairProblem(found.cert, found.key) !== undefined) return "key";

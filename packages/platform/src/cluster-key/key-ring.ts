@@ -27,7 +27,8 @@ export interface GenerationInUse {
 const sources = new WeakMap<TlsMaterial, ClusterKey>();
 
 async function load(machine: Machine, key: ClusterKey = readClusterKey(machine.file)): Promise<Loaded> {
-  const [members, clients] = [await materialFor(key, "members", machine), await materialFor(key, "clients", machine)];
+  const members = await materialFor(key, "members", machine);
+  const clients = await materialFor(key, "clients", machine);
   sources.set(members, key).set(clients, key);
   return { key, members, clients };
 }

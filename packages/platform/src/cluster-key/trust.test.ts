@@ -27,7 +27,8 @@ const plain = [await createGeneration(1)];
 const once = revoking(plain);
 const twice = revoking(once);
 const trust = await step(once);
-const [sign, late] = [await step(trust), revoking(trust)];
+const sign = await step(trust);
+const late = revoking(trust);
 const certificates = {
   first: await issued(plain, "app"),
   sibling: await issued(plain, "app"),

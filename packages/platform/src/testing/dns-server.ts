@@ -53,7 +53,8 @@ export class DnsServer {
     let at = 12;
     for (; query.readUInt8(at) > 0; at += query.readUInt8(at) + 1)
       labels.push(query.toString("latin1", at + 1, at + 1 + query.readUInt8(at)));
-    const [name, type] = [labels.join(".").toLowerCase(), query.readUInt16BE(at + 1)];
+    const name = labels.join(".").toLowerCase();
+    const type = query.readUInt16BE(at + 1);
     if (type === types.a) this.asked.push(name);
     const records = this.names.get(name);
     if (records === "dropped" || (type === types.aaaa && records?.ipv6 === "dropped")) return undefined;

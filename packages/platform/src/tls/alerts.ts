@@ -16,7 +16,11 @@ import type { Socket } from "node:net";
 import type { Server, TLSSocket } from "node:tls";
 import { alertFor } from "./handshake-errors.ts";
 
-const [alertType, dataType, fatal, tagBytes, ivBytes] = [21, 23, 2, 16, 12];
+const alertType = 21;
+const dataType = 23;
+const fatal = 2;
+const tagBytes = 16;
+const ivBytes = 12;
 
 const suites: Readonly<Record<string, { cipher: string; hash: string; keyBytes: number }>> = {
   TLS_AES_128_GCM_SHA256: { cipher: "aes-128-gcm", hash: "sha256", keyBytes: 16 },
@@ -40,7 +44,8 @@ function recordOf(socket: TLSSocket, alert: number, secret: Buffer | undefined):
   const content = Uint8Array.of(fatal, alert, alertType);
   const header = Uint8Array.of(dataType, 3, 3, 0, content.length + tagBytes);
   // This is the first and only record with this key, so its nonce is the IV.
-  const [key, iv] = [expand(suite.hash, secret, "key", suite.keyBytes), expand(suite.hash, secret, "iv", ivBytes)];
+  const key = expand(suite.hash, secret, "key", suite.keyBytes);
+  const iv = expand(suite.hash, secret, "iv", ivBytes);
   const cipher = createCipheriv(suite.cipher as CipherGCMTypes, key, iv, { authTagLength: tagBytes }).setAAD(header);
   return Buffer.concat([header, cipher.update(content), cipher.final(), cipher.getAuthTag()]);
 }

@@ -148,7 +148,8 @@ export class TlsFiles {
     if (stamp === this.#stamp && !this.#hasListRecovered()) return this.#material;
     this.#stamp = stamp;
     // A faulty renewal of a certificate must not hold back a revocation, so each part is read by itself.
-    const [certificates, list] = [attempt(() => this.#readCertificates()), attempt(() => this.#readList())];
+    const certificates = attempt(() => this.#readCertificates());
+    const list = attempt(() => this.#readList());
     this.#material = {
       ...(certificates instanceof Error ? this.#material : certificates),
       revoked: list instanceof Error ? this.#material.revoked : list,

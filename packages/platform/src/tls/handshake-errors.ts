@@ -57,7 +57,8 @@ export function handshakeFailure(error: Error, verificationCode: unknown): Hands
 
 /** Returns why a call to a peer port has failed, with the likely mistake if the TLS settings of the two sides differ. */
 export function dialFailure(error: NodeJS.ErrnoException, url: string): string {
-  const [code, message] = [error.code ?? "", errorText(error)];
+  const code = error.code ?? "";
+  const message = errorText(error);
   const why = verification[code];
   if (why === unknownAuthority)
     return `${why}; one side has the cluster key of another cluster or another authority, or this is a client port`;

@@ -42,7 +42,8 @@ export async function ownCertificate(
 /** Returns when the certificate expires. Undefined if a file is missing or damaged, for example after a power cut. */
 function expiryOf({ certFile, keyFile }: Pick<OwnCertificate, "certFile" | "keyFile">): Date | undefined {
   if (!existsSync(certFile) || !existsSync(keyFile)) return undefined;
-  const [cert, key] = [readFileSync(certFile), readFileSync(keyFile)];
+  const cert = readFileSync(certFile);
+  const key = readFileSync(keyFile);
   try {
     const certificate = new X509Certificate(cert);
     return certificate.checkPrivateKey(createPrivateKey(key)) ? new Date(certificate.validTo) : undefined;

@@ -405,7 +405,8 @@ test("an authority whose first line is a comment is not trusted", async () => {
 });
 
 test("the error for an unusable certificate or key names the file and the cause", () => {
-  const [cert, key] = [certificates.read("rsa.pem"), certificates.read("rsa.key")];
+  const cert = certificates.read("rsa.pem");
+  const key = certificates.read("rsa.key");
   const encrypted = (type: "pkcs1" | "pkcs8"): string | Buffer =>
     createPrivateKey(key).export({ type, format: "pem", cipher: "aes-128-cbc", passphrase: "secret" });
   const cases: [cert: string | Buffer, key: string | Buffer, message: RegExp][] = [

@@ -97,7 +97,9 @@ test("each point of the total weight belongs to one endpoint, and endpoints with
     const below = (bound: number): number => (bounds.push(bound), points.shift() ?? -1);
     return [...next(new Endpoints(given, { below } as never), 1), bounds.join()];
   };
-  const [a, b, idle] = [at("a", { weight: 2 }), at("b", { weight: 1 }), at("idle")];
+  const a = at("a", { weight: 2 });
+  const b = at("b", { weight: 1 });
+  const idle = at("idle");
   expect([0, 1, 2].map((point) => chosenAt([point], a, b))).toEqual([
     ["a", "3"],
     ["a", "3"],

@@ -70,7 +70,9 @@ async function start(more: Partial<GatewaySettings>, members = new ScriptedMembe
 }
 
 test("a gateway forwards to its endpoint, and after a loss soon to the member that replaced it, but never to itself", async () => {
-  const [old, fresh, listenAddress] = [await memberNamed("old"), await memberNamed("fresh"), await freeAddress()];
+  const old = await memberNamed("old");
+  const fresh = await memberNamed("fresh");
+  const listenAddress = await freeAddress();
   const members = new ScriptedMembers();
   let urls = [old];
   members.handlers[ClusterMethods.memberList] = (call) =>

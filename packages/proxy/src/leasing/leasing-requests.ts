@@ -82,7 +82,8 @@ export class LeasingRequests {
    * service and ending leases change them without this protocol.
    */
   acquire(key: Uint8Array, lease: LeaseId): TxnRequest {
-    const [own, leasing] = [{ key, rangeEnd: emptyBytes }, this.leasingKeys({ key, rangeEnd: emptyBytes })];
+    const own = { key, rangeEnd: emptyBytes };
+    const leasing = this.leasingKeys({ key, rangeEnd: emptyBytes });
     const hasNoLease = { ...newCompare(), key, target: CompareTarget.LEASE, lease: noLease };
     const put = { ...newPutRequest(), key: leasing.key, lease };
     return {

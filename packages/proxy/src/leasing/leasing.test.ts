@@ -213,7 +213,8 @@ test("a proxy with leasing forwards reads that the pair of a key cannot answer, 
 
 test("a proxy with leasing takes no missing key, no key with a lease and none above 4,096 bytes, but later tries again", async () => {
   const proxy = await start();
-  const [fits, long] = ["k".repeat(4096), "k".repeat(4097)];
+  const fits = "k".repeat(4096);
+  const long = "k".repeat(4097);
   await proxy.putDirectly("leased", "2", foreignLease);
   for (const key of [fits, long]) await proxy.putDirectly(key, "3");
   const { count, more } = decodeRangeResponse(await proxy.finish(proxy.beginRead("missing")));

@@ -81,7 +81,8 @@ class TestReceiver implements Receiver {
 
 test("a new watcher gets events at once while another watcher of the key reads old ones", async () => {
   const cluster = new Cluster();
-  const [old, current] = [new TestReceiver(1), new TestReceiver(101)];
+  const old = new TestReceiver(1);
+  const current = new TestReceiver(101);
   cluster.broadcasts.add(range, old, 100);
   cluster.broadcasts.add(range, current, 100);
   await settled();
@@ -159,7 +160,8 @@ test("the cluster is asked for progress every 100 ms, however many wait, and aga
   const clock = new VirtualClock();
   const asked: number[] = [];
   const progress = new ProgressRequests(clock, () => asked.push(clock.nowMs()));
-  const [first, second] = [{}, {}];
+  const first = {};
+  const second = {};
   progress.start(first);
   progress.start(second);
   progress.stop(first);

@@ -183,7 +183,8 @@ test("a proxy forgets a user when the last stream has ended, also if an end is r
   const world = new Watching();
   const users = new Users(world.context);
   const open = () => users.open(world.client({ token: "t" }).atProxy);
-  const [first, second] = [open(), open()];
+  const first = open();
+  const second = open();
   first.release();
   first.release();
   const third = open();
@@ -393,7 +394,8 @@ test("a proxy stops asking for progress when the client that waited for it has l
 
 test("a client that stops reading holds up nobody, and then gets its events and its answer about progress", async () => {
   const world = new Watching();
-  const [slow, fast] = [await world.watching({}, {}), await world.watching({})];
+  const slow = await world.watching({}, {});
+  const fast = await world.watching({});
   slow.reads = false;
   await world.send(0, { events: [put(11)] });
   await world.send(0, { events: [put(12)] });

@@ -65,7 +65,8 @@ function rangeOf(request: WatchCreateRequest, namespace: Namespace): KeyRange | 
 function withOwnKeys(request: WatchRequest): WatchRequest {
   const { createRequest } = request;
   if (createRequest === undefined) return request;
-  const [key, rangeEnd] = [copyBytes(createRequest.key), copyBytes(createRequest.rangeEnd)];
+  const key = copyBytes(createRequest.key);
+  const rangeEnd = copyBytes(createRequest.rangeEnd);
   return { ...request, createRequest: { ...createRequest, key, rangeEnd } };
 }
 

@@ -388,7 +388,8 @@ describe("decoders", () => {
 
   test("the parts of a message with very many entries have all of its fields and entries", () => {
     const entries = Array.from({ length: 1250 }, (_, i) => newEntry(0, 1 + i, 8 + i, Uint8Array.of(i & 255)));
-    const [to, from] = [toMemberId(1n), toMemberId(2n)];
+    const to = toMemberId(1n);
+    const from = toMemberId(2n);
     const fields = { to, from, term: 20_000, logTerm: 1, index: 7, commit: 9 };
     const message: Message = { ...newMessage(MessageType.app, to, from, 0), ...fields, entries };
     const bytes = codec.encodeMessage(message);

@@ -9,11 +9,9 @@ vi.mock("jose", { spy: true });
 
 const pem = (key: KeyObject): string =>
   key.export({ type: key.type === "private" ? "pkcs8" : "spki", format: "pem" }).toString();
-const [ed, ec, otherEc] = [
-  generateKeyPairSync("ed25519"),
-  generateKeyPairSync("ec", { namedCurve: "P-256" }),
-  generateKeyPairSync("ec", { namedCurve: "P-256" }),
-];
+const ed = generateKeyPairSync("ed25519");
+const ec = generateKeyPairSync("ec", { namedCurve: "P-256" });
+const otherEc = generateKeyPairSync("ec", { namedCurve: "P-256" });
 const files: Record<string, string> = {
   secret: "a shared secret",
   empty: "",
@@ -63,7 +61,8 @@ test("a JWT has the claims of etcd, and its user name is UTF-8", async () => {
 
 test("a JWT ends after its time to live, also if it was used before", async () => {
   const { tokens, time, userOf } = await open("sign-method=HS256,priv-key=secret,ttl=10s");
-  const [used, unused] = [await tokens.sign(ann), await tokens.sign({ ...ann, username: "bob" })];
+  const used = await tokens.sign(ann);
+  const unused = await tokens.sign({ ...ann, username: "bob" });
   const stream = {};
   time.wallMs += 9999;
   expect(await userOf(used, stream)).toEqual(ann);
@@ -100,7 +99,8 @@ test("a JWT can have 8,192 characters", async () => {
 
 test("the signatures of the last 10,000 tokens are not checked again, and an open call keeps an older token", async () => {
   const { tokens, userOf } = await open();
-  const [first, stream] = [await tokens.sign(ann), {}];
+  const first = await tokens.sign(ann);
+  const stream = {};
   const check = vi.mocked(jwtVerify).mockClear();
   expect([await userOf(first, stream), await userOf(first), check.mock.calls.length]).toEqual([ann, ann, 1]);
   check.mockResolvedValue({ payload: { username: "bob", revision: 1 } } as never);
@@ -124,10 +124,8 @@ test.each(["sign-method=EdDSA,priv-key=ed,pub-key=", "sign-method=ES256,priv-key
 );
 
 test("a member with only the public key accepts the tokens of others, and issues none", async () => {
-  const [signer, verifier] = [
-    await open("sign-method=ES256,priv-key=ec"),
-    await open("sign-method=ES256,pub-key=ec.pub"),
-  ];
+  const signer = await open("sign-method=ES256,priv-key=ec");
+  const verifier = await open("sign-method=ES256,pub-key=ec.pub");
   expect(await verifier.userOf(await signer.tokens.sign(ann))).toEqual(ann);
   await expect(verifier.tokens.sign(ann)).rejects.toMatchObject({ code: "verifyOnlyKey" });
 });

@@ -88,7 +88,8 @@ export class JwtTokens {
 }
 
 function readKeys(method: string, file: (option: string) => Uint8Array | undefined): Keys {
-  const [secret, shared] = [file("priv-key"), file("pub-key")];
+  const secret = file("priv-key");
+  const shared = file("pub-key");
   if (method.startsWith("HS")) {
     if (secret === undefined || secret.length === 0)
       throw new Error(`${method} needs a file with the secret in priv-key`);
@@ -119,7 +120,8 @@ export async function openJwt(
   wallMs: () => number,
 ): Promise<JwtTokens> {
   try {
-    const [method = "", ttl] = [options.get("sign-method"), options.get("ttl")];
+    const method = options.get("sign-method") ?? "";
+    const ttl = options.get("ttl");
     if (!signMethods.test(method))
       throw new Error("sign-method must be EdDSA, or RS, PS, ES or HS with 256, 384 or 512");
     const keys = readKeys(method, (option) =>

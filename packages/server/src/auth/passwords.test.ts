@@ -11,7 +11,9 @@ vi.mock("node:worker_threads", () => workerThreads);
 const { signal } = new AbortController();
 
 function setUp(): { passwords: Passwords; clock: VirtualClock; jobs: string[]; threads: { open: number } } {
-  const [clock, jobs, threads] = [new VirtualClock(), [] as string[], { open: 0 }];
+  const clock = new VirtualClock();
+  const jobs = [] as string[];
+  const threads = { open: 0 };
   const run = async (job: PasswordJob): Promise<string | boolean> => {
     jobs.push(job.password);
     return runJob(job);

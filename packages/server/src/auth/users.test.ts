@@ -349,7 +349,8 @@ describe("the service Auth", () => {
     const jwt = await newJwt();
     const { served, member } = await started(jwt);
     const token = await jwt.sign({ username: "ann", authRevision: 1 });
-    const [sign, proposals] = [vi.spyOn(jwt, "sign").mockResolvedValue(token), vi.spyOn(member, "whenProposed")];
+    const sign = vi.spyOn(jwt, "sign").mockResolvedValue(token);
+    const proposals = vi.spyOn(member, "whenProposed");
     const request = fromJson(schemaOf("AuthenticateRequest"), { name: "ann", password: "p:w" });
     expect(decodeAuthenticateResponse(await served.call(AuthMethods.authenticate, request)).token).toBe(token);
     expect(sign.mock.calls).toEqual([[{ username: "ann", authRevision: 1 }, expect.stringMatching(/^\$2a\$/)]]);

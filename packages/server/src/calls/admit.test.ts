@@ -102,7 +102,8 @@ test.each([
 );
 
 test("a member with a leader identifies the user of each call, and counts its kind and client version", () => {
-  const [onRequest, who] = [vi.fn(), { username: "ann", authRevision: 1 }];
+  const onRequest = vi.fn();
+  const who = { username: "ann", authRevision: 1 };
   const member = { lead: toMemberId(1n), earlyElection: { isRunning: false } };
   const context = { member, users: { admit: () => who }, metrics: { onRequest } } as unknown as CallContext;
   for (const path of [MembershipMethods.status, MembershipMethods.watch]) {

@@ -35,7 +35,8 @@ export async function clusterFromRegistry(
 ): Promise<string> {
   const root = `/_etcd/registry/${token}/`.replace(/\/+/g, "/");
   const size = await readSize(client, `${root}_config/size`);
-  const [key, ownKey] = [utf8Encode(`${root}members/`), `${root}members/${id}`];
+  const key = utf8Encode(`${root}members/`);
+  const ownKey = `${root}members/${id}`;
   const range = { key, rangeEnd: prefixEnd(key) };
   const entry = peerUrls.map((url) => `${name}=${url}`).join(",");
   for (;;) {

@@ -35,7 +35,8 @@ export async function clusterFromSrv(
   tools: SrvTools,
 ): Promise<string> {
   const suffix = `${serviceName === "" ? "" : `-${serviceName}`}._tcp.${domain}`;
-  const [secure, plain] = [`_etcd-server-ssl${suffix}`, `_etcd-server${suffix}`];
+  const secure = `_etcd-server-ssl${suffix}`;
+  const plain = `_etcd-server${suffix}`;
   const urls = [
     ...new Set((await Promise.all([urlsOf("https", secure, tools), urlsOf("http", plain, tools)])).flat()),
   ].sort();

@@ -5,7 +5,8 @@ import { othersCanServe } from "./stall-handler.ts";
 /** Each phase has one operation on the disk, or none, and a sample every 100 ms. */
 function stateAfter(phases, electionMs = 1000) {
   const detector = new StallDetector({ electionMs, heartbeatMs: 100 });
-  let [atMs, applied] = [0, 0];
+  let atMs = 0;
+  let applied = 0;
   for (const { ms, isIdle = false, applies = false, waiting = 1, stepMs = 100 } of phases) {
     const oldest = isIdle ? undefined : { name: "sync", path: "/data/member/wal/0.tmp" };
     for (const endMs = atMs + ms; atMs <= endMs; atMs += stepMs) {

@@ -143,7 +143,8 @@ describe("a member that has run with an odd setting", () => {
     [['--name="n"'], {}, "", '"n".etcd', "n.etcd"],
   ];
   test.each(cases)("a member with %j, %j and %j keeps its data in %j", (args, variables, f, earlier, meant) => {
-    const [old, fresh] = [`${earlier}/member/wal`, `${meant}/member/wal`];
+    const old = `${earlier}/member/wal`;
+    const fresh = `${meant}/member/wal`;
     const dataDir = (members: Texts): string => config(args, variables, { f, ...members }).dataDir;
     expect([dataDir({}), dataDir({ [fresh]: "b" }), dataDir({ [old]: "a" })]).toEqual([meant, meant, earlier]);
     expect(warnings(args, variables, { f, [old]: "a" })).toContain("the member keeps using its data there");

@@ -23,7 +23,8 @@ function wholeNumberOf(text: string): bigint | undefined {
   const [, whole, fraction = "", exponent = "0"] =
     /^(-?\d{1,40})(?:\.(\d{1,40}))?(?:e([+-]?\d{1,2}))?$/i.exec(text) ?? [];
   if (whole === undefined) return undefined;
-  const [digits, shift] = [BigInt(whole + fraction), Number(exponent) - fraction.length];
+  const digits = BigInt(whole + fraction);
+  const shift = Number(exponent) - fraction.length;
   const factor = 10n ** BigInt(Math.abs(shift));
   if (shift >= 0) return digits * factor;
   return digits % factor === 0n ? digits / factor : undefined;

@@ -87,7 +87,8 @@ function setUp(limits: ConstructorParameters<typeof GrpcServer>[0] = {}) {
   const grpc = new GrpcServer({ clock, scheduler, observer: { callStarted: note, callEnded: note }, ...limits });
   const gateway = new Gateway(grpc, () => state.namesUsers);
   /** The calls that have reached their handler, and what the handlers were told. */
-  const [calls, events] = [[] as Handled[], [] as unknown[]];
+  const calls = [] as Handled[];
+  const events = [] as unknown[];
   const handler = (call: StreamCall): void => {
     calls.push(call as Handled);
     call.onCancel((reason) => events.push(reason));
@@ -115,7 +116,8 @@ function setUp(limits: ConstructorParameters<typeof GrpcServer>[0] = {}) {
   return { clock, state, grpc, gateway, observed, calls, events, open };
 }
 
-const [put, keepAlive] = ["kv/put", "lease/keepalive"];
+const put = "kv/put";
+const keepAlive = "lease/keepalive";
 const failed = (status: number, code: number, message: string): string =>
   `${status} ${JSON.stringify({ error: message, code, message })}`;
 const renewal = (id: number): Uint8Array => encodeLeaseKeepAliveRequest({ id: BigInt(id) });
@@ -208,7 +210,8 @@ describe("routes", () => {
     [{}, undefined],
   ])("a WebSocket with the headers %j has the token %s", async (more, token) => {
     const { open } = setUp({ receiveMessageBytesMax: 101 });
-    const [socket, limits] = [new Connection(), [] as number[]];
+    const socket = new Connection();
+    const limits = [] as number[];
     const accept = (bytesMax: number) => Promise.resolve(limits.push(bytesMax) > 0 ? socket : undefined);
     const { call } = await open(keepAlive, undefined, {
       method: "GET",
@@ -298,7 +301,8 @@ describe("unary calls", () => {
 
   test("the oldest incomplete request is refused when incomplete requests need too much memory", async () => {
     const { open, grpc, calls } = setUp({ incomingBytesMax: 10 });
-    const [first, second] = [await open(put, '{"key":'), await open(put, '{"key"')];
+    const first = await open(put, '{"key":');
+    const second = await open(put, '{"key"');
     expect([first.http.sent, second.http.sent]).toEqual([[expect.stringMatching(/^429 .*incomplete requests/)], []]);
     first.send('"YQ=="}');
     second.http.listener.onClose();
@@ -442,7 +446,8 @@ describe("streams", () => {
 
   test("the failure of a stream is its HTTP status before the first response, and its last line afterwards", async () => {
     const { open } = setUp();
-    const [early, late] = [await open(keepAlive), await open(keepAlive)];
+    const early = await open(keepAlive);
+    const late = await open(keepAlive);
     late.call.write(renewed(1));
     for (const { call } of [early, late]) call.fail(Status.unavailable, "no leader");
     expect([early.http.sent, late.http.sent]).toEqual([[`503 ${streamError}`], ["200", result(1), streamError, "end"]]);
@@ -562,7 +567,8 @@ describe("streams", () => {
 
   test("unread responses count from 32 KiB on, and the oldest one loses its connection above the limit", async () => {
     const { open, gateway } = setUp({ answerBytesMax: 70_000 });
-    const [first, second] = [await open(keepAlive), await open(keepAlive)];
+    const first = await open(keepAlive);
+    const second = await open(keepAlive);
     const countAfter = ({ http, call }: typeof first, unreadBytes: number): number => {
       http.unreadBytes = unreadBytes;
       call.write(renewed(1));

@@ -70,7 +70,8 @@ export class Gateway implements CallServer {
 
   /** Prepares a route at its first use, because most members never get such a request. */
   #route(path: string): GatewayRoute | undefined {
-    const [known, found] = [this.#routes.get(path), this.#handlers.get(path)];
+    const known = this.#routes.get(path);
+    const found = this.#handlers.get(path);
     if (known !== undefined || found === undefined) return known;
     const [request = "", response = ""] = methodSchemas[found.method.path] ?? [];
     const route = { ...found, request: schemaOf(request), response: schemaOf(response) };

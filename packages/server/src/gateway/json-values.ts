@@ -20,7 +20,10 @@ const itemsMax = 200_000;
 /** A number with so many digits may not fit into a double. */
 const longDigits = 16;
 
-const [quote, backslash, comma, minus] = [0x22, 0x5c, 0x2c, 0x2d];
+const quote = 0x22;
+const backslash = 0x5c;
+const comma = 0x2c;
+const minus = 0x2d;
 const isDigit = (byte: number): boolean => byte >= 0x30 && byte <= 0x39;
 const isSpace = (byte: number): boolean => byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;
 /** A sign, a point or an exponent. */

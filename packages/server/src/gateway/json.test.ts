@@ -20,7 +20,9 @@ function refusalOf(act: () => unknown): string {
 
 describe("cutting a stream into JSON objects", () => {
   function valuesOf(text: string, chunkBytes = 1e9, bytesMax = 1e9): object[] {
-    const [values, bytes, found] = [new JsonValues(bytesMax), Buffer.from(text), [] as object[]];
+    const values = new JsonValues(bytesMax);
+    const bytes = Buffer.from(text);
+    const found = [] as object[];
     for (let at = 0; at < bytes.length; at += chunkBytes) {
       values.push(bytes.subarray(at, at + chunkBytes));
       for (let value = values.next(); value !== undefined; value = values.next()) found.push(value);

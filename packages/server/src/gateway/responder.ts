@@ -15,7 +15,8 @@ import type { Schema } from "./schema.ts";
 import { partBytes, toJson, toJsonInParts } from "./to-json.ts";
 
 const okHeaders = { ...jsonType, "Grpc-Metadata-Content-Type": "application/grpc" };
-const [resultStart, resultEnd] = ['{"result":', "}\n"];
+const resultStart = '{"result":';
+const resultEnd = "}\n";
 
 /** The time that a client has for a reserved response. Other reads wait meanwhile, if the memory is full. */
 const readingMs = 5000;

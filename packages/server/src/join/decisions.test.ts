@@ -4,7 +4,8 @@ import { expect, test } from "vitest";
 import { isAddedAgain, type JoinFacts, laterNamesake } from "./decisions.ts";
 
 const idOf = (id: number) => toMemberId(BigInt(id));
-const [here, there] = [["http://here:2380"], ["http://there:2380"]];
+const here = ["http://here:2380"];
+const there = ["http://there:2380"];
 const add = (member: string, id: number, peerUrls = here): MemberEdit => ({
   action: "add",
   member,

@@ -6,7 +6,9 @@ import { PeerMetrics } from "./peers.ts";
 
 test("metrics show the round trip time to each member in seconds", () => {
   const metrics = new PeerMetrics();
-  const [self, near, far] = [toMemberId(1n), toMemberId(0xan), toMemberId(0xbn)];
+  const self = toMemberId(1n);
+  const near = toMemberId(0xan);
+  const far = toMemberId(0xbn);
   for (const ms of [1, 2]) metrics.onRoundTrip(near, ms);
   metrics.onRoundTrip(far, 250);
   const w = new MetricsWriter();

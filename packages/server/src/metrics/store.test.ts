@@ -30,7 +30,8 @@ test("the durations of syncs, writes and commits are shown in seconds", async ()
 
 test("after a compaction, metrics and status show a smaller size in use and the same file size", async () => {
   const served = await ServedMember.start();
-  const [key, rangeEnd] = [utf8Encode("k"), utf8Encode("l")];
+  const key = utf8Encode("k");
+  const rangeEnd = utf8Encode("l");
   for (let i = 0; i < 200; i++) {
     await served.call(KVMethods.put, encodePutRequest({ key: utf8Encode(`k${i}`), value: new Uint8Array(10_000) }));
   }

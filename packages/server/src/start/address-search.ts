@@ -44,7 +44,10 @@ export class AddressSearch {
 
   async find(question: AddressQuestion): Promise<Place | undefined> {
     const networks = localNetworks();
-    if (networks.join() !== this.#networks) [this.#networks, this.#routes] = [networks.join(), new Set()];
+    if (networks.join() !== this.#networks) {
+      this.#networks = networks.join();
+      this.#routes = new Set();
+    }
     const stored = question.stored && (await resolved(question.stored));
     const decide = (contacts: readonly ResolvedPlace[]): Place | undefined =>
       ownAddress({

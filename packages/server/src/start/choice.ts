@@ -78,7 +78,8 @@ export class Choice {
       return completeStartFlags(flags, { host: unknownHost, port: 2380 });
     });
     if (draft.kind !== "serve") return { command: draft };
-    const [line, directories] = [{ ...typedIn(draft.config), ...defaults }, new DirectorySearch()];
+    const line = { ...typedIn(draft.config), ...defaults };
+    const directories = new DirectorySearch();
     const usual = draft.config.dataDir;
     const isUsual = hasFiles(usual);
     const found = line.isDirectoryDefault ? await directories.find(line, isUsual) : [];
@@ -91,7 +92,8 @@ export class Choice {
   }
 
   async #complete(read: ReadCommand): Promise<ServerCommand> {
-    const [{ isNameDefault, isDirectoryDefault, typedPlaces, walDir, contacts }, dataDir] = [this.line, this.#dataDir];
+    const { isNameDefault, isDirectoryDefault, typedPlaces, walDir, contacts } = this.line;
+    const dataDir = this.#dataDir;
     const needsDisk = this.#isBound && (isNameDefault || typedPlaces === undefined);
     const stored = needsDisk
       ? await storedMember({ dataDir, walDir }, { disk: this.disk, clock: new NodeClock() })
@@ -172,7 +174,8 @@ export class Choice {
     if (this.#isBound && before !== undefined) {
       if (isIP(before.host) === 0 || localNetworks().join() === this.#networks) return undefined;
       // The cluster may have grown since the disk was read.
-      [this.#stored, this.#others] = [before, this.#others?.length === 0 ? undefined : this.#others];
+      this.#stored = before;
+      this.#others = this.#others?.length === 0 ? undefined : this.#others;
     }
     // A member that has lost its address keeps its ports, which work again when the address returns.
     const place = (await this.#findPlace()) ?? before;
@@ -180,7 +183,8 @@ export class Choice {
   }
 
   async #findPlace(): Promise<Place | undefined> {
-    const [{ name, contacts }, networks] = [this.line, localNetworks().join()];
+    const { name, contacts } = this.line;
+    const networks = localNetworks().join();
     const place = await this.#addresses.find({
       names: [name, hostName()],
       contacts,

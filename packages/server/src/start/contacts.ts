@@ -13,7 +13,8 @@ export interface Contact {
   readonly port: number;
 }
 
-const [clientPort, peerPort] = [2379, 2380];
+const clientPort = 2379;
+const peerPort = 2380;
 const pattern = /^(?:(?<scheme>https?):\/\/)?(?:\[(?<v6>[\da-f:.]+)\]|(?<name>\w[\w.-]*))(?::(?<port>\d{1,5}))?\/?$/;
 
 /** Asks no resolver, so it does not know other names of this machine. */
@@ -29,7 +30,8 @@ function parseContact(text: string, isTls: boolean): Contact {
   };
   if (text.includes("=")) refuse("but takes no names; write only the hosts or the peer URLs");
   const groups = pattern.exec(isIP(text) === 6 ? `[${text.toLowerCase()}]` : text.toLowerCase())?.groups;
-  const [host, port] = [groups?.["v6"] ?? groups?.["name"], Number(groups?.["port"] ?? peerPort)];
+  const host = groups?.["v6"] ?? groups?.["name"];
+  const port = Number(groups?.["port"] ?? peerPort);
   if (host === undefined || port < 1 || port > 65_535) return refuse("which is no host, host:port or peer URL");
   if (port === clientPort)
     refuse(`but ${clientPort} is the port for clients; write the peer port, by default ${peerPort}`);

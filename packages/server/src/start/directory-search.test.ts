@@ -50,7 +50,8 @@ test("the search takes no lock on the directory of a member that runs elsewhere"
 });
 
 test("the search leaves the directory of a running member alone, also while that member restarts", async () => {
-  const [disk, search] = [new NodeDisk(), new DirectorySearch()];
+  const disk = new NodeDisk();
+  const search = new DirectorySearch();
   const file = disk.open(`${dataDir}/member/snap/db`, "write");
   const lock = await disk.lock(file);
   expect(await search.find(twoPlaces)).toEqual([]);

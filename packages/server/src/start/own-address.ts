@@ -43,7 +43,8 @@ export function isSameHost(a: string, b: string): boolean {
 function contains(network: string, address: string): boolean {
   const [own = "", bits] = network.split("/");
   if (bits === undefined || isIP(own) !== isIP(address)) return false;
-  const [subnet, family] = [new BlockList(), isIP(own) === 4 ? "ipv4" : "ipv6"] as const;
+  const subnet = new BlockList();
+  const family = isIP(own) === 4 ? "ipv4" : "ipv6";
   subnet.addSubnet(own, Number(bits), family);
   return subnet.check(address, family);
 }

@@ -73,14 +73,16 @@ export class Restarts {
     }
     const hasOtherFiles = this.#choice.isSwapped || this.#choice.disk.replacedPath() !== undefined;
     choice.isSwapped = hasOtherFiles && this.#memberId !== undefined && this.#memberId === (await choice.memberId());
-    [this.#choice, this.#config] = [choice, command.config];
+    this.#choice = choice;
+    this.#config = command.config;
     const { name, dataDir, initialAdvertisePeerUrls } = command.config;
     const fields = { reason, name, "data-dir": dataDir, "peer-urls": initialAdvertisePeerUrls.map(({ text }) => text) };
     logger.log("warn", "this machine starts again", fields);
   }
 
   #begin(logger: Logger): void {
-    const [choice, { dataDir }] = [this.#choice, this.#config];
+    const choice = this.#choice;
+    const { dataDir } = this.#config;
     this.#watched = choice;
     choice.onNoFlock = () => warnOfNoFlock(logger);
     if (choice.followsLegacyNote) {

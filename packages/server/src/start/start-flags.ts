@@ -102,7 +102,8 @@ function openPortProblem(flags: GivenFlags): Problem {
 }
 
 function hostsProblem(flags: GivenFlags, hasKey: boolean): Problem {
-  const [flag, hosts] = ["--certificate-hosts", settingItems(flags.string("certificate-hosts"))];
+  const flag = "--certificate-hosts";
+  const hosts = settingItems(flags.string("certificate-hosts"));
   if (hosts.length > 0 && !hasKey) return { flag, message: `${flag} has no effect without --cluster-key` };
   const wrong = hosts.find((host) => !isHost(host));
   if (wrong === undefined) return undefined;

@@ -77,7 +77,8 @@ test("with a cluster key, only the port for metrics may be plain, and tools on t
 });
 
 const at = (host, ...addresses) => ({ host, port: 2380, addresses });
-const [here, there] = ["10.0.0.1", "10.0.0.2"];
+const here = "10.0.0.1";
+const there = "10.0.0.2";
 
 test.each([
   ["its name in the list, before DNS knows it", [at("b", there), at("a.example")], undefined, "a.example"],
@@ -93,7 +94,8 @@ test.each([
 });
 
 const ip = (address) => at(address, address);
-const [lost, bridge] = ["10.0.0.9", "172.17.0.1"];
+const lost = "10.0.0.9";
+const bridge = "172.17.0.1";
 const booting = { networks: [`${bridge}/16`] };
 const listed = { contacts: [ip(lost), ip(there)], stored: ip(lost) };
 const sites = [at("etcd.dc1"), at("etcd.dc2"), at("etcd.dc3")];

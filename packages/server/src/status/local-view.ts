@@ -228,7 +228,8 @@ export class LocalView {
   #ofPeer(id: MemberId, progress: ProgressStatus | undefined, answers: PeerAnswers): Findings {
     const record = this.records.of(id);
     const answer = answers.get(id);
-    const [view, own] = [viewIn(answer), rowIn(answer, id)];
+    const view = viewIn(answer);
+    const own = rowIn(answer, id);
     const { leader } = this;
     // Any program can answer 404. Only a member has Raft's connections.
     const hasAnswered = view !== undefined || (answer?.kind === "answer" && this.#activeSince(id) > 0);

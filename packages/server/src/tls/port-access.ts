@@ -46,7 +46,8 @@ export class PortAccess {
 
   /** Returns the authorities that only the peer port trusts. Undefined if no certificate of a client opens that port. */
   #unsharedAuthorities(): X509Certificate[] | undefined {
-    const [{ clientTls, peerTls }, { client, peer, ring }] = [this.#config, this.#tls];
+    const { clientTls, peerTls } = this.#config;
+    const { client, peer, ring } = this.#tls;
     if (ring !== undefined || !this.#requiresCertificates || peerTls.allowedCommonNames.length > 0) return undefined;
     // The authorities of the system may include any other.
     if (clientTls.trustedCaFile === "" || peerTls.trustedCaFile === "") return [];
@@ -65,10 +66,8 @@ export class PortAccess {
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined) return { kind: "client", name: "", isRevoked: false };
     if (unshared.some((authority) => isSignedBy(certificate, authority))) return { kind: "member" };
-    const [name, isRevoked] = [
-      nameOf(certificate),
-      revokedInChain(certificate, client.material().revoked) !== undefined,
-    ];
+    const name = nameOf(certificate);
+    const isRevoked = revokedInChain(certificate, client.material().revoked) !== undefined;
     return this.#ownNames.includes(name) && !isRevoked ? { kind: "member" } : { kind: "client", name, isRevoked };
   }
 

@@ -74,12 +74,14 @@ function fieldsOf(shape: Shape, message: Uint8Array, countMax: number): Field[] 
 
 /** Returns the first key of a request. Undefined if it does not begin with one. */
 export function firstKeyOf(path: string, request: Uint8Array): Uint8Array | undefined {
-  let [shape, message] = [shapes.get(path), request];
+  let shape = shapes.get(path);
+  let message = request;
   for (let depth = 0; shape !== undefined && depth < depthMax; depth++) {
     const [, kind, value] = fieldsOf(shape, message, 1)[0] ?? [];
     if (!(value instanceof Uint8Array)) return undefined;
     if (typeof kind === "string") return kind === "key" ? value : undefined;
-    [shape, message] = [kind, value];
+    shape = kind;
+    message = value;
   }
   return undefined;
 }

@@ -16,7 +16,8 @@ import { ServedMember } from "../testing/served-member.ts";
 import { contentOf, firstKeyOf } from "./request-content.ts";
 import { prefixesOf, TrafficSample } from "./sample.ts";
 
-const [key, value] = [utf8Encode("a\n"), utf8Encode("secret")];
+const key = utf8Encode("a\n");
+const value = utf8Encode("secret");
 const requestPut = { key, value };
 
 test.each([

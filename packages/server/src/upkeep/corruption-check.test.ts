@@ -9,7 +9,9 @@ import {
   type PeerHash,
 } from "./corruption-check.ts";
 
-const [leader, second, third] = [1n, 2n, 3n] as [MemberId, MemberId, MemberId];
+const leader = 1n as MemberId;
+const second = 2n as MemberId;
+const third = 3n as MemberId;
 const hash = (value: number, compactRevision = 5): KeysHash => ({ hash: value, revision: 10, compactRevision });
 const peer = (id: MemberId, found: KeysHash | undefined, storeRevision = 10): PeerHash => ({
   id,

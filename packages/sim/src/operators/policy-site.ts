@@ -105,7 +105,8 @@ export class PolicySite {
     const healedAt = this.actions.size;
     let busy = { atUs: world.scheduler.nowUs, actions: healedAt };
     const look = (): void => {
-      const [{ nowUs }, actions] = [world.scheduler, this.actions.size];
+      const { nowUs } = world.scheduler;
+      const actions = this.actions.size;
       check(actions - healedAt <= calmActionsMax, "I24", () => "the policy keeps acting after the faults have ended");
       const isPlanning = (world.leader()?.member?.policy.status()?.next ?? "") !== "";
       if (isPlanning || actions > busy.actions) busy = { atUs: nowUs, actions };

@@ -19,7 +19,8 @@ const lostLeader: Scenario = {
     await join(cluster, a, "m4", true);
     await cluster.mustPut("before", "1");
     await cluster.converged();
-    const [memberA, memberC] = [cluster.member(a), cluster.member(c)];
+    const memberA = cluster.member(a);
+    const memberC = cluster.member(c);
     const d = cluster.node("m4");
     cluster.kill(b);
     // Delays the responses of c, so that m4 has more entries before any of them is committed.

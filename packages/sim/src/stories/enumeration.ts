@@ -148,7 +148,8 @@ function stepsOf(inventory: Inventory): Step[] {
 }
 
 function membersAfter({ kind, machines }: Step, { members, copies }: Inventory): readonly string[] {
-  const [next, afterNext] = [`m${copies.size + 1}`, `m${copies.size + 2}`];
+  const next = `m${copies.size + 1}`;
+  const afterNext = `m${copies.size + 2}`;
   if (kind === "autoscale") return [next, afterNext, `m${copies.size + 3}`];
   if (kind === "split-removed") return without(members, ...machines);
   if (["grow", "replace", "move", "neighbour"].includes(kind)) return [...without(members, ...machines), next];

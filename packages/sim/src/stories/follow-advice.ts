@@ -92,7 +92,8 @@ async function replace(site: Site, holders: readonly Held[]): Promise<void> {
 
 async function salvage(site: Site, { directory, sources: { database, log } }: Held): Promise<Buffer> {
   const tool = toolOn(site, directory.machine);
-  const [copy, backupPath] = ["/database", "/salvaged.db"];
+  const copy = "/database";
+  const backupPath = "/salvaged.db";
   if (database !== undefined) writeFile(tool, copy, readFile(toolOn(site, database.machine), database.databasePath));
   await salvageBackup({ databasePath: database && copy, walDir: log?.walDir, backupPath }, tool);
   return readFile(tool, backupPath);

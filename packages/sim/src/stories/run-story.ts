@@ -61,7 +61,8 @@ class StoryRun {
     }
     await this.#settleAndWrite();
     await site.sleep(2 * site.plan.backendBatchMs);
-    const [bytes, writes] = [backupOf(site.machine("m1")), this.#judge.promised];
+    const bytes = backupOf(site.machine("m1"));
+    const writes = this.#judge.promised;
     if (beginning === "grown") {
       this.#copyDirectories(0);
       for (const machine of [site.addMachine(), site.addMachine()]) await addMember(site, machine);

@@ -284,12 +284,10 @@ describe("changes of users and roles", () => {
 
   test("an entry can have a name that is not UTF-8, repeated fields, unknown fields and wrong wire types", () => {
     const { auth, applyAll } = empty();
-    const [first, last, asNumber, fixed32] = [
-      [0x0a, 1, 0x61],
-      [0x0a, 1, 0xff],
-      [0x08, 5],
-      [0x4d, 0x0a, 1, 0x62, 0],
-    ];
+    const first = [0x0a, 1, 0x61];
+    const last = [0x0a, 1, 0xff];
+    const asNumber = [0x08, 5];
+    const fixed32 = [0x4d, 0x0a, 1, 0x62, 0];
     const options = [0x1a, 6, 0x08, 0, 0x08, 1, 0x0a, 0];
     applyAll([
       RequestKind.authUserAdd,

@@ -7,7 +7,8 @@ export function fromBase64(given: string): string | undefined {
   const text = given.replace(/[\r\n]/g, "");
   if (text.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(text)) return undefined;
   const bytes: number[] = [];
-  let [bits, count] = [0, 0];
+  let bits = 0;
+  let count = 0;
   for (const digit of text.replace(/=+$/, "")) {
     bits = ((bits << 6) | base64Digits.indexOf(digit)) & 0xffff;
     count += 6;

@@ -80,20 +80,24 @@ function modelTree(texts: readonly string[], isBefore: (a: string, b: string) =>
   const parentOf = (node: ModelNode): ModelNode => node.parent as ModelNode;
   const sideOf = (node: ModelNode): number => parentOf(node).children.indexOf(node);
   const rotateUp = (node: ModelNode): void => {
-    const [parent, side] = [parentOf(node), sideOf(node)];
+    const parent = parentOf(node);
+    const side = sideOf(node);
     link(parentOf(parent), sideOf(parent), node);
     link(parent, side, node.children[1 - side]);
     link(node, 1 - side, parent);
   };
   for (const text of texts) {
-    let [above, side] = [top, 0];
+    let above = top;
+    let side = 0;
     for (let next = top.children[0]; next !== undefined; next = above.children[side]) {
-      [above, side] = [next, isBefore(text, next.text) ? 0 : 1];
+      above = next;
+      side = isBefore(text, next.text) ? 0 : 1;
     }
     let node: ModelNode = { text, isRed: true, children: [] };
     link(above, side, node);
     while (parentOf(node).isRed) {
-      const [parent, grandparent] = [parentOf(node), parentOf(parentOf(node))];
+      const parent = parentOf(node);
+      const grandparent = parentOf(parentOf(node));
       const uncle = grandparent.children[1 - sideOf(parent)];
       grandparent.isRed = true;
       if (uncle?.isRed === true) {

@@ -35,7 +35,8 @@ export class PermittedKeys {
   contains(key: Uint8Array, rangeEnd: Uint8Array): boolean {
     const isEmpty = rangeEnd.length > 0 && !isOpenEnd(rangeEnd) && compareBytes(rangeEnd, key) <= 0;
     if (isEmpty) return permitsEmptyRange(this.#tree(), key, rangeEnd);
-    let [low, high] = [0, this.#spans.length];
+    let low = 0;
+    let high = this.#spans.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (compareBytes((this.#spans[middle] as Span).from, key) <= 0) low = middle + 1;

@@ -5,7 +5,9 @@ import { FirstElection } from "./first-election.ts";
 import { partialContext } from "../../testing/context.ts";
 import { TestCluster } from "../../testing/cluster.ts";
 
-const [self, second, third] = [toMemberId(1n), toMemberId(2n), toMemberId(3n)];
+const self = toMemberId(1n);
+const second = toMemberId(2n);
+const third = toMemberId(3n);
 
 /** Returns a member that has just started, the members that it is connected with, and a list of its actions. */
 function starting({ preVote = true, isCaughtUp = (): boolean => true } = {}, voters = [self, second, third]) {

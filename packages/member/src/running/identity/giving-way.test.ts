@@ -12,7 +12,8 @@ const alone = { voters: [1n] };
 const restored = { foundedAt: 1, revision: 5 };
 const restoredAndUsed = { ...restored, spans: [{ term: 2, revision: 4 }] };
 const quorum = { lead: 4n };
-const [more, less] = [{ revision: 20 }, { revision: 3 }];
+const more = { revision: 20 };
+const less = { revision: 3 };
 
 /** By default, the rival is the voter 2 after a fork, and has no quorum. */
 const rival = ({ id = 2n, about = {}, conflict = {}, known = {}, hasWon = false, ...fields } = {}) => ({

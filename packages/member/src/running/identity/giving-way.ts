@@ -85,7 +85,8 @@ function rankOf(card: Card, conflict: Conflict): number[] {
 
 /** Tells whether the rival's history ranks above the own one. The rival gets the opposite result. */
 export function isOutranked(own: Card, { card, conflict }: Pick<Rival, "card" | "conflict">): boolean {
-  const [ours, theirs] = [rankOf(own, conflict), rankOf(card, conflict)];
+  const ours = rankOf(own, conflict);
+  const theirs = rankOf(card, conflict);
   const at = ours.findIndex((value, i) => value !== theirs[i]);
   return (theirs[at] ?? 0) > (ours[at] ?? 0);
 }

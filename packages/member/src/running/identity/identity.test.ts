@@ -168,7 +168,8 @@ test.each([1, 2, 3, 4, 5])("a cluster of %i members that are all copies starts w
 
 test("a late message of a process that has ended causes only a few requests for its card", async () => {
   const { cluster, put, a, b } = await started();
-  const [from, to] = [cluster.node(a).running, cluster.node(b).running];
+  const from = cluster.node(a).running;
+  const to = cluster.node(b).running;
   const asked = vi.spyOn(from, "answerIdentity");
   to.step(newMessage(MessageType.heartbeatResp, to.id, from.id, from.term), "streamed", `${from.identity.badge}0`);
   await cluster.clock.advance(1000);

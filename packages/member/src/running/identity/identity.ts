@@ -194,7 +194,8 @@ export class Identity {
   async mayReportRemoval(urls: readonly string[]): Promise<boolean> {
     const greeting = await this.greet(urls);
     if (greeting.kind !== "card") return greeting.kind === "foreign";
-    const [own, { card }] = [this.#own.for(), greeting];
+    const own = this.#own.for();
+    const { card } = greeting;
     // An older copy lacks this member in its list too.
     if (this.sides.meet(card) || card.about?.standing !== "removed") return false;
     return !(runsStart(own) && areOpposed(own, card) && hasStake(own, card));

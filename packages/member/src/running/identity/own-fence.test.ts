@@ -7,7 +7,9 @@ import { partialContext } from "../../testing/context.ts";
 import type { Card } from "../../asking/card.ts";
 import { OwnFence } from "./own-fence.ts";
 
-const [m1, m2, m3] = [1n, 2n, 3n] as [MemberId, MemberId, MemberId];
+const m1 = 1n as MemberId;
+const m2 = 2n as MemberId;
+const m3 = 3n as MemberId;
 const at = (term: number, index: number) => ({ term, index });
 const floor = (term: number, logTerm: number, index: number): Floor => ({ term, log: at(logTerm, index) });
 const disks = { disk: { name: "d", generation: 0 }, peers: {} };
@@ -118,7 +120,8 @@ describe("the vote floor", () => {
   });
 
   test("a member that stops meanwhile does not go on, and one that cannot store its record fails", async () => {
-    const [stopping, broken] = [await started(copy), await started()];
+    const stopping = await started(copy);
+    const broken = await started();
     stopping.handshakes.isRunning = false;
     broken.identity.save = () => Promise.reject("no space");
     broken.fence.onReport(knowing(11), true, false);

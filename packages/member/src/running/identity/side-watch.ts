@@ -26,7 +26,8 @@ import { areOpposed, fateOf, listsMember, ruleOnSides, runsStart, shareMachine }
 const freshElections = 3;
 /** A member that goes on asks less often. The other side tells it of each change. */
 const calmElections = 5;
-const [oppositesMax, sightingsMax] = [16, 64];
+const oppositesMax = 16;
+const sightingsMax = 64;
 /** A question passes on this many cards. */
 export const passedMax = 2;
 const warnMs = 30_000;
@@ -130,7 +131,8 @@ export class SideWatch {
 
   /** @returns false if the card is not used, for example because a later one of this machine is known. */
   #sight(card: Card, { isPassedOn = false, isConfirmed }: Arrival): boolean {
-    const [atMs, before] = [this.#context.clock.nowMs(), this.#sightings.get(placeOf(card))];
+    const atMs = this.#context.clock.nowMs();
+    const before = this.#sightings.get(placeOf(card));
     if (before === undefined && (this.#sightings.size >= sightingsMax || !checkedPeerUrls(card.peerUrls))) return false;
     const isSameProcess = before?.card.badge === card.badge;
     if (isSameProcess ? before.card.serial >= card.serial : isPassedOn && this.#isFresh(before?.directMs)) return false;

@@ -199,7 +199,8 @@ test("of two serving sides after an accident, exactly one stops", () => {
     // Two sides that have removed each other both stop.
     fc.pre(sides.some(({ standing }) => standing !== "removed"));
     const cards = sides.map(({ revision, partners, standing }, at) => {
-      const [id, spans] = [BigInt(at + 1), [...commonSpans, span(3, 11, 20, { mark: at })]];
+      const id = BigInt(at + 1);
+      const spans = [...commonSpans, span(3, 11, 20, { mark: at })];
       const about = { standing, claim: standing === "member" ? "started" : "none", isPublished: standing === "member" };
       return oldCard(at + 1, { spans, revision, lead: id, voters: [id, ...partners], about });
     });

@@ -179,7 +179,8 @@ function byTable(pair: Pair, at: LogIndex, continued: Card | undefined): Ruling 
 /** The order of the cards does not matter. @returns undefined unless the members belong to two sides of one cluster. */
 export function ruleOnSides(a: Card, b: Card): Ruling | undefined {
   if (!areOpposed(a, b)) return undefined;
-  const [pair, at] = [[a, b] as const, partingOf(a, b)];
+  const pair = [a, b] as const;
+  const at = partingOf(a, b);
   const dropped = onlyOne(
     pair,
     (one, other) => !other.side.isStopped && dropsAgainst(other, one, at).some((drop) => covers(drop, one)),

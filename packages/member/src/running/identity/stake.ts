@@ -36,7 +36,8 @@ export function keysAfter(
     if (key.length > 0) keys.add(utf8Decode(key.subarray(0, shown.keyBytes)));
     return keys.size <= shown.keys;
   };
-  const [from, to] = [revisionBound(revision + 1), revisionBound(Number.MAX_SAFE_INTEGER)];
+  const from = revisionBound(revision + 1);
+  const to = revisionBound(Number.MAX_SAFE_INTEGER);
   const rows = rowsOf(storage.backend).range(from, to, (_key, row) => add(decodeKeyValue(row).key), shown.rows);
   for (const key of unapplied.slice(0, shown.keys).flatMap(keysOfEntry)) add(key);
   const hasMoreKeys = keys.size > shown.keys || rows >= shown.rows || unapplied.length > shown.keys;
@@ -58,7 +59,8 @@ export function writesText({ count, isOnlyOfKeys }: Stake): string {
 /** Counts the applied revisions after `common`, without those that a jump has left out. */
 function revisionsAfter({ spans, applied, revision }: Card, common: number): number {
   const appliedSpans = spans.filter(({ from }) => from <= applied);
-  let [count, before] = [0, Math.max(1, common)];
+  let count = 0;
+  let before = Math.max(1, common);
   for (const [at, span] of appliedSpans.entries()) {
     const after = Math.max(before, appliedSpans[at + 1]?.revision ?? revision);
     if (!isByOperator(span)) count += after - before;
@@ -94,7 +96,8 @@ function accessSum({ storage }: CoreContext): number {
 export function stakeOf(context: CoreContext, own: Card, other: Card): Stake {
   const access = accessSum(context);
   if (!hasStake(own, other)) return { count: 0, keys: [], hasMoreKeys: false, isOnlyOfKeys: false, access };
-  const [{ node }, at] = [context, partingOf(own, other)];
+  const { node } = context;
+  const at = partingOf(own, other);
   const common = commonRevision(own, other, at);
   const unapplied = node.entriesAfter(Math.max(own.applied, node.firstIndex - 1, at - 1)).filter(isWriteEntry);
   const listed = keysAfter(context, common, unapplied);

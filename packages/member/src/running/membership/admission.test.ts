@@ -13,7 +13,8 @@ const terms = (hasUsers, ...members) => ({
   userOf: (name) => ({ root: "root", app: "limited" })[name] ?? "unknown",
 });
 const client = (name, isRevoked = false) => ({ kind: "client", name, isRevoked });
-const [anonymous, peer] = [{ kind: "anonymous" }, { kind: "member" }];
+const anonymous = { kind: "anonymous" };
+const peer = { kind: "member" };
 const flags = member({ requiresCertificates: false, certificateNames: ["peer-a"] });
 const start = member({ reserve: "spare", requiresCertificates: true, certificateNames: ["peer-b"] });
 

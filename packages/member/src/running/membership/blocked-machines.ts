@@ -16,7 +16,8 @@ export class BlockedMachines {
   }
 
   onAsked(applicant: Applicant, { state }: Pick<Finding, "state">): void {
-    const [name, reason] = [applicant.name.slice(0, textMax), applicant.start?.obstacle?.slice(0, textMax)];
+    const name = applicant.name.slice(0, textMax);
+    const reason = applicant.start?.obstacle?.slice(0, textMax);
     this.#all = this.#all.filter((one) => one.name !== name);
     // A machine that an operator has removed would stay out anyway.
     if (reason === undefined || state === "removed") return;

@@ -6,7 +6,8 @@ import { partialContext } from "../../testing/context.ts";
 import { ClusterVersionMonitor } from "./cluster-version-monitor.ts";
 import { DowngradeMonitor } from "./downgrade-monitor.ts";
 
-const [self, other] = [1n, 2n] as [MemberId, MemberId];
+const self = 1n as MemberId;
+const other = 2n as MemberId;
 const member = (id: MemberId): object => ({ id, name: `m${id}`, peerUrls: [`http://m${id}`], clientUrls: [] });
 
 /** A leader of version 3.6 in a cluster of 3.7 that goes back to 3.6. */

@@ -2,7 +2,8 @@ import { toMemberId } from "@quorate/base";
 import { expect, test } from "vitest";
 import { isCut, type LinkEnd } from "./links.ts";
 
-const [a, b] = [toMemberId(1n), toMemberId(2n)];
+const a = toMemberId(1n);
+const b = toMemberId(2n);
 const missing = (atMs = 19_000) => ({ report: { missing: [a, b], atMs } });
 
 test.each<[string, boolean, Partial<LinkEnd>, Partial<LinkEnd>]>([

@@ -50,7 +50,8 @@ export class Links {
   cutFrom(id: MemberId): MemberId[] {
     const { clock, membership } = this.#context;
     if (this.#reports.size === 0) return [];
-    const [end, nowMs] = [this.#endOf(id), clock.nowMs()];
+    const end = this.#endOf(id);
+    const nowMs = clock.nowMs();
     if (end.sinceMs === 0) return [];
     return membership.list().flatMap((one) => (one.id !== id && isCut(end, this.#endOf(one.id), nowMs) ? one.id : []));
   }

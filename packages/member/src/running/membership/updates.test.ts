@@ -144,13 +144,15 @@ test("a member with --addresses-changed and an outdated list records nothing, an
 
 test("two members that swap their addresses record both, also if one of them starts much later", async () => {
   const { cluster, overrides } = await start(3);
-  const [m1, m2] = [cluster.node("m1"), cluster.node("m2")];
+  const m1 = cluster.node("m1");
+  const m2 = cluster.node("m2");
   const ids = [m1.running.id, m2.running.id];
   const swapped = [m2.url, m1.url];
   for (const name of cluster.nodes.keys()) cluster.kill(name);
   for (const [i, node] of [m1, m2].entries()) Object.assign(node, { url: swapped[i] });
   Object.assign(overrides, { addressesChanged: true });
-  const [first, third] = [await cluster.boot("m1"), await cluster.boot("m3")];
+  const first = await cluster.boot("m1");
+  const third = await cluster.boot("m3");
   const listed = (): unknown[] => ids.map((id) => third.machine.membership.get(id)?.peerUrls.join());
   await cluster.settle(first.whenReady());
   await cluster.clock.advance(10_000);

@@ -52,7 +52,8 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
     return () => context.identity.answer(card).then((own) => own && { card: own });
   },
   newDisk: (request, { context, requests }) => {
-    const [clusterId, id] = [request.id("clusterId") as bigint, request.id("id")];
+    const clusterId = request.id("clusterId") as bigint;
+    const id = request.id("id");
     return async () => {
       if (clusterId !== context.clusterId) return undefined;
       await requests.whenLinearizable();
@@ -60,7 +61,8 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
     };
   },
   emptyStart: (request, { context }) => {
-    const [clusterId, id] = [request.id("clusterId") as bigint, request.id("id")];
+    const clusterId = request.id("clusterId") as bigint;
+    const id = request.id("id");
     return () => {
       if (clusterId === context.clusterId) context.identity.onEmptyStart(id);
       return {};
@@ -83,7 +85,8 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
     return () => replacement.decide(applicant, caller);
   },
   report: (request, { blocked, context, recovery, replacement, startLine }, caller) => {
-    const [applicant, confirms] = [request.optional("applicant", readApplicant), request.flag("confirm")];
+    const applicant = request.optional("applicant", readApplicant);
+    const confirms = request.flag("confirm");
     const from = request.has("from") ? request.texts("from") : [];
     const against = request.optional("against", readCard);
     const met = request.has("met") ? request.objects("met", readCard).slice(0, passedMax) : undefined;
@@ -96,7 +99,8 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
       const card = await context.identity.card();
       if (card === undefined) return undefined;
       const { connected, recoversFrom } = recovery;
-      const [members, finding] = [context.membership.list(), applicant && replacement.find(applicant)];
+      const members = context.membership.list();
+      const finding = applicant && replacement.find(applicant);
       if (applicant !== undefined && finding !== undefined) blocked.onAsked(applicant, finding);
       const refusal = caller.kind === "client" ? whyDistrusted(termsOf(context.storage.machine), caller) : undefined;
       const stake = against && areOpposed(card, against) ? stakeOf(context, card, against) : undefined;
@@ -120,15 +124,18 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
     };
   },
   hold: order((request, { recovery }) => {
-    const [seen, replaces] = [readSeen(request), request.id("replaces")];
+    const seen = readSeen(request);
+    const replaces = request.id("replaces");
     return () => recovery.hold(seen, replaces);
   }),
   recover: order((request, { recovery }) => {
-    const [seen, order] = [readSeen(request), request.optional("recovery", readRecovery)];
+    const seen = readSeen(request);
+    const order = request.optional("recovery", readRecovery);
     return () => recovery.recover(seen, order);
   }),
   pause: order((request, { recovery }) => {
-    const [badge, term] = [request.text("badge"), request.count("term")];
+    const badge = request.text("badge");
+    const term = request.count("term");
     return () => recovery.pause(badge, term);
   }),
   stop: order((request, { recovery }) => {
@@ -136,7 +143,8 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
     return () => recovery.stopFor(kept);
   }),
   drop: order((request, { recovery }) => {
-    const [badge, logs] = [request.text("badge"), request.objects("logs", readDroppedLog)];
+    const badge = request.text("badge");
+    const logs = request.objects("logs", readDroppedLog);
     return () => recovery.drop(badge, logs);
   }),
   applicant:
@@ -156,7 +164,9 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
     };
   },
   votes: (request, { context, policy }) => {
-    const [id, badge, phase] = [request.id("id"), request.text("badge"), request.choice("phase", phases)];
+    const id = request.id("id");
+    const badge = request.text("badge");
+    const phase = request.choice("phase", phases);
     const isOwn = (request.id("clusterId") as bigint) === context.clusterId;
     return async () => (isOwn ? { areSettled: await policy.areVotesSettled(id, badge, phase) } : undefined);
   },
@@ -172,7 +182,8 @@ const calls: { readonly [Kind in Exclude<QuestionKind, FoundingKind>]: Call<Kind
     return () => ({ isSame });
   },
   reach: (request, { context }) => {
-    const [urls, token] = [checkedPeerUrls(request.texts("urls")), request.text("token")];
+    const urls = checkedPeerUrls(request.texts("urls"));
+    const token = request.text("token");
     const isOwn = (request.id("clusterId") as bigint) === context.clusterId;
     return () => (isOwn && urls !== undefined ? reach(context.machines, urls, token) : undefined);
   },

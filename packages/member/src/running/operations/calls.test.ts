@@ -484,7 +484,8 @@ describe("the history", () => {
   test("a recorded removal names the member, and the tolerance of the started voters before and after", () => {
     const leader = new ScriptedLeader("- - - -");
     leader.addMember("m5", false);
-    const [before, id] = [recordedMembers(leader.machine), leader.idOf("m2")];
+    const before = recordedMembers(leader.machine);
+    const id = leader.idOf("m2");
     const effect = leader.machine.membership.apply({ type: ConfChangeType.removeNode, nodeId: id, member: undefined });
     expect(record(leader, 7, effect, {}, before)?.plan).toMatchObject({
       edits: [{ action: "remove", id, member: "m2", peerUrls: [] }],
@@ -496,7 +497,8 @@ describe("the history", () => {
 
   test("a recorded change has short texts, and ignores marks of the wrong type", () => {
     const leader = new ScriptedLeader("-");
-    const [long, short] = ["x".repeat(201), "x".repeat(200)];
+    const long = "x".repeat(201);
+    const short = "x".repeat(200);
     const member = {
       ...leader.machine.membership.setAttributes(leader.idOf("m1"), long, []),
       peerUrls: Array(5).fill(long),
@@ -516,7 +518,8 @@ describe("the history", () => {
 });
 
 describe("the check of a machine that wants to join", () => {
-  const [urls, itself] = [["http://new1:2380", "http://new2:2380"], answered({ status: 200, body: '{"token":"t"}' })];
+  const urls = ["http://new1:2380", "http://new2:2380"];
+  const itself = answered({ status: 200, body: '{"token":"t"}' });
   const verdictOf = ({ context }: ScriptedLeader, given = urls) =>
     checkPeer(context, given, "t").then(
       () => "reached",

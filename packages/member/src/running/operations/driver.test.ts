@@ -453,7 +453,8 @@ describe("leaving members", () => {
       enter(leader, ["m1"], ["m2"]);
       return leader;
     };
-    const [slow, fast] = [await replacing(), await replacing()];
+    const slow = await replacing();
+    const fast = await replacing();
     expect([await slow.run(), await slow.run(2999), slow.posts.length, await slow.run(1)]).toEqual([
       [],
       [],
@@ -467,7 +468,8 @@ describe("leaving members", () => {
 
   test("an unexpected error of a call to another member stops the leader", async () => {
     const bug = new Error("a bug");
-    const [telling, asking] = [new ScriptedLeader("- - -"), new ScriptedLeader("- -?")];
+    const telling = new ScriptedLeader("- - -");
+    const asking = new ScriptedLeader("- -?");
     telling.onPost = () => Promise.reject(bug);
     enter(telling, [], ["m2"]);
     asking.context.identity.greet = () => Promise.reject(bug);

@@ -30,7 +30,8 @@ test("a silent voter swaps at the announced time, and swaps back after it is ste
     });
     await site.clock.advance(1500);
     expect(site.voters).toBe("a1 a2 b1");
-    const [back, sinceMs] = [await site.boot("c1"), site.clock.nowMs()];
+    const back = await site.boot("c1");
+    const sinceMs = site.clock.nowMs();
     await site.clock.until(() => back.isSpare);
     await site.clock.until(() => site.voters === "a1 b1 c1", 60_000);
     waits.push(Math.floor((site.clock.nowMs() - sinceMs) / 5000) * 5);

@@ -137,7 +137,8 @@ export class Policy {
     for (const id of this.#arrivals.keys()) if (!this.#isNew(id)) this.#arrivals.delete(id);
     this.#health = new Map(
       membership.list().map(({ id }) => {
-        const [isHealthy, last] = [this.#parts.readiness.isHealthy(id), before?.get(id)];
+        const isHealthy = this.#parts.readiness.isHealthy(id);
+        const last = before?.get(id);
         return [id, last?.isHealthy === isHealthy ? last : { isHealthy, sinceMs: clock.nowMs() }];
       }),
     );

@@ -186,7 +186,8 @@ test("in random clusters, each change of voters raises the tolerance, and the ch
             ? { ...one, role: "learner", isSpare: true }
             : one,
       );
-      const [before, after] = [tolerance(facts.members), tolerance(members)];
+      const before = tolerance(facts.members);
+      const after = tolerance(members);
       const gains = [after.members - before.members, after.zones - before.zones];
       expect(
         Math.min(...gains) >= 0 && Math.max(...gains) > 0,

@@ -185,7 +185,8 @@ const rebalance: Rule = ({ voters, candidates, leader, settings }) => {
   if (voters.some((one) => isCutFromAny(one, voters))) return undefined;
   // A standby has its vote from an operator.
   const movable = voters.filter(({ reserve, isPinned }) => reserve === "spare" && !isPinned);
-  const [gaining, losing]: [PolicyMember[], PolicyMember[]] = [[], []];
+  const gaining: PolicyMember[] = [];
+  const losing: PolicyMember[] = [];
   // One swap may not be enough, as from 4 + 1 to 2 + 2 + 1.
   for (let after = voters; whenHealthy(after).zones <= whenHealthy(voters).zones; ) {
     const before = after;

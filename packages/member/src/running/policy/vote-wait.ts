@@ -73,7 +73,8 @@ export class VoteWait {
 
   async #areSettled(): Promise<boolean> {
     const { clusterId, identity, lead, localId: id, machines, membership } = this.#context;
-    const [{ badge }, phase] = [identity, this.#phase];
+    const { badge } = identity;
+    const phase = this.#phase;
     if (lead === id) return await this.#policy.areVotesSettled(id, badge, phase);
     const urls = membership.get(lead)?.peerUrls;
     if (urls === undefined) return false;

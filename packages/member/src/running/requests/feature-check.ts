@@ -69,7 +69,8 @@ export class FeatureCheck {
     const { directory, machines } = this.#context;
     const result = await machines.versions(peerUrls, machines.whileClientWaits);
     if (result.kind !== "answer") return silent;
-    const [answer, version] = [result.value, parseVersion(result.value.server)];
+    const answer = result.value;
+    const version = parseVersion(result.value.server);
     if (version === undefined) return silent;
     if (answer.features !== undefined) {
       if (answer.features.includes(feature)) return undefined;

@@ -5,7 +5,8 @@ import { SentSnapshots } from "./sent-snapshots.ts";
 import { TestCluster } from "../../testing/cluster.ts";
 import { lagging, valueAt } from "../../testing/lagging.ts";
 
-const [a, b] = [toMemberId(1n), toMemberId(2n)];
+const a = toMemberId(1n);
+const b = toMemberId(2n);
 
 test("the log is compacted while a follower fails to receive each snapshot, and the follower can still catch up (D11)", async () => {
   const { cluster, leader } = await lagging();
@@ -73,7 +74,8 @@ test("a follower that refuses each snapshot at once does not keep the leader fro
 });
 
 test("a receiver keeps the entries that it lacks as long as it catches up, but not when it stands still", () => {
-  const [sent, to] = [new SentSnapshots(), a];
+  const sent = new SentSnapshots();
+  const to = a;
   sent.begin(to, 100);
   sent.end(to, true, 0);
   const keptAt = (seconds: number, match: number) => {

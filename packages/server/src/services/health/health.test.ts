@@ -7,7 +7,8 @@ const statuses = ({ answers }: TestStream): number[] =>
 
 test("a malformed message ends only the health watch on which it came", async () => {
   const served = await ServedMember.start(["--feature-gates=StopGRPCServiceOnDefrag=true"]);
-  const [broken, sound] = [served.stream(HealthMethods.watch), served.stream(HealthMethods.watch)];
+  const broken = served.stream(HealthMethods.watch);
+  const sound = served.stream(HealthMethods.watch);
   for (const stream of [broken, sound]) stream.send(encodeHealthCheckRequest({ service: "" }));
   sound.halfClose();
   broken.send(Uint8Array.of(0x0a, 0x7f, 1));

@@ -67,7 +67,8 @@ test("expected errors of locks and elections are not logged, because clients can
   log.mockRestore();
 });
 
-const [queue, ownKey] = [utf8Encode("q"), utf8Encode("q/1")];
+const queue = utf8Encode("q");
+const ownKey = utf8Encode("q/1");
 
 /** Starts a member with the leases 1 and 2. */
 async function withLeases() {

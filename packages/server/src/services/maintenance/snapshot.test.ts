@@ -31,7 +31,8 @@ test("a client that reads its snapshot gets all of it", async () => {
 test("a snapshot ends if its client reads less than 5 MiB in 150 s, because the database grows meanwhile", async () => {
   const served = await start();
   const { backend } = served.member.storage;
-  const [fast, slow] = [request(served, false), request(served, false)];
+  const fast = request(served, false);
+  const slow = request(served, false);
   await served.clock.advance(1000);
   expect(backend.openReads()).toBe(2);
   for (let i = 0; i < 200; i++) fast.drain();

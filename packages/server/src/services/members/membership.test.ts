@@ -40,7 +40,8 @@ test("a watch of an operation sends only changes, skips them while its client do
     await served.clock.advance(200);
   };
   await show(1);
-  const [stream, abandoned] = [served.stream(MembershipMethods.watch), served.stream(MembershipMethods.watch)];
+  const stream = served.stream(MembershipMethods.watch);
+  const abandoned = served.stream(MembershipMethods.watch);
   for (const one of [stream, abandoned]) {
     one.send(encodeOperationRequest({}));
     one.halfClose();

@@ -83,7 +83,8 @@ describe("a watch stream", () => {
 
   test("a malformed message ends only its own watch stream", async () => {
     const served = await ServedMember.start();
-    const [broken, other] = [served.stream(WatchMethods.watch), served.stream(WatchMethods.watch)];
+    const broken = served.stream(WatchMethods.watch);
+    const other = served.stream(WatchMethods.watch);
     for (const stream of [broken, other]) stream.send(create({}));
     broken.send(Uint8Array.of(0x0a, 0xff));
     expect(broken.failure).toContain("failed to unmarshal");
@@ -196,7 +197,8 @@ describe("a watch stream", () => {
     const served = await ServedMember.start();
     const metadata = new Metadata();
     metadata.add("hasleader", "true");
-    const [wanting, patient] = [served.stream(WatchMethods.watch, metadata), served.stream(WatchMethods.watch)];
+    const wanting = served.stream(WatchMethods.watch, metadata);
+    const patient = served.stream(WatchMethods.watch);
     Object.defineProperty(served.member, "lead", { get: () => 0n });
     await served.clock.advance(2500);
     expect(wanting.failure).toBeUndefined();
