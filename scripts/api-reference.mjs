@@ -1,4 +1,4 @@
-// npm run api-reference: lets TypeDoc write docs/client-api.md from the types of the client.
+// npm run api-reference: lets TypeDoc write docs/reference/client-api.md from the types of the client.
 //
 //   npm run api-reference -- --check    only tells whether the page is up to date
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -8,12 +8,12 @@ import { Application } from "typedoc";
 import { fail, parseArgs, root } from "./lib/run.mjs";
 
 const { options } = parseArgs(process.argv.slice(2), [], ["check"]);
-const page = "docs/client-api.md";
+const page = "docs/reference/client-api.md";
 const head = `# Reference of @quorate/client
 
 <!-- npm run api-reference writes this page from the types of the client. -->
 
-Start with the [guide](client.md). [\`connect\`](#connect) returns an [\`Etcd\`](#etcd), which leads to everything else. The messages of etcd's API are left out. They have the fields of their protobuf definitions, in camel case.
+Start with the [guide](../client.md). [\`connect\`](#connect) returns an [\`Etcd\`](#etcd), which leads to everything else. The messages of etcd's API are left out. They have the fields of their protobuf definitions, in camel case.
 
 `;
 

@@ -5,7 +5,7 @@ import { setup } from "./setup.mjs";
 const usage = `usage: npm run bench -- [--quick] [options]
        npm run bench -- --bounds | --light | --overload | --turns | --growth | --sizes | --proxy | --backup | --agent | --replace | --large | --standby | --lifecycle | --access | --library [options]
 
-docs/benchmarks.md describes the method, and what each of these measures.
+docs/internals/benchmarks.md describes the method, and what each of these measures.
 
   --rounds N                  repeats everything N times
   --only put,txn              only these workloads

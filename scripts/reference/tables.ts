@@ -10,7 +10,7 @@ const prose = (help: string): string => help.replaceAll(/--[a-z][a-z-]*/g, code)
 
 export const tables: readonly Table[] = [
   {
-    page: "docs/flags.md",
+    page: "docs/reference/flags.md",
     name: "flags",
     head: ["flag", "variable", "default", "meaning"],
     rows: ownFlags.map(({ name, fallback, help }) => [
@@ -21,7 +21,7 @@ export const tables: readonly Table[] = [
     ]),
   },
   {
-    page: "docs/metrics.md",
+    page: "docs/reference/metrics.md",
     name: "metrics",
     head: ["metric", "type", "labels", "meaning"],
     rows: Object.entries(ownMetrics).map(([name, { type, labels = [], help }]) => [
@@ -32,13 +32,13 @@ export const tables: readonly Table[] = [
     ]),
   },
   ...Object.entries(findingCodes).map(([severity, meanings]) => ({
-    page: "docs/doctor.md",
+    page: "docs/reference/doctor.md",
     name: `${severity} codes`,
     head: ["code", "meaning"],
     rows: Object.entries(meanings).map(([name, meaning]) => [code(name), meaning]),
   })),
   {
-    page: "docs/invariants.md",
+    page: "docs/internals/invariants.md",
     name: "invariants",
     head: ["ID", "statement", "source", "checked in"],
     rows: Object.entries(invariants).map(([id, { statement, source, files }]) => [

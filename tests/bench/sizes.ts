@@ -1,5 +1,5 @@
 // `npm run bench -- --sizes`: memory, restart, first start, database size and failover. These need no idle machine. The
-// servers run one after the other. docs/benchmarks.md describes the method.
+// servers run one after the other. docs/internals/benchmarks.md describes the method.
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { pause, realBinary, runProgram, Scope, ServerCluster, type ServerMember } from "../support/index.ts";

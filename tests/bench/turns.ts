@@ -1,5 +1,5 @@
 // `npm run bench -- --turns`: how long large operations occupy the event loop of Quorate, according to its `/metrics`.
-// docs/benchmarks.md describes the method.
+// docs/internals/benchmarks.md describes the method.
 import { ctlOk, pause, realBinary, runProgram, Scope, ServerCluster, type ServerMember } from "../support/index.ts";
 import { newDataDir, quotaFlag } from "./bench-data.ts";
 import { prefix, prefixEnd } from "./load.ts";

@@ -16,13 +16,13 @@ function serverSource(): string {
     .join("\n");
 }
 
-test("docs/refusals.md has one entry for each reason that a server can return, and no other entry", () => {
+test("docs/reference/refusals.md has one entry for each reason that a server can return, and no other entry", () => {
   const source = serverSource();
   // The table also has the errors that only etcd returns. No client waits for the details of a cancelled call.
   const unused = (Object.keys(errorTable) as KvErrorCode[])
     .filter((code) => !source.includes(`"${code}"`) || code === "contextCanceled")
     .map((code) => new KvError(code).reason);
-  const page = readFileSync(join(repositoryRoot, "docs", "refusals.md"), "utf8");
+  const page = readFileSync(join(repositoryRoot, "docs/reference/refusals.md"), "utf8");
   const entries = [...page.matchAll(/^\| `([A-Z_]+)` \| \S/gm)].map(([, reason = ""]) => reason);
   expect(entries.sort()).toEqual(refusalReasons.filter((reason) => !unused.includes(reason)).sort());
 });

@@ -1,4 +1,4 @@
-/** The codes of all findings. They are stable, for scripts. `npm run reference` writes them into docs/doctor.md. */
+/** The codes of all findings. They are stable, for scripts. `npm run reference` writes them into the manual. */
 
 /** `critical`: writes fail or data is in danger now. `warning`: it will be, or the next failure will hurt more. */
 export type Severity = "critical" | "warning";

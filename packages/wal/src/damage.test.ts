@@ -1,4 +1,4 @@
-/** Logs after crashes and with damage. docs/robustness.md explains the IDs in the titles. */
+/** Logs after crashes and with damage. docs/internals/testing.md explains the IDs in the titles. */
 import { DiskError } from "@quorate/base";
 import { type DiskStep, MemoryDisk } from "@quorate/base/testing";
 import { beforeAll, describe, expect, test } from "vitest";

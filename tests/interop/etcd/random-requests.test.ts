@@ -23,7 +23,10 @@ const limit = { timeoutMs: 10_000 };
 const opsOf = ({ success, failure }: api.TxnRequest): api.RequestOp[] =>
   [...success, ...failure].flatMap((op) => (op.requestTxn === undefined ? [op] : opsOf(op.requestTxn)));
 
-/** etcd can end if a transaction deletes all keys from one key on, and puts one of them. See docs/divergence.md. */
+/**
+ * etcd can end if a transaction deletes all keys from one key on, and puts one of them.
+ * See docs/reference/etcd-differences.md.
+ */
 function mayEndEtcd(request: Uint8Array): boolean {
   const ops = opsOf(api.decodeTxnRequest(request));
   const hasOpenEnd = ({ requestDeleteRange: deletion }: api.RequestOp): boolean =>

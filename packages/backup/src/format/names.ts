@@ -9,7 +9,7 @@
  *   events-<first>-<last>-<first time>-<last time>-<mark>-<checksum>.gz[.age]
  * ```
  *
- * docs/backup-format.md describes the fields.
+ * docs/reference/backup-format.md describes the fields.
  */
 import { createHash } from "node:crypto";
 

@@ -120,7 +120,7 @@ function actionOf(facts: StartFacts, obstacles: readonly Obstacle[], { hasLostDa
 export const needsAnswers = ({ line, rejoin }: Pick<StartFacts, "line" | "rejoin">): boolean =>
   line === "new" || (line === "existing" && rejoin !== "off");
 
-/** `docs/giving-way.md` has these rules as a table. */
+/** `docs/reference/fencing.md` has these rules as a table. */
 export function decideStart(facts: StartFacts | PeersFacts): StartVerdict {
   // That line founds nothing, so it has nothing to remember.
   if (facts.line === "start") return { action: decideWithPeers(facts), memory: noMemory };

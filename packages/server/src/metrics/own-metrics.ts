@@ -1,4 +1,4 @@
-/** The metrics that etcd lacks. `npm run reference` writes this table into docs/metrics.md. */
+/** The metrics that etcd lacks. `npm run reference` writes this table into docs/reference/metrics.md. */
 
 export interface OwnMetric {
   readonly type: "counter" | "gauge" | "histogram";

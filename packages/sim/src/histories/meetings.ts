@@ -49,7 +49,7 @@ export class Meetings {
     return this.#network.hostAt(from.machine.membership.get(to.id)?.peerUrls ?? []) === host;
   }
 
-  /** A member of another cluster knows another disk for `member`. "Two histories meet" in `docs/giving-way.md` applies. */
+  /** A member of another cluster knows another disk for `member`. See docs/reference/fencing.md. */
   #checkClaimed(node: SimNode, member: Member, other: SimNode, theirs: Member): void {
     const isEmpty = !this.#nodes.some(({ member: one }) => one?.clusterId === member.clusterId && hasWrites(one));
     const isAlone = member.machine.membership.confState().voters.length === 1 && !member.isLearner;

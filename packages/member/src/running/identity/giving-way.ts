@@ -1,5 +1,5 @@
 /**
- * Decides who gives way when this member meets another disk or history. `docs/giving-way.md` explains the rules.
+ * Decides who gives way when this member meets another disk or history. `docs/reference/fencing.md` explains the rules.
  *
  * Why exactly one side goes on:
  *

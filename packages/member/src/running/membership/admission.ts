@@ -1,6 +1,7 @@
 /**
  * Decides who may join, and who may give the orders of `quorate recover`. Both use the peer port, which asks for no user.
- * The terms come from the members, and the flags of the caller grant nothing. `docs/security.md` has the table.
+ * The terms come from the members, and the flags of the caller grant nothing.
+ * `docs/reference/security.md` has the table.
  */
 import { ctlAdvice } from "@quorate/api";
 import { textOfBytes, utf8Encode } from "@quorate/base";
